@@ -40,6 +40,7 @@ export * from "./flow/rate-limiter.js";
 export * from "./flow/semaphore.js";
 export { mix32 } from "./layout/hash.js";
 export * from "./layout/layout.js";
+export * from "./layout/machine.js";
 export * from "./layout/partition.js";
 export * from "./layout/placement.js";
 export * from "./layout/plan.js";

@@ -45,7 +45,7 @@ await runBinary({
       type: "number",
       default: 0,
       defaultDescription: "same as --replicas",
-      describe: "Number of DataNodes to wait for before the cluster starts storing files",
+      describe: "Number of DataNodes to wait for before the cluster starts storing files; a machine counts once",
     },
     "dead-after": {
       type: "string",

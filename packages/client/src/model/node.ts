@@ -54,6 +54,11 @@ export interface NodeInfo {
   /** `host:port`. */
   readonly address: string;
   readonly zone: string;
+  /**
+   * Shared by the DataNodes of one machine (`quorumfs-datanode --processes`), which never hold two replicas of a file.
+   * Each reports its part of the machine's capacity and disk space, so these add up. Absent: a machine of its own.
+   */
+  readonly machine?: string;
   /** `suspect`: has missed beats and may be back at once. `down`: is not asked any more. */
   readonly state: "up" | "suspect" | "down";
   readonly stateSince: WallDate;
@@ -74,6 +79,7 @@ export function toNodeInfo(node: Node): NodeInfo {
     id: node.id,
     address: node.address,
     zone: node.zone,
+    ...(node.machine !== undefined && { machine: node.machine }),
     state: toNodeState(node.state),
     stateSince: wallDate(node.stateSinceMs),
     role: toRole(node.role),

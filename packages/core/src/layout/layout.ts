@@ -23,7 +23,7 @@ export interface Layout {
   readonly partitions: readonly PartitionAssignment[];
 }
 
-/** The first layout of a cluster: drawn by hash, then levelled. `nodes` must be at least `replicas` many. */
+/** The first layout of a cluster: drawn by hash, then levelled. `nodes` must be on at least `replicas` machines. */
 export function firstLayout(
   nodes: readonly PlacementNode[],
   replicas: number,

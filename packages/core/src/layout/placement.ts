@@ -3,12 +3,13 @@
  * and Schomaker 2005). Each node draws a score per partition, and the highest scores win. So a node that comes or goes
  * moves only what it gains or loses, and a node of twice the capacity holds twice as much.
  *
- * Zones: replicas go to as many different zones as there are before a zone gets a second one.
+ * Zones: replicas go to as many different zones as there are before a zone gets a second one. A machine never gets two.
  */
 import type { NodeId, PartitionId } from "../ids.js";
 import { mix32 } from "./hash.js";
+import { machineOf, type OnMachine } from "./machine.js";
 
-export interface PlacementNode {
+export interface PlacementNode extends OnMachine {
   readonly id: NodeId;
   readonly zone: string;
   /** Share relative to the other nodes, above 0; usually the capacity. */
@@ -46,7 +47,7 @@ function leastCrowded(
   let crowd = Infinity;
   for (const node of ranked) {
     const inZone = perZone.get(node.zone) ?? 0;
-    if (inZone < crowd && !chosen.includes(node)) {
+    if (inZone < crowd && !chosen.some((other) => machineOf(other) === machineOf(node))) {
       best = node;
       crowd = inZone;
     }

@@ -11,8 +11,9 @@ import { assert } from "../assert.js";
 import type { NodeId } from "../ids.js";
 import { type Exchange, level } from "./exchange.js";
 import { mix32 } from "./hash.js";
+import { byMachine } from "./machine.js";
 import type { PlacementNode } from "./placement.js";
-import { idealShares, type ZoneSpread, zoneSpread } from "./shares.js";
+import { idealShares, splitByWeight, type ZoneSpread, zoneSpread } from "./shares.js";
 
 /** The nodes of each partition, in order of preference as coordinator. */
 export type Targets = readonly (readonly NodeId[])[];
@@ -22,21 +23,22 @@ export interface PlanOptions {
   readonly current: Targets;
   /** N. */
   readonly replicas: number;
-  /** Who is to hold files: at least N. */
+  /** Who is to hold files: on at least N machines. */
   readonly nodes: readonly PlacementNode[];
   /** Nodes that keep what they have and get nothing new, as one that is down, unless too few others are left. */
   readonly noMore?: ReadonlySet<NodeId>;
-  /** Who takes the places of whom, one for one. */
+  /** Who takes the places of whom. A successor on an empty machine shares them with the other nodes there. */
   readonly replacements?: ReadonlyMap<NodeId, NodeId>;
   /** False: only places of nodes that go are given anew, and nothing else moves. */
   readonly rebalance?: boolean;
 }
 
-/** @returns N different nodes for each partition; the first replica stays the first where it stays, and they are shared evenly too */
+/** @returns nodes of N different machines for each partition; the first replica stays the first where it stays, and they are shared evenly too */
 export function planLayout(options: PlanOptions): Targets {
   const { nodes, replicas, rebalance = true } = options;
-  assert(nodes.length >= replicas, "a layout needs as many nodes as replicas");
+  assert(byMachine(nodes).length >= replicas, "a layout needs as many machines as replicas");
   const draft = new Draft(options);
+  for (const siblings of emptySuccessors(options)) draft.balanceWithin(siblings);
   draft.fill();
   if (rebalance) {
     draft.spreadOverZones();
@@ -45,12 +47,22 @@ export function planLayout(options: PlanOptions): Targets {
   return draft.ordered(rebalance);
 }
 
+/** The machines that hold nothing yet and replace another one, which may have had more or fewer nodes. */
+function emptySuccessors({ current, nodes, replacements }: PlanOptions): readonly (readonly PlacementNode[])[] {
+  const holders = new Set(current.flat());
+  const successors = new Set(replacements?.values());
+  return byMachine(nodes).filter(
+    (siblings) => siblings.some(({ id }) => successors.has(id)) && !siblings.some(({ id }) => holders.has(id)),
+  );
+}
+
 /** An assignment that is being worked on. Nodes are indexes into `#nodes`. */
 class Draft {
   readonly #replicas: number;
   readonly #nodes: readonly PlacementNode[];
   readonly #ideals: readonly number[];
   readonly #mayGain: readonly boolean[];
+  readonly #machineOf: readonly number[];
   readonly #zoneOf: readonly number[];
   readonly #spread: readonly ZoneSpread[];
   /** Uniform in [0, 1), by partition and node: the same for the same pair in every plan. */
@@ -72,7 +84,10 @@ class Draft {
     this.#mayGain = this.#nodes.map(({ id }) => !noMore?.has(id));
     const spread = zoneSpread(this.#nodes, replicas);
     const zones = [...spread.keys()];
-    this.#zoneOf = this.#nodes.map(({ zone }) => zones.indexOf(zone));
+    const machines = byMachine(this.#nodes);
+    this.#machineOf = this.#nodes.map((node) => machines.findIndex((siblings) => siblings.includes(node)));
+    // While a machine restarts in another zone its nodes disagree; the first one decides, as it does for the shares.
+    this.#zoneOf = this.#machineOf.map((machine) => zones.indexOf(machines[machine]?.[0].zone ?? ""));
     this.#spread = [...spread.values()];
     this.#draws = Float64Array.from({ length: current.length * nodes.length }, (_, index) => {
       const node = this.#idOf(index % nodes.length);
@@ -81,7 +96,7 @@ class Draft {
     const indexes = new Map(this.#nodes.map(({ id }, index) => [id, index]));
     const successors = current.map((ids) => ids.map((id) => indexes.get(replacements?.get(id) ?? id)));
     this.#before = successors.map((list) =>
-      [...new Set(list.filter((index) => index !== undefined))].slice(0, replicas),
+      this.#onePerMachine(list.filter((index) => index !== undefined)).slice(0, replicas),
     );
     this.#firstStays = successors.map(([first]) => first !== undefined);
     this.#members = this.#before.map((list) => [...list]);
@@ -98,8 +113,8 @@ class Draft {
       while (members.length < this.#replicas) {
         const best = this.#mostWanting(partition, this.#leastCrowdedZones(partition));
         // Better a place with a node that is to get nothing, and that it waits for, than one place too few.
-        const node = best ?? this.#nodes.findIndex((_, index) => !this.#held[index]?.has(partition));
-        assert(node >= 0, "fewer nodes than replicas");
+        const node = best ?? this.#nodes.findIndex((_, index) => this.#isMachineFree(index, partition));
+        assert(node >= 0, "fewer machines than replicas");
         members.push(node);
         this.#hold(node, partition);
       }
@@ -114,15 +129,22 @@ class Draft {
   }
 
   /** Brings every node within one partition of its share. */
-  balance(): void {
+  balance(ideals = this.#ideals): void {
     level({
       counts: this.#counts,
-      ideals: this.#ideals,
-      low: this.#ideals.map((ideal, node) => (this.#mayGain[node] ? Math.floor(ideal + rounding) : 0)),
-      high: this.#ideals.map((ideal) => Math.ceil(ideal - rounding)),
+      ideals,
+      low: ideals.map((ideal, node) => (this.#mayGain[node] ? Math.floor(ideal + rounding) : 0)),
+      high: ideals.map((ideal) => Math.ceil(ideal - rounding)),
       find: (from, to, taken) => (this.#mayGain[to] ? this.#bestToMove(from, to, taken) : undefined),
       give: ({ partition, from, to }) => this.#move(partition, from, to),
     });
+  }
+
+  /** Evens out the nodes of one machine; all others keep what they have. */
+  balanceWithin(siblings: readonly PlacementNode[]): void {
+    const held = siblings.reduce((sum, node) => sum + (this.#counts[this.#nodes.indexOf(node)] ?? 0), 0);
+    const shares = new Map(splitByWeight(held, siblings));
+    this.balance(this.#counts.map((count, node) => shares.get(this.#idOf(node)) ?? count));
   }
 
   /** The first replicas stay where they can, and are shared as evenly as the places are. */
@@ -160,6 +182,17 @@ class Draft {
     return found.id;
   }
 
+  #onePerMachine(nodes: readonly number[]): number[] {
+    const machines = nodes.map((node) => this.#machineOf[node]);
+    return nodes.filter((node, rank) => machines.indexOf(this.#machineOf[node]) === rank);
+  }
+
+  /** Whether no node on the machine of `node` holds the partition, except one that is giving it up. */
+  #isMachineFree(node: number, partition: number, giver?: number): boolean {
+    const machine = this.#machineOf[node];
+    return (this.#members[partition] ?? []).every((other) => other === giver || this.#machineOf[other] !== machine);
+  }
+
   #inZone(partition: number, zone: number): number {
     let count = 0;
     for (const node of this.#members[partition] ?? []) if (this.#zoneOf[node] === zone) count += 1;
@@ -180,7 +213,7 @@ class Draft {
   }
 
   #canTake(node: number, partition: number): boolean {
-    return this.#mayGain[node] === true && !this.#held[node]?.has(partition);
+    return this.#mayGain[node] === true && this.#isMachineFree(node, partition);
   }
 
   /** Who lacks most of its share, of those that can take the partition; by hash among those that lack the same. */
@@ -222,7 +255,8 @@ class Draft {
     let best: number | undefined;
     let bestRank = -1;
     for (const partition of this.#held[from] ?? []) {
-      if (taken.has(partition) || this.#held[to]?.has(partition) || !this.#keepsZones(partition, from, to)) continue;
+      if (taken.has(partition) || !this.#isMachineFree(to, partition, from)) continue;
+      if (!this.#keepsZones(partition, from, to)) continue;
       const before = this.#before[partition] ?? [];
       const saved = (before.includes(from) ? 0 : 1) + (before.includes(to) ? 1 : 0);
       const rank = saved + this.#draw(partition, to);

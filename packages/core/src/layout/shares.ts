@@ -1,12 +1,13 @@
 /**
- * How much each node is to hold. By weight, within two bounds: a node holds a partition once at most, and the replicas of
+ * How much each node is to hold. By weight, within two bounds: a machine holds a partition once at most, and the replicas of
  * a partition go to as many zones as there are, so that a small zone must hold as much as a large one. What the bounds
  * keep from one node the others take, still by weight.
  *
- * Each of these shares can be met to within one partition: places, zones and nodes make a network in which the fractional
+ * Each of these shares can be met to within one partition: places, zones, machines and nodes make a network in which the fractional
  * shares are a flow, so there is a whole-numbered one between their floors and ceilings.
  */
 import type { NodeId } from "../ids.js";
+import { byMachine } from "./machine.js";
 import type { PlacementNode } from "./placement.js";
 
 /** How many replicas of a partition a zone holds. */
@@ -15,10 +16,15 @@ export interface ZoneSpread {
   readonly max: number;
 }
 
+interface LayoutSize {
+  readonly replicas: number;
+  readonly partitions: number;
+}
+
 /** As level as the zones allow: no zone gets one more replica while another that has room has fewer. */
 export function zoneSpread(nodes: readonly PlacementNode[], replicas: number): ReadonlyMap<string, ZoneSpread> {
   const sizes = new Map<string, number>();
-  for (const { zone } of nodes) sizes.set(zone, (sizes.get(zone) ?? 0) + 1);
+  for (const [{ zone }] of byMachine(nodes)) sizes.set(zone, (sizes.get(zone) ?? 0) + 1);
   const filledTo = (level: number): number => [...sizes.values()].reduce((sum, size) => sum + Math.min(size, level), 0);
   let level = 0;
   while (level < replicas && filledTo(level + 1) <= replicas) level += 1;
@@ -32,10 +38,27 @@ export function zoneSpread(nodes: readonly PlacementNode[], replicas: number): R
 }
 
 /** The share of each node, in partitions; fractions are meant. */
-export function idealShares(
-  nodes: readonly PlacementNode[],
-  options: { readonly replicas: number; readonly partitions: number },
-): ReadonlyMap<NodeId, number> {
+export function idealShares(nodes: readonly PlacementNode[], options: LayoutSize): ReadonlyMap<NodeId, number> {
+  const machines = byMachine(nodes);
+  const shares = machineShares(
+    machines.map((siblings) => ({ ...siblings[0], weight: weightOf(siblings) })),
+    options,
+  );
+  return new Map(machines.flatMap((siblings) => splitByWeight(shares.get(siblings[0].id) ?? 0, siblings)));
+}
+
+/** Divides a machine's partitions among its nodes. */
+export function splitByWeight(partitions: number, nodes: readonly PlacementNode[]): (readonly [NodeId, number])[] {
+  const total = weightOf(nodes);
+  return nodes.map(({ id, weight }) => [id, partitions * (weight / total)]);
+}
+
+function weightOf(nodes: readonly PlacementNode[]): number {
+  return nodes.reduce((sum, { weight }) => sum + weight, 0);
+}
+
+/** @param nodes one for each machine, with the weight of the whole machine */
+function machineShares(nodes: readonly PlacementNode[], options: LayoutSize): ReadonlyMap<NodeId, number> {
   const { partitions } = options;
   const replicas = Math.min(options.replicas, nodes.length);
   const spread = zoneSpread(nodes, replicas);

@@ -5,6 +5,7 @@ import {
   firstLayout,
   holdings,
   idealShares,
+  machineOf,
   type NodeId,
   nodeId,
   partitionCount,
@@ -51,16 +52,17 @@ function expectEven(targets: Targets, among: readonly PlacementNode[], replicas:
   }
 }
 
-/** N different nodes for each partition, in as many zones as can be. */
+/** N different machines for each partition, in as many zones as can be. */
 function expectSpread(targets: Targets, among: readonly PlacementNode[], replicas: number): void {
   const zoneOf = new Map(among.map(({ id, zone }) => [id, zone]));
+  const machines = new Map(among.map((node) => [node.id, machineOf(node)]));
   const spread = [...zoneSpread(among, replicas)];
   const wrong = targets.filter((list) => {
     const isCrowded = spread.some(([zone, { min, max }]) => {
       const count = list.filter((id) => zoneOf.get(id) === zone).length;
       return count < min || count > max;
     });
-    return isCrowded || new Set(list).size !== replicas;
+    return isCrowded || new Set(list.map((id) => machines.get(id))).size !== replicas;
   });
   expect(wrong).toEqual([]);
 }
@@ -227,6 +229,57 @@ describe("plan", () => {
   });
 
   test("fewer nodes than replicas make none", () => {
-    expect(() => planLayout({ current: [], nodes: nodes(2), replicas: 3 })).toThrow("as many nodes as replicas");
+    expect(() => planLayout({ current: [], nodes: nodes(2), replicas: 3 })).toThrow("as many machines as replicas");
+  });
+});
+
+describe("machines with several nodes", () => {
+  /** One node for each letter, which names its machine. */
+  const on = (machines: string) => nodes(machines.length, (id) => ({ machine: machines.charAt(id - 1) }));
+
+  test("no machine holds two replicas, in the first layout or after a machine joins or leaves", () => {
+    const anyMachine = fc.record({
+      zone: fc.constantFrom("a", "b", "c"),
+      weight: fc.integer({ min: 1, max: 9 }),
+      processes: fc.integer({ min: 1, max: 4 }),
+    });
+    const property = fc.property(fc.array(anyMachine, { minLength: 4, maxLength: 6 }), (machines) => {
+      const all = machines
+        .flatMap(({ processes, ...rest }, index) => nodes(processes, () => ({ ...rest, machine: `m${index}` })))
+        .map((node, index) => ({ ...node, id: nodeId(index + 1) }));
+      const without = (name: string) => all.filter(({ machine }) => machine !== name);
+      let current: Targets | undefined;
+      for (const among of [without("m0"), all, without("m1")]) {
+        current = current ? planLayout({ current, nodes: among, replicas: 3 }) : first(among);
+        expectSpread(current, among, 3);
+        expectEven(current, among, 3);
+      }
+    });
+    fc.assert(property, { numRuns: 8, seed: 1 });
+  });
+
+  test("a new process takes partitions only from its own machine when there are N machines", () => {
+    const after = planLayout({ current: first(on("abc")), nodes: on("abca"), replicas: 3 });
+    expect(Object.fromEntries(heldBy(after))).toEqual({ 1: 512, 2: 1024, 3: 1024, 4: 512 });
+  });
+
+  test("replicas wait for a node that is down rather than share a machine", () => {
+    const left = on("aabbcc").slice(0, 5);
+    const noMore = new Set([nodeId(5)]);
+    expectSpread(planLayout({ current: first(on("aabbcc")), nodes: left, replicas: 3, noMore }), left, 3);
+  });
+
+  test("replicas are separated once their nodes turn out to share a machine", () => {
+    expectSpread(planLayout({ current: first(nodes(6)), nodes: on("aabbcc"), replicas: 3 }), on("aabbcc"), 3);
+  });
+
+  test("a machine with three nodes replaces one with two: it is filled evenly, and nothing else moves", () => {
+    const current = first(on("aabbccdd"));
+    const among = on("aabbccddeee").slice(2);
+    const replacements = new Map([1, 2].map((id) => [nodeId(id), nodeId(id + 8)]));
+    const after = planLayout({ current, nodes: among, replicas: 3, replacements, rebalance: false });
+    expectSpread(after, among, 3);
+    expect([9, 10, 11].map((id) => heldBy(after).get(nodeId(id)))).toEqual([256, 256, 256]);
+    expect(moves(current, after)).toBe(768);
   });
 });

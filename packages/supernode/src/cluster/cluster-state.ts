@@ -259,6 +259,7 @@ export class ClusterState {
       id,
       address,
       zone,
+      machine: member.machine,
       capacityBytes,
       incarnation,
       version,

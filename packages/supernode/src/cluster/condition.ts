@@ -1,8 +1,9 @@
-import { assignmentsOf, holdersOf, type NodeId, replicasThere } from "@quorumfs/core";
+import { assignmentsOf, destinations, holdersOf, type NodeId, replicasThere } from "@quorumfs/core";
 import { dataNodes } from "../layout/reason.js";
 import { remainingIn } from "../layout/next-step.js";
 import type { ClusterState } from "./cluster-state.js";
 import { formingMessage } from "./forming.js";
+import { crowdedPartitions } from "./machines.js";
 import type { Member } from "./member.js";
 
 export interface ClusterCondition {
@@ -25,6 +26,7 @@ export function conditionOf(state: ClusterState, initialNodes: number): ClusterC
   const { lost, total, bucket } = partitionsWithoutQuorum(state);
   const notes = [
     ...changeNote(state),
+    ...crowdedNote(state),
     ...idleNote(roster, holders),
     ...drainedNote(state, holders),
     ...goneNote(roster, holders),
@@ -44,6 +46,12 @@ function changeNote({ change, layout, targets }: ClusterState): readonly string[
   const { movesTotal, reason, state } = change;
   const done = Math.max(0, movesTotal - remainingIn(layout, targets));
   return [`${reason} (${state}: ${done} of ${movesTotal} partitions done)`];
+}
+
+function crowdedNote({ layout, members }: ClusterState): readonly string[] {
+  const count = layout ? crowdedPartitions(destinations(layout), members) : 0;
+  if (count === 0) return [];
+  return [`${count} partitions have two replicas on one machine: to separate them, run quorumfs layout apply`];
 }
 
 /** Who holds files, or is to. */

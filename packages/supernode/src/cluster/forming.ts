@@ -1,6 +1,8 @@
 import { completeQuorum, firstLayout, type Layout, QuorumError } from "@quorumfs/core";
 import { type Bucket, Durability } from "@quorumfs/proto";
+import { placementNode } from "../layout/planning.js";
 import type { ClusterState } from "./cluster-state.js";
+import { completeMachines, unitOf } from "./machines.js";
 import type { Member } from "./member.js";
 
 /** The bucket that every cluster has from the start. */
@@ -15,7 +17,8 @@ export function presentMembers(state: ClusterState): readonly Member[] {
 export function formingMessage(state: ClusterState, initialNodes: number): string | undefined {
   if (state.layout) return undefined;
   const needed = Math.max(state.replicas, initialNodes);
-  const forming = `the cluster is still forming: ${presentMembers(state).length} of ${needed} DataNodes have joined`;
+  const joined = completeMachines(presentMembers(state)).length;
+  const forming = `the cluster is still forming: ${joined} of ${needed} ${unitOf(state.members)} have joined`;
   const { advice } = state.strangers;
   return advice === undefined ? forming : `${forming}; ${advice}`;
 }
@@ -26,16 +29,15 @@ export function requireLayout(state: ClusterState, initialNodes: number): Layout
   throw new QuorumError({ code: "unavailable", message: formingMessage(state, initialNodes) ?? "" });
 }
 
-/** The first layout, once enough DataNodes have joined; undefined before, and when there is one. */
+/** The first layout, once enough machines have joined with all their processes; undefined before, and when there is one. */
 export function layoutIfDue(
   state: ClusterState,
   { initialNodes, partitions }: { readonly initialNodes: number; readonly partitions: number },
 ): Layout | undefined {
   if (state.layout) return undefined;
-  const present = presentMembers(state);
+  const present = completeMachines(presentMembers(state));
   if (present.length < Math.max(state.replicas, initialNodes)) return undefined;
-  const nodes = present.map(({ id, zone, capacityBytes }) => ({ id, zone, weight: Math.max(1, capacityBytes) }));
-  return firstLayout(nodes, state.replicas, partitions);
+  return firstLayout(present.flat().map(placementNode), state.replicas, partitions);
 }
 
 export function defaultBucket(options: { id: number; replicas: number; wallMs: number }): Bucket {

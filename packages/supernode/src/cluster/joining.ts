@@ -5,7 +5,7 @@
  * under a number must have kept every promise given under it. A store that was lost, copied or rolled back is refused, and so
  * is one whose node has left: numbers are not given again.
  */
-import { type NodeId, nodeId, QuorumError, type StoreFault } from "@quorumfs/core";
+import { checkMachineName, type NodeId, nodeId, QuorumError, type StoreFault } from "@quorumfs/core";
 import type { JoinRequest } from "@quorumfs/proto";
 import { nodesMax } from "../config.js";
 import type { Health } from "../membership/membership.js";
@@ -74,6 +74,7 @@ function checkRequest(request: JoinRequest): void {
   if (!zonePattern.test(zone)) {
     throw refuse("invalid_argument", `a zone must be 1 to 64 letters, digits, dots or hyphens, got ${quote(zone)}`);
   }
+  if (request.machine !== undefined) checkMachineName(request.machine);
   if (!versionPattern.test(version)) throw refuse("invalid_argument", `${quote(version)} is not a version`);
   if (incarnation < 1) throw refuse("invalid_argument", "a DataNode's incarnation starts at 1");
 }

@@ -16,6 +16,10 @@ export interface Member {
   readonly storeId: Uint8Array;
   readonly address: string;
   readonly zone: string;
+  /** Absent: the node is a machine of its own. */
+  readonly machine?: string;
+  /** With `machine`: how many DataNodes were started together with this one, itself included. */
+  readonly processes?: number;
   readonly capacityBytes: number;
   readonly incarnation: number;
   readonly version: string;
@@ -49,11 +53,13 @@ export function encodeMember({ storeId, runId, ...rest }: Member): Uint8Array {
 /** @throws QuorumError `corrupt` */
 export function decodeMember(bytes: Uint8Array): Member {
   const row = new StoredRow("a DataNode", bytes);
+  const machine = row.laterText("machine");
   return {
     id: nodeId(row.count("id")),
     storeId: row.bytes("storeId"),
     address: row.text("address"),
     zone: row.text("zone"),
+    ...(machine !== "" && { machine, processes: row.laterCount("processes") }),
     capacityBytes: row.count("capacityBytes"),
     incarnation: row.count("incarnation"),
     version: row.text("version"),
@@ -86,6 +92,7 @@ export function memberOf(join: JoinRequest, { role, certificateId }: Pick<Member
     storeId,
     address,
     zone,
+    ...(join.machine !== undefined && { machine: join.machine, processes: join.processes ?? 1 }),
     capacityBytes,
     incarnation,
     version,

@@ -1,11 +1,13 @@
 /** What a change of the layout would mean: where everything goes, how much moves, and what could go wrong. Pure. */
 import {
   assignmentsOf,
+  byMachine,
   destinations,
   holdings,
   idealShares,
   invalidArgument,
   type Layout,
+  machineOf,
   membersOf,
   type NodeId,
   type PlacementNode,
@@ -15,6 +17,7 @@ import {
   unevenness,
 } from "@quorumfs/core";
 import type { Bucket, LayoutPlan, Load, NodeShare, NodeTransfer, PartitionMove } from "@quorumfs/proto";
+import { unitOf } from "../cluster/machines.js";
 import type { Member, Role } from "../cluster/member.js";
 import type { Health } from "../membership/membership.js";
 import { sameSet } from "./next-step.js";
@@ -87,8 +90,8 @@ export function makePlan(view: PlanView, wish: PlanWish): Plan {
   const able = willing.filter((member) => isHolder(member) || !isDown(member));
   const successors = new Set(replacements.values());
   const holders = able.filter((member) => isHolder(member) || successors.has(member.id));
-  const chosen = wish.holdersOnly && holders.length >= replicas ? holders : able;
-  if (chosen.length < replicas) throw tooFew(chosen, replicas);
+  const chosen = wish.holdersOnly && byMachine(holders).length >= replicas ? holders : able;
+  if (byMachine(chosen).length < replicas) throw tooFew(chosen, replicas);
   const nodes = chosen.map(placementNode);
   const noMore = chosen.filter((member) => isDown(member) || view.loadOf(member.id)?.full === true);
   const targets = planLayout({
@@ -135,7 +138,7 @@ export function sharesOf({ layout, members }: Pick<PlanView, "layout" | "members
   const { replicas } = layout;
   const partitions = assignmentsOf(layout).length;
   const ideal =
-    wanted.length >= replicas
+    byMachine(wanted).length >= replicas
       ? idealShares(wanted.map(placementNode), { replicas, partitions })
       : new Map<NodeId, number>();
   return members.map(({ id }) => ({
@@ -159,8 +162,8 @@ export function bytesPerPartition({ layout, loadOf }: Pick<PlanView, "layout" | 
   return places === 0 ? 0 : Math.round(bytes / places);
 }
 
-export function placementNode({ id, zone, capacityBytes }: Member): PlacementNode {
-  return { id, zone, weight: Math.max(1, capacityBytes) };
+export function placementNode({ id, zone, machine, capacityBytes }: Member): PlacementNode {
+  return { id, zone, machine, weight: Math.max(1, capacityBytes) };
 }
 
 function withRole(member: Member, changes: readonly RoleChange[]): Member {
@@ -170,6 +173,7 @@ function withRole(member: Member, changes: readonly RoleChange[]): Member {
 
 function checkChanges({ layout, members, healthOf }: PlanView, changes: readonly RoleChange[]): void {
   const known = new Map(members.map((member) => [member.id, member]));
+  const machines = new Map(members.map((member) => [member.id, machineOf(member)]));
   if (new Set(changes.map(({ node }) => node)).size < changes.length) throw invalidArgument("name each DataNode once");
   for (const { node, role, replacedBy } of changes) {
     const member = known.get(node);
@@ -189,14 +193,17 @@ function checkChanges({ layout, members, healthOf }: PlanView, changes: readonly
     if (successor.role !== "active" || isLeaving || replacedBy === node) {
       throw precondition(`DataNode ${replacedBy} is not active, so it cannot take over from DataNode ${node}`);
     }
-    if (changes.filter((change) => change.replacedBy === replacedBy).length > 1) {
+    // The nodes of one machine have no partition in common, so one node can take over from several of them.
+    if (changes.some((change) => change.replacedBy === replacedBy && machines.get(change.node) !== machineOf(member))) {
       throw invalidArgument(`DataNode ${replacedBy} cannot replace more than one DataNode`);
     }
     // By where each partition is to be: what the other one takes over from it just now, it does not hold twice.
-    const both = destinations(layout).filter((nodes) => nodes.includes(node) && nodes.includes(replacedBy));
+    const isInTheWay = (id: NodeId): boolean => id !== node && machines.get(id) === machineOf(successor);
+    const both = destinations(layout).filter((nodes) => nodes.includes(node) && nodes.some(isInTheWay));
     if (both.length > 0) {
+      const holder = successor.machine === undefined ? `DataNode ${replacedBy}` : `machine ${successor.machine}`;
       throw precondition(
-        `DataNode ${replacedBy} already holds ${both.length} of the partitions of DataNode ${node}, and cannot hold ` +
+        `${holder} already holds ${both.length} of the partitions of DataNode ${node}, and cannot hold ` +
           "them twice; choose a DataNode that holds no files yet, or remove the node without a replacement",
       );
     }
@@ -237,16 +244,18 @@ function evenness(
   nodes: readonly PlacementNode[],
   replicas: number,
 ): number {
-  if (nodes.length < replicas) return 0;
+  if (byMachine(nodes).length < replicas) return 0;
   const held = new Map([...counts].map(([id, count]) => [id, count.held]));
   const places = [...held.values()].reduce((sum, count) => sum + count, 0);
   return unevenness(held, idealShares(nodes, { replicas, partitions: places / replicas }));
 }
 
 function tooFew(left: readonly Member[], replicas: number): QuorumError {
-  const who = left.length === 0 ? "none" : left.map(({ id }) => id).join(", ");
+  const names = [...new Set(left.map(machineOf))];
+  const who = names.length === 0 ? "none" : names.join(", ");
+  const unit = unitOf(left);
   return precondition(
-    `every file needs ${replicas} DataNodes, and only ${left.length} would be left (${who}); add DataNodes first`,
+    `every file needs ${replicas} ${unit}, and only ${names.length} would be left (${who}); add ${unit} first`,
   );
 }
 

@@ -3,7 +3,8 @@
  * the layout, if enough others live; who is down and whose address a new, empty DataNode has come to is replaced by that
  * one at once. Neither is taken for lost: when they come back they are members, and what they have promised holds.
  */
-import { destinations, holdersOf, type Layout, type NodeId, type Targets } from "@quorumfs/core";
+import { byMachine, destinations, holdersOf, type Layout, type NodeId, type Targets } from "@quorumfs/core";
+import { unitOf } from "../cluster/machines.js";
 import type { Member } from "../cluster/member.js";
 import type { Health } from "../membership/membership.js";
 import type { Change } from "./change.js";
@@ -54,9 +55,9 @@ export function replacementDue(view: ReplacementView): Replacement {
   const gone = [...dead, ...replacements.keys()];
   if (gone.length > 0) {
     const { replicas } = layout;
-    const live = members.filter(({ id, role }) => role === "active" && healthOf(id) === "up");
+    const live = byMachine(members.filter(({ id, role }) => role === "active" && healthOf(id) === "up"));
     if (live.length < replicas) {
-      const reason = `${dataNodes(gone)} cannot be replaced: each file needs ${replicas} DataNodes, and only ${live.length} are up`;
+      const reason = `${dataNodes(gone)} cannot be replaced: each file needs ${replicas} ${unitOf(members)}, and only ${live.length} are up`;
       return { kind: "too-few", reason };
     }
     const reasons = [

@@ -1,5 +1,6 @@
 /** What could go wrong with a plan, or stands in its way: sentences for people. */
-import type { NodeId } from "@quorumfs/core";
+import { byMachine, type NodeId } from "@quorumfs/core";
+import { unitOf } from "../cluster/machines.js";
 import type { Member } from "../cluster/member.js";
 import type { Plan, PlanView } from "./planning.js";
 
@@ -19,9 +20,9 @@ export function warningsOf(
 }
 
 function spares({ layout: { replicas } }: PlanView, holders: readonly Member[]): readonly string[] {
-  if (holders.length > replicas) return [];
+  if (byMachine(holders).length > replicas) return [];
   return [
-    `every file will be on all ${replicas} DataNodes: if one fails, it cannot be replaced until another one joins`,
+    `every file will be on all ${replicas} ${unitOf(holders)}: if one fails, it cannot be replaced until another one joins`,
   ];
 }
 

@@ -107,6 +107,7 @@ function memberOf(node: Node, memories: readonly Memory[], { members }: Remains)
     id,
     address,
     zone,
+    ...(node.machine !== undefined && { machine: node.machine }),
     capacityBytes,
     version,
     incarnation,

@@ -153,6 +153,12 @@ export interface JoinRequest {
    * at most 16 attributes of 2 KiB. 1: every path, and at most 128 attributes of 16 KiB.
    */
   fileRules: number;
+  /** DataNodes with the same machine name never hold the same partition. Absent: the node is a machine of its own. */
+  machine?:
+    | string
+    | undefined;
+  /** How many DataNodes were started together with this one, itself included. The first layout waits for all. Absent: 1. */
+  processes?: number | undefined;
 }
 
 export interface JoinResponse {
@@ -268,6 +274,8 @@ export interface Node {
   fileRules: number;
   /** Whom its certificate names, and so that it speaks TLS; empty: it has none. */
   certificateId: string;
+  /** Shared by the DataNodes of one machine. Absent: the node is a machine of its own. */
+  machine?: string | undefined;
 }
 
 /** Who votes on which files. Numbered; a higher number supersedes a lower one. */
@@ -436,6 +444,8 @@ function createBaseJoinRequest(): JoinRequest {
     revision: 0,
     metricsAddress: "",
     fileRules: 0,
+    machine: undefined,
+    processes: undefined,
   };
 }
 
@@ -482,6 +492,12 @@ export const JoinRequest: MessageFns<JoinRequest> = {
     }
     if (message.fileRules !== 0) {
       writer.uint32(112).uint32(message.fileRules);
+    }
+    if (message.machine !== undefined) {
+      writer.uint32(122).string(message.machine);
+    }
+    if (message.processes !== undefined) {
+      writer.uint32(128).uint32(message.processes);
     }
     return writer;
   },
@@ -611,6 +627,22 @@ export const JoinRequest: MessageFns<JoinRequest> = {
             message.fileRules = reader.uint32();
             continue;
           }
+          case 15: {
+            if (tag !== 122) {
+              break;
+            }
+
+            message.machine = reader.string();
+            continue;
+          }
+          case 16: {
+            if (tag !== 128) {
+              break;
+            }
+
+            message.processes = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -642,6 +674,8 @@ export const JoinRequest: MessageFns<JoinRequest> = {
     message.revision = object.revision ?? 0;
     message.metricsAddress = object.metricsAddress ?? "";
     message.fileRules = object.fileRules ?? 0;
+    message.machine = object.machine ?? undefined;
+    message.processes = object.processes ?? undefined;
     return message;
   },
 };
@@ -1547,6 +1581,7 @@ function createBaseNode(): Node {
     metricsAddress: "",
     fileRules: 0,
     certificateId: "",
+    machine: undefined,
   };
 }
 
@@ -1590,6 +1625,9 @@ export const Node: MessageFns<Node> = {
     }
     if (message.certificateId !== "") {
       writer.uint32(106).string(message.certificateId);
+    }
+    if (message.machine !== undefined) {
+      writer.uint32(114).string(message.machine);
     }
     return writer;
   },
@@ -1711,6 +1749,14 @@ export const Node: MessageFns<Node> = {
             message.certificateId = reader.string();
             continue;
           }
+          case 14: {
+            if (tag !== 114) {
+              break;
+            }
+
+            message.machine = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1741,6 +1787,7 @@ export const Node: MessageFns<Node> = {
     message.metricsAddress = object.metricsAddress ?? "";
     message.fileRules = object.fileRules ?? 0;
     message.certificateId = object.certificateId ?? "";
+    message.machine = object.machine ?? undefined;
     return message;
   },
 };

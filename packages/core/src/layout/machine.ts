@@ -1,0 +1,36 @@
+/** DataNodes on one machine fail together, so a machine holds at most one replica of a partition. */
+import { invalidArgument } from "../errors/invalid-argument.js";
+
+export interface OnMachine {
+  readonly id: number;
+  /** Undefined: the node is a machine of its own. */
+  readonly machine?: string | undefined;
+}
+
+/** Never only digits, so that commands can tell a machine's name from a node's id. */
+const namePattern = /^(?!\d+$)[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
+
+/** @throws QuorumError `invalid_argument` */
+export function checkMachineName(name: string): void {
+  if (namePattern.test(name)) return;
+  throw invalidArgument(
+    `machine name ${JSON.stringify(name.slice(0, 80))} is not valid; use up to 64 letters, digits, dots and hyphens, ` +
+      "but not only digits",
+  );
+}
+
+/** The name of a node's machine, or its id if it is a machine of its own. */
+export function machineOf({ id, machine }: OnMachine): string {
+  return machine ?? String(id);
+}
+
+/** Groups nodes by machine, in order of first appearance. */
+export function byMachine<Node extends OnMachine>(nodes: readonly Node[]): (readonly [Node, ...Node[]])[] {
+  const machines = new Map<string, [Node, ...Node[]]>();
+  for (const node of nodes) {
+    const siblings = machines.get(machineOf(node));
+    if (siblings) siblings.push(node);
+    else machines.set(machineOf(node), [node]);
+  }
+  return [...machines.values()];
+}
