@@ -169,6 +169,9 @@ importers:
       '@quorumfs/core':
         specifier: workspace:*
         version: link:../core
+      '@quorumfs/diagnostics':
+        specifier: workspace:*
+        version: link:../diagnostics
       '@quorumfs/platform':
         specifier: workspace:*
         version: link:../platform
@@ -275,6 +278,18 @@ importers:
       grpc-health-check:
         specifier: 2.1.0
         version: 2.1.0
+
+  packages/diagnostics:
+    dependencies:
+      '@quorumfs/client':
+        specifier: workspace:*
+        version: link:../client
+      '@quorumfs/core':
+        specifier: workspace:*
+        version: link:../core
+      '@quorumfs/service':
+        specifier: workspace:*
+        version: link:../service
 
   packages/local-cluster:
     dependencies:

@@ -1,11 +1,8 @@
 import { QuorumError } from "@quorumfs/core";
+import { examine, type Finding, type FindingLevel, gatherFacts, summaryOf, summaryText } from "@quorumfs/diagnostics";
 import { runtimeVersionHere } from "../adapters/this-process.js";
 import { command } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
-import { countText } from "../doctor/count-text.js";
-import { examine } from "../doctor/checks.js";
-import { gatherFacts } from "../doctor/facts.js";
-import { type Finding, type FindingLevel } from "../doctor/finding.js";
 import { type Paint, paintWith, type Style } from "../output/paint.js";
 import { Reported } from "../transfer/for-each-file.js";
 import { printable } from "../output/wording.js";
@@ -81,19 +78,3 @@ function findingText({ check, level, message, advice }: Finding, paint: Paint): 
 }
 
 const styles: Readonly<Record<FindingLevel, Style>> = { ok: "green", warning: "yellow", error: "red" };
-
-interface Summary {
-  readonly ok: number;
-  readonly warnings: number;
-  readonly errors: number;
-}
-
-function summaryOf(findings: readonly Finding[]): Summary {
-  const count = (level: FindingLevel): number => findings.filter((finding) => finding.level === level).length;
-  return { ok: count("ok"), warnings: count("warning"), errors: count("error") };
-}
-
-function summaryText({ ok, warnings, errors }: Summary): string {
-  if (warnings + errors === 0) return `all ${ok} checks passed`;
-  return `${ok} passed, ${countText(warnings, "warning")}, ${countText(errors, "error")}`;
-}

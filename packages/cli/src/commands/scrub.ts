@@ -1,8 +1,7 @@
-import type { DamageInfo, NodeScrub, ScrubInfo } from "@quorumfs/client";
-import { formatBytes, invalidArgument, parseBytes } from "@quorumfs/core";
+import type { NodeScrub, ScrubInfo } from "@quorumfs/client";
+import { damagedCount, durationText, formatBytes, invalidArgument, parseBytes, repairedCount } from "@quorumfs/core";
 import { command, group } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
-import { durationText } from "../output/progress-line.js";
 import { tableText } from "../output/table.js";
 import { Reported } from "../transfer/for-each-file.js";
 import { timeText } from "../output/wording.js";
@@ -114,14 +113,6 @@ export function scrubTable(answers: readonly { readonly node: number; readonly s
       repairedCount(scrub.damage),
     ]),
   );
-}
-
-export function damagedCount({ recordsDamaged, chunksDamaged }: DamageInfo): number {
-  return recordsDamaged + chunksDamaged;
-}
-
-export function repairedCount({ recordsRepaired, chunksRepaired }: DamageInfo): number {
-  return recordsRepaired + chunksRepaired;
 }
 
 function checkedText({ bytesChecked, bytesTotal }: ScrubInfo): string {

@@ -1,7 +1,7 @@
 import { hasLayoutChangeEnded, type LayoutChange } from "@quorumfs/client";
-import { formatBytes, QuorumError } from "@quorumfs/core";
+import { durationText, formatBytes, QuorumError } from "@quorumfs/core";
 import { type Context, operationOptions } from "../context.js";
-import { barLine, durationText } from "../output/progress-line.js";
+import { barLine } from "../output/progress-line.js";
 import { TransferMeter } from "../transfer/transfer-meter.js";
 import { Reported } from "../transfer/for-each-file.js";
 import { endText } from "./layout-text.js";

@@ -1,7 +1,7 @@
 /** How the layout and its changes read for people. */
 import type { LayoutChange, LayoutInfo, LayoutPlan, NodeInfo } from "@quorumfs/client";
-import { formatBytes } from "@quorumfs/core";
-import { durationText } from "../output/progress-line.js";
+import { countText, durationText, formatBytes } from "@quorumfs/core";
+import { describePlan, evennessText, percentText } from "@quorumfs/diagnostics";
 import { tableText } from "../output/table.js";
 import { nodesText, timeText } from "../output/wording.js";
 
@@ -31,41 +31,12 @@ export function layoutText(layout: LayoutInfo, nodes: readonly NodeInfo[]): stri
   );
 }
 
-function evennessText(unevenness: number): string {
-  return `every node within ${percentText(unevenness)} of its share`;
-}
-
-/** `1.2 %` */
-function percentText(fraction: number): string {
-  return `${(fraction * 100).toFixed(1)} %`;
-}
-
 /** What a change would do. */
 export function planText(plan: LayoutPlan, nodes: readonly NodeInfo[]): string {
-  const { moves, transfers, unevennessBefore, unevennessAfter, estimatedMs, warnings } = plan;
+  const { summary, columns, rows, warnings } = describePlan(plan, nodes);
   const warned = warnings.map((warning) => `warning: ${warning}`);
-  if (moves.length === 0) return ["nothing has to move", ...warned].join("\n");
-  const bytes = transfers.reduce((sum, { bytesIn }) => sum + bytesIn, 0);
-  const facts = [
-    `${countText(moves.length, "partition")} to move, about ${formatBytes(bytes)} in about ${durationText(estimatedMs / 1000)}`,
-    `now ${evennessText(unevennessBefore)}, afterwards within ${percentText(unevennessAfter)}`,
-  ];
-  const table = tableText(
-    ["NODE", "ZONE", "STATE", "PARTITIONS", "AFTER", "IN", "OUT"],
-    transfers.map(({ node, partitionsBefore, partitionsAfter, bytesIn, bytesOut }) => {
-      const known = nodes.find(({ id }) => id === node);
-      return [
-        node,
-        known?.zone || "-",
-        known?.state ?? "-",
-        partitionsBefore,
-        partitionsAfter,
-        bytesIn === 0 ? "-" : formatBytes(bytesIn),
-        bytesOut === 0 ? "-" : formatBytes(bytesOut),
-      ];
-    }),
-  );
-  return [...facts, "", table, ...(warned.length === 0 ? [] : ["", ...warned])].join("\n");
+  if (rows.length === 0) return [...summary, ...warned].join("\n");
+  return [...summary, "", tableText(columns, rows), ...(warned.length === 0 ? [] : ["", ...warned])].join("\n");
 }
 
 /** The change that is under way, or that there is none. */
@@ -120,8 +91,4 @@ export function movesText(plan: LayoutPlan): string {
     ["PARTITION", "FROM", "TO"],
     plan.moves.map(({ partition, from, to }) => [partition, nodesText(from), nodesText(to)]),
   );
-}
-
-function countText(count: number, what: string): string {
-  return `${count} ${what}${count === 1 ? "" : "s"}`;
 }

@@ -1,8 +1,6 @@
 /** DataNodes in tables. */
 import type { NodeInfo, NodeLoadInfo, SyncInfo } from "@quorumfs/client";
-import { formatBytes } from "@quorumfs/core";
-import { damagedCount, repairedCount } from "../commands/scrub.js";
-import { durationText } from "./progress-line.js";
+import { damagedCount, durationText, formatBytes, repairedCount } from "@quorumfs/core";
 import { tableText } from "./table.js";
 import { timeText } from "./wording.js";
 

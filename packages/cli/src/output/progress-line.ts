@@ -1,4 +1,4 @@
-import { formatBytes } from "@quorumfs/core";
+import { durationText, formatBytes } from "@quorumfs/core";
 import type { MeterReading } from "../transfer/transfer-meter.js";
 
 const barCharsMax = 30;
@@ -32,13 +32,4 @@ export function barLine(line: {
   if (fraction === undefined || room < 5) return text.slice(0, Math.max(0, columns - 1));
   const full = Math.floor(room * fraction);
   return `${"█".repeat(full)}${"░".repeat(room - full)}  ${text}`;
-}
-
-/** `9 s`, `3 min 20 s`, `2 h 5 min`, `13 days 4 h`. */
-export function durationText(seconds: number): string {
-  const whole = Math.ceil(seconds);
-  if (whole < 60) return `${whole} s`;
-  if (whole < 3600) return `${Math.floor(whole / 60)} min ${whole % 60} s`;
-  if (whole >= 48 * 3600) return `${Math.floor(whole / 86_400)} days ${Math.floor((whole % 86_400) / 3600)} h`;
-  return `${Math.floor(whole / 3600)} h ${Math.floor((whole % 3600) / 60)} min`;
 }

@@ -1,8 +1,8 @@
 /** What stands above the tables: the cluster in three or four lines. */
 import { operationKinds } from "@quorumfs/client";
+import { durationText } from "@quorumfs/core";
 import { cut, fitted } from "../output/columns.js";
 import type { Paint } from "../output/paint.js";
-import { durationText } from "../output/progress-line.js";
 import { printable, timeText } from "../output/wording.js";
 import { bytesRateText, msText, rateText, sparkline } from "./figures-text.js";
 import type { TopData } from "./top-state.js";

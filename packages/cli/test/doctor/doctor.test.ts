@@ -12,8 +12,7 @@ import type {
   ProcessInfo,
   SyncInfo,
 } from "@quorumfs/client";
-import { examine } from "../../src/doctor/checks.js";
-import type { Facts } from "../../src/doctor/facts.js";
+import { examine, type Facts } from "@quorumfs/diagnostics";
 import { CliBench } from "../fakes/cli.js";
 import { MemoryCluster } from "../../../client/test/fakes/memory-cluster.js";
 

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "@jest/globals";
-import { durationText, progressLine } from "../../src/output/progress-line.js";
+import { durationText } from "@quorumfs/core";
+import { progressLine } from "../../src/output/progress-line.js";
 
 const mebibyte = 1024 * 1024;
 

@@ -22,3 +22,12 @@ export function parseDuration(text: string): number {
   }
   throw invalidArgument(`${JSON.stringify(text)} is not a duration; write it as 500ms, 30s, 5m or 1h30m`);
 }
+
+/** `9 s`, `3 min 20 s`, `2 h 5 min`, `13 days 4 h`. */
+export function durationText(seconds: number): string {
+  const whole = Math.ceil(seconds);
+  if (whole < 60) return `${whole} s`;
+  if (whole < 3600) return `${Math.floor(whole / 60)} min ${whole % 60} s`;
+  if (whole >= 48 * 3600) return `${Math.floor(whole / 86_400)} days ${Math.floor((whole % 86_400) / 3600)} h`;
+  return `${Math.floor(whole / 3600)} h ${Math.floor((whole % 3600) / 60)} min`;
+}

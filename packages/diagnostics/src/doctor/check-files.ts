@@ -1,9 +1,6 @@
 /** Checks of where files are and what protects them: quorums, zones, space, layout, copies that are behind or damaged. */
 import type { BucketInfo } from "@quorumfs/client";
-import { formatBytes } from "@quorumfs/core";
-import { durationText } from "../output/progress-line.js";
-import { damagedCount, repairedCount } from "../commands/scrub.js";
-import { countText } from "./count-text.js";
+import { countText, damagedCount, durationText, formatBytes, repairedCount } from "@quorumfs/core";
 import { activeNodes, type Facts } from "./facts.js";
 import { error, type Judgement, judged, warning } from "./finding.js";
 

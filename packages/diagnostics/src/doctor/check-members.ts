@@ -1,7 +1,5 @@
 /** Checks of who is there: SuperNode, DataNodes, ways to them, versions, and what they run on. */
-import { formatBytes } from "@quorumfs/core";
-import { durationText } from "../output/progress-line.js";
-import { countText } from "./count-text.js";
+import { countText, durationText, formatBytes } from "@quorumfs/core";
 import { activeNodes, type Facts, nodeName } from "./facts.js";
 import { error, type Judgement, judged, ok, warning } from "./finding.js";
 

@@ -1,0 +1,5 @@
+export { examine } from "./doctor/checks.js";
+export { type Facts, gatherFacts } from "./doctor/facts.js";
+export type { Finding, FindingLevel } from "./doctor/finding.js";
+export { summaryOf, summaryText } from "./doctor/summary.js";
+export { describePlan, evennessText, percentText } from "./plan-description.js";

@@ -1,0 +1,45 @@
+import type { LayoutPlan, NodeInfo } from "@quorumfs/client";
+import { countText, durationText, formatBytes } from "@quorumfs/core";
+
+/** A layout plan for people. The terminal and the console only differ in how they draw it. */
+export interface PlanDescription {
+  readonly summary: readonly string[];
+  readonly columns: readonly string[];
+  /** One per DataNode; none if nothing has to move. */
+  readonly rows: readonly (readonly (string | number)[])[];
+  readonly warnings: readonly string[];
+}
+
+const columns = ["NODE", "ZONE", "STATE", "PARTITIONS", "AFTER", "IN", "OUT"];
+
+export function describePlan(plan: LayoutPlan, nodes: readonly NodeInfo[]): PlanDescription {
+  const { moves, transfers, unevennessBefore, unevennessAfter, estimatedMs, warnings } = plan;
+  if (moves.length === 0) return { summary: ["nothing has to move"], columns, rows: [], warnings };
+  const bytes = transfers.reduce((sum, { bytesIn }) => sum + bytesIn, 0);
+  const summary = [
+    `${countText(moves.length, "partition")} to move, about ${formatBytes(bytes)} in about ${durationText(estimatedMs / 1000)}`,
+    `now ${evennessText(unevennessBefore)}, afterwards within ${percentText(unevennessAfter)}`,
+  ];
+  const rows = transfers.map(({ node, partitionsBefore, partitionsAfter, bytesIn, bytesOut }) => {
+    const known = nodes.find(({ id }) => id === node);
+    return [
+      node,
+      known?.zone || "-",
+      known?.state ?? "-",
+      partitionsBefore,
+      partitionsAfter,
+      bytesIn === 0 ? "-" : formatBytes(bytesIn),
+      bytesOut === 0 ? "-" : formatBytes(bytesOut),
+    ];
+  });
+  return { summary, columns, rows, warnings };
+}
+
+export function evennessText(unevenness: number): string {
+  return `every node within ${percentText(unevenness)} of its share`;
+}
+
+/** `1.2 %` */
+export function percentText(fraction: number): string {
+  return `${(fraction * 100).toFixed(1)} %`;
+}
