@@ -32,7 +32,7 @@ const processes = [
   "<rootDir>/compat/test/**/*.test.ts",
   "<rootDir>/packages/local-cluster/test/large/{damage,full-disk,hostile-chunks,transfers}.test.ts",
   "<rootDir>/packages/local-cluster/test/observe/{deploy,metrics-page,prometheus,terminal-tools,traces}.test.ts",
-  "<rootDir>/packages/local-cluster/test/processes/{addresses,command-line*,local,sdk-guide,signals}.test.ts",
+  "<rootDir>/packages/local-cluster/test/processes/{addresses,command-line*,local,machines,sdk-guide,signals}.test.ts",
   "<rootDir>/packages/local-cluster/test/{s3,security}/**/*.test.ts",
   "<rootDir>/packages/console/test/server/{binaries,stream,workload}.test.ts",
   "<rootDir>/packages/testkit/test/system/command.test.ts",

@@ -4,7 +4,6 @@ import { join } from "node:path";
 import { connect, type Login, parseLogin, type QuorumFs } from "@quorumfs/client";
 import { ServerProcess } from "./server-process.js";
 
-const dataNodes = 3;
 const readyTimeoutMs = 30_000;
 const pollMs = 50;
 
@@ -15,6 +14,8 @@ export interface BenchClusterOptions {
   readonly profile?: string | undefined;
   /** What the DataNodes are told besides. */
   readonly dataNodeArgs?: readonly string[];
+  /** How many DataNode services run; each holds every file. Default: 3. */
+  readonly replicas?: number;
   /** Everybody has to use TLS. Default: nobody does. */
   readonly tls?: boolean;
 }
@@ -47,6 +48,7 @@ export class BenchCluster implements AsyncDisposable {
     parent = tmpdir(),
     profile,
     dataNodeArgs = [],
+    replicas = 3,
     tls = false,
   }: BenchClusterOptions): Promise<BenchCluster> {
     const directory = await mkdtemp(join(parent, "quorumfs-bench-"));
@@ -58,11 +60,16 @@ export class BenchCluster implements AsyncDisposable {
       return server;
     };
     try {
-      const superNode = await start("supernode", "supernode", ["--replicas", "3", "--tls", tls ? "required" : "off"]);
+      const superNode = await start("supernode", "supernode", [
+        "--replicas",
+        String(replicas),
+        "--tls",
+        tls ? "required" : "off",
+      ]);
       const { address } = superNode;
       const token = wordAfter("join ", superNode.lines)?.split("@")[0];
       const joining = token === undefined ? ["--supernode", address] : ["--join", `${token}@${address}`];
-      const names = Array.from({ length: dataNodes }, (_, index) => `datanode-${index + 1}`);
+      const names = Array.from({ length: replicas }, (_, index) => `datanode-${index + 1}`);
       const nodes = await Promise.all(names.map((name) => start(name, "datanode", [...joining, ...dataNodeArgs])));
       const loginFile = wordAfter("login ", superNode.lines);
       const login = loginFile !== undefined && parseLogin(await readFile(loginFile, "utf8"), loginFile);
@@ -84,7 +91,7 @@ export class BenchCluster implements AsyncDisposable {
     await using client = await this.connect();
     for (const deadline = Date.now() + readyTimeoutMs; ;) {
       const { ready, condition, nodes } = await client.status();
-      if (ready && nodes.filter(({ state }) => state === "up").length === dataNodes) return;
+      if (ready && nodes.every(({ state }) => state === "up")) return;
       if (Date.now() > deadline) throw new Error(`the cluster is not ready: ${condition}`);
       await new Promise((resolve) => setTimeout(resolve, pollMs));
     }

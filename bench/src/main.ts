@@ -1,4 +1,5 @@
-/** `npm run bench -- small|large|s3|overload|state|observe|tls`: what the smallest real cluster does, and what it costs. See docs/BENCHMARKS.md. */
+/** `npm run bench -- small|large|cores|s3|overload|state|observe|tls`: what the smallest real cluster does, and what it costs. See docs/BENCHMARKS.md. */
+import { benchCores } from "./cores/cores.js";
 import { benchLarge } from "./large/large.js";
 import { benchObserve } from "./observe/observe.js";
 import { benchOverload } from "./overload/overload.js";
@@ -14,6 +15,9 @@ switch (what) {
     break;
   case "large":
     await benchLarge(args);
+    break;
+  case "cores":
+    await benchCores(args);
     break;
   case "s3":
     await benchS3(args);
@@ -33,7 +37,7 @@ switch (what) {
   case undefined:
   default:
     process.stderr.write(
-      "npm run bench -- small|large|s3|overload|state|observe|tls [options]; --help after one of them tells them\n",
+      "npm run bench -- small|large|cores|s3|overload|state|observe|tls [options]; --help after one of them tells them\n",
     );
     process.exitCode = 2;
 }

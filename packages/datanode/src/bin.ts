@@ -3,9 +3,9 @@ import { join, resolve } from "node:path";
 import { addressOf, type Log, parseBytes, parseDuration, parsePercentage, type Tracer } from "@quorumfs/core";
 import { systemClock, systemRandom, installedVersion } from "@quorumfs/platform";
 import { healthRoute, type HttpServing, allowsPlaintextDefault, metricsRoute, serveHttp } from "@quorumfs/service/http";
-import { createLog, logLevels } from "@quorumfs/service/log";
+import { createLog, logLevels, type ProcessLog } from "@quorumfs/service/log";
 import { Metrics, processMetrics } from "@quorumfs/service/metrics";
-import { processFacts, processProbe, runBinary } from "@quorumfs/service/process";
+import { processFacts, processProbe, runBinary, type Running } from "@quorumfs/service/process";
 import { openTracing } from "@quorumfs/service/tracing";
 import { type KeyRing, openContentFiles, openDiskProbe, openLmdbDisk, setStoreAside } from "@quorumfs/storage";
 import { grpcNetwork } from "@quorumfs/rpc";
@@ -13,6 +13,10 @@ import { type CertificateKeeper, certificateFiles, nodeCertificate, parseJoin } 
 import { Secret } from "@quorumfs/service/settings";
 import { type DataNodeConfig, dataNodeConfig } from "./config.js";
 import { startDataNode } from "./datanode.js";
+import { processDirectory } from "./machine/adapters/machine-directory.js";
+import type { Slot } from "./machine/adapters/node-process.js";
+import { startMachine } from "./machine/adapters/start-machine.js";
+import { parseProcesses, type ProcessesSetting } from "./machine/process-count.js";
 import { OlderData } from "./maintain/scrub/older-data.js";
 import { type EarlierRuns, type NodeRun, type RunEnd, superviseNode } from "./supervisor.js";
 import { metricsAddressFor, type MetricsSettings, metricsSettings } from "./metrics-settings.js";
@@ -22,6 +26,7 @@ import { type EncryptionSettings, openEncryption } from "./store/open-encryption
 
 interface BinaryConfig {
   readonly node: DataNodeConfig;
+  readonly processes: ProcessesSetting;
   /** Undefined: none are served. */
   readonly metrics: MetricsSettings | undefined;
   readonly insecure: boolean;
@@ -92,6 +97,18 @@ await runBinary({
       type: "string",
       default: "default",
       describe: "Zone of this node, such as its rack; copies of a file go to different zones",
+    },
+    processes: {
+      type: "string",
+      default: "",
+      defaultDescription: "as many as last time, at first 1",
+      describe: "Number of DataNode processes to run on consecutive ports, or auto for one per core",
+    },
+    machine: {
+      type: "string",
+      default: "",
+      defaultDescription: "with --processes, the host name and a random suffix",
+      describe: "Name of this machine; DataNodes with the same name never hold two copies of a file",
     },
     capacity: {
       type: "string",
@@ -166,6 +183,7 @@ await runBinary({
       "$0 --supernode s1:7000 --host 0.0.0.0 --advertise n1:7001 --zone rack-1",
       "Start a DataNode that other machines can reach",
     ],
+    ["$0 --supernode s1:7000 --host n1 --processes auto --machine n1", "Use all cores of this machine"],
   ],
   configOf: (values): BinaryConfig => ({
     node: dataNodeConfig({
@@ -176,6 +194,7 @@ await runBinary({
       nodeId: values["node-id"],
       forgiveStore: values["forgive-store"],
       zone: values.zone,
+      machine: values.machine === "" ? undefined : values.machine,
       capacityBytes: values.capacity === "" ? 0 : parseBytes(values.capacity),
       uploadLeaseMs: parseDuration(values["upload-lease"]),
       retireAfterMs: parseDuration(values["retire-after"]),
@@ -184,6 +203,7 @@ await runBinary({
       auditBytesMax: parseBytes(values["audit-size"]),
       scrubPeriodMs: values["scrub-period"] === "0" ? 0 : parseDuration(values["scrub-period"]),
     }),
+    processes: parseProcesses(values.processes),
     metrics: metricsSettings({
       host: values["metrics-host"],
       port: values["metrics-port"],
@@ -198,40 +218,68 @@ await runBinary({
     logLevel: values["log-level"],
     logFormat: values["log-format"],
   }),
-  start: async (config) => {
-    const log = createLog({
-      component: "datanode",
-      id: config.node.port,
-      directory: config.logDirectory,
-      level: config.logLevel,
-      console: config.logFormat,
-    });
-    const tracing = await openTracing({ environment: process.env, serviceName: "quorumfs-datanode", version, log });
-    const { tracer } = tracing;
-    const keyRing = await openEncryption(config.encryption, { dataDirectory: config.dataDirectory, store, log });
-    const certificate = config.insecure ? undefined : await certificateFor(config, log);
-    const page = await openMetricsPage(config.metrics, certificate, log);
-    const node = await superviseNode({
-      begin: (earlier, signal) => startRun(config, earlier, { tracer, log, signal, page, keyRing, certificate }),
-      setAside: () => setStoreAside({ dataDirectory: config.dataDirectory, store }).directory,
-      log,
-    });
-    page.status = "serving";
-    return {
-      ready: node.address,
-      ended: node.ended,
-      close: async () => {
-        page.status = "closing";
-        await node.close();
-        await certificate?.close();
-        keyRing?.close();
-        await page.serving?.close();
-        await tracing.close();
-        await log.close();
-      },
-    };
-  },
+  start: (config) =>
+    startMachine({
+      processes: config.processes,
+      machine: config.node.machine,
+      dataDirectory: config.dataDirectory,
+      configFor: (slot) => configFor(slot, config),
+      startNode,
+      openLog: () => openLog(config, `${config.node.port}-main`),
+    }),
 });
+
+/** The processes of a machine take consecutive ports and node ids. */
+function configFor({ number, count, machine }: Slot, config: BinaryConfig): BinaryConfig {
+  const { node, metrics } = config;
+  const nth = (first: number) => (first === 0 ? 0 : first + number - 1);
+  return {
+    ...config,
+    node: dataNodeConfig({
+      ...node,
+      port: nth(node.port),
+      advertise: node.advertise.replace(/\d+$/, (port) => String(nth(Number(port)))),
+      nodeId: nth(node.nodeId),
+      machine,
+      processes: count,
+    }),
+    metrics: metrics && { ...metrics, port: nth(metrics.port) },
+    dataDirectory: processDirectory(config.dataDirectory, number),
+  };
+}
+
+function openLog({ logDirectory, logLevel, logFormat }: BinaryConfig, id: string | number): ProcessLog {
+  return createLog({ component: "datanode", id, directory: logDirectory, level: logLevel, console: logFormat });
+}
+
+async function startNode(config: BinaryConfig, { number }: Slot): Promise<Running> {
+  const { port } = config.node;
+  const log = openLog(config, port === 0 && number > 1 ? `0-${number}` : port);
+  const tracing = await openTracing({ environment: process.env, serviceName: "quorumfs-datanode", version, log });
+  const { tracer } = tracing;
+  const keyRing = await openEncryption(config.encryption, { dataDirectory: config.dataDirectory, store, log });
+  const certificate = config.insecure ? undefined : await certificateFor(config, log);
+  const page = await openMetricsPage(config.metrics, certificate, log);
+  const node = await superviseNode({
+    begin: (earlier, signal) => startRun(config, earlier, { tracer, log, signal, page, keyRing, certificate }),
+    setAside: () => setStoreAside({ dataDirectory: config.dataDirectory, store }).directory,
+    log,
+  });
+  page.status = "serving";
+  return {
+    ready: node.address,
+    ended: node.ended,
+    close: async () => {
+      page.status = "closing";
+      await node.close();
+      await certificate?.close();
+      keyRing?.close();
+      await page.serving?.close();
+      await tracing.close();
+      await log.close();
+    },
+  };
+}
 
 function superNodeAddress({ supernode, join }: { readonly supernode: string; readonly join: string }): string {
   return join === "" || supernode !== superNodeDefault ? supernode : parseJoin(join).address;

@@ -1,4 +1,4 @@
-import { invalidArgument } from "@quorumfs/core";
+import { checkMachineName, invalidArgument } from "@quorumfs/core";
 import type { AdmissionLimits } from "./serve/admission/admission.js";
 import { tombstoneGraceMsDefault } from "./maintain/gc/tombstone-collector.js";
 import { ownersPerSecondDefault } from "./serve/large-files/owner-checks.js";
@@ -21,6 +21,10 @@ export interface DataNodeConfig {
   readonly forgiveStore: boolean;
   /** Where this node stands: files go to as many different zones as there are. */
   readonly zone: string;
+  /** Nodes with the same machine name never hold the same file. Undefined: this node is a machine of its own. */
+  readonly machine: string | undefined;
+  /** How many nodes were started together with this one, itself included. They share the volume and `capacityBytes`. */
+  readonly processes: number;
   /** This node's share of the files, relative to the others'; 0: the size of the volume. */
   readonly capacityBytes: number;
   /** A replica that has not answered a vote by then counts as failed for this vote. */
@@ -85,6 +89,8 @@ export function dataNodeConfig(given: Partial<DataNodeConfig> & { readonly super
     nodeId: 0,
     forgiveStore: false,
     zone: "default",
+    machine: undefined,
+    processes: 1,
     capacityBytes: 0,
     voteTimeoutMs: voteTimeoutMsDefault,
     auditKeepMs: auditKeepMsDefault,
@@ -132,6 +138,7 @@ export function dataNodeConfig(given: Partial<DataNodeConfig> & { readonly super
       `other machines cannot connect to ${config.host}; set --advertise HOST:PORT to an address that they can reach`,
     );
   }
+  if (config.machine !== undefined) checkMachineName(config.machine);
   if (!zonePattern.test(config.zone)) {
     throw invalidArgument(
       `zone ${JSON.stringify(config.zone)} is not valid; use up to 64 letters, digits, dots and hyphens`,

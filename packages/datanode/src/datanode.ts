@@ -52,6 +52,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   const isFull = () => store.chunks.isFull;
   const isBusy = () => serve.isBusy();
   const sync = () => maintain.resync.status;
+  const ownPart = (volumeBytes: number) => Math.floor(volumeBytes / config.processes);
   const follow = async () => cluster.follow();
 
   const isBucket = (name: string) => local.store.view.bucketNamed(name) !== undefined;
@@ -175,9 +176,13 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
       wantedNodeId: config.nodeId,
       address: config.advertise === "" ? listener.address : config.advertise,
       zone: config.zone,
-      capacityBytes: config.capacityBytes === 0 ? disk.space().totalBytes : config.capacityBytes,
+      ...(config.machine !== undefined && { machine: config.machine, processes: config.processes }),
+      capacityBytes: ownPart(config.capacityBytes === 0 ? disk.space().totalBytes : config.capacityBytes),
       disk,
-      load: () => serve.loadMeter.sample(),
+      load: () => {
+        const load = serve.loadMeter.sample();
+        return { ...load, diskUsedBytes: ownPart(load.diskUsedBytes), diskFreeBytes: ownPart(load.diskFreeBytes) };
+      },
       activity,
       events,
       metricsAddress: options.metricsAddress ?? "",

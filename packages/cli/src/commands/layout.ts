@@ -54,7 +54,8 @@ const plan = command({
     ["$0 layout plan --replace 2:4 -o json", "In a script"],
   ],
   async run({ values }, context) {
-    const planned = await showPlan(context, changesOf(values));
+    const nodes = await (await context.cluster()).nodes(operationOptions(context));
+    const planned = await showPlan(context, changesOf(values, nodes));
     if (values.moves && context.printer.format === "table" && planned.moves.length > 0) {
       await context.printer.one({}, `\n${movesText(planned)}`);
     }
@@ -76,9 +77,9 @@ const apply = command({
     ["$0 layout apply --yes -o json", "In a script"],
   ],
   async run({ values }, context) {
-    const changes = changesOf(values);
     const { yes, detach } = values;
     const cluster = await context.cluster();
+    const changes = changesOf(values, await cluster.nodes(operationOptions(context)));
     const { change } = await cluster.layout.show(operationOptions(context));
     if (changes.length > 0 || change?.state !== "moving") return applyChange(context, { changes, yes, detach });
     context.printer.note("quorumfs: this change is already in progress");

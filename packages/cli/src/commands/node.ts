@@ -1,9 +1,9 @@
-import { QuorumError } from "@quorumfs/core";
+import { byMachine, QuorumError } from "@quorumfs/core";
 import type { NodeChange, NodeInfo } from "@quorumfs/client";
 import { command, group } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
 import { applyChange, applyFlags, planFlag, showPlan } from "../layout/apply-change.js";
-import { nodeId } from "../layout/change-flags.js";
+import { replacementChanges, roleChanges } from "../layout/node-names.js";
 import { nodeTable } from "../output/node-table.js";
 
 const list = command({
@@ -11,15 +11,20 @@ const list = command({
   operands: "",
   shape: "",
   describe: "List DataNodes with their state, load, space and damage, and how far behind they are",
-  options: {},
+  details:
+    "A machine that runs several DataNodes gets one row. JSON has one entry for each DataNode, with its machine.",
+  options: {
+    "per-process": { type: "boolean", default: false, describe: "Show each DataNode of a machine in its own row" },
+  },
   examples: [
     ["$0 node list", "All DataNodes"],
     ["$0 node list -o json | jq '.[] | {id, sync: .load.sync}'", "In a script: which nodes are in sync"],
   ],
-  async run(_input, context) {
+  async run({ values }, context) {
     const cluster = await context.cluster();
     const nodes = await cluster.nodes(operationOptions(context));
-    if (context.printer.format === "table") return context.printer.one({}, nodeTable(nodes));
+    if (context.printer.format === "table")
+      return context.printer.one({}, nodeTable(nodes, { perProcess: values["per-process"] }));
     const rows = context.printer.rows<NodeInfo>({ line: () => "" });
     for (const node of nodes) await rows.add(node);
     await rows.end();
@@ -37,6 +42,7 @@ const lostOption = {
 } as const;
 
 const howItGoes =
+  "The name of a machine, in place of an id, stands for all its DataNodes.\n\n" +
   "Shows what would move, asks for confirmation, and follows the change. Ctrl-C only stops following it: see it again with\n" +
   "quorumfs layout show --follow, or stop the change with quorumfs layout stop.";
 
@@ -55,10 +61,11 @@ const drain = command({
   examples: [
     ["$0 node drain 3 --plan", "See what would move, and how long it would take"],
     ["$0 node drain 3", "Before maintenance that takes days"],
+    ["$0 node drain n1", "Drain all DataNodes of the machine n1"],
     ["$0 node activate 3", "Give it its share again"],
   ],
   run: ({ operands, values }, context) =>
-    change(context, { ...values, changes: operands.map((id) => ({ node: nodeId(id), role: "draining" })) }),
+    change(context, { ...values, changesFor: (nodes) => roleChanges(operands, "draining", nodes) }),
 });
 
 const activate = command({
@@ -70,7 +77,7 @@ const activate = command({
   options: changeOptions,
   examples: [["$0 node activate 3", "After the maintenance of node 3"]],
   run: ({ operands, values }, context) =>
-    change(context, { ...values, changes: operands.map((id) => ({ node: nodeId(id), role: "active" })) }),
+    change(context, { ...values, changesFor: (nodes) => roleChanges(operands, "active", nodes) }),
 });
 
 const remove = command({
@@ -87,7 +94,7 @@ const remove = command({
   run: ({ operands, values }, context) =>
     change(context, {
       ...values,
-      changes: operands.map((id) => ({ node: nodeId(id), role: values.lost ? "lost" : "leaving" })),
+      changesFor: (nodes) => roleChanges(operands, values.lost ? "lost" : "leaving", nodes),
     }),
 });
 
@@ -103,27 +110,37 @@ const replace = command({
   examples: [
     ["$0 node replace 2 4", "Node 4 takes the place of node 2, which may be up or down"],
     ["$0 node replace 2 4 --lost", "The same, when node 2 will never come back"],
+    ["$0 node replace n1 n4", "Machine n4 takes the place of n1; their numbers of processes may differ"],
   ],
   run: ({ operands: [old = "", replacement = ""], values }, context) =>
     change(context, {
       ...values,
-      changes: [{ node: nodeId(old), role: values.lost ? "lost" : "leaving", replacedBy: nodeId(replacement) }],
+      changesFor: (nodes) => replacementChanges({ old, replacement, role: values.lost ? "lost" : "leaving" }, nodes),
     }),
 });
 
 async function change(
   context: Context,
   request: {
-    readonly changes: readonly NodeChange[];
+    readonly changesFor: (nodes: readonly NodeInfo[]) => readonly NodeChange[];
     readonly plan: boolean;
     readonly yes: boolean;
     readonly detach: boolean;
   },
 ): Promise<void> {
-  const { changes, plan, yes, detach } = request;
+  const { changesFor, plan, yes, detach } = request;
   const cluster = await context.cluster();
   const nodes = await cluster.nodes(operationOptions(context));
+  const changes = changesFor(nodes);
   checkNodes(changes, nodes);
+  for (const siblings of byMachine(nodes)) {
+    const named = siblings.filter(({ id }) => changes.some(({ node }) => node === id)).length;
+    if (named === 0 || named === siblings.length) continue;
+    context.printer.note(
+      `quorumfs: this changes only ${named} of the ${siblings.length} DataNodes of machine ${siblings[0].machine}; ` +
+        "name the machine to change all of them",
+    );
+  }
   for (const { node, role } of changes) {
     if (role !== "leaving" || nodes.find(({ id }) => id === node)?.state !== "down") continue;
     context.printer.note(

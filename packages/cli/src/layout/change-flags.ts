@@ -1,7 +1,8 @@
 import { invalidArgument } from "@quorumfs/core";
-import type { NodeChange } from "@quorumfs/client";
+import type { NodeChange, NodeInfo } from "@quorumfs/client";
 import type { Settings } from "@quorumfs/service/settings";
 import type { InferredOptionTypes } from "yargs";
+import { replacementChanges, roleChanges } from "./node-names.js";
 
 /** What a change of the layout is made of, on the command line. */
 export const changeFlags = {
@@ -32,32 +33,32 @@ export const changeFlags = {
   replace: {
     type: "string",
     array: true,
-    describe: "OLD:NEW: move everything from DataNode OLD to NEW, and remove OLD from the cluster",
+    describe: "OLD:NEW: move everything from DataNode or machine OLD to NEW, and remove OLD from the cluster",
     requiresArg: true,
   },
 } satisfies Settings;
 
 /** @throws QuorumError `invalid_argument` */
-export function changesOf(values: InferredOptionTypes<typeof changeFlags>): readonly NodeChange[] {
-  const { drain = [], activate = [], remove = [], lost = [], replace = [] } = values;
-  const replacements = replace.map((text) => {
-    const [, old = "", replacement = ""] = /^(\d+):(\d+)$/.exec(text) ?? [];
-    if (old === "")
-      throw invalidArgument(`--replace must be OLD:NEW, the ids of two DataNodes; got ${JSON.stringify(text)}`);
-    return { node: nodeId(old), replacedBy: nodeId(replacement) };
+export function changesOf(
+  values: InferredOptionTypes<typeof changeFlags>,
+  nodes: readonly NodeInfo[],
+): readonly NodeChange[] {
+  const { drain = [], activate = [], remove = [], replace = [] } = values;
+  const lost = roleChanges(values.lost ?? [], "lost", nodes);
+  const replacements = replace.flatMap((text) => {
+    const [, old = "", replacement = ""] = /^([^:]+):([^:]+)$/.exec(text) ?? [];
+    if (old === "") {
+      throw invalidArgument(`--replace must be OLD:NEW, two DataNodes or machines; got ${JSON.stringify(text)}`);
+    }
+    return replacementChanges({ old, replacement, role: "leaving" }, nodes);
   });
-  // Lost and replaced: the one says how it left, the other who takes over.
-  const lostOnly = lost.filter((id) => !replacements.some(({ node }) => node === nodeId(id)));
   return onlyOnce([
-    ...drain.map((id) => ({ node: nodeId(id), role: "draining" as const })),
-    ...activate.map((id) => ({ node: nodeId(id), role: "active" as const })),
-    ...remove.map((id) => ({ node: nodeId(id), role: "leaving" as const })),
-    ...lostOnly.map((id) => ({ node: nodeId(id), role: "lost" as const })),
-    ...replacements.map(({ node, replacedBy }) => ({
-      node,
-      role: lost.includes(node) ? ("lost" as const) : ("leaving" as const),
-      replacedBy,
-    })),
+    ...roleChanges(drain, "draining", nodes),
+    ...roleChanges(activate, "active", nodes),
+    ...roleChanges(remove, "leaving", nodes),
+    // A node can be both: --lost says how it left, --replace who takes over.
+    ...lost.filter((change) => !replacements.some(({ node }) => node === change.node)),
+    ...replacements.map((change) => ({ ...change, ...lost.find(({ node }) => node === change.node) })),
   ]);
 }
 
@@ -68,11 +69,4 @@ function onlyOnce(changes: readonly NodeChange[]): readonly NodeChange[] {
     seen.add(node);
   }
   return changes;
-}
-
-/** @throws QuorumError `invalid_argument` */
-export function nodeId(text: string | number): number {
-  const id = Number(text);
-  if (Number.isInteger(id) && id >= 1 && id <= 0xffff_ffff) return id;
-  throw invalidArgument(`${JSON.stringify(text)} is not the id of a DataNode, a whole number; see quorumfs node list`);
 }

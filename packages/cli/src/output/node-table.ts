@@ -1,32 +1,65 @@
 /** DataNodes in tables. */
 import type { NodeInfo, NodeLoadInfo, SyncInfo } from "@quorumfs/client";
-import { damagedCount, durationText, formatBytes, repairedCount } from "@quorumfs/core";
+import { byMachine, damagedCount, durationText, formatBytes, repairedCount } from "@quorumfs/core";
 import { tableText } from "./table.js";
+import { totalLoad } from "./total-load.js";
 import { timeText } from "./wording.js";
 
-/** What the nodes are and do, and below it what they store and what they lack. */
-export function nodeTable(nodes: readonly NodeInfo[]): string {
-  if (nodes.length === 0) return "no DataNodes have joined";
+/** A machine, or a single DataNode. */
+interface Row {
+  readonly name: string | number;
+  readonly nodes: readonly [NodeInfo, ...NodeInfo[]];
+}
+
+/** What the nodes are and do, and below it what they store and what they lack. By default a machine gets one row. */
+export function nodeTable(all: readonly NodeInfo[], { perProcess = false } = {}): string {
+  if (all.length === 0) return "no DataNodes have joined";
+  const rows = byMachine(all).flatMap((nodes): Row[] =>
+    perProcess
+      ? nodes.map((node) => ({ name: node.id, nodes: [node] }))
+      : [{ name: nodes[0].machine ?? nodes[0].id, nodes }],
+  );
+  const ifMachines = (cell: string) => (all.some(({ machine }) => machine !== undefined) ? [cell] : []);
   const activity = tableText(
-    ["NODE", "ADDRESS", "ZONE", "ROLE", "STATE", "SINCE", "OPS/S", "CPU", "LAG", "MEMORY"],
-    nodes.map((node) => [
-      node.id,
-      node.address,
-      node.zone || "-",
-      node.role,
-      node.state,
-      timeText(node.stateSince),
-      ...activityCells(loadOf(node)),
+    [
+      "NODE",
+      ...ifMachines(perProcess ? "MACHINE" : "IDS"),
+      "ADDRESS",
+      "ZONE",
+      "ROLE",
+      "STATE",
+      "SINCE",
+      "OPS/S",
+      "CPU",
+      "LAG",
+      "MEMORY",
+    ],
+    rows.map(({ name, nodes }) => [
+      name,
+      ...ifMachines(perProcess ? (nodes[0].machine ?? "-") : nodes.map(({ id }) => id).join(",")),
+      nodes[0].address,
+      nodes[0].zone || "-",
+      summary(nodes.map(({ role }) => role)),
+      summary(nodes.map(({ state }) => state)),
+      timeText(nodes.map(({ stateSince }) => stateSince).reduce((a, b) => (a > b ? a : b))),
+      ...activityCells(loadOf(nodes)),
     ]),
   );
-  return `${activity}\n\n${spaceTable(nodes)}\n\n${syncTable(nodes)}`;
+  return `${activity}\n\n${spaceTable(rows)}\n\n${syncTable(rows)}`;
+}
+
+/** `up` if all agree, otherwise `3 up, 1 down`. */
+function summary(words: readonly string[]): string {
+  const distinct = [...new Set(words)];
+  const counted = (word: string) => `${words.filter((one) => one === word).length} ${word}`;
+  return (distinct.length === 1 ? distinct : distinct.map(counted)).join(", ");
 }
 
 /** Who lacks what the other replicas have, and who takes over or gives away partitions. */
-function syncTable(nodes: readonly NodeInfo[]): string {
+function syncTable(rows: readonly Row[]): string {
   return tableText(
     ["NODE", "SYNC", "BEHIND", "LEFT", "JOINING", "LEAVING", "LAST IN SYNC", "BLOCKED BY"],
-    nodes.map((node) => [node.id, ...syncCells(loadOf(node)?.sync)]),
+    rows.map(({ name, nodes }) => [name, ...syncCells(loadOf(nodes)?.sync)]),
   );
 }
 
@@ -67,20 +100,19 @@ const spaceHeads = [
   "REPAIRED",
 ];
 
-function spaceTable(nodes: readonly NodeInfo[]): string {
-  const known = nodes.flatMap((node) => loadOf(node) ?? []);
+function spaceTable(rows: readonly Row[]): string {
   return tableText(
     ["NODE", ...spaceHeads],
     [
-      ...nodes.map((node) => [node.id, ...spaceCells(loadOf(node))]),
-      ["all", ...spaceCells(known.length === 0 ? undefined : known.reduce<Space>(sum, nothing))],
+      ...rows.map(({ name, nodes }) => [name, ...spaceCells(loadOf(nodes))]),
+      ["all", ...spaceCells(loadOf(rows.flatMap(({ nodes }) => nodes)))],
     ],
   );
 }
 
 /** The last word of a node that is gone says nothing about now. */
-function loadOf({ load, state }: NodeInfo): NodeLoadInfo | undefined {
-  return state === "down" ? undefined : load;
+function loadOf(nodes: readonly NodeInfo[]): NodeLoadInfo | undefined {
+  return totalLoad(nodes.flatMap(({ load, state }) => (load && state !== "down" ? [load] : [])));
 }
 
 function activityCells(load: NodeLoadInfo | undefined): readonly string[] {
@@ -93,20 +125,7 @@ function activityCells(load: NodeLoadInfo | undefined): readonly string[] {
   ];
 }
 
-type Space = Pick<
-  NodeLoadInfo,
-  | "records"
-  | "chunks"
-  | "chunkBytes"
-  | "diskUsedBytes"
-  | "diskFreeBytes"
-  | "reclaimableBytes"
-  | "uploadingBytes"
-  | "full"
-  | "damage"
->;
-
-function spaceCells(space: Space | undefined): readonly string[] {
+function spaceCells(space: NodeLoadInfo | undefined): readonly string[] {
   if (!space) return spaceHeads.map(() => "-");
   return [
     String(space.records),
@@ -120,35 +139,4 @@ function spaceCells(space: Space | undefined): readonly string[] {
     String(damagedCount(space.damage)),
     String(repairedCount(space.damage)),
   ];
-}
-
-const nothing: Space = {
-  records: 0,
-  chunks: 0,
-  chunkBytes: 0,
-  diskUsedBytes: 0,
-  diskFreeBytes: 0,
-  reclaimableBytes: 0,
-  uploadingBytes: 0,
-  full: false,
-  damage: { recordsDamaged: 0, recordsRepaired: 0, chunksDamaged: 0, chunksRepaired: 0 },
-};
-
-function sum(a: Space, b: Space): Space {
-  return {
-    records: a.records + b.records,
-    chunks: a.chunks + b.chunks,
-    chunkBytes: a.chunkBytes + b.chunkBytes,
-    diskUsedBytes: a.diskUsedBytes + b.diskUsedBytes,
-    diskFreeBytes: a.diskFreeBytes + b.diskFreeBytes,
-    reclaimableBytes: a.reclaimableBytes + b.reclaimableBytes,
-    uploadingBytes: a.uploadingBytes + b.uploadingBytes,
-    full: a.full || b.full,
-    damage: {
-      recordsDamaged: a.damage.recordsDamaged + b.damage.recordsDamaged,
-      recordsRepaired: a.damage.recordsRepaired + b.damage.recordsRepaired,
-      chunksDamaged: a.damage.chunksDamaged + b.damage.chunksDamaged,
-      chunksRepaired: a.damage.chunksRepaired + b.damage.chunksRepaired,
-    },
-  };
 }

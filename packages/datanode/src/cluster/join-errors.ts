@@ -20,6 +20,12 @@ export function foreign(cause: QuorumError, address: string): QuorumError {
   });
 }
 
+/** The SuperNode has ignored the machine's name, so it could put all replicas of a file there. */
+export function machinesUnsupported(): QuorumError {
+  const message = "the SuperNode's release does not support --processes or --machine; upgrade the SuperNode first";
+  return new QuorumError({ code: "precondition_failed", message });
+}
+
 /** In an earlier run. */
 export function refusedBefore(storeFault: FinalFault): QuorumError {
   const why =

@@ -9,7 +9,7 @@ import { ClusterWatch, type ClusterWatchOptions } from "./cluster-watch.js";
 import { fileRules } from "./file-rules.js";
 import { Heartbeats, type HeartbeatsOptions } from "./heartbeats.js";
 import { type Identity, isFinalFault, rememberMember } from "./identity.js";
-import { foreign, isFinal, refusedBefore, stopped } from "./join-errors.js";
+import { foreign, isFinal, machinesUnsupported, refusedBefore, stopped } from "./join-errors.js";
 import type { LocalNode } from "./local-node.js";
 import { Refusals, type RefusalsOptions } from "./refusals.js";
 import { superNodeRetry, type SuperNode } from "./super-node.js";
@@ -37,6 +37,8 @@ export interface MembershipOptions
   /** host:port under which others reach this node. */
   readonly address: string;
   readonly zone: string;
+  readonly machine?: string;
+  readonly processes?: number;
   readonly capacityBytes: number;
   readonly disk: Disk;
   readonly clock: Clock;
@@ -159,6 +161,8 @@ export class Membership {
         storeId,
         address: rest.address,
         zone: rest.zone,
+        machine: rest.machine,
+        processes: rest.processes,
         capacityBytes: rest.capacityBytes,
         incarnation: self.incarnation,
         layout: store.view.layoutNumber,
@@ -182,6 +186,8 @@ export class Membership {
         message: `this is node ${member.nodeId} of cluster ${member.clusterId}, but the SuperNode took it for node ${given.nodeId} of cluster ${given.clusterId}`,
       });
     }
+    const listed = joined.cluster?.nodes.find(({ id }) => id === joined.nodeId);
+    if (rest.machine !== undefined && listed?.machine === undefined) throw machinesUnsupported();
     await store.install(joined.cluster);
     this.#joined = true;
     this.#refusals.taken();

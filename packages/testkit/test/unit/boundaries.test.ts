@@ -38,6 +38,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
 // them together, and is imported by none.
 const parts: Readonly<Record<string, Readonly<Record<string, readonly string[]>>>> = {
   datanode: {
+    machine: [],
     observe: [],
     store: ["observe"],
     cluster: ["observe", "store"],

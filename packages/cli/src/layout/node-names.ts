@@ -1,0 +1,38 @@
+/** Commands name a single DataNode by its id, and all DataNodes of a machine by the machine's name. */
+import { invalidArgument } from "@quorumfs/core";
+import type { NodeChange, NodeInfo } from "@quorumfs/client";
+
+/** @throws QuorumError `invalid_argument` */
+function idsOf(name: string | number, nodes: readonly NodeInfo[]): readonly number[] {
+  const onMachine = nodes.filter(({ machine }) => machine === name);
+  if (onMachine.length > 0) return onMachine.map(({ id }) => id);
+  const id = Number(name);
+  if (Number.isInteger(id) && id >= 1 && id <= 0xffff_ffff) return [id];
+  throw invalidArgument(
+    `${JSON.stringify(name)} is not the id of a DataNode or the name of a machine; see quorumfs node list`,
+  );
+}
+
+/** @throws QuorumError `invalid_argument` */
+export function roleChanges(
+  names: readonly (string | number)[],
+  role: NodeChange["role"],
+  nodes: readonly NodeInfo[],
+): readonly NodeChange[] {
+  return names.flatMap((name) => idsOf(name, nodes)).map((node) => ({ node, role }));
+}
+
+/**
+ * Gives each old node a successor. If the two machines differ in size, the plan evens out the new one.
+ *
+ * @throws QuorumError `invalid_argument`
+ */
+export function replacementChanges(
+  { old, replacement, role }: { readonly old: string; readonly replacement: string; readonly role: NodeChange["role"] },
+  nodes: readonly NodeInfo[],
+): readonly NodeChange[] {
+  const leaving = idsOf(old, nodes);
+  return idsOf(replacement, nodes).flatMap((replacedBy, turn, successors) =>
+    leaving.filter((_, index) => index % successors.length === turn).map((node) => ({ node, role, replacedBy })),
+  );
+}
