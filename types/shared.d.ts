@@ -91,6 +91,8 @@ interface ErrorDetails {
   readonly currentVersion?: number;
   /** The id under which client, coordinator and replicas logged the operation. */
   readonly requestId?: string;
+  /** A watch cannot resume from its cursor, for `precondition_failed`. */
+  readonly cursorExpired?: boolean;
   /** When a DataNode may not join with the store that it has. */
   readonly storeFault?: StoreFault;
   /**
@@ -204,6 +206,10 @@ declare const eventKinds: {
   readonly "bucket.deleted": {
     readonly severity: "info";
     readonly meaning: "A bucket was deleted.";
+  };
+  readonly "bucket.feed-changed": {
+    readonly severity: "info";
+    readonly meaning: "The change feed of a bucket was turned on or off, or got another retention.";
   };
   readonly "bucket.audit-changed": {
     readonly severity: "warning";
@@ -1001,6 +1007,19 @@ interface StateOptions extends OperationOptions {
   /** No files, only {@link StateQuery.summary}: several times faster. Does not go with `limit`. */
   readonly totalsOnly?: boolean;
 }
+interface WatchCursorOptions extends OperationOptions {
+  /** Only paths that begin with this. Default: the whole bucket. */
+  readonly prefix?: string | undefined;
+}
+/** `timeoutMs` limits how long an outage may last. By default there is no limit, or 30 s with `follow: false`. */
+interface WatchOptions extends WatchCursorOptions {
+  /** A cursor from `watchCursor`, a change or a batch. Default: the moment at which the loop begins. */
+  readonly since?: string | undefined;
+  /** False: the loop ends once it has caught up. Default: it waits for further changes. */
+  readonly follow?: boolean | undefined;
+  /** Called with each failure after which the watch tries again. */
+  readonly onRetry?: ((error: QuorumError) => void) | undefined;
+}
 /** Who may do what: a name, rules, and the pairs of access key and secret that clients sign with. */
 interface AccessKeyInfo {
   readonly name: string;
@@ -1455,6 +1474,8 @@ interface BucketInfo {
   readonly createdAt: WallDate;
   /** What the audit log records; unlike the rest, it can be changed. */
   readonly audit: AuditSetting;
+  /** How long its change feed keeps changes; 0 if the feed was turned off. Absent until the bucket is first watched. */
+  readonly feedKeepMs?: number;
 }
 interface ClusterStatus {
   readonly clusterId: string;
@@ -1699,6 +1720,30 @@ interface ChunkHolder {
   /** Why the node did not say; undefined: it did. */
   readonly failure: string | undefined;
 }
+/** A file was created or overwritten, or got other attributes. */
+interface PutChange extends FileInfo {
+  readonly type: "put";
+  /** Once this change and all before it are handled, a watch can resume here. */
+  readonly cursor: string;
+}
+/** A file no longer exists. Version and time are those of the delete. */
+interface DeleteChange extends Pick<PutChange, "name" | "bucket" | "path" | "version" | "modifiedAt" | "cursor"> {
+  readonly type: "delete";
+}
+type FileChange = PutChange | DeleteChange;
+interface ChangeBatch {
+  /** At most one for each file, so they can be handled in parallel. May be empty. */
+  readonly changes: readonly FileChange[];
+  /** Once this batch and all before it are handled, a watch can resume here. */
+  readonly cursor: string;
+  /** Every write that was acknowledged before this batch was requested has now been reported. */
+  readonly caughtUp: boolean;
+}
+/** Changes one by one, or in batches. Nothing happens until a loop begins; leaving the loop ends the watch. */
+interface Watch extends AsyncIterable<FileChange> {
+  /** The first batch comes at once. While nothing changes, an empty one comes every two seconds. */
+  batches(): AsyncIterable<ChangeBatch>;
+}
 /** One line of a listing. */
 type ListEntry =
   | ({
@@ -1817,6 +1862,23 @@ interface QuorumFs extends AsyncDisposable {
    * @throws QuorumError from the loop: `not_found` (no such bucket), `invalid_argument`, `quorum_unavailable`, ...
    */
   list(bucket: string, options?: ListOptions): AsyncIterable<ListEntry>;
+  /**
+   * Reports files as they are written and deleted. Each changed file is reported at least once, in the state that it
+   * has by then: versions in between may be skipped, but an older state never follows a newer one. The watch carries on
+   * through failures of nodes and layout changes. It needs the right `list`.
+   *
+   * The first watch of a bucket turns its change feed on, which keeps changes for 7 days (see `buckets.setFeed`).
+   *
+   * @throws QuorumError from the loop: `precondition_failed` if the cursor has expired (see `isCursorExpired`) or the
+   *   feed was turned off; `not_found`, `invalid_argument`, `permission_denied`; `cancelled` by `signal` or `close()`
+   */
+  watch(bucket: string, options?: WatchOptions): Watch;
+  /**
+   * A cursor for the present moment. To mirror a bucket, take a cursor, list the bucket, then watch from the cursor.
+   *
+   * @throws QuorumError as `watch`; `unavailable`, `quorum_unavailable`
+   */
+  watchCursor(bucket: string, options?: WatchCursorOptions): Promise<string>;
   /** The DataNodes, by id, as the SuperNode sees them now. */
   nodes(options?: OperationOptions): Promise<readonly NodeInfo[]>;
   status(options?: OperationOptions): Promise<ClusterStatus>;
@@ -1976,6 +2038,13 @@ interface Buckets {
    * @throws QuorumError `not_found`, `permission_denied` without the right `operate`: who administers a bucket cannot stop its audit
    */
   setAudit(name: string, setting: AuditSetting, options?: OperationOptions): Promise<BucketInfo>;
+  /**
+   * Turns a bucket's change feed on and sets how long it keeps changes, or turns it off.
+   *
+   * @param keepMs 1 second to 365 days. 0 turns the feed off: all cursors expire, and a watch does not turn it on again.
+   * @throws QuorumError `invalid_argument`, `not_found`, `permission_denied` without the right `admin`
+   */
+  setFeed(name: string, keepMs: number, options?: OperationOptions): Promise<BucketInfo>;
   /** @throws QuorumError `not_found` */
   info(name: string, options?: OperationOptions): Promise<BucketInfo>;
   /** @throws QuorumError `not_found`, `precondition_failed` unless it is empty and every DataNode is up */
@@ -2042,6 +2111,8 @@ declare function loginPath(endpoint: string): string;
 declare function storeLogin(login: Login): Promise<readonly string[]>;
 /** @returns whether there was one */
 declare function removeLogin(endpoint: string): Promise<boolean>;
+/** Whether a watch failed because it cannot resume from its cursor, so that a full pass over the bucket is needed. */
+declare function isCursorExpired(error: unknown): boolean;
 type Json<Value> = Value extends undefined
   ? null
   : Value extends string | number | boolean
@@ -2080,6 +2151,7 @@ export {
   type BucketActivity,
   type BucketInfo,
   type Buckets,
+  type ChangeBatch,
   type Checkup,
   type ChunkHolder,
   Clock,
@@ -2093,6 +2165,7 @@ export {
   type CreateAccessKeyOptions,
   type CreateBucketOptions,
   type DamageInfo,
+  type DeleteChange,
   type DeleteOptions,
   type DeleteResult,
   type DurabilityClass,
@@ -2105,6 +2178,7 @@ export {
   type ExplainVerdict,
   type ExplainedVersion,
   type Explanation,
+  type FileChange,
   type FileContent,
   type FileInfo,
   type FileState,
@@ -2149,6 +2223,7 @@ export {
   type ProbeDisksOptions,
   type ProcessInfo,
   type ProgressOptions,
+  type PutChange,
   type PutOptions,
   type PutResult,
   QuorumError,
@@ -2187,11 +2262,15 @@ export {
   type ValidityOptions,
   type VoteInfo,
   type WantedAttributes,
+  type Watch,
+  type WatchCursorOptions,
   type WatchEventsOptions,
+  type WatchOptions,
   connect,
   eventKinds,
   formatLogin,
   hasEnded,
+  isCursorExpired,
   logIn,
   loginPath,
   operationKinds,

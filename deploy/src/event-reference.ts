@@ -23,6 +23,7 @@ const advice: Readonly<Record<EventKind, string>> = {
   "layout.replacing": "Repair the machine if you need it; other nodes are taking over its files.",
   "bucket.created": "",
   "bucket.deleted": "",
+  "bucket.feed-changed": "Nothing. If the feed was turned off, its readers have to start over.",
   "bucket.audit-changed": "Check that whoever it names was meant to do it.",
   "key.created": "",
   "key.disabled": "",

@@ -1,3 +1,4 @@
+import { setMaxListeners } from "node:events";
 import {
   checkBucketName,
   checkPrefix,
@@ -25,6 +26,9 @@ import type { NodeInfo } from "./model/node.js";
 import type { StateQuery } from "./model/file-state.js";
 import type { ClusterEvent, EventPage } from "./model/event.js";
 import { listEvents, watchEvents } from "./admin/events.js";
+import type { FeedContext } from "./feed/feed-calls.js";
+import { currentCursor, watchChanges } from "./feed/watch.js";
+import type { Watch } from "./model/change.js";
 import { explainFile } from "./files/explain.js";
 import type { Explanation } from "./model/explanation.js";
 import { expect, FileCalls } from "./files/file-calls.js";
@@ -56,7 +60,9 @@ import type {
   SetAttributesOptions,
   StateOptions,
   TraceOptions,
+  WatchCursorOptions,
   WatchEventsOptions,
+  WatchOptions,
 } from "./options.js";
 import { callWith, checkTimeout } from "./operation/call-options.js";
 import type { Buckets, Checkup, Layout, QuorumFs, Scrub, Uploads } from "./quorumfs.js";
@@ -104,6 +110,8 @@ export class Client implements QuorumFs {
   readonly #deps: OperationDeps;
   readonly #calls: FileCalls;
   readonly #transfers: Transfers;
+  readonly #feed: FeedContext;
+  readonly #closed = new AbortController();
   #closing: Promise<void> | undefined;
 
   constructor(options: ClientOptions) {
@@ -137,6 +145,8 @@ export class Client implements QuorumFs {
     const view = (): ClusterView => this.#view();
     this.#calls = new FileCalls({ deps: this.#deps, seen: new SeenVersions(), view });
     this.#transfers = new Transfers({ deps: this.#deps, calls: this.#calls, view });
+    setMaxListeners(0, this.#closed.signal);
+    this.#feed = { clock, random, dataNodes, view, control: this.#control, closed: this.#closed.signal };
     this.buckets = bucketsOf(this.#control, () => this.#watch.view);
     this.uploads = this.#transfers.uploads;
     this.layout = layoutOf({ control: this.#control, clock, random });
@@ -246,6 +256,14 @@ export class Client implements QuorumFs {
     for await (const page of pagesAhead(fetch, checkPrefix(options.after ?? ""))) yield* entriesOf(bucket, page);
   }
 
+  watch(bucket: string, options: WatchOptions = {}): Watch {
+    return watchChanges(this.#feed, bucket, options);
+  }
+
+  watchCursor(bucket: string, options: WatchCursorOptions = {}): Promise<string> {
+    return currentCursor(this.#feed, bucket, options);
+  }
+
   async nodes(options: OperationOptions = {}): Promise<readonly NodeInfo[]> {
     const { nodes } = await this.#control.ask(AdminServiceService.listNodes, {}, callWith(options));
     return nodes.map(toNodeInfo).sort((a, b) => a.id - b.id);
@@ -301,6 +319,7 @@ export class Client implements QuorumFs {
   }
 
   async #close(): Promise<void> {
+    this.#closed.abort();
     this.#transfers.close();
     this.#deps.dataNodes.close();
     for (const operation of [...this.#deps.pausing]) operation.close();

@@ -1,4 +1,4 @@
-import type { EventSeverity } from "@quorumfs/core";
+import type { EventSeverity, QuorumError } from "@quorumfs/core";
 import type { AuditSetting } from "./model/audit.js";
 import type { FileContent } from "./model/file.js";
 import type { UploadedPart } from "./model/uploaded-part.js";
@@ -288,4 +288,19 @@ export interface StateOptions extends OperationOptions {
   readonly limit?: number;
   /** No files, only {@link StateQuery.summary}: several times faster. Does not go with `limit`. */
   readonly totalsOnly?: boolean;
+}
+
+export interface WatchCursorOptions extends OperationOptions {
+  /** Only paths that begin with this. Default: the whole bucket. */
+  readonly prefix?: string | undefined;
+}
+
+/** `timeoutMs` limits how long an outage may last. By default there is no limit, or 30 s with `follow: false`. */
+export interface WatchOptions extends WatchCursorOptions {
+  /** A cursor from `watchCursor`, a change or a batch. Default: the moment at which the loop begins. */
+  readonly since?: string | undefined;
+  /** False: the loop ends once it has caught up. Default: it waits for further changes. */
+  readonly follow?: boolean | undefined;
+  /** Called with each failure after which the watch tries again. */
+  readonly onRetry?: ((error: QuorumError) => void) | undefined;
 }

@@ -13,6 +13,7 @@ import type { ClusterEvent, EventPage } from "./model/event.js";
 import type { LayoutChange, LayoutInfo, LayoutPlan, NodeChange, PartitionInfo } from "./model/layout.js";
 import type { Explanation } from "./model/explanation.js";
 import type { DeleteResult, FileContent, GetResult, PutResult, ReadResult, StatResult } from "./model/file.js";
+import type { Watch } from "./model/change.js";
 import type { ListEntry } from "./model/list-entry.js";
 import type { UploadedPart } from "./model/uploaded-part.js";
 import type {
@@ -38,7 +39,9 @@ import type {
   StartScrubOptions,
   StateOptions,
   UploadPartOptions,
+  WatchCursorOptions,
   WatchEventsOptions,
+  WatchOptions,
 } from "./options.js";
 
 /**
@@ -158,6 +161,25 @@ export interface QuorumFs extends AsyncDisposable {
    * @throws QuorumError from the loop: `not_found` (no such bucket), `invalid_argument`, `quorum_unavailable`, ...
    */
   list(bucket: string, options?: ListOptions): AsyncIterable<ListEntry>;
+
+  /**
+   * Reports files as they are written and deleted. Each changed file is reported at least once, in the state that it
+   * has by then: versions in between may be skipped, but an older state never follows a newer one. The watch carries on
+   * through failures of nodes and layout changes. It needs the right `list`.
+   *
+   * The first watch of a bucket turns its change feed on, which keeps changes for 7 days (see `buckets.setFeed`).
+   *
+   * @throws QuorumError from the loop: `precondition_failed` if the cursor has expired (see `isCursorExpired`) or the
+   *   feed was turned off; `not_found`, `invalid_argument`, `permission_denied`; `cancelled` by `signal` or `close()`
+   */
+  watch(bucket: string, options?: WatchOptions): Watch;
+
+  /**
+   * A cursor for the present moment. To mirror a bucket, take a cursor, list the bucket, then watch from the cursor.
+   *
+   * @throws QuorumError as `watch`; `unavailable`, `quorum_unavailable`
+   */
+  watchCursor(bucket: string, options?: WatchCursorOptions): Promise<string>;
 
   /** The DataNodes, by id, as the SuperNode sees them now. */
   nodes(options?: OperationOptions): Promise<readonly NodeInfo[]>;
@@ -341,6 +363,13 @@ export interface Buckets {
    * @throws QuorumError `not_found`, `permission_denied` without the right `operate`: who administers a bucket cannot stop its audit
    */
   setAudit(name: string, setting: AuditSetting, options?: OperationOptions): Promise<BucketInfo>;
+  /**
+   * Turns a bucket's change feed on and sets how long it keeps changes, or turns it off.
+   *
+   * @param keepMs 1 second to 365 days. 0 turns the feed off: all cursors expire, and a watch does not turn it on again.
+   * @throws QuorumError `invalid_argument`, `not_found`, `permission_denied` without the right `admin`
+   */
+  setFeed(name: string, keepMs: number, options?: OperationOptions): Promise<BucketInfo>;
   /** @throws QuorumError `not_found` */
   info(name: string, options?: OperationOptions): Promise<BucketInfo>;
   /** @throws QuorumError `not_found`, `precondition_failed` unless it is empty and every DataNode is up */

@@ -45,6 +45,8 @@ export interface ErrorDetails {
   readonly currentVersion?: number;
   /** The id under which client, coordinator and replicas logged the operation. */
   readonly requestId?: string;
+  /** A watch cannot resume from its cursor, for `precondition_failed`. */
+  readonly cursorExpired?: boolean;
   /** When a DataNode may not join with the store that it has. */
   readonly storeFault?: StoreFault;
   /**

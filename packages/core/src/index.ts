@@ -31,6 +31,7 @@ export * from "./explain/verdict.js";
 export * from "./explain/words.js";
 export * from "./file/attributes.js";
 export * from "./file/bucket-name.js";
+export * from "./file/feed-retention.js";
 export * from "./file/path.js";
 export * from "./file/path-column.js";
 export * from "./flow/back-off.js";

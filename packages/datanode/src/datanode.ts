@@ -14,8 +14,10 @@ import { Observability } from "./observe/observe.js";
 import { noteAuditChanges } from "./serve/audit/audit-changes.js";
 import { FileAudit } from "./serve/audit/file-audit.js";
 import { holdsChunk } from "./serve/chunks/chunk-routes.js";
+import { Feed } from "./serve/feed/feed.js";
 import { Serving } from "./serve/serve.js";
 import { endOnDiskFailure } from "./store/disk-failure.js";
+import { ChangeLog } from "./store/feed/change-log.js";
 import { Store } from "./store/store.js";
 import { replicaContext } from "./vote/replica/cluster-context.js";
 import { LocalReplica } from "./vote/replica/local-replica.js";
@@ -71,7 +73,9 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   const partitions = () => partitionCountOf(local.store.view.layout);
   const digests = new Digests({ disk, run: local.identity.incarnation, isBusy, partitions, ...ports });
   const onTombstone = (modifiedAtMs: number) => maintain.tombstones.noticed(modifiedAtMs);
+  const changeLog = new ChangeLog({ disk, clock, feedOf: (bucket) => local.store.view.feedOf(bucket) });
   const replica = new LocalReplica({
+    changeLog,
     context,
     disk: digests.disk,
     onDiskFailure,
@@ -126,6 +130,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     probe: options.probe,
     countsOperations: options.countsOperations ?? true,
   });
+  const feed = new Feed({ ...given, vote, changeLog });
   const maintain: Maintenance = new Maintenance({
     ...given,
     vote,
@@ -149,7 +154,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   const closeAll = async () => {
     observe.close();
     await cluster.stop();
-    const backgroundEnded = Promise.all([serve.close(), maintain.close()]);
+    const backgroundEnded = Promise.all([serve.close(), feed.close(), maintain.close()]);
     // Clients first: what they asked for still needs this node's votes.
     await Promise.all([listener?.close(closeGraceMs), serve.drain().then(() => vote.drain())]);
     vote.stop();
@@ -165,7 +170,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   const close = () => (closing ??= closeAll());
 
   try {
-    const guarded = cluster.guard([...serve.routes, ...vote.routes, ...maintain.routes]);
+    const guarded = cluster.guard([...serve.routes, ...feed.routes, ...vote.routes, ...maintain.routes]);
     const open = [...cluster.routes, ...checkupRoutes(options.checkup, clock)];
     listener = await network.listen({
       host: config.host,
@@ -203,6 +208,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   observe.start();
   heads?.start();
   serve.start();
+  feed.start();
   maintain.start();
   const { id: nodeId, incarnation } = local.self;
   log.info("datanode.serving", { node: nodeId, address: listener.address, incarnation });

@@ -6,6 +6,7 @@ export * from "./gen/quorumfs/v1/audit.js";
 export * from "./gen/quorumfs/v1/chunk.js";
 export * from "./gen/quorumfs/v1/cluster.js";
 export * from "./gen/quorumfs/v1/explain.js";
+export * from "./gen/quorumfs/v1/feed.js";
 export * from "./gen/quorumfs/v1/file.js";
 export * from "./gen/quorumfs/v1/maintenance.js";
 export * from "./gen/quorumfs/v1/replica.js";

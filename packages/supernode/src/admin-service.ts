@@ -17,6 +17,7 @@ import {
 import { visibleBuckets, visibleCluster } from "./access/visible.js";
 import type { Buckets } from "./buckets/buckets.js";
 import type { Deletion } from "./buckets/deletion.js";
+import { feedRoutes } from "./buckets/feed-routes.js";
 import { checkCallersCluster } from "./caller.js";
 import type { ClusterState } from "./cluster/cluster-state.js";
 import { conditionOf } from "./cluster/condition.js";
@@ -47,6 +48,7 @@ export function adminRoutes(options: AdminServiceOptions): readonly Route[] {
       return handle(request, call.principal);
     };
   return [
+    ...feedRoutes(options),
     unaryRoute(
       createBucket,
       checked((request) => service.createBucket(request)),

@@ -26,7 +26,15 @@ class NewCluster extends MemoryCluster {
       if (name !== files.name) return { ...files, name };
       throw new QuorumError({ code: "precondition_failed", message: "bucket files already" });
     };
-    return { create, info: async () => files, list: unused, known: () => [files], delete: unused, setAudit };
+    return {
+      create,
+      info: async () => files,
+      list: unused,
+      known: () => [files],
+      delete: unused,
+      setFeed: unused,
+      setAudit,
+    };
   }
 }
 

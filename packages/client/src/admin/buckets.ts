@@ -1,5 +1,5 @@
-import { checkBucketName, invalidArgument, isInternalBucket } from "@quorumfs/core";
-import { AdminServiceService } from "@quorumfs/proto";
+import { checkBucketName, checkFeedKeepMs, invalidArgument, isInternalBucket } from "@quorumfs/core";
+import { AdminServiceService, FeedServiceService } from "@quorumfs/proto";
 import type { ClusterView } from "../cluster/cluster-view.js";
 import type { ControlPlane } from "../cluster/control-plane.js";
 import { fromAuditSetting } from "../model/audit.js";
@@ -49,6 +49,11 @@ export function bucketsOf(control: ControlPlane, view: () => ClusterView | undef
       const request = { name, audit: fromAuditSetting(setting) };
       // Whoever repeats it changes nothing.
       await control.ask(AdminServiceService.setBucketAudit, request, callWith(options));
+      return info(name, options);
+    },
+    async setFeed(name, keepMs, options = {}) {
+      checkBucketName(name);
+      await control.ask(FeedServiceService.setFeed, { name, keepMs: checkFeedKeepMs(keepMs) }, callWith(options));
       return info(name, options);
     },
     known: () => view()?.buckets ?? [],

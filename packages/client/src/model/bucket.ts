@@ -18,6 +18,8 @@ export interface BucketInfo {
   readonly createdAt: WallDate;
   /** What the audit log records; unlike the rest, it can be changed. */
   readonly audit: AuditSetting;
+  /** How long its change feed keeps changes; 0 if the feed was turned off. Absent until the bucket is first watched. */
+  readonly feedKeepMs?: number;
 }
 
 export function toBucketInfo(bucket: Bucket, replicas: number): BucketInfo {
@@ -30,6 +32,7 @@ export function toBucketInfo(bucket: Bucket, replicas: number): BucketInfo {
     durability: toDurability(bucket.durability),
     createdAt: wallDate(bucket.createdAtMs),
     audit: toAuditSetting(bucket.audit),
+    ...(bucket.feed && { feedKeepMs: bucket.feed.keepMs }),
   };
 }
 

@@ -70,6 +70,14 @@ export class MemoryCluster implements QuorumFs {
     return { file: this.#store(name, whole, existing?.attributes ?? {}), ...vote };
   }
 
+  watch(): never {
+    throw new Error("the change feed is tested on a real cluster");
+  }
+
+  async watchCursor(): Promise<string> {
+    return this.watch();
+  }
+
   async get(): Promise<never> {
     throw new Error("the command line streams");
   }

@@ -50,6 +50,10 @@ export const eventKinds = {
   },
   "bucket.created": { severity: "info", meaning: "A bucket was created." },
   "bucket.deleted": { severity: "info", meaning: "A bucket was deleted." },
+  "bucket.feed-changed": {
+    severity: "info",
+    meaning: "The change feed of a bucket was turned on or off, or got another retention.",
+  },
   "bucket.audit-changed": {
     severity: "warning",
     meaning: "What the audit log records of a bucket was changed; the message says by whom.",

@@ -41,7 +41,7 @@ export type ReadingOutcome =
       /** Nodes that hold this version, as far as they were heard. */
       readonly holders: readonly NodeId[];
     }
-  | { readonly kind: "not_found" }
+  | { readonly kind: "not_found"; readonly tombstone?: Value | undefined }
   | CommonOutcome;
 
 /** A content that was replaced while it was fetched is looked for this often; then writers are simply faster. */
@@ -194,7 +194,7 @@ export class Reading implements RegisterOperation<ReadingOutcome> {
 
   #answer(finding: Finding): Effects<ReadingOutcome> {
     const { value } = finding;
-    if (value?.kind !== "live") return this.#finish({ kind: "not_found" });
+    if (value?.kind !== "live") return this.#finish({ kind: "not_found", tombstone: value });
     this.#finding = finding;
     this.#holders = this.#votersFor(finding);
     if (!this.#request.withContent || hasContent(value)) {
@@ -277,7 +277,7 @@ export class Reading implements RegisterOperation<ReadingOutcome> {
       to: this.#request.voters.members,
       request: { kind: "commit", ballot: accepted },
     };
-    if (value?.kind !== "live") return [commit, ...this.#finish({ kind: "not_found" })];
+    if (value?.kind !== "live") return [commit, ...this.#finish({ kind: "not_found", tombstone: value })];
     return [commit, ...this.#finish({ kind: "found", value, holders: this.#tally.ayes })];
   }
 
@@ -337,7 +337,7 @@ function readingOutcomeOf(outcome: MutationOutcome): ReadingOutcome {
     case "applied":
       return outcome.value.kind === "live"
         ? { kind: "found", value: outcome.value, holders: outcome.acknowledged }
-        : { kind: "not_found" };
+        : { kind: "not_found", tombstone: outcome.value };
     case "condition_failed":
       return { kind: "not_found" };
     case "unknown":

@@ -37,6 +37,8 @@ export interface BucketView {
   readonly deleting: boolean;
   /** Which operations the audit log records; refusals in either case. */
   readonly audit: "off" | "writes" | "all";
+  /** Undefined while its change feed is off. */
+  readonly feed?: { readonly bucket: number; readonly epoch: number; readonly keepMs: number } | undefined;
 }
 
 export interface NodeView {
@@ -144,6 +146,17 @@ export class ClusterView {
     return this.#bucketsByName.get(name);
   }
 
+  /** The change feed of the bucket with this id, wherever the id comes from. */
+  feedOf(bucket: number): BucketView["feed"] {
+    const buckets: ReadonlyMap<number, BucketView> = this.buckets;
+    return buckets.get(bucket)?.feed;
+  }
+
+  /** How many DataNodes have left the cluster so far. */
+  get formerNodeCount(): number {
+    return this.#formerNumbers.size;
+  }
+
   /** Whether this number, wherever it comes from, is that of a DataNode of the cluster. */
   hasNode(id: number): boolean {
     return this.#nodeNumbers.has(id);
@@ -222,6 +235,7 @@ export function bucketView(bucket: Bucket): BucketView {
     durability: bucket.durability === Durability.DURABILITY_MEMORY ? "memory" : "fsync",
     deleting: bucket.deleting,
     audit: auditOf(bucket.audit),
+    feed: bucket.feed && bucket.feed.keepMs > 0 ? { bucket: bucket.id, ...bucket.feed } : undefined,
   };
 }
 

@@ -9,6 +9,7 @@ import type {
   AuditServiceService,
   ChunkServiceService,
   ClusterServiceService,
+  FeedServiceService,
   FileRequest,
   FileServiceService,
   MaintenanceServiceService,
@@ -26,6 +27,7 @@ type AnyMethod =
   | MethodIn<AuditServiceService>
   | MethodIn<ChunkServiceService>
   | MethodIn<ClusterServiceService>
+  | MethodIn<FeedServiceService>
   | MethodIn<FileServiceService>
   | MethodIn<MaintenanceServiceService>
   | MethodIn<ReplicaServiceService>
@@ -64,6 +66,13 @@ const observe = { cluster: "observe" } as const;
 const operate = { cluster: "operate" } as const;
 
 const read = { access: ({ bucket, path }: FileNameFields): AccessRequest => ({ right: "read", bucket, path }) };
+const list = {
+  access: ({ bucket, prefix }: { bucket: string; prefix: string }): AccessRequest => ({
+    right: "list",
+    bucket,
+    path: prefix,
+  }),
+};
 const bucketAdmin = { access: ({ name }: { name: string }): AccessRequest => ({ right: "admin", bucket: name }) };
 
 interface FileNameFields {
@@ -123,14 +132,18 @@ export const routePermissions = {
   "/quorumfs.v1.ClusterService/Locate": read,
   "/quorumfs.v1.ClusterService/WatchLayout": "known",
 
+  "/quorumfs.v1.FeedService/AwaitChangeLog": dataNodes,
+  "/quorumfs.v1.FeedService/ReadChangeLog": dataNodes,
+  "/quorumfs.v1.FeedService/ReadChanges": list,
+  "/quorumfs.v1.FeedService/SetFeed": bucketAdmin,
+  "/quorumfs.v1.FeedService/StartFeed": list,
+
   "/quorumfs.v1.FileService/Delete": {
     access: ({ bucket, path }) => ({ right: "delete", bucket, path }),
   },
   "/quorumfs.v1.FileService/Explain": read,
   "/quorumfs.v1.FileService/Get": read,
-  "/quorumfs.v1.FileService/List": {
-    access: ({ bucket, prefix }) => ({ right: "list", bucket, path: prefix }),
-  },
+  "/quorumfs.v1.FileService/List": list,
   "/quorumfs.v1.FileService/Put": {
     access: ({ bucket, path }) => ({ right: "write", bucket, path }),
   },

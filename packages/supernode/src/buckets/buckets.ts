@@ -1,8 +1,10 @@
 /** Makes and deletes buckets. Their quorums never change: whoever read by other ones could miss a write. */
 import {
   checkBucketName,
+  checkFeedKeepMs,
   type Clock,
   completeQuorum,
+  feedKeepMsDefault,
   invalidArgument,
   type Log,
   QuorumError,
@@ -50,13 +52,9 @@ export class Buckets {
     const audit = checkAuditMode(mode);
     return this.#options.changes.run(async () => {
       const { state, notice, log } = this.#options;
-      const bucket = state.requireBucket(name);
-      // If the deletion is given up, the bucket is as it was before.
-      if (bucket.deleting) {
-        throw new QuorumError({ code: "precondition_failed", message: `bucket ${name} is being deleted` });
-      }
+      const bucket = requireChangeable(state, name);
       if (checkAuditMode(bucket.audit) === audit) return bucket;
-      requireAuditors(state, audit);
+      if (audit !== AuditMode.AUDIT_MODE_OFF) requireSupport(state, "audit log");
       const changed = { ...bucket, audit };
       await state.apply({ buckets: [changed] });
       const [was, is] = [auditModeText(bucket.audit), auditModeText(audit)];
@@ -64,6 +62,29 @@ export class Buckets {
       notice("bucket.audit-changed", `the audit mode of bucket ${name} was changed from ${was} to ${is} by ${by}`, {
         fields: { bucket: name, was, is, by },
       });
+      return changed;
+    });
+  }
+
+  /**
+   * @param wantedMs how long changes are kept; 0 turns the feed off; undefined turns it on unless it has been set before
+   * @param by for people
+   * @throws QuorumError `invalid_argument`, `not_found`, `precondition_failed`
+   */
+  setFeed(name: string, wantedMs: number | undefined, by: string): Promise<Bucket> {
+    return this.#options.changes.run(async () => {
+      const { state, notice, log } = this.#options;
+      const bucket = requireChangeable(state, name);
+      const keepMs = checkFeedKeepMs(wantedMs ?? bucket.feed?.keepMs ?? feedKeepMsDefault);
+      if (keepMs === bucket.feed?.keepMs) return bucket;
+      if (keepMs > 0) requireSupport(state, "change log");
+      const before = bucket.feed ?? { epoch: 0, keepMs: 0 };
+      const changed = { ...bucket, feed: { epoch: before.epoch + (before.keepMs === 0 ? 1 : 0), keepMs } };
+      await state.apply({ buckets: [changed] });
+      const fields = { bucket: name, keepMs, by };
+      const what = keepMs === 0 ? "turned off" : before.keepMs === 0 ? "turned on" : "given another retention";
+      log.info("bucket.feed-changed", fields);
+      notice("bucket.feed-changed", `the change feed of bucket ${name} was ${what} by ${by}`, { fields });
       return changed;
     });
   }
@@ -79,7 +100,7 @@ export class Buckets {
     const checked = checkDurability(durability);
     const auditMode = checkAuditMode(audit);
     requireLayout(state, initialNodes);
-    requireAuditors(state, auditMode);
+    if (auditMode !== AuditMode.AUDIT_MODE_OFF) requireSupport(state, "audit log");
     if (!earlierName.test(name)) requireUpgraded(state, name);
     if (state.bucket(name)) {
       throw new QuorumError({ code: "precondition_failed", message: `bucket ${name} already exists` });
@@ -109,11 +130,18 @@ export class Buckets {
   }
 }
 
+/** If a deletion is given up, the bucket is as it was before. @throws QuorumError `not_found`, `precondition_failed` */
+function requireChangeable(state: ClusterState, name: string): Bucket {
+  const bucket = state.requireBucket(name);
+  if (!bucket.deleting) return bucket;
+  throw new QuorumError({ code: "precondition_failed", message: `bucket ${name} is being deleted` });
+}
+
 /** Else some DataNodes would serve the bucket without recording anything. @throws QuorumError `precondition_failed` */
-function requireAuditors(state: ClusterState, mode: AuditMode): void {
+function requireSupport(state: ClusterState, feature: "audit log" | "change log"): void {
   const earlier = earlierNodes(state);
-  if (mode === AuditMode.AUDIT_MODE_OFF || earlier.length === 0) return;
-  const message = `DataNodes ${earlier.join(", ")} run an earlier release, which keeps no audit log; upgrade them first`;
+  if (earlier.length === 0) return;
+  const message = `DataNodes ${earlier.join(", ")} run an earlier release, which keeps no ${feature}; upgrade them first`;
   throw new QuorumError({ code: "precondition_failed", message });
 }
 

@@ -138,8 +138,8 @@ export class FileTakeover {
   }
 
   /** A vote that this node's replica would have given, had it been asked; it carries no promise. */
-  #vote({ bucket, path, layout }: FileToTake, ballot: Ballot, value: Value): Promise<ReplicaReply> {
-    const target = { bucket: bucket.id, path, layout };
+  #vote({ bucket, path, layout, stays }: FileToTake, ballot: Ballot, value: Value): Promise<ReplicaReply> {
+    const target = { bucket: bucket.id, path, layout, isMove: !stays };
     return new Promise((resolve) => {
       this.#options.replica.handle(target, { kind: "accept", ballot, value }, resolve);
     });

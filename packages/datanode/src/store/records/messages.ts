@@ -6,6 +6,8 @@ export interface ReplicaTarget {
   readonly path: string;
   /** The sender's layout number for the file's partition: the `layout` of its PartitionAssignment. */
   readonly layout: number;
+  /** The vote only moves a chosen value to a new replica, so it stays out of the change log. Never sent to a peer. */
+  readonly isMove?: boolean;
 }
 
 /** Part of one bucket, in byte order of path. */

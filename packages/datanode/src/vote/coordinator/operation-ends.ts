@@ -69,5 +69,7 @@ export function settleRead(request: ReadRequest, end: OperationEnd<ReadingOutcom
   if (end.error) done(end.error, undefined);
   else if (end.outcome.kind === "found") {
     done(undefined, { value: end.outcome.value, holders: end.outcome.holders, place: end.place });
+  } else if (request.withTombstone && end.outcome.kind === "not_found" && end.outcome.tombstone) {
+    done(undefined, { value: end.outcome.tombstone, holders: [], place: end.place });
   } else done(errorOfOutcome(end.outcome, `${request.bucket.name}/${request.path}`), undefined);
 }

@@ -42,6 +42,8 @@ export interface Mutated {
 
 export interface ReadRequest extends FileRequest {
   readonly withContent: boolean;
+  /** A deleted file is found as its tombstone, for as long as that exists. Default: it is `not_found`. */
+  readonly withTombstone?: boolean;
   readonly consistency: "linearizable" | "relaxed";
   /** The client's name for the read, for the logs; default: none. */
   readonly requestId?: Uint8Array;

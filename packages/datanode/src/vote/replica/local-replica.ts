@@ -32,6 +32,7 @@ import {
   type TableWrite,
   zeroBallot,
 } from "@quorumfs/core";
+import type { ChangeLog } from "../../store/feed/change-log.js";
 import { Ceiling } from "../../store/records/ceiling.js";
 import { EarlyVotes } from "./early-votes.js";
 import { Erasures } from "./erasures.js";
@@ -73,6 +74,8 @@ export interface LocalReplicaOptions {
   readonly onDamage?: (file: DamagedFile) => void;
   /** Told of each change of a record; default: nobody. */
   readonly changes?: RecordChanges;
+  /** Logs votes for the change feed; default: none are logged. */
+  readonly changeLog?: Pick<ChangeLog, "append">;
   /** What is known of whole buckets without reading them, as {@link Window.tallies}; default: nothing. */
   readonly talliesOf?: (request: WindowRequest) => Buffer | undefined;
   /** Whether too little space is left for new content; default: never. */
@@ -148,6 +151,11 @@ export class LocalReplica {
     return this.#files.records.count();
   }
 
+  /** Resolves when all votes so far are durable. @throws QuorumError `unavailable`: the disk failed */
+  settled(): Promise<void> {
+    return this.#batches.settled();
+  }
+
   /** Files whose newest state the disk may not have yet. */
   unsyncedFiles(): ReadonlySet<FileState> {
     return this.#batches.files;
@@ -180,7 +188,10 @@ export class LocalReplica {
 
     const file = known ?? this.#files.load({ name, bucket, path, partition });
     const step = this.#decide(file, request);
+    const before = file.record;
     this.#perform(file, step);
+    const logged = target.isMove ? undefined : this.#options.changeLog?.append(file, before);
+    if (logged) this.#write(file, [logged]);
     if (step.store && request.kind === "accept" && request.followsChosen) this.#recentMarks.note(name, request.value);
     if (file.lastBatch === undefined || this.#isShownAtOnce(file)) return reply(step.reply);
     const commit = span?.child("disk commit");

@@ -194,7 +194,19 @@ export interface Bucket {
   /** Being deleted: replicas refuse writes. */
   deleting: boolean;
   /** Absent: AUDIT_MODE_OFF. */
-  audit?: AuditMode | undefined;
+  audit?:
+    | AuditMode
+    | undefined;
+  /** Absent: nobody has watched the bucket yet. */
+  feed?: BucketFeed | undefined;
+}
+
+/** The setting of a bucket's change feed. */
+export interface BucketFeed {
+  /** Grows each time the feed is turned on. */
+  epoch: number;
+  /** How long changes are kept; 0: the feed is off. */
+  keepMs: number;
 }
 
 /** What a process runs on. */
@@ -839,6 +851,7 @@ function createBaseBucket(): Bucket {
     createdAtMs: 0,
     deleting: false,
     audit: undefined,
+    feed: undefined,
   };
 }
 
@@ -867,6 +880,9 @@ export const Bucket: MessageFns<Bucket> = {
     }
     if (message.audit !== undefined) {
       writer.uint32(64).int32(message.audit);
+    }
+    if (message.feed !== undefined) {
+      BucketFeed.encode(message.feed, writer.uint32(74).fork()).join();
     }
     return writer;
   },
@@ -948,6 +964,14 @@ export const Bucket: MessageFns<Bucket> = {
             message.audit = reader.int32() as any;
             continue;
           }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.feed = BucketFeed.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -973,6 +997,76 @@ export const Bucket: MessageFns<Bucket> = {
     message.createdAtMs = object.createdAtMs ?? 0;
     message.deleting = object.deleting ?? false;
     message.audit = object.audit ?? undefined;
+    message.feed = (object.feed !== undefined && object.feed !== null)
+      ? BucketFeed.fromPartial(object.feed)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseBucketFeed(): BucketFeed {
+  return { epoch: 0, keepMs: 0 };
+}
+
+export const BucketFeed: MessageFns<BucketFeed> = {
+  encode(message: BucketFeed, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.epoch !== 0) {
+      writer.uint32(8).uint32(message.epoch);
+    }
+    if (message.keepMs !== 0) {
+      writer.uint32(16).uint64(message.keepMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): BucketFeed {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseBucketFeed();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.epoch = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.keepMs = reader.safeUint64();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<BucketFeed>, I>>(base?: I): BucketFeed {
+    return BucketFeed.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<BucketFeed>, I>>(object: I): BucketFeed {
+    const message = createBaseBucketFeed();
+    message.epoch = object.epoch ?? 0;
+    message.keepMs = object.keepMs ?? 0;
     return message;
   },
 };

@@ -1,0 +1,37 @@
+/** Cursors as users store them: `c1`, then in base64url a CRC-32 and the message. A cursor that was cut short is refused. */
+import { Buffer } from "node:buffer";
+import { crc32 } from "node:zlib";
+import { invalidArgument, QuorumError } from "@quorumfs/core";
+import { FeedCursor } from "@quorumfs/proto";
+
+const format = "c1";
+const checksumBytes = 4;
+
+export function formatCursor(cursor: FeedCursor): string {
+  const message = FeedCursor.encode(cursor).finish();
+  const checksum = Buffer.alloc(checksumBytes);
+  checksum.writeUInt32LE(crc32(message));
+  return format + Buffer.concat([checksum, message]).toString("base64url");
+}
+
+/** @throws QuorumError `invalid_argument` */
+export function parseCursor(text: string): FeedCursor {
+  const hasFormat = typeof text === "string" && text.startsWith(format);
+  const bytes = Buffer.from(hasFormat ? text.slice(format.length) : "", "base64url");
+  const message = bytes.subarray(checksumBytes);
+  if (message.length > 0 && bytes.readUInt32LE() === crc32(message)) return FeedCursor.decode(message);
+  throw invalidArgument("this is not a cursor of the change feed; pass one exactly as a watch reported it");
+}
+
+export function cursorExpired(bucket: string, reason: string): QuorumError {
+  return new QuorumError({
+    code: "precondition_failed",
+    message: `the cursor for bucket ${bucket} has expired: ${reason}; take a new cursor, then list the bucket`,
+    details: { cursorExpired: true },
+  });
+}
+
+/** Whether a watch failed because it cannot resume from its cursor, so that a full pass over the bucket is needed. */
+export function isCursorExpired(error: unknown): boolean {
+  return error instanceof QuorumError && error.details.cursorExpired === true;
+}

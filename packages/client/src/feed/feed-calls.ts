@@ -1,0 +1,98 @@
+/** The requests of one watch. They stay with one DataNode until it fails, and are repeated for as long as is allowed. */
+import { backOffMs, pause, QuorumError } from "@quorumfs/core";
+import { type FeedCursor, FeedServiceService, type ReadChangesResponse } from "@quorumfs/proto";
+import type { ClusterView } from "../cluster/cluster-view.js";
+import type { ControlPlane } from "../cluster/control-plane.js";
+import type { OperationDeps } from "../operation/operation-deps.js";
+import type { WatchOptions } from "../options.js";
+import { cursorExpired } from "./cursor.js";
+
+export interface FeedContext extends Pick<OperationDeps, "clock" | "random" | "dataNodes"> {
+  readonly control: ControlPlane;
+  /** @throws QuorumError `cancelled` once the client is closed */
+  readonly view: () => ClusterView;
+  /** Aborted when the client closes. */
+  readonly closed: AbortSignal;
+}
+
+interface FeedTerms extends Pick<WatchOptions, "signal" | "onRetry"> {
+  readonly bucket: string;
+  readonly prefix: string;
+  /** For one request with its retries; may be Infinity. */
+  readonly timeoutMs: number;
+}
+
+// A little more than a DataNode takes at worst, with a hung peer and slow reads.
+const attemptMs = 12_000;
+const backOff = { firstMs: 20, longestMs: 1000 } as const;
+
+export class FeedCalls {
+  readonly #context: FeedContext;
+  readonly #terms: FeedTerms;
+  #node: number | undefined;
+
+  constructor(context: FeedContext, terms: FeedTerms) {
+    this.#context = context;
+    this.#terms = terms;
+  }
+
+  /** @param cursor undefined asks for a first one, and turns the feed on if necessary */
+  async read(cursor: FeedCursor | undefined, waitMs = 0): Promise<ReadChangesResponse> {
+    // Not AbortSignal.any(): on Node.js 20, each of those stays in memory for as long as the signals that it follows.
+    const stop = new AbortController();
+    const abort = (): void => stop.abort();
+    const sources = [this.#context.closed, this.#terms.signal];
+    for (const source of sources) source?.addEventListener("abort", abort);
+    if (sources.some((source) => source?.aborted)) abort();
+    try {
+      return await this.#retry(cursor, waitMs, stop.signal);
+    } finally {
+      for (const source of sources) source?.removeEventListener("abort", abort);
+    }
+  }
+
+  async #retry(cursor: FeedCursor | undefined, waitMs: number, signal: AbortSignal): Promise<ReadChangesResponse> {
+    const { clock, random, view } = this.#context;
+    const { bucket, timeoutMs, onRetry } = this.#terms;
+    const deadlineMs = clock.nowMs() + waitMs + timeoutMs;
+    const tried: number[] = [];
+    for (let failures = 1; ; failures += 1) {
+      if (signal.aborted) throw new QuorumError({ code: "cancelled", message: "the watch was cancelled" });
+      try {
+        if (tried.length >= view().nodes.size) tried.length = 0;
+        const leftMs = Math.max(1, Math.min(waitMs + attemptMs, deadlineMs - clock.nowMs()));
+        const response = await this.#attempt({ cursor, waitMs: failures === 1 ? waitMs : 0 }, tried, {
+          timeoutMs: leftMs,
+          signal,
+        });
+        if (response.expired !== "") throw cursorExpired(bucket, response.expired);
+        return response;
+      } catch (thrown) {
+        const error = QuorumError.from(thrown);
+        const pauseMs = backOffMs(failures, backOff, random);
+        // A connection that breaks under a call can look like a cancellation.
+        const wasCut = error.code === "cancelled" && !signal.aborted;
+        if (!(error.retryable || wasCut) || clock.nowMs() + pauseMs >= deadlineMs) throw error;
+        onRetry?.(error);
+        await pause(clock, pauseMs, signal);
+      }
+    }
+  }
+
+  async #attempt(
+    request: { readonly cursor: FeedCursor | undefined; readonly waitMs: number },
+    tried: number[],
+    call: { readonly timeoutMs: number; readonly signal: AbortSignal },
+  ): Promise<ReadChangesResponse> {
+    const { control, dataNodes, clock, view } = this.#context;
+    const { bucket, prefix } = this.#terms;
+    if (!request.cursor && view().buckets.find(({ name }) => name === bucket)?.feedKeepMs === undefined) {
+      await control.ask(FeedServiceService.startFeed, { bucket, prefix }, call);
+    }
+    const target = dataNodes.pickWriter([], tried, clock.nowMs(), this.#node);
+    if (!target) throw new QuorumError({ code: "unavailable", message: "no DataNode can be reached" });
+    this.#node = target.id;
+    tried.push(target.id);
+    return target.bulk.channel.unary(FeedServiceService.readChanges, { bucket, prefix, ...request }, call);
+  }
+}

@@ -1,0 +1,68 @@
+import { checkBucketName, checkPrefix } from "@quorumfs/core";
+import type { FileChange as WireChange } from "@quorumfs/proto";
+import { type ChangeBatch, toFileChange, type Watch } from "../model/change.js";
+import { required } from "../model/required.js";
+import { checkTimeout } from "../operation/call-options.js";
+import type { WatchCursorOptions, WatchOptions } from "../options.js";
+import { SeenVersions } from "../retry/seen-versions.js";
+import { formatCursor, parseCursor } from "./cursor.js";
+import { FeedCalls, type FeedContext } from "./feed-calls.js";
+
+const idleMs = 2000;
+
+export function watchChanges(context: FeedContext, bucket: string, options: WatchOptions): Watch {
+  return {
+    batches: () => batchesOf(context, bucket, options),
+    async *[Symbol.asyncIterator]() {
+      for await (const { changes } of batchesOf(context, bucket, options)) yield* changes;
+    },
+  };
+}
+
+export async function currentCursor(
+  context: FeedContext,
+  bucket: string,
+  options: WatchCursorOptions,
+): Promise<string> {
+  const { cursor } = await callsFor(context, bucket, { ...options, follow: false }).read(undefined);
+  return formatCursor(required(cursor, "cursor"));
+}
+
+async function* batchesOf(context: FeedContext, bucket: string, options: WatchOptions): AsyncGenerator<ChangeBatch> {
+  const calls = callsFor(context, bucket, options);
+  const isNew = repeatFilter();
+  let { since } = options;
+  for (let waitMs = 0; ;) {
+    const response = await calls.read(since === undefined ? undefined : parseCursor(since), waitMs);
+    const { caughtUp } = response;
+    const cursor = formatCursor(required(response.cursor, "cursor"));
+    // Only the last change completes the batch; resuming from any other one repeats it.
+    const changes = response.changes
+      .filter(isNew)
+      .map((change, index, all) => toFileChange(bucket, change, index < all.length - 1 ? (since ?? cursor) : cursor));
+    yield { changes, cursor, caughtUp };
+    if (caughtUp && options.follow === false) return;
+    since = cursor;
+    waitMs = caughtUp ? idleMs : 0;
+  }
+}
+
+function callsFor(context: FeedContext, bucket: string, options: WatchOptions): FeedCalls {
+  checkBucketName(bucket);
+  const isEndless = options.follow !== false && options.timeoutMs === undefined;
+  const timeoutMs = isEndless ? Infinity : checkTimeout(options.timeoutMs);
+  return new FeedCalls(context, { ...options, bucket, prefix: checkPrefix(options.prefix ?? ""), timeoutMs });
+}
+
+/** Each replica logs a write, not always in time for the same response. Drops the repeats among recent changes. */
+function repeatFilter(): (change: WireChange) => boolean {
+  const seen = new SeenVersions();
+  return ({ file, deleted }) => {
+    const { path, version } = required(file, "file");
+    // Versions are compared only within a run of puts or of deletes, so a change from one to the other always passes.
+    const run = Number(deleted);
+    if (version <= seen.get(path, run)) return false;
+    seen.note(path, run, version);
+    return true;
+  };
+}

@@ -1,0 +1,78 @@
+/** The change logs of all DataNodes, this one included. */
+import { setMaxListeners } from "node:events";
+import { type CancelSignal, type Channel, type NodeFailure, type NodeId, QuorumError } from "@quorumfs/core";
+import { type FeedCursor, FeedServiceService, type ReadChangeLogResponse } from "@quorumfs/proto";
+import type { ClusterView } from "../../cluster/cluster-view.js";
+import type { Peers } from "../../cluster/peers.js";
+import type { LocalLog } from "./local-log.js";
+import type { LogPages } from "./log-merge.js";
+
+export interface ClusterLogsOptions {
+  readonly localLog: LocalLog;
+  readonly peers: Pick<Peers, "find">;
+  readonly isLocal: (node: NodeId) => boolean;
+}
+
+// A node that is said to be down is still asked, since the SuperNode may be wrong or away, but it may not hold up the feed.
+const pageTimeoutMs = { up: 3000, suspect: 1000, down: 250 } as const;
+
+export class ClusterLogs {
+  readonly #options: ClusterLogsOptions;
+
+  constructor(options: ClusterLogsOptions) {
+    this.#options = options;
+  }
+
+  /** The next page of each log. */
+  async read(
+    view: ClusterView,
+    cursor: FeedCursor,
+    prefix: string,
+  ): Promise<{ readonly pages: LogPages; readonly failures: readonly NodeFailure[] }> {
+    const { localLog, isLocal } = this.#options;
+    const pages = new Map<NodeId, ReadChangeLogResponse>();
+    const failures: NodeFailure[] = [];
+    const reads = [...view.nodes.values()].map(async ({ id: node, state }) => {
+      const after = cursor.positions.get(node) ?? (cursor.gaps.includes(node) ? undefined : 0);
+      const request = { bucket: cursor.bucket, epoch: cursor.epoch, prefix, after };
+      try {
+        const page = isLocal(node)
+          ? localLog.read(request)
+          : this.#channelTo(node).unary(FeedServiceService.readChangeLog, request, { timeoutMs: pageTimeoutMs[state] });
+        pages.set(node, await page);
+      } catch (thrown) {
+        failures.push({ node, reason: QuorumError.from(thrown).message });
+      }
+    });
+    await Promise.all(reads);
+    return { pages, failures };
+  }
+
+  /** Resolves when any log has grown beyond the cursor, or after `waitMs`. Never throws. */
+  async wait(
+    view: ClusterView,
+    cursor: FeedCursor,
+    { waitMs, signal }: { readonly waitMs: number; readonly signal: CancelSignal },
+  ): Promise<void> {
+    const { localLog, isLocal } = this.#options;
+    const others = new AbortController();
+    setMaxListeners(0, others.signal);
+    const cancel = (): void => others.abort();
+    signal.addEventListener("abort", cancel);
+    const call = { signal: others.signal, timeoutMs: waitMs + pageTimeoutMs.up };
+    const waits = [...view.nodes.keys()].map(async (node) => {
+      const request = { bucket: cursor.bucket, epoch: cursor.epoch, after: cursor.positions.get(node) ?? 0, waitMs };
+      if (isLocal(node)) await localLog.wait(request, others.signal);
+      else await this.#channelTo(node).unary(FeedServiceService.awaitChangeLog, request, call);
+    });
+    await Promise.any(waits).catch(() => undefined);
+    signal.removeEventListener("abort", cancel);
+    cancel();
+  }
+
+  #channelTo(node: NodeId): Channel {
+    const peer = this.#options.peers.find(node);
+    if (peer) return peer.bulk;
+    throw new QuorumError({ code: "unavailable", message: "its address is not known" });
+  }
+}

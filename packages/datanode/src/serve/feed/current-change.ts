@@ -1,0 +1,46 @@
+/** Turns log entries, which are only votes, into a fact: the state of their file by a linearizable read. */
+import { QuorumError, type Value } from "@quorumfs/core";
+import { type ChangeLogEntry, type FileChange, FileInfo } from "@quorumfs/proto";
+import type { Coordinator } from "../../vote/coordinator/coordinator.js";
+import type { Done, FileRequest } from "../../vote/coordinator/operations.js";
+import { fileInfo } from "../files/responses.js";
+
+/** @returns undefined if the file is gone, and a later entry will say so */
+export async function currentChange(
+  coordinator: Pick<Coordinator, "read" | "settle">,
+  file: FileRequest,
+  entries: readonly ChangeLogEntry[],
+): Promise<FileChange | undefined> {
+  const read = { ...file, withContent: false, withTombstone: true, consistency: "linearizable" } as const;
+  let value = await valueOf((done) => coordinator.read(read, done));
+  // The cursor is about to pass a vote that could still become part of a quorum. Decide it now, one way or the other.
+  if (entries.some((entry) => isUndecided(entry, value))) {
+    value = await valueOf((done) => coordinator.settle({ ...file, orTombstone: true }, done));
+  }
+  if (value) return { file: fileInfo(file.path, value), deleted: value.kind === "tombstone" };
+
+  // The tombstone has been collected, so only the logs remember the delete.
+  const [newest] = entries.filter(({ deleted }) => deleted).sort((a, b) => b.version - a.version);
+  return (
+    newest && {
+      file: FileInfo.fromPartial({ path: file.path, version: newest.version, modifiedAtMs: newest.modifiedAtMs }),
+      deleted: true,
+    }
+  );
+}
+
+function isUndecided({ held, deleted, version }: ChangeLogEntry, value: Value | undefined): boolean {
+  return held && (value ? version > value.version.counter : !deleted);
+}
+
+function valueOf(start: (done: Done<{ readonly value: Value | undefined }>) => void): Promise<Value | undefined> {
+  return new Promise((resolve, reject) => {
+    start((error, result) => {
+      if (!error || error.code === "not_found") resolve(result?.value);
+      // An identity round changes nothing, so it is safe to try again.
+      else if (error.code === "unknown_outcome")
+        reject(new QuorumError({ code: "unavailable", message: "too few replicas answered; try again", cause: error }));
+      else reject(error);
+    });
+  });
+}

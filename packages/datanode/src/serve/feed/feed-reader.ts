@@ -1,0 +1,176 @@
+/**
+ * Answers a client's request for changes (PROTOCOL.md, "The change feed"). The logs say which files to look at, and a
+ * read says what became of them. All state is in the cursor, so the next request may go to any other DataNode.
+ */
+import {
+  attributesMessageBytesMax,
+  type CancelSignal,
+  checkBucketName,
+  checkPrefix,
+  type Clock,
+  type NodeFailure,
+  pause,
+  QuorumError,
+  Semaphore,
+} from "@quorumfs/core";
+import { type FeedCursor, type FileChange, type ReadChangesRequest, ReadChangesResponse } from "@quorumfs/proto";
+import type { Buckets } from "../../cluster/buckets.js";
+import type { ClusterStore } from "../../cluster/cluster-store.js";
+import type { BucketView, ClusterView } from "../../cluster/cluster-view.js";
+import type { Coordinator } from "../../vote/coordinator/coordinator.js";
+import type { ClusterLogs } from "./cluster-logs.js";
+import { coversAllWrites } from "./coverage.js";
+import { currentChange } from "./current-change.js";
+import { waitMsMax } from "./local-log.js";
+import { advanceCursor, hasLostWrites, type LogPages, mergePages } from "./log-merge.js";
+
+export interface FeedReaderOptions {
+  readonly store: ClusterStore;
+  readonly buckets: Buckets;
+  readonly logs: ClusterLogs;
+  readonly coordinator: Pick<Coordinator, "read" | "settle">;
+  /** Asks for a newer layout. */
+  readonly follow: () => Promise<void>;
+  readonly clock: Clock;
+}
+
+// After the first vote of a write, the other votes and further writes get this long to join the same response.
+const lingerMs = 20;
+// Each waiting request keeps a stream open to every peer, and a connection has 256. Further requests poll instead.
+const waitingMax = 64;
+const pollMs = 500;
+const readTimeoutMs = 5000;
+// A response ends after the group of reads that passes either limit. One group adds 2.3 MiB at most; a message holds 4.
+const readsAtOnce = 128;
+const responseBytesMax = 1024 * 1024;
+const responseMsMax = 2000;
+const changeOverheadBytes = 80;
+
+export class FeedReader {
+  readonly #options: FeedReaderOptions;
+  readonly #turns = new Semaphore({
+    unitsMax: 8,
+    waitingMax: 1024,
+    refusal: { message: "too many clients are reading changes through this DataNode; try again" },
+  });
+  #waiting = 0;
+
+  constructor(options: FeedReaderOptions) {
+    this.#options = options;
+  }
+
+  /** @throws QuorumError `invalid_argument`, `not_found`, `precondition_failed` if the feed is off, or a retryable one */
+  async read(request: ReadChangesRequest, signal: CancelSignal): Promise<ReadChangesResponse> {
+    const { store, buckets } = this.#options;
+    const { cursor, prefix, waitMs } = request;
+    checkBucketName(request.bucket);
+    checkPrefix(prefix);
+    let bucket = buckets.named(request.bucket);
+    // This node may be the one that is behind.
+    if (!bucket?.feed || (cursor && mismatchOf(cursor, store.view, bucket)))
+      bucket = await buckets.lookUp(request.bucket);
+    if (!cursor) return this.#turns.run(() => this.#start(bucket), signal);
+
+    const expired = mismatchOf(cursor, store.view, bucket);
+    if (expired) return ReadChangesResponse.fromPartial({ expired });
+    if (waitMs > 0 && cursor.layout === store.view.layoutNumber)
+      await this.#wait(cursor, Math.min(waitMs, waitMsMax), signal);
+    return this.#turns.run(() => this.#next(bucket, cursor, prefix), signal);
+  }
+
+  async #start(bucket: BucketView): Promise<ReadChangesResponse> {
+    if (!bucket.feed) {
+      const message = `the change feed of bucket ${bucket.name} is off; turn it on with: quorumfs feed on ${bucket.name}`;
+      throw new QuorumError({ code: "precondition_failed", message });
+    }
+    const { view } = this.#options.store;
+    const unread: FeedCursor = {
+      clusterId: view.clusterId,
+      bucket: bucket.id,
+      epoch: bucket.feed.epoch,
+      positions: new Map(),
+      gaps: [...view.nodes.keys()],
+      layout: view.layoutNumber,
+      formerNodes: view.formerNodeCount,
+    };
+    const { pages, failures } = await this.#readLogs(view, unread, "");
+    if (!coversAllWrites({ view, bucket, cursor: unread }, (node) => pages.has(node))) throw tooFewLogs(failures);
+    const positions = new Map([...pages].map(([node, { through }]) => [node, through]));
+    const cursor = { ...unread, positions, gaps: failures.map(({ node }) => node) };
+    return { changes: [], cursor, caughtUp: true, expired: "" };
+  }
+
+  async #wait(cursor: FeedCursor, waitMs: number, signal: CancelSignal): Promise<void> {
+    const { logs, store, clock } = this.#options;
+    if (this.#waiting >= waitingMax) return pause(clock, Math.min(waitMs, pollMs), signal);
+    this.#waiting += 1;
+    await logs.wait(store.view, cursor, { waitMs, signal });
+    this.#waiting -= 1;
+    await pause(clock, lingerMs, signal);
+  }
+
+  async #next(bucket: BucketView, since: FeedCursor, prefix: string): Promise<ReadChangesResponse> {
+    const { view } = this.#options.store;
+    const cursor = withoutFormerNodes(since, view);
+    const scope = { view, bucket, cursor };
+    const { pages, failures } = await this.#readLogs(view, cursor, prefix);
+    if (hasLostWrites(scope, pages)) {
+      const expired = "some of the changes since then are no longer kept, or were kept by DataNodes that have left";
+      return ReadChangesResponse.fromPartial({ expired });
+    }
+    const found = await this.#readFiles(bucket, pages);
+    const next = advanceCursor(scope, pages, (path) => found.has(path));
+    const hasMoved = [...next.cursor.positions].some(([node, position]) => position !== cursor.positions.get(node));
+    if (!next.caughtUp && !hasMoved) throw tooFewLogs(failures);
+    return { ...next, changes: [...found.values()].filter((change) => change !== undefined), expired: "" };
+  }
+
+  /** Only the newest layout tells whose logs are needed. */
+  async #readLogs(view: ClusterView, cursor: FeedCursor, prefix: string): ReturnType<ClusterLogs["read"]> {
+    const { logs, store, follow } = this.#options;
+    const answers = await logs.read(view, cursor, prefix);
+    const newest = Math.max(cursor.layout, ...[...answers.pages.values()].map(({ layout }) => layout));
+    if (newest <= view.layoutNumber) return answers;
+    if (newest > store.view.layoutNumber) await follow();
+    throw new QuorumError({ code: "unavailable", message: "the layout has just changed; try again" });
+  }
+
+  /** Reads as many of the logged files as fit into a response. */
+  async #readFiles(bucket: BucketView, pages: LogPages): Promise<ReadonlyMap<string, FileChange | undefined>> {
+    const { coordinator, clock } = this.#options;
+    const files = [...mergePages(pages)];
+    const found = new Map<string, FileChange | undefined>();
+    const endMs = clock.nowMs() + responseMsMax;
+    let bytes = 0;
+    while (found.size < files.length && bytes < responseBytesMax && clock.nowMs() < endMs) {
+      const deadlineMs = clock.nowMs() + readTimeoutMs;
+      const reads = files.slice(found.size, found.size + readsAtOnce).map(async ([path, entries]) => {
+        return { path, change: await currentChange(coordinator, { bucket, path, deadlineMs }, entries) };
+      });
+      for (const { path, change } of await Promise.all(reads)) {
+        found.set(path, change);
+        if (change?.file)
+          bytes += changeOverheadBytes + Buffer.byteLength(path) + attributesMessageBytesMax(change.file.attributes);
+      }
+    }
+    return found;
+  }
+}
+
+/** Why a cursor does not belong to the bucket's present feed; undefined if it does. */
+function mismatchOf(cursor: FeedCursor, view: ClusterView, bucket: BucketView): string | undefined {
+  if (cursor.clusterId !== view.clusterId) return "it belongs to another cluster";
+  if (cursor.bucket !== bucket.id) return "it belongs to another bucket, or to an earlier one of this name";
+  return cursor.epoch === bucket.feed?.epoch ? undefined : "the change feed was turned off after it was taken";
+}
+
+function withoutFormerNodes(cursor: FeedCursor, view: ClusterView): FeedCursor {
+  const stays = (node: number): boolean => view.hasNode(node) || !view.hasHadNode(node);
+  const positions = new Map([...cursor.positions].filter(([node]) => stays(node)));
+  return { ...cursor, positions, gaps: cursor.gaps.filter(stays) };
+}
+
+function tooFewLogs(nodes: readonly NodeFailure[]): QuorumError {
+  const message = `the change feed is waiting for DataNodes that do not answer: ${nodes.map(({ node }) => node).join(", ")}`;
+  return new QuorumError({ code: "quorum_unavailable", message, details: { nodes } });
+}

@@ -1,0 +1,79 @@
+/** This node's change log, as readers on any DataNode see it. */
+import { type CancelSignal, type Clock, QuorumError } from "@quorumfs/core";
+import type { AwaitChangeLogRequest, ReadChangeLogRequest, ReadChangeLogResponse } from "@quorumfs/proto";
+import type { ClusterStore } from "../../cluster/cluster-store.js";
+import type { ChangeLog } from "../../store/feed/change-log.js";
+import type { FeedId } from "../../store/feed/change-row.js";
+import type { LocalReplica } from "../../vote/replica/local-replica.js";
+import type { ReplicaContext } from "../../vote/replica/replica-context.js";
+
+export interface LocalLogOptions {
+  readonly changeLog: ChangeLog;
+  readonly replica: Pick<LocalReplica, "settled">;
+  readonly context: Pick<ReplicaContext, "newerLayout">;
+  readonly store: ClusterStore;
+  readonly clock: Clock;
+}
+
+export const waitMsMax = 10_000;
+
+export class LocalLog {
+  readonly #options: LocalLogOptions;
+  readonly #waiting = new Set<() => void>();
+  #closed = false;
+
+  constructor(options: LocalLogOptions) {
+    this.#options = options;
+  }
+
+  /** @throws QuorumError `unavailable` */
+  async read(request: ReadChangeLogRequest): Promise<ReadChangeLogResponse> {
+    const { changeLog, replica, context, store } = this.#options;
+    // The feed may have been turned on a moment ago.
+    await context.newerLayout(() => this.#isLogging(request));
+    this.#requireLogging(request);
+    const head = changeLog.head(request);
+    // A crash could take back an entry that is not durable, and give its position to another one.
+    await replica.settled();
+    const page = changeLog.page(request, { prefix: request.prefix, after: request.after ?? head, head });
+    return { ...page, layout: store.view.layoutNumber };
+  }
+
+  /** Resolves when there may be something new to read, or the time is up. @throws QuorumError `unavailable` */
+  async wait(request: AwaitChangeLogRequest, signal: CancelSignal): Promise<void> {
+    const { changeLog, store, clock } = this.#options;
+    this.#requireLogging(request);
+    if (signal.aborted || changeLog.head(request) !== request.after) return;
+    await new Promise<void>((resolve) => {
+      const wake = (): void => {
+        for (const stop of subscriptions) stop();
+        signal.removeEventListener("abort", wake);
+        this.#waiting.delete(wake);
+        resolve();
+      };
+      const subscriptions = [
+        changeLog.onAppend(request, wake),
+        store.onInstalled(wake),
+        clock.after(Math.min(request.waitMs, waitMsMax), wake),
+      ];
+      signal.addEventListener("abort", wake);
+      this.#waiting.add(wake);
+    });
+  }
+
+  /** Ends all waits. Idempotent. */
+  close(): void {
+    this.#closed = true;
+    for (const wake of this.#waiting) wake();
+  }
+
+  #isLogging({ bucket, epoch }: FeedId): boolean {
+    return this.#options.store.view.feedOf(bucket)?.epoch === epoch;
+  }
+
+  #requireLogging(feed: FeedId): void {
+    if (!this.#closed && this.#isLogging(feed)) return;
+    const message = this.#closed ? "the node is stopping" : "the node does not know this change feed yet";
+    throw new QuorumError({ code: "unavailable", message });
+  }
+}

@@ -1,0 +1,55 @@
+/** Merges one page of each node's log into a list of files to read, and moves the cursor past those that were read. */
+import type { NodeId } from "@quorumfs/core";
+import type { ChangeLogEntry, FeedCursor, ReadChangeLogResponse } from "@quorumfs/proto";
+import { coversAllWrites, type FeedScope } from "./coverage.js";
+
+/** Of the nodes that answered. */
+export type LogPages = ReadonlyMap<NodeId, ReadChangeLogResponse>;
+
+/** The entries for each path, oldest path first. */
+export function mergePages(pages: LogPages): ReadonlyMap<string, readonly ChangeLogEntry[]> {
+  // Stopping all logs at the same moment keeps the votes for one write together, so that the file is read only once.
+  const horizon = Math.min(...[...pages.values()].map(({ more, through }) => (more ? through : Infinity)));
+  const entries = [...pages.values()].flatMap((page) => page.entries).sort((a, b) => a.position - b.position);
+  const byPath = new Map<string, ChangeLogEntry[]>();
+  for (const entry of entries) {
+    const earlier = byPath.get(entry.path);
+    if (earlier) earlier.push(entry);
+    else if (entry.position <= horizon) byPath.set(entry.path, [entry]);
+  }
+  return byPath;
+}
+
+/** Whether some writes may be in no log any more, even if all nodes were to answer. */
+export function hasLostWrites(scope: FeedScope, pages: LogPages): boolean {
+  return !coversAllWrites(scope, (node) => !hasGap(scope.cursor, pages, node));
+}
+
+export function advanceCursor(
+  scope: FeedScope,
+  pages: LogPages,
+  wasRead: (path: string) => boolean,
+): { readonly cursor: FeedCursor; readonly caughtUp: boolean } {
+  const { view, cursor } = scope;
+  const positions = new Map(cursor.positions);
+  const finished = new Set<NodeId>();
+  for (const [node, { entries, through, more }] of pages) {
+    const unread = entries.findIndex(({ path }) => !wasRead(path));
+    const position = unread === -1 ? through : entries[unread - 1]?.position;
+    if (position !== undefined) positions.set(node, position);
+    if (unread === -1 && !more) finished.add(node);
+  }
+
+  const gaps = new Set([...cursor.gaps, ...[...pages.keys()].filter((node) => hasGap(cursor, pages, node))]);
+  const caughtUp = coversAllWrites(scope, (node) => finished.has(node) && !gaps.has(node));
+  if (!caughtUp) return { cursor: { ...cursor, positions, gaps: [...gaps] }, caughtUp };
+
+  // The other logs have made up for what was skipped in earlier rounds.
+  for (const [node, page] of pages) if (!page.gap && cursor.positions.has(node)) gaps.delete(node);
+  const { layoutNumber: layout, formerNodeCount: formerNodes } = view;
+  return { cursor: { ...cursor, positions, gaps: [...gaps], layout, formerNodes }, caughtUp };
+}
+
+function hasGap(cursor: FeedCursor, pages: LogPages, node: NodeId): boolean {
+  return cursor.gaps.includes(node) || pages.get(node)?.gap === true;
+}

@@ -1,0 +1,107 @@
+/** Deletes entries of the change log that are too old, and the logs of feeds that no longer exist. */
+import { Buffer } from "node:buffer";
+import { type Clock, type Disk, type Log, pause, type TableWrite } from "@quorumfs/core";
+import type { ChangeLog } from "./change-log.js";
+import { changeRange, decodeChange, encodeChange, type FeedId, feedOfKey, positionsPerMs } from "./change-row.js";
+
+export interface ChangeLogTrimmerOptions {
+  readonly changeLog: ChangeLog;
+  /** Undefined: the feed was turned off, or its bucket was deleted. */
+  readonly keepMsOf: (feed: FeedId) => number | undefined;
+  /** Of all logs together; beyond it, the oldest entries go early. */
+  readonly entriesMax?: number;
+  readonly disk: Disk;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+// About 2 GiB with paths of 50 bytes.
+const entriesMaxDefault = 20_000_000;
+const trimEveryMs = 5000;
+const rowsPerCommit = 1000;
+const marker = { previous: 0, path: "", version: 0, deleted: false, modifiedAtMs: 0 } as const;
+
+export class ChangeLogTrimmer {
+  readonly #options: ChangeLogTrimmerOptions;
+  readonly #stop = new AbortController();
+  #running: Promise<void> | undefined;
+
+  constructor(options: ChangeLogTrimmerOptions) {
+    this.#options = options;
+  }
+
+  start(): void {
+    this.#running ??= this.#run();
+  }
+
+  /** Idempotent. */
+  async close(): Promise<void> {
+    this.#stop.abort();
+    await this.#running;
+  }
+
+  /** One pass over all logs. */
+  async trim(): Promise<void> {
+    const { changeLog, keepMsOf, clock, entriesMax = entriesMaxDefault } = this.#options;
+    for (const { feed } of this.#logs()) {
+      const keepMs = keepMsOf(feed);
+      const before = keepMs === undefined ? Infinity : (clock.wallMs() - keepMs) * positionsPerMs;
+      while (await this.#trimSome(feed, { before, rowsMax: rowsPerCommit }));
+    }
+    while (changeLog.table.count() > entriesMax) {
+      const [oldest] = this.#logs().sort((a, b) => a.first - b.first);
+      const rowsMax = Math.min(rowsPerCommit, changeLog.table.count() - entriesMax);
+      if (!oldest || !(await this.#trimSome(oldest.feed, { before: Infinity, rowsMax }))) return;
+    }
+  }
+
+  async #run(): Promise<void> {
+    const { clock, log } = this.#options;
+    for (;;) {
+      await pause(clock, trimEveryMs, this.#stop.signal);
+      if (this.#stop.signal.aborted) return;
+      await this.trim().catch((error: unknown) => log.error("feed.trim-failed", { error }));
+    }
+  }
+
+  /** The stored logs, each with the position of its oldest entry. */
+  #logs(): { readonly feed: FeedId; readonly first: number }[] {
+    const logs = [];
+    for (let start: Uint8Array = Buffer.alloc(1); ;) {
+      let feed: FeedId | undefined;
+      for (const { key, value } of this.#options.changeLog.table.range({ start })) {
+        const row = decodeChange(key, value);
+        feed = feedOfKey(key);
+        logs.push({ feed, first: row?.path === "" ? Number.MAX_SAFE_INTEGER : (row?.position ?? 0) });
+        break;
+      }
+      if (!feed) return logs;
+      start = changeRange(feed).end;
+    }
+  }
+
+  /** @returns false if there was nothing to do */
+  async #trimSome(feed: FeedId, limits: { readonly before: number; readonly rowsMax: number }): Promise<boolean> {
+    const { changeLog, keepMsOf, disk } = this.#options;
+    const { table } = changeLog;
+    const isOn = keepMsOf(feed) !== undefined;
+    const rows = [];
+    for (const { key, value } of table.range(changeRange(feed))) {
+      const row = decodeChange(key, value);
+      const isDue = !row || row.path === "" || row.position < limits.before;
+      rows.push({ key: Buffer.from(key), isDue, isMarker: row?.path === "", isDamaged: !row });
+      if (!isDue || rows.length > limits.rowsMax) break;
+    }
+    const last = rows.pop();
+    const writes: TableWrite[] = rows.map(({ key }) => ({ table, key, value: undefined }));
+    if (last?.isDue && rows.length < limits.rowsMax) {
+      // The end of a live log stays as a marker: it tells readers whether they have missed anything.
+      if (!isOn) writes.push({ table, key: last.key, value: undefined });
+      else if (!last.isMarker && !last.isDamaged)
+        writes.push({ table, key: last.key, value: encodeChange(last.key, marker) });
+    }
+    if (writes.length === 0 || this.#stop.signal.aborted) return false;
+    await disk.commit(writes);
+    return true;
+  }
+}

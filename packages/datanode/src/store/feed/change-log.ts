@@ -1,0 +1,141 @@
+/** The versions that this node has voted for, in order, for each bucket whose change feed is on. */
+import {
+  type BucketId,
+  bucketId,
+  type Clock,
+  type Disk,
+  sameBallot,
+  type Table,
+  type TableWrite,
+} from "@quorumfs/core";
+import type { ChangeLogEntry, ReadChangeLogResponse } from "@quorumfs/proto";
+import { asBuffer } from "../records/as-buffer.js";
+import type { FileState } from "../records/file-state.js";
+import { recordKey } from "../records/record-key.js";
+import { openRecord, type StoredRecord } from "../records/record.js";
+import {
+  changeKey,
+  changeRange,
+  type ChangeRow,
+  decodeChange,
+  encodeChange,
+  type FeedId,
+  positionsPerMs,
+} from "./change-row.js";
+
+export interface ChangeLogOptions {
+  readonly disk: Disk;
+  readonly clock: Clock;
+  /** Undefined while the bucket's feed is off. */
+  readonly feedOf: (bucket: BucketId) => FeedId | undefined;
+}
+
+export interface LogRange {
+  readonly prefix: string;
+  /** Exclusive. */
+  readonly after: number;
+  /** Inclusive: a {@link ChangeLog.head} that is durable by now. */
+  readonly head: number;
+}
+
+interface Tail {
+  readonly epoch: number;
+  head: number;
+  readonly listeners: Set<() => void>;
+}
+
+// With the longest paths, a page has 1 MiB.
+const pageEntriesMax = 1000;
+// Entries outside the prefix count, too, so that a page holds up votes for a few milliseconds at most.
+const pageRowsMax = 4000;
+
+export class ChangeLog {
+  readonly table: Table;
+  readonly #records: Table;
+  readonly #options: ChangeLogOptions;
+  /** By bucket. */
+  readonly #tails = new Map<number, Tail>();
+
+  constructor(options: ChangeLogOptions) {
+    this.#options = options;
+    this.table = options.disk.table("changes");
+    this.#records = options.disk.table("records");
+  }
+
+  /**
+   * Logs a vote if it gave the file another version.
+   *
+   * @returns a write that must go into the vote's own commit
+   */
+  append(
+    file: Pick<FileState, "bucket" | "path" | "record">,
+    before: StoredRecord | undefined,
+  ): TableWrite | undefined {
+    const { record, path } = file;
+    if (!record || record === before) return undefined;
+    const feed = this.#options.feedOf(file.bucket);
+    if (!feed || (before && sameBallot(before.version, record.version))) return undefined;
+
+    const tail = this.#tailOf(feed);
+    const previous = tail.head;
+    tail.head = Math.max(previous + 1, Math.trunc(this.#options.clock.wallMs()) * positionsPerMs);
+    for (const listener of tail.listeners) listener();
+    const key = changeKey(feed, tail.head);
+    const { versionCounter: version, isTombstone: deleted, modifiedAtMs } = record;
+    return { table: this.table, key, value: encodeChange(key, { previous, path, version, deleted, modifiedAtMs }) };
+  }
+
+  /** Position of the newest entry, which may not be durable yet; 0 if there has never been one. */
+  head(feed: FeedId): number {
+    return this.#tailOf(feed).head;
+  }
+
+  /** Calls `listener` for each new entry. Returns how to stop that. */
+  onAppend(feed: FeedId, listener: () => void): () => void {
+    const { listeners } = this.#tailOf(feed);
+    listeners.add(listener);
+    return () => listeners.delete(listener);
+  }
+
+  page(feed: FeedId, { prefix, after, head }: LogRange): Omit<ReadChangeLogResponse, "layout"> {
+    const entries: ChangeLogEntry[] = [];
+    let [through, rows, gap] = [after, 0, false];
+    for (const { key, value } of this.table.range(changeRange(feed, after + 1))) {
+      const row = decodeChange(key, value);
+      if (!row) continue;
+      if (row.position > head) break;
+      if (entries.length === pageEntriesMax || rows === pageRowsMax) return { entries, through, gap, more: true };
+      rows += 1;
+      gap ||= row.previous !== through || row.path === "";
+      through = row.position;
+      if (row.path !== "" && row.path.startsWith(prefix)) entries.push({ ...row, held: this.#isHeld(feed, row) });
+    }
+    return { entries, through: head, gap: gap || through !== head, more: false };
+  }
+
+  #isHeld(feed: FeedId, { path, version }: ChangeRow): boolean {
+    const key = recordKey(bucketId(feed.bucket), path);
+    const bytes = this.#records.get(key.bytes);
+    return bytes !== undefined && openRecord(key, asBuffer(bytes))?.versionCounter === version;
+  }
+
+  #tailOf(feed: FeedId): Tail {
+    let tail = this.#tails.get(feed.bucket);
+    if (tail?.epoch !== feed.epoch) {
+      tail = { epoch: feed.epoch, head: this.#storedHead(feed), listeners: new Set() };
+      this.#tails.set(feed.bucket, tail);
+    }
+    return tail;
+  }
+
+  /** Damaged entries at the end count as one more position, so that readers see a gap there. */
+  #storedHead(feed: FeedId): number {
+    let damaged = 0;
+    for (const { key, value } of this.table.range({ ...changeRange(feed), reverse: true })) {
+      const row = decodeChange(key, value);
+      if (row) return row.position + damaged;
+      damaged = 1;
+    }
+    return damaged;
+  }
+}

@@ -1,0 +1,88 @@
+/**
+ * An entry of the change log as it is stored. Part of the storage format.
+ *
+ *     key, big-endian        0  u32 bucket      4  u32 epoch of its feed      8  f64 position
+ *     value, little-endian   0  u32 CRC-32 of the rest, started from the key's seed
+ *                            4  u8  1 for a delete, else 0
+ *                            5  f64 position of the previous entry, 0 for the first
+ *                           13  f64 version    21  f64 modified at, ms       29  the path in UTF-8
+ *
+ * Since each entry names its predecessor, a reader notices any entry that is missing, whatever the reason.
+ */
+import { Buffer } from "node:buffer";
+import { crc32 } from "node:zlib";
+import { asBuffer } from "../records/as-buffer.js";
+import { keySeed } from "../records/record-key.js";
+
+/** Names one log. A feed that is turned off and on again gets a new epoch. */
+export interface FeedId {
+  readonly bucket: number;
+  readonly epoch: number;
+}
+
+export interface ChangeRow {
+  readonly position: number;
+  readonly previous: number;
+  /** Empty in the marker that remains of a log whose entries have all been trimmed. */
+  readonly path: string;
+  readonly version: number;
+  readonly deleted: boolean;
+  readonly modifiedAtMs: number;
+}
+
+/** Positions follow the wall clock where they can, which gives entries an age and lines up the logs of all nodes. */
+export const positionsPerMs = 1024;
+
+const inKey = { bucket: 0, epoch: 4, position: 8, end: 16 } as const;
+const at = { checksum: 0, deleted: 4, previous: 5, version: 13, modifiedAt: 21, path: 29 } as const;
+
+/** Big-endian doubles that are not negative sort like their values, up to and including Infinity. */
+export function changeKey({ bucket, epoch }: FeedId, position: number): Buffer {
+  const key = Buffer.allocUnsafe(inKey.end);
+  key.writeUInt32BE(bucket, inKey.bucket);
+  key.writeUInt32BE(epoch, inKey.epoch);
+  key.writeDoubleBE(position, inKey.position);
+  return key;
+}
+
+/** The keys of a log from a position on, including those whose position is damaged. */
+export function changeRange(feed: FeedId, from = 0): { readonly start: Buffer; readonly end: Buffer } {
+  const end = Buffer.alloc(inKey.end + 1, 0xff);
+  const start = changeKey(feed, from);
+  start.copy(end, 0, 0, inKey.position);
+  return { start, end };
+}
+
+export function feedOfKey(key: Uint8Array): FeedId {
+  const bytes = asBuffer(key);
+  return { bucket: bytes.readUInt32BE(inKey.bucket), epoch: bytes.readUInt32BE(inKey.epoch) };
+}
+
+export function encodeChange(key: Uint8Array, row: Omit<ChangeRow, "position">): Buffer {
+  const value = Buffer.allocUnsafe(at.path + Buffer.byteLength(row.path));
+  value[at.deleted] = Number(row.deleted);
+  value.writeDoubleLE(row.previous, at.previous);
+  value.writeDoubleLE(row.version, at.version);
+  value.writeDoubleLE(row.modifiedAtMs, at.modifiedAt);
+  value.write(row.path, at.path);
+  value.writeUInt32LE(checksumOf(key, value), at.checksum);
+  return value;
+}
+
+/** @returns undefined if the row is damaged */
+export function decodeChange(key: Uint8Array, bytes: Uint8Array): ChangeRow | undefined {
+  const value = asBuffer(bytes);
+  if (value.length < at.path || value.readUInt32LE(at.checksum) !== checksumOf(key, value)) return undefined;
+  return {
+    position: asBuffer(key).readDoubleBE(inKey.position),
+    previous: value.readDoubleLE(at.previous),
+    path: value.toString("utf8", at.path),
+    version: value.readDoubleLE(at.version),
+    deleted: value[at.deleted] === 1,
+    modifiedAtMs: value.readDoubleLE(at.modifiedAt),
+  };
+}
+
+function checksumOf(key: Uint8Array, value: Buffer): number {
+  return crc32(value.subarray(at.deleted), keySeed(key));
+}
