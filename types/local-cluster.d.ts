@@ -125,6 +125,10 @@ interface DataNodeConfig {
   readonly forgiveStore: boolean;
   /** Where this node stands: files go to as many different zones as there are. */
   readonly zone: string;
+  /** Nodes with the same machine name never hold the same file. Undefined: this node is a machine of its own. */
+  readonly machine: string | undefined;
+  /** How many nodes were started together with this one, itself included. They share the volume and `capacityBytes`. */
+  readonly processes: number;
   /** This node's share of the files, relative to the others'; 0: the size of the volume. */
   readonly capacityBytes: number;
   /** A replica that has not answered a vote by then counts as failed for this vote. */

@@ -72,7 +72,7 @@ import { SeenVersions } from "./retry/seen-versions.js";
 import { DataNodes } from "./routing/data-nodes.js";
 import { scrubOf } from "./admin/scrub.js";
 import { stateQuery } from "./admin/state-query.js";
-import { copyFile } from "./transfer/copy-file.js";
+import type { CheckedPutOptions } from "./transfer/file-put.js";
 import { Transfers } from "./transfer/transfers.js";
 import { toClusterStatus } from "./model/cluster.js";
 import { toHex } from "./model/hex.js";
@@ -168,17 +168,16 @@ export class Client implements QuorumFs {
   }
 
   async put(name: string, content: FileContent, options: PutOptions = {}): Promise<PutResult> {
+    const checked = this.#checkPut(name, options);
+    const putting = this.#transfers.put(name, content, checked);
+    return checked.tracer ? checked.tracer.record(putting) : putting;
+  }
+
+  #checkPut(name: string, options: PutOptions): CheckedPutOptions {
     const mutation = mutationOf(name, options, this.#options.random);
     const attributes = typeof options.attributes === "function" ? options.attributes : attributesOf(options.attributes);
     const tracer = this.#trace("put", name, options, mutation.requestId);
-    const putting = this.#transfers.put(name, content, {
-      ...options,
-      timeoutMs: checkTimeout(options.timeoutMs),
-      mutation,
-      attributes,
-      tracer,
-    });
-    return tracer ? tracer.record(putting) : putting;
+    return { ...options, timeoutMs: checkTimeout(options.timeoutMs), mutation, attributes, tracer };
   }
 
   async append(name: string, content: FileContent, options: AppendOptions = {}): Promise<PutResult> {
@@ -197,7 +196,11 @@ export class Client implements QuorumFs {
   }
 
   async copy(from: string, to: string, options: CopyOptions = {}): Promise<PutResult> {
-    return copyFile(this, { from, to }, options);
+    const { timeoutMs, signal } = options;
+    const source = await this.#calls.get(from, { timeoutMs: checkTimeout(timeoutMs), ...(signal && { signal }) });
+    const checked = this.#checkPut(to, { attributes: source.file.attributes, ...options });
+    const copying = this.#transfers.copy(source, to, checked);
+    return checked.tracer ? checked.tracer.record(copying) : copying;
   }
 
   async get(name: string, options: GetOptions = {}): Promise<GetResult> {

@@ -112,8 +112,8 @@ export interface QuorumFs extends AsyncDisposable {
   ): Promise<PutResult>;
 
   /**
-   * Copies a file through this client, which never holds more than some chunks of it. The content is checked on its way, and is
-   * that of one version whatever is written meanwhile.
+   * Copies one version of a file, whatever is written meanwhile. The DataNodes copy content above 128 KiB among themselves and
+   * verify its checksums; a chunk passes through this client only if they cannot. The copy has the etag of its source.
    *
    * @throws QuorumError as {@link read} and {@link put}
    */

@@ -14,6 +14,8 @@ import {
 import { isSafe } from "../cluster/chunk-places.js";
 import { backoffMs } from "../retry/backoff.js";
 import { type ChunkInventory, inventoryChunksMax, takeInventory } from "./chunk-inventory.js";
+import type { ChunkBuffer } from "./chunk-buffer.js";
+import type { ChunkOwner } from "./chunk-owner.js";
 import { Download } from "./download.js";
 import type { TransferContext } from "./transfer-context.js";
 import type { Upload } from "./upload.js";
@@ -110,24 +112,39 @@ function lackingOf(upload: Upload, { extent, range }: ExtentPart, inventory: Chu
 }
 
 async function copy(context: TransferContext, upload: Upload, lacking: readonly Lacking[]): Promise<void> {
-  const { name, owner, timeoutMs, lifetime } = upload.options;
-  for (const { extent, piece: wanted } of lacking) {
-    const { index, bytes, fileOffset } = wanted;
-    const buffer = await upload.buffer(bytes);
-    try {
-      await lifetime.lend(async (reading) => {
-        const range = { offset: fileOffset, length: bytes };
-        const source = { name, owner, extents: [extent], range, timeoutMs, lifetime: reading };
-        const download = new Download(context, source);
-        for (let piece = await download.next(); piece; piece = await download.next()) buffer.append(piece);
-      });
-    } catch (thrown) {
-      upload.giveBack(buffer);
-      throw thrown;
-    }
-    upload.sendAgain(index, buffer);
+  const { name, owner } = upload.options;
+  for (const { extent, piece } of lacking) {
+    upload.sendAgain(piece.index, await downloadChunk(context, upload, { name, owner, extents: [extent] }, piece));
   }
   await upload.settle();
+}
+
+export interface ChunkSource {
+  readonly name: string;
+  readonly owner: ChunkOwner;
+  readonly extents: readonly Extent[];
+}
+
+/** Reads one chunk into a buffer of the upload. */
+export async function downloadChunk(
+  context: TransferContext,
+  upload: Upload,
+  source: ChunkSource,
+  { bytes, fileOffset }: ChunkPiece,
+): Promise<ChunkBuffer> {
+  const { timeoutMs, lifetime } = upload.options;
+  const buffer = await upload.buffer(bytes);
+  try {
+    await lifetime.lend(async (reading) => {
+      const range = { offset: fileOffset, length: bytes };
+      const download = new Download(context, { ...source, range, timeoutMs, lifetime: reading });
+      for (let piece = await download.next(); piece; piece = await download.next()) buffer.append(piece);
+    });
+    return buffer;
+  } catch (thrown) {
+    upload.giveBack(buffer);
+    throw thrown;
+  }
 }
 
 function gone(upload: Upload, { index }: ChunkPiece, silent: readonly NodeFailure[]): QuorumError {

@@ -1,21 +1,85 @@
+/** A copy is a put whose chunks the DataNodes fetch from each other. The vote and the life of the chunks are those of any put. */
+import { type ChunkPiece, chunksOf, type Extent, parseFileName } from "@quorumfs/core";
+import type { FoundFile } from "../files/file-calls.js";
 import type { PutResult } from "../model/file.js";
-import type { CopyOptions } from "../options.js";
-import type { QuorumFs } from "../quorumfs.js";
+import { fromHex } from "../model/hex.js";
+import { copyChunk } from "./chunk-copy.js";
+import { ownerOf } from "./chunk-owner.js";
+import { commit } from "./commit.js";
+import { extentsOf } from "./file-extents.js";
+import { attributesToCommit, type CheckedPutOptions, putContent, refute } from "./file-put.js";
+import { LeaseRenewal } from "./lease-renewal.js";
+import type { Lifetime } from "./lifetime.js";
+import { Progress } from "./progress.js";
+import type { TransferContext } from "./transfer-context.js";
+import { Upload } from "./upload.js";
 
-/** Reads one file and writes another at the same time, as fast as the slower of the two goes. */
+/** Per client: enough to keep several disks busy, and few enough to leave DataNodes room for uploads. */
+export const chunkCopiesMax = 6;
+
 export async function copyFile(
-  fs: Pick<QuorumFs, "read" | "put">,
-  { from, to }: { readonly from: string; readonly to: string },
-  options: CopyOptions,
+  context: TransferContext,
+  found: FoundFile,
+  name: string,
+  call: { readonly options: CheckedPutOptions; readonly lifetime: Lifetime },
 ): Promise<PutResult> {
-  const { timeoutMs, signal } = options;
-  const reading = { ...(timeoutMs !== undefined && { timeoutMs }), ...(signal && { signal }) };
-  const { file, body, length } = await fs.read(from, reading);
-  try {
-    return await fs.put(to, body, { attributes: file.attributes, ...options, size: length });
-  } catch (thrown) {
-    // A put that was refused at once has not touched it.
-    await body.cancel().catch(() => undefined);
-    throw thrown;
-  }
+  // Small content has already arrived with the answer.
+  if (found.kind === "inline") return putContent(context, name, found.bytes, call);
+  const { options, lifetime } = call;
+  const { mutation, timeoutMs, signal, tracer } = options;
+  const {
+    file: { name: from, size },
+    manifest,
+  } = found;
+  if (options.requestId === undefined) await refute(context, name, mutation.condition, options);
+  const origin = { name: from, owner: await ownerOf(context, from, lifetime) };
+  const source = {
+    ...origin,
+    extents: await extentsOf(context, { ...origin, size, manifest }, { timeoutMs, lifetime }),
+  };
+  const renewal = new LeaseRenewal(context, { ...source, lifetime });
+  const progress = new Progress(context.clock, { tell: options.onProgress, totalBytes: size, lifetime });
+  const target = { name, bucket: parseFileName(name).bucket, owner: await ownerOf(context, name, lifetime) };
+  const upload = new Upload(context, {
+    ...target,
+    upload: mutation.requestId,
+    timeoutMs,
+    lifetime,
+    progress,
+    resume: false,
+  });
+
+  const sinceMs = context.clock.nowMs();
+  const remaining = numbered(chunksOf(source.extents, { offset: 0, length: size }));
+  const copyRemaining = async (): Promise<void> => {
+    for (const chunk of remaining) {
+      await context.chunkCopies.during(lifetime, () => copyChunk(context, upload, { source, ...chunk }));
+      renewal.onRead();
+    }
+  };
+  await Promise.all(Array.from({ length: chunkCopiesMax }, copyRemaining));
+  await upload.settle();
+  tracer?.transferred(sinceMs, `${size} bytes were copied from ${from}`);
+
+  const content = { size, etag: fromHex(found.file.etag, { what: "etag", byteLength: 32 }) };
+  const stored = { ...content, extents: renumbered(source.extents, mutation.requestId), hashState: manifest.hashState };
+  const attributes = attributesToCommit(options, content);
+  const result = await commit(context, upload, { ...stored, attributes, mutation, timeoutMs, signal, tracer });
+  progress.finish();
+  return result;
+}
+
+function* numbered(pieces: Iterable<ChunkPiece>): Generator<{ readonly piece: ChunkPiece; readonly index: number }> {
+  let index = 0;
+  for (const piece of pieces) yield { piece, index: index++ };
+}
+
+/** The same chunks, as those of one upload that counts from 0. */
+function renumbered(extents: readonly Extent[], upload: Uint8Array): Extent[] {
+  let next = 0;
+  return extents.map((extent) => {
+    const first = next;
+    next += extent.checksums.length;
+    return { ...extent, upload, first };
+  });
 }

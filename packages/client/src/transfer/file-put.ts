@@ -161,7 +161,7 @@ export function continued(pieces: readonly Uint8Array[], reader: { readonly next
  *
  * @throws QuorumError `precondition_failed`
  */
-async function refute(
+export async function refute(
   context: TransferContext,
   name: string,
   condition: Condition | undefined,

@@ -21,4 +21,6 @@ export interface TransferContext {
   readonly hedging: ChunkHedging;
   /** Appends that keep up to a chunk in memory while they try. */
   readonly heavyAppends: Places;
+  /** Chunks that DataNodes are copying for this client. */
+  readonly chunkCopies: Places;
 }

@@ -11,6 +11,7 @@ import { toHex } from "../model/hex.js";
 import { AppendTurns } from "./append-turns.js";
 import { type AttributeChange, changeAttributes } from "./change-attributes.js";
 import { ChunkHedging } from "./chunk-hedging.js";
+import { chunkCopiesMax, copyFile } from "./copy-file.js";
 import { appendContent, type CheckedAppendOptions } from "./file-append.js";
 import { type CheckedPutOptions, isSmall, putBytes, putContent } from "./file-put.js";
 import { rangeOf } from "./file-range.js";
@@ -58,7 +59,19 @@ export class Transfers {
     const readAhead = new ReadAhead();
     const hedging = new ChunkHedging();
     const heavyAppends = new Places(heavyAppendsMax);
-    this.#context = { clock, random, log, dataNodes, calls, view, buffers, readAhead, hedging, heavyAppends };
+    this.#context = {
+      clock,
+      random,
+      log,
+      dataNodes,
+      calls,
+      view,
+      buffers,
+      readAhead,
+      hedging,
+      heavyAppends,
+      chunkCopies: new Places(chunkCopiesMax),
+    };
     this.uploads = new PartUploads(this.#context, (title, signal, act) => this.#during(title, signal, act));
   }
 
@@ -67,10 +80,22 @@ export class Transfers {
       const bytes = typeof content === "string" ? Buffer.from(content) : content;
       return putBytes(this.#options.calls, name, bytes, options);
     }
+    return this.#putting(name, options, (lifetime) => putContent(this.#context, name, content, { options, lifetime }));
+  }
+
+  copy(source: FoundFile, name: string, options: CheckedPutOptions): Promise<PutResult> {
+    return this.#putting(name, options, (lifetime) => copyFile(this.#context, source, name, { options, lifetime }));
+  }
+
+  #putting(
+    name: string,
+    options: CheckedPutOptions,
+    put: (lifetime: Lifetime) => Promise<PutResult>,
+  ): Promise<PutResult> {
     const requestId = toHex(options.mutation.requestId);
     return this.#during(`put ${name}`, options.signal, async (lifetime) => {
       try {
-        return await putContent(this.#context, name, content, { options, lifetime });
+        return await put(lifetime);
       } catch (thrown) {
         throw interrupted(QuorumError.from(thrown), requestId);
       }

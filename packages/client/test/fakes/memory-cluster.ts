@@ -213,12 +213,13 @@ export class MemoryCluster implements QuorumFs {
     throw new Error("there is one bucket, and it is there");
   }
 
-  setAttributes(): never {
-    throw new Error("not asked for");
+  setAttributes(name: string, attributes: Stored["attributes"], options: PutOptions = {}): Promise<PutResult> {
+    return this.copy(name, name, { ...options, attributes });
   }
 
-  copy(): never {
-    throw new Error("not asked for");
+  async copy(from: string, to: string, options: PutOptions = {}): Promise<PutResult> {
+    const { file, body } = await this.read(from);
+    return this.put(to, body, { attributes: file.attributes, ...options });
   }
 
   get uploads(): Uploads {

@@ -108,7 +108,7 @@ export class Serving {
     this.routes = [
       ...this.#files.routes,
       ...explainRoutes({ explainer, inspector, context }),
-      ...chunkRoutes({ store: chunks, context, clock, traffic, audit: fileAudit }),
+      ...chunkRoutes({ store: chunks, context, clock, traffic, audit: fileAudit, fetch: large.fetch }),
       ...auditRoutes(audit),
     ];
     this.metrics = { admission, loadMeter };

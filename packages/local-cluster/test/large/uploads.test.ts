@@ -100,7 +100,8 @@ describe("an upload in parts", () => {
     const { file } = await client.uploads.complete(name, { uploadId, parts });
     expect((await client.setAttributes(name, { b: "2" }, { ifMatch: file.etag })).file.etag).toBe(file.etag);
     const copy = await client.copy(name, "files/copy");
-    expect(copy.file).toMatchObject({ etag: sha256(whole), attributes: { b: "2" } });
+    expect(copy.file).toMatchObject({ etag: file.etag, attributes: { b: "2" } });
+    expect(same(await contentOf("files/copy"), whole)).toBe("same");
     const appended = Buffer.concat([whole, Buffer.from("!")]);
     const { file: longer } = await client.append(name, "!");
     expect(longer).toMatchObject({ etag: sha256(appended), attributes: { b: "2" } });

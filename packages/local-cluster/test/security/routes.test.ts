@@ -151,6 +151,18 @@ describe("every route of every service", () => {
     for (const route of forEverybody) expect(answers.get(route)).toContain("permission_denied");
   }, 60_000);
 
+  test.each([
+    [{ bucket: 1, path: "public/a" }, "to write"],
+    [owner, "to read"],
+  ])("copying a chunk of %j needs the right %s", async (source, right) => {
+    const [, node = { address: "" }] = places();
+    const channel = open(node, reader);
+    const chunk = { upload: new Uint8Array(16), index: 0 };
+    const request = { ...chunk, owner: source, target: { ...chunk, owner, size: 1, crc32c: 0 } };
+    const copying = channel.unary(proto.ChunkServiceService.copyChunk, request, { timeoutMs: 30_000 });
+    await expect(copying.finally(() => channel.close())).rejects.toThrow(`${right} these chunks`);
+  });
+
   test("refuses plaintext", async () => {
     const answers = new Map<string, string>();
     for (const { address } of places()) {

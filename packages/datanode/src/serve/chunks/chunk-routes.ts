@@ -17,6 +17,8 @@ import {
 import {
   type ChunkHeader,
   ChunkServiceService,
+  type CopyChunkRequest,
+  type CopyChunkResponse,
   type KeepChunksRequest,
   type KeepChunksResponse,
   type ReadChunkRequest,
@@ -37,6 +39,7 @@ import { chunkKeyFromWire, ownerFromWire, rangesFromWire } from "../../store/chu
 import { ChunkWriting } from "../../store/chunks/chunk-writing.js";
 import { checkRanges } from "../../store/chunks/named-chunks.js";
 import { tooManyUnderWay } from "../../store/chunks/too-many-under-way.js";
+import type { ChunkFetch } from "../large-files/chunk-fetch.js";
 
 /** Reads under way: up to 768 KiB each, sent and read ahead, so 24 MiB in all. */
 const readsMax = 32;
@@ -56,15 +59,17 @@ export interface ChunkRoutesOptions {
   readonly clock: Clock;
   readonly traffic: ChunkTraffic;
   readonly audit: FileAudit;
+  readonly fetch: Pick<ChunkFetch, "copy">;
 }
 
-/** ChunkService: WriteChunk, ReadChunk, StatChunks, KeepChunks. */
+/** ChunkService: WriteChunk, ReadChunk, CopyChunk, StatChunks, KeepChunks. */
 export function chunkRoutes(options: ChunkRoutesOptions): readonly Route[] {
   const service = new ChunkService(options);
   return [
     duplexRoute(ChunkServiceService.writeChunk, (stream, call) => service.writeChunk(stream, call)),
     // A stream of one request and many answers: a duplex on the wire, and served as one, which costs far less per message.
     duplexRoute(ChunkServiceService.readChunk, (stream, call) => service.readChunk(stream, call)),
+    unaryRoute(ChunkServiceService.copyChunk, (request, call) => service.copyChunk(request, call)),
     unaryRoute(ChunkServiceService.statChunks, (request, call) => service.statChunks(request, call)),
     unaryRoute(ChunkServiceService.keepChunks, (request, call) => service.keepChunks(request, call)),
   ];
@@ -118,6 +123,21 @@ class ChunkService {
         return key;
       },
     });
+  }
+
+  async copyChunk(request: CopyChunkRequest, call: CallContext): Promise<CopyChunkResponse> {
+    const { store, fetch } = this.#options;
+    const { target } = request;
+    const source = chunkKeyFromWire(request);
+    this.#require(call, source.owner, ["read"]);
+    if (!target) throw invalidArgument("a copy must have a target");
+    const key = this.#keyToWrite(target, call);
+    await fetch.copy(source, {
+      into: (content, signal) => store.begin(key, content, signal),
+      expected: { size: target.size, checksum: target.crc32c },
+      signal: call.signal,
+    });
+    return {};
   }
 
   async statChunks(request: StatChunksRequest, call: CallContext): Promise<StatChunksResponse> {

@@ -69,6 +69,12 @@ export class ChunkFetch {
     throw new QuorumError({ code: "not_found", message: `no other DataNode has ${nameOf(key)}` });
   }
 
+  /** As {@link fetch}, for a target with another name. The nearest replica is tried first, which may be this node. */
+  copy(key: ChunkKey, options: Required<Omit<FetchOptions, "from">>): Promise<void> {
+    const [from] = this.#places.nearestFirst(key);
+    return this.fetch(key, from === undefined ? options : { ...options, from });
+  }
+
   /** Who has the chunk, and what each says that it has. The next are asked when those before have not delivered it. */
   async *#sources(key: ChunkKey, { expected, from, signal }: FetchOptions, silence: Silence): AsyncGenerator<Source> {
     if (from !== undefined && expected) yield { node: from, content: expected };

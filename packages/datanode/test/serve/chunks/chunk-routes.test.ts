@@ -50,7 +50,8 @@ async function serve(
   const { store, clock } = node;
   const traffic = new ChunkTraffic();
   const audit = new FileAudit({ audit: undefined, view: () => ClusterView.empty, clock });
-  const routes = chunkRoutes({ store, context: { ...context, ...options.context }, clock, traffic, audit });
+  const fetch = { copy: () => Promise.reject(new Error("this node has no peers")) };
+  const routes = chunkRoutes({ store, context: { ...context, ...options.context }, clock, traffic, audit, fetch });
   const listener = await network.listen({ host: "127.0.0.1", port: 0, routes: trusted(routes) });
   closing.push(() => store.close());
   closing.push(() => listener.close(0));

@@ -96,6 +96,18 @@ export interface ReadChunkResponse {
   chunkCrc32c: number[];
 }
 
+export interface CopyChunkRequest {
+  /** The chunk to read. */
+  owner: ChunkOwner | undefined;
+  upload: Uint8Array;
+  index: number;
+  /** The chunk to write, with the size and checksum of both. */
+  target: ChunkHeader | undefined;
+}
+
+export interface CopyChunkResponse {
+}
+
 /** Chunks of one upload with consecutive indices. */
 export interface ChunkRange {
   /** 16 bytes. */
@@ -785,6 +797,144 @@ export const ReadChunkResponse: MessageFns<ReadChunkResponse> = {
   },
 };
 
+function createBaseCopyChunkRequest(): CopyChunkRequest {
+  return { owner: undefined, upload: noBytes, index: 0, target: undefined };
+}
+
+export const CopyChunkRequest: MessageFns<CopyChunkRequest> = {
+  encode(message: CopyChunkRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.owner !== undefined) {
+      ChunkOwner.encode(message.owner, writer.uint32(10).fork()).join();
+    }
+    if (message.upload.length !== 0) {
+      writer.uint32(18).bytes(message.upload);
+    }
+    if (message.index !== 0) {
+      writer.uint32(24).uint32(message.index);
+    }
+    if (message.target !== undefined) {
+      ChunkHeader.encode(message.target, writer.uint32(34).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CopyChunkRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCopyChunkRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.owner = ChunkOwner.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.upload = reader.bytes();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.index = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.target = ChunkHeader.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<CopyChunkRequest>, I>>(base?: I): CopyChunkRequest {
+    return CopyChunkRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<CopyChunkRequest>, I>>(object: I): CopyChunkRequest {
+    const message = createBaseCopyChunkRequest();
+    message.owner = (object.owner !== undefined && object.owner !== null)
+      ? ChunkOwner.fromPartial(object.owner)
+      : undefined;
+    message.upload = object.upload ?? noBytes;
+    message.index = object.index ?? 0;
+    message.target = (object.target !== undefined && object.target !== null)
+      ? ChunkHeader.fromPartial(object.target)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseCopyChunkResponse(): CopyChunkResponse {
+  return {};
+}
+
+export const CopyChunkResponse: MessageFns<CopyChunkResponse> = {
+  encode(_: CopyChunkResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CopyChunkResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCopyChunkResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<CopyChunkResponse>, I>>(base?: I): CopyChunkResponse {
+    return CopyChunkResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<CopyChunkResponse>, I>>(_: I): CopyChunkResponse {
+    const message = createBaseCopyChunkResponse();
+    return message;
+  },
+};
+
 function createBaseChunkRange(): ChunkRange {
   return { upload: noBytes, first: 0, count: 0 };
 }
@@ -1233,6 +1383,19 @@ export const ChunkServiceService = {
     responsePieces: (value: ReadChunkResponse): readonly Uint8Array[] => inPieces(ReadChunkResponse.encode, value),
     responseDeserialize: (value: Buffer): ReadChunkResponse => ReadChunkResponse.decode(value),
   },
+  /**
+   * Stores one chunk with the bytes of another, which this node reads from its own disk or from another DataNode. Answers
+   * when the new chunk is durable.
+   */
+  copyChunk: {
+    path: "/quorumfs.v1.ChunkService/CopyChunk" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: CopyChunkRequest): Buffer => asBuffer(CopyChunkRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): CopyChunkRequest => CopyChunkRequest.decode(value),
+    responseSerialize: (value: CopyChunkResponse): Buffer => asBuffer(CopyChunkResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): CopyChunkResponse => CopyChunkResponse.decode(value),
+  },
   /** Which chunks of some uploads are durable here; on request, protects them for another while. */
   statChunks: {
     path: "/quorumfs.v1.ChunkService/StatChunks" as const,
@@ -1263,6 +1426,11 @@ export interface ChunkServiceServer extends UntypedServiceImplementation {
   writeChunk: handleBidiStreamingCall<WriteChunkRequest, WriteChunkResponse>;
   /** Reads a range of one chunk, from checked blocks only. */
   readChunk: handleServerStreamingCall<ReadChunkRequest, ReadChunkResponse>;
+  /**
+   * Stores one chunk with the bytes of another, which this node reads from its own disk or from another DataNode. Answers
+   * when the new chunk is durable.
+   */
+  copyChunk: handleUnaryCall<CopyChunkRequest, CopyChunkResponse>;
   /** Which chunks of some uploads are durable here; on request, protects them for another while. */
   statChunks: handleUnaryCall<StatChunksRequest, StatChunksResponse>;
   /**
@@ -1287,6 +1455,25 @@ export interface ChunkServiceClient extends Client {
     metadata?: Metadata,
     options?: Partial<CallOptions>,
   ): ClientReadableStream<ReadChunkResponse>;
+  /**
+   * Stores one chunk with the bytes of another, which this node reads from its own disk or from another DataNode. Answers
+   * when the new chunk is durable.
+   */
+  copyChunk(
+    request: CopyChunkRequest,
+    callback: (error: ServiceError | null, response: CopyChunkResponse) => void,
+  ): ClientUnaryCall;
+  copyChunk(
+    request: CopyChunkRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: CopyChunkResponse) => void,
+  ): ClientUnaryCall;
+  copyChunk(
+    request: CopyChunkRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: CopyChunkResponse) => void,
+  ): ClientUnaryCall;
   /** Which chunks of some uploads are durable here; on request, protects them for another while. */
   statChunks(
     request: StatChunksRequest,
