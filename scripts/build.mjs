@@ -9,6 +9,7 @@ import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, write
 import { dirname, join, relative, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
+import { bundleCommand } from "./bundle-command.mjs";
 
 export const root = fileURLToPath(new URL("..", import.meta.url));
 
@@ -62,7 +63,12 @@ export async function buildPackages() {
   ]);
   writeFileSync(join(root, "cjs/package.json"), '{ "type": "commonjs" }\n');
   cpSync(join(root, "types"), join(root, "cjs/types"), { recursive: true });
-  const kept = new Set(written.flat());
+  const bundled = await bundleCommand(root);
+  for (const { path, text } of bundled) {
+    mkdirSync(dirname(path), { recursive: true });
+    writeIfChanged(path, text);
+  }
+  const kept = new Set([...written.flat(), ...bundled.map(({ path }) => path)]);
   for (const folder of packages.values()) {
     for (const output of [join(folder, "dist"), join("cjs", folder, "dist")]) removeOthers(output, kept);
   }
@@ -114,9 +120,13 @@ async function compile({ packages, sources, home, options }) {
     if (!made.has(folder)) mkdirSync(folder, { recursive: true });
     made.add(folder);
     const content = path.endsWith(".js") ? withRelativeImports(text, { target, home, packages }) : text;
-    if (!existsSync(target) || readFileSync(target, "utf8") !== content) writeFileSync(target, content);
+    writeIfChanged(target, content);
     return target;
   });
+}
+
+function writeIfChanged(path, text) {
+  if (!existsSync(path) || readFileSync(path, "utf8") !== text) writeFileSync(path, text);
 }
 
 /** Our packages are found by where they lie, not by name. */

@@ -1,2 +1,2 @@
 #!/usr/bin/env -S node --max-semi-space-size=4 --initial-old-space-size=64
-import "../dist/bin.js";
+import "../dist/bundle/quorumfs.js";

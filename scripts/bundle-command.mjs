@@ -1,0 +1,57 @@
+// `quorumfs` runs for a moment, and again for every press of Tab. Finding and loading 600 modules took most of that time, so it
+// runs from a bundle that includes its libraries.
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { build } from "esbuild";
+
+// As deep as platform/dist/adapters, whose code finds the root of the installation relative to itself.
+const folder = "packages/cli/dist/bundle";
+
+/** Bundles the compiled command. @returns the files to write, each with `path` and `text` */
+export async function bundleCommand(root) {
+  const { outputFiles, metafile } = await build({
+    absWorkingDir: root,
+    entryPoints: { quorumfs: "packages/cli/dist/bin.js" },
+    outdir: folder,
+    bundle: true,
+    splitting: true,
+    platform: "node",
+    target: "node20",
+    format: "esm",
+    // Native, optional, or loaded only on demand.
+    external: [
+      "@node-rs/crc32",
+      "@opentelemetry/*",
+      "@grpc/proto-loader",
+      "@grpc/reflection",
+      "grpc-health-check",
+      "hash-wasm",
+      "prom-client",
+    ],
+    // The CommonJS libraries require Node's own modules.
+    banner: { js: 'const require = process.getBuiltinModule("node:module").createRequire(import.meta.url);' },
+    // Names stay, for stack traces.
+    minifyWhitespace: true,
+    minifySyntax: true,
+    lineLimit: 200,
+    legalComments: "none",
+    logLevel: "warning",
+    metafile: true,
+    write: false,
+  });
+  return [
+    ...outputFiles,
+    { path: join(root, folder, "LICENSES.txt"), text: licenses(root, Object.keys(metafile.inputs)) },
+  ];
+}
+
+function licenses(root, inputs) {
+  const libraries = new Set(inputs.flatMap((path) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path) ?? []));
+  const notices = [...libraries].sort().map((library) => {
+    const read = (file) => readFileSync(join(root, library, file), "utf8");
+    const { name, version, license } = JSON.parse(read("package.json"));
+    const files = readdirSync(join(root, library)).filter((file) => /^(licen[cs]e|notice)/i.test(file));
+    return [`== ${name} ${version}: ${license} ==`, ...files.map(read)].join("\n\n");
+  });
+  return `The files in this directory include the following libraries.\n\n${notices.join("\n\n")}\n`;
+}
