@@ -53,6 +53,9 @@ importers:
       hdr-histogram-js:
         specifier: 3.0.1
         version: 3.0.1
+      ignore:
+        specifier: 7.0.18
+        version: 7.0.18
       json5:
         specifier: 2.2.3
         version: 2.2.3
@@ -184,6 +187,9 @@ importers:
       cli-table3:
         specifier: 0.6.5
         version: 0.6.5
+      ignore:
+        specifier: 7.0.18
+        version: 7.0.18
       string-width:
         specifier: 4.2.3
         version: 4.2.3
@@ -287,9 +293,6 @@ importers:
       '@quorumfs/core':
         specifier: workspace:*
         version: link:../core
-      '@quorumfs/service':
-        specifier: workspace:*
-        version: link:../service
 
   packages/local-cluster:
     dependencies:
@@ -3282,6 +3285,10 @@ packages:
 
   ieee754@1.2.1:
     resolution: {integrity: sha512-dcyqhDvX1C46lXZcVqCpK+FtMRQVdIMN6/Df5js2zouUsqG7I6sFxitIC+7KYK29KdXOLHdu9zL4sFnoVQnqaA==}
+
+  ignore@7.0.18:
+    resolution: {integrity: sha512-bI/oTzsM5+A0ZoAToYlhqkGAsbmxf8P2umUxhZXW12h2OzBYmy5BqRITFzd7FIzbS7fK15X4t6JmyzXgzdel+g==}
+    engines: {node: '>= 4'}
 
   import-local@3.2.0:
     resolution: {integrity: sha512-2SPlun1JUPWoM6t3F0dw0FkCF/jWY8kttcY4f599GLTSjh2OCuuhdTkJQsEcZzBqbXZGKMK2OqW1oZsjtf/gQA==}
@@ -6442,6 +6449,8 @@ snapshots:
   human-signals@2.1.0: {}
 
   ieee754@1.2.1: {}
+
+  ignore@7.0.18: {}
 
   import-local@3.2.0:
     dependencies:

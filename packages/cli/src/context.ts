@@ -1,7 +1,7 @@
 import type { Clock } from "@quorumfs/core";
 import type { QuorumFs } from "@quorumfs/client";
 import type { Printer } from "./output/printer.js";
-import type { CommonConfig } from "./settings.js";
+import type { ClusterAddress, CommonConfig, Environment } from "./settings.js";
 import type { Terminal } from "./terminal.js";
 import type { UploadCheckpoints } from "./transfer/upload-checkpoint.js";
 
@@ -11,7 +11,7 @@ export interface Context {
   /** Of this software. */
   readonly version: string;
   /** Of the process. */
-  readonly environment: Readonly<Record<string, string | undefined>>;
+  readonly environment: Environment;
   readonly terminal: Terminal;
   readonly printer: Printer;
   readonly clock: Clock;
@@ -24,6 +24,8 @@ export interface Context {
   advise(line: string): void;
   /** Connects with the first call; the same connection for all. */
   cluster(): Promise<QuorumFs>;
+  /** Opens a separate connection, to any cluster. The caller closes it. */
+  connect(address: ClusterAddress): Promise<QuorumFs>;
   /** Operations are to be told as they ran. */
   readonly explain?: boolean;
   /** Asks once. */

@@ -1,11 +1,13 @@
-import { type Clock, exitCodeOf, QuorumError } from "@quorumfs/core";
-import { connect, type QuorumFs } from "@quorumfs/client";
+import { type Clock, exitCodeOf, QuorumError, silentLog } from "@quorumfs/core";
+import { connect, parseLogin, type QuorumFs } from "@quorumfs/client";
 import { type CommandLine, parseCommandLine } from "./adapters/parse-command-line.js";
+import { readText } from "./adapters/read-text.js";
 import { beforeDoubleDash } from "./command.js";
 import type { Context } from "./context.js";
 import { retryNotices } from "./output/retry-notices.js";
 import { Printer } from "./output/printer.js";
-import type { CommonConfig } from "./settings.js";
+import { verboseLog } from "./output/verbose-log.js";
+import type { ClusterAddress, CommonConfig } from "./settings.js";
 import { OutputClosed, type Terminal } from "./terminal.js";
 import { Reported } from "./transfer/for-each-file.js";
 import type { UploadCheckpoints } from "./transfer/upload-checkpoint.js";
@@ -40,7 +42,10 @@ export async function runCommandLine(options: CommandRun): Promise<number> {
         await terminal.write(`${JSON.stringify(parsed.config, undefined, 2)}\n`);
         return 0;
       case "run":
-        printer = new Printer(terminal, parsed.config.output);
+        printer = new Printer(terminal, parsed.config.output, {
+          isQuiet: parsed.config.quiet,
+          isVerbose: parsed.config.verbose,
+        });
         await withCluster(
           {
             ...options,
@@ -80,16 +85,23 @@ function conclude(thrown: unknown, printer: Printer, stopping: AbortSignal): num
 }
 
 async function withCluster(
-  options: Omit<Context, "cluster" | "clusterId"> & Pick<CommandRun, "connectTo">,
+  options: Omit<Context, "cluster" | "clusterId" | "connect"> & Pick<CommandRun, "connectTo">,
   run: (context: Context) => Promise<void>,
 ): Promise<void> {
-  const { config, printer, clock, connectTo = connect } = options;
-  const log = retryNotices(clock, (line) => printer.note(line));
+  const { config, printer, clock, terminal, connectTo = connect } = options;
+  const notices = config.quiet ? silentLog : retryNotices(clock, (line) => printer.note(line));
+  const log = config.verbose ? verboseLog((line) => printer.detail(line)) : notices;
+  const startedAtMs = clock.nowMs();
   const timeoutMs = Math.min(connectTimeoutMs, config.timeoutMs);
+  const open = async ({ endpoints, context, loginFile }: ClusterAddress): Promise<QuorumFs> => {
+    printer.detail(`connecting to ${endpoints.join(", ")}${context === undefined ? "" : ` (context ${context})`}`);
+    const login = loginFile === undefined ? undefined : parseLogin(await readText(loginFile, terminal), loginFile);
+    return connectTo({ endpoints, timeoutMs, log, ...(login && { login }) });
+  };
   let cluster: Promise<QuorumFs> | undefined;
   let clusterId: Promise<string> | undefined;
   const connected = (): Promise<QuorumFs> =>
-    (cluster ??= connectTo({ endpoints: config.endpoints, timeoutMs, log }).catch((error: unknown) => {
+    (cluster ??= open(config).catch((error: unknown) => {
       // Who asks again may have waited for the SuperNode to be there.
       cluster = undefined;
       throw error;
@@ -98,11 +110,13 @@ async function withCluster(
     await run({
       ...options,
       cluster: connected,
+      connect: open,
       clusterId: () =>
         (clusterId ??= connected().then(async (client) => (await client.status({ timeoutMs })).clusterId)),
     });
   } finally {
     await (await cluster?.catch(() => undefined))?.close();
+    printer.detail(`finished after ${Math.round(clock.nowMs() - startedAtMs)} ms`);
   }
 }
 

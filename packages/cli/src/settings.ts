@@ -4,6 +4,8 @@ import type { InferredOptionTypes } from "yargs";
 
 export type OutputFormat = "table" | "json" | "jsonl";
 
+export type Environment = Readonly<Record<string, string | undefined>>;
+
 const parallelMax = 256;
 
 /** What every command takes, and environment and file may set. */
@@ -16,6 +18,7 @@ export const commonSettings = {
     default: ["127.0.0.1:7000"],
     requiresArg: true,
   },
+  context: { type: "string", describe: "Name of the cluster to use; see quorumfs context", requiresArg: true },
   timeout: {
     type: "string",
     describe: "Time limit for each operation, including retries; for large files, the longest time without progress",
@@ -41,14 +44,37 @@ export const commonSettings = {
     default: 16,
     requiresArg: true,
   },
+  quiet: { alias: "q", type: "boolean", default: false, describe: "Show no progress, and do not list what was done" },
+  verbose: {
+    alias: "v",
+    type: "boolean",
+    default: false,
+    describe: "Also report connections, retries and skipped files",
+  },
 } satisfies Settings;
 
-export interface CommonConfig {
+/** What every command takes, but only as flags. */
+export const generalOptions = {
+  config: { type: "string", describe: "JSON file with settings, named like the flags", requiresArg: true },
+  "print-config": { type: "boolean", describe: "Print the effective settings as JSON and exit" },
+  help: { alias: "h", type: "boolean" },
+  version: { alias: "V", type: "boolean" },
+} satisfies Settings;
+
+export interface ClusterAddress {
   readonly endpoints: readonly string[];
+  /** The name of the context that the endpoints come from. */
+  readonly context?: string;
+  readonly loginFile?: string;
+}
+
+export interface CommonConfig extends ClusterAddress {
   readonly timeoutMs: number;
   readonly output: OutputFormat;
   readonly consistency: "linearizable" | "relaxed";
   readonly parallel: number;
+  readonly quiet: boolean;
+  readonly verbose: boolean;
 }
 
 /** @throws QuorumError `invalid_argument` */
@@ -58,10 +84,10 @@ export function commonConfigOf(values: InferredOptionTypes<typeof commonSettings
     if (flag !== "endpoint" && Array.isArray(value) && flag in commonSettings)
       throw invalidArgument(`give --${flag} once`);
   }
-  const { endpoint, timeout, output, consistency, parallel } = values;
+  const { endpoint, timeout, output, consistency, parallel, quiet, verbose } = values;
   if (!Number.isInteger(parallel) || parallel < 1 || parallel > parallelMax) {
     throw invalidArgument(`--parallel must be a whole number from 1 to ${parallelMax}`);
   }
   const endpoints = endpoint.flatMap((text) => text.split(",")).map((text) => text.trim());
-  return { endpoints, timeoutMs: parseDuration(timeout), output, consistency, parallel };
+  return { endpoints, timeoutMs: parseDuration(timeout), output, consistency, parallel, quiet, verbose };
 }

@@ -23,7 +23,7 @@ describe("command line", () => {
     });
   });
 
-  it.each([[["put", "--help"]], [["bucket", "create", "--help"]], [["--version"]], [["completion"]]])(
+  it.each([[["put", "--help"]], [["bucket", "create", "--help"]], [["--version"]], [[]], [["help", "put"]]])(
     "%j: text",
     async (args) => {
       expect(await parse(args)).toMatchObject({ kind: "text" });
@@ -31,14 +31,30 @@ describe("command line", () => {
   );
 
   it.each([
-    [[], "missing command; see quorumfs --help"],
-    [["pit", "x"], "did you mean put? see quorumfs --help"],
-    [["bucket", "creat", "x"], "did you mean create? see quorumfs bucket --help"],
+    [["-o", "json"], "missing command; see quorumfs --help"],
+    [["cert"], "cert needs a command: client; see quorumfs cert --help"],
+    [["frobnicate"], 'unknown command "frobnicate"; see quorumfs --help'],
+    [["ln", "a", "b"], 'unknown command "ln"; see quorumfs --help'],
+    [["bucket", "creat", "x"], 'unknown command "creat"; did you mean create? see quorumfs bucket --help'],
     [["put", "--foo", "a", "b"], "unknown argument: foo; see quorumfs put --help"],
     [["ls", "--timeout", "soon"], '"soon" is not a duration; write it as 500ms, 30s, 5m or 1h30m'],
     [["ls", "--parallel", "0"], "--parallel must be a whole number from 1 to 256"],
   ])("%j: refused", async (args, message) => {
     await expect(parse(args)).rejects.toMatchObject({ code: "invalid_argument", message });
+  });
+
+  it.each([
+    ["pit x", "put"],
+    ["sl", "ls"],
+    ["LS", "ls"],
+    ["del files/a", "rm"],
+    ["-e a:1 rb old", "bucket delete"],
+    ["mb --help", "bucket create"],
+    ["drain 3", "node drain"],
+    ["bucket add x", "create"],
+    ["info", "stat or status"],
+  ])("%s: suggests %s", async (line, meant) => {
+    await expect(parse(line.split(" "))).rejects.toThrow(`; did you mean ${meant}? `);
   });
 
   it.each([

@@ -6,6 +6,7 @@ import { glob, isDynamicPattern } from "tinyglobby";
 import type { Links, LocalEntry } from "../transfer/local-file.js";
 import { isMissing, localError } from "./local-error.js";
 import { walkLocal } from "./local-tree.js";
+import type { PathFilter } from "../transfer/path-filter.js";
 
 /** What an argument of `put` names. A directory or a pattern may stand for any number of files. */
 export type LocalOperand = "file" | "directory" | "pattern";
@@ -25,18 +26,19 @@ export async function kindOfLocal(argument: string): Promise<LocalOperand> {
  */
 export async function* findLocal(
   argument: string,
-  options: { readonly recursive: boolean; readonly links: Links },
+  options: { readonly recursive: boolean; readonly links: Links; readonly filter: PathFilter },
 ): AsyncGenerator<LocalEntry, void, undefined> {
+  const { links, filter } = options;
   switch (await kindOfLocal(argument)) {
     case "file":
-      yield await look(argument, basename(argument));
+      if (filter.accepts(basename(argument))) yield await look(argument, basename(argument));
       return;
     case "directory":
       if (!options.recursive) throw invalidArgument(`${argument} is a directory; add -r to upload its files`);
-      yield* walkLocal({ root: argument, links: options.links });
+      yield* walkLocal({ root: argument, links, filter });
       return;
     case "pattern":
-      yield* expand(argument, options.links === "follow");
+      yield* expand(argument, links === "follow", filter);
   }
 }
 
@@ -44,13 +46,17 @@ async function look(path: string, relative: string): Promise<LocalEntry> {
   try {
     const stats = await stat(path);
     const size = stats.isFile() ? stats.size : undefined;
-    return { kind: "file", file: { path, relative, size, modifiedMs: stats.mtimeMs } };
+    return { kind: "file", file: { path, relative, size, mode: stats.mode, modifiedMs: stats.mtimeMs } };
   } catch (error) {
     return { kind: "problem", relative, problem: localError(`cannot access ${path}`, error) };
   }
 }
 
-async function* expand(argument: string, follow: boolean): AsyncGenerator<LocalEntry, void, undefined> {
+async function* expand(
+  argument: string,
+  follow: boolean,
+  filter: PathFilter,
+): AsyncGenerator<LocalEntry, void, undefined> {
   const { base, pattern } = splitPattern(argument);
   // Links to files are taken, as a shell that expands the pattern would; links to directories lead on only if they are to be followed.
   const found = await glob([pattern], {
@@ -63,7 +69,8 @@ async function* expand(argument: string, follow: boolean): AsyncGenerator<LocalE
   if (found.length === 0) {
     throw new QuorumError({ code: "not_found", message: `no local file matches ${argument}` });
   }
-  for (const relative of found.sort()) yield await look(join(base, relative), relative.split(sep).join("/"));
+  for (const relative of found.filter((path) => filter.accepts(path)).sort())
+    yield await look(join(base, relative), relative.split(sep).join("/"));
 }
 
 /** A pattern is looked for below the last directory that it names in full. */

@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { invalidArgument, QuorumError } from "@quorumfs/core";
 import type { Links, LocalEntry } from "../transfer/local-file.js";
 import { localError } from "./local-error.js";
+import type { PathFilter } from "../transfer/path-filter.js";
 
 // Hides what a call to the file system takes to come back, and floods no thread pool.
 const statsAtOnce = 32;
@@ -15,6 +16,7 @@ const statsAtOnce = 32;
 interface Walk {
   readonly root: string;
   readonly links: Links;
+  readonly filter: PathFilter;
 }
 
 interface Directory {
@@ -47,7 +49,7 @@ async function* walkDirectory(walk: Walk, directory: Directory): AsyncGenerator<
   }
 }
 
-async function childrenOf(walk: Walk, { path }: Directory): Promise<readonly Child[]> {
+async function childrenOf(walk: Walk, { path, relative }: Directory): Promise<readonly Child[]> {
   let found: Dirent<Buffer>[];
   try {
     found = await readdir(path, { encoding: "buffer", withFileTypes: true });
@@ -60,6 +62,8 @@ async function childrenOf(walk: Walk, { path }: Directory): Promise<readonly Chi
     if (isLink && walk.links === "skip") continue;
     const isDirectory =
       entry.isDirectory() || (isLink && walk.links === "follow" && (await leadsToDirectory(path, entry)));
+    const name = relative + entry.name.toString("utf8");
+    if (!(isDirectory ? walk.filter.enters(`${name}/`) : walk.filter.accepts(name))) continue;
     children.push({ key: isDirectory ? Buffer.concat([entry.name, slash]) : entry.name, isDirectory });
   }
   return children.sort((a, b) => Buffer.compare(a.key, b.key));
@@ -108,7 +112,7 @@ async function* entriesOf(
 
 function entryOf({ path, relative }: { path: string; relative: string }, found: Stats): LocalEntry {
   if (found.isFile()) {
-    return { kind: "file", file: { path, relative, size: found.size, modifiedMs: found.mtimeMs } };
+    return { kind: "file", file: { path, relative, size: found.size, mode: found.mode, modifiedMs: found.mtimeMs } };
   }
   const isSpecial = !found.isSymbolicLink();
   const fault = isSpecial ? "is not a regular file" : "is a symbolic link; add --links follow or --links skip";

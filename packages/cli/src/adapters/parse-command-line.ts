@@ -1,11 +1,23 @@
 import { invalidArgument, type QuorumError } from "@quorumfs/core";
 import { environmentName, readConfigFile, settingsFromEnvironment } from "@quorumfs/service/settings";
 import yargs, { type Argv, type InferredOptionTypes } from "yargs";
+import { Parser } from "yargs/helpers";
 import { beforeDoubleDash, type Command, encodeOperands, type Registration, type Run } from "../command.js";
-import { type CommonConfig, commonConfigOf, commonSettings } from "../settings.js";
+import { locate } from "../command-tree.js";
+import { complete, type CompletionRequest, completionRequest, completionTimeoutMs } from "../completion/complete.js";
+import {
+  type ClusterAddress,
+  type CommonConfig,
+  commonConfigOf,
+  commonSettings,
+  type Environment,
+  generalOptions,
+} from "../settings.js";
+import { suggest } from "../suggestions.js";
+import { findContext, readContexts } from "./context-file.js";
 
 export type Parsed =
-  /** Help, version or the completion script: to be printed, and nothing else to do. */
+  /** Help or version: to be printed, and nothing else to do. */
   | { readonly kind: "text"; readonly text: string }
   | { readonly kind: "run"; readonly run: Run; readonly config: CommonConfig }
   | { readonly kind: "config"; readonly config: CommonConfig };
@@ -14,7 +26,7 @@ export interface CommandLine {
   readonly version: string;
   readonly commands: readonly Command[];
   readonly args: readonly string[];
-  readonly environment: Readonly<Record<string, string | undefined>>;
+  readonly environment: Environment;
 }
 
 /**
@@ -24,25 +36,88 @@ export interface CommandLine {
  * @throws QuorumError `invalid_argument`
  */
 export async function parseCommandLine(line: CommandLine): Promise<Parsed> {
-  const { args, environment } = line;
-  const configPath = await configPathOf(line);
+  const { environment } = line;
+  const request = completionRequest(line.args);
+  if (request) return completing(line, request);
+  const args = withKnownCommand(line);
+  const flags = earlyFlags(args);
+  const configPath = flags.config ?? (environment[environmentName("config")] || undefined);
+  const fromFile = configPath === undefined ? {} : readConfigFile(configPath, commonSettings);
+  const fromEnvironment = settingsFromEnvironment(commonSettings, environment);
   let chosen: Run | undefined;
   let entered = "quorumfs";
   const parser = parserFor(line, {
     entered: (command) => (entered = command),
     chosen: (run) => (chosen = run),
-  }).config({
-    ...(configPath === undefined ? {} : readConfigFile(configPath, commonSettings)),
-    ...settingsFromEnvironment(commonSettings, environment),
-  });
+  }).config({ ...fromFile, ...fromEnvironment });
   const { text, values, failure } = await parse(parser, args);
   if (failure !== undefined) throw misuse(failure, entered);
   if (text !== "") return { kind: "text", text };
   // What yargs has checked against the very settings that the type is inferred from.
-  const config = commonConfigOf(values as InferredOptionTypes<typeof commonSettings>);
+  const common = commonConfigOf(values as InferredOptionTypes<typeof commonSettings>);
+  const config = { ...common, ...(await chosenContext([flags, fromEnvironment, fromFile], environment)) };
   if (values["print-config"] === true) return { kind: "config", config };
   if (chosen) return { kind: "run", run: chosen, config };
   throw misuse("missing command", entered);
+}
+
+/** Asks the cluster that the unfinished line names. Never fails, since an error would land in the middle of the prompt. */
+async function completing(line: CommandLine, request: CompletionRequest): Promise<Parsed> {
+  const { endpoint, context, config } = earlyFlags(request.words);
+  const flags = Object.entries({ endpoint, context, config }).flatMap(([flag, value]) =>
+    value ? [`--${flag}=${value}`] : [],
+  );
+  const parsed = await parseCommandLine({ ...line, commands: [], args: ["--print-config", ...flags] }).catch(
+    () => undefined,
+  );
+  if (parsed?.kind !== "config") return { kind: "text", text: "" };
+  return {
+    kind: "run",
+    run: (given) => complete(given, line.commands, request),
+    config: { ...parsed.config, timeoutMs: completionTimeoutMs, quiet: true, verbose: false },
+  };
+}
+
+/** The arguments, with what a missing command stands for. @throws QuorumError `invalid_argument` if the command is unknown */
+function withKnownCommand({ commands, args }: Pick<CommandLine, "commands" | "args">): readonly string[] {
+  if (args.length === 0 || args[0] === "help")
+    return withKnownCommand({ commands, args: [...args.slice(1), "--help"] });
+  const {
+    path,
+    choices,
+    operands: [word],
+    isAmbiguous,
+    openFlag,
+  } = locate(commands, args);
+  if (!choices || isAmbiguous || word === "help") return args;
+  const under = ["quorumfs", ...path.map(({ names }) => names[0])].join(" ");
+  if (word !== undefined) {
+    const guesses = suggest(word, choices, { isInGroup: path.length > 0 });
+    throw misuse(
+      `unknown command ${JSON.stringify(word)}${guesses.length > 0 ? `; did you mean ${guesses.join(" or ")}?` : ""}`,
+      under,
+    );
+  }
+  const group = path.at(-1);
+  if (!group || openFlag || args.some((arg) => /^(-h|--help|-V|--version)$/.test(arg))) return args;
+  if (group.defaultCommand !== undefined) return [...args, group.defaultCommand];
+  throw misuse(`${group.names[0]} needs a command: ${choices.map(({ names }) => names[0]).join(", ")}`, under);
+}
+
+/** The first layer of settings that names a cluster decides, by endpoint or by context. If none does, the current context does. */
+async function chosenContext(
+  layers: readonly { readonly endpoint?: unknown; readonly context?: unknown }[],
+  environment: Environment,
+): Promise<ClusterAddress | undefined> {
+  const { endpoint, context } = layers.find((layer) => (layer.endpoint ?? layer.context) !== undefined) ?? {};
+  if (endpoint !== undefined && context !== undefined)
+    throw invalidArgument("both an endpoint and a context are set; choose one");
+  if (endpoint !== undefined) return undefined;
+  const stored = await readContexts(environment);
+  const wanted = typeof context === "string" ? context : stored.current;
+  if (wanted === undefined) return undefined;
+  const { name, ...address } = findContext(stored, wanted);
+  return { ...address, context: name };
 }
 
 function parserFor(
@@ -54,17 +129,11 @@ function parserFor(
     .usage("$0 COMMAND [options]\n\nFiles in a QuorumFS cluster. A file is BUCKET/PATH, for example files/notes.txt.")
     .options({ ...commonSettings })
     .option("config", {
-      type: "string",
-      describe: "JSON file with settings, named like the flags",
-      requiresArg: true,
+      ...generalOptions.config,
       defaultDescription: environment[environmentName("config")] ?? "none",
     })
-    .option("print-config", { type: "boolean", describe: "Print the effective settings as JSON and exit" })
-    .group(
-      ["endpoint", "timeout", "output", "consistency", "parallel", "config", "print-config", "help", "version"],
-      "Common options:",
-    )
-    .completion("completion", "Print a completion script for bash or zsh")
+    .option("print-config", generalOptions["print-config"])
+    .group(Object.keys({ ...commonSettings, ...generalOptions }), "Common options:")
     .version(version)
     .help()
     .alias({ help: "h", version: "V" })
@@ -88,25 +157,25 @@ function parserFor(
     })
     .locale("en")
     .strict()
-    .recommendCommands()
     .exitProcess(false);
   for (const command of commands) command.register({ parser, under: "quorumfs", ...told });
   if (!beforeDoubleDash(args).includes("--print-config")) parser.demandCommand(1, "missing command");
   return parser.wrap(Math.min(110, parser.terminalWidth()));
 }
 
-/** With this flag the shell's completion script asks for words; any parser of yargs answers it, and ends the process. */
-const completionFlag = "--get-yargs-completions";
+interface EarlyFlags {
+  readonly config?: string;
+  readonly context?: string;
+  readonly endpoint?: string;
+}
 
-/** The file must be known before the rest is parsed, since it fills in what flags leave out. */
-async function configPathOf({ args, environment }: CommandLine): Promise<string | undefined> {
-  if (args.includes(completionFlag)) return undefined;
-  const { config } = await yargs()
-    .option("config", { type: "string" })
-    .help(false)
-    .version(false)
-    .parseAsync([...beforeDoubleDash(args)]);
-  return config ?? (environment[environmentName("config")] || undefined);
+/** The flags that decide where other settings come from, and so must be known before the rest is parsed. */
+function earlyFlags(args: readonly string[]): EarlyFlags {
+  return Parser([...beforeDoubleDash(args)], {
+    string: ["config", "context", "endpoint"],
+    alias: { endpoint: "e" },
+    configuration: { "duplicate-arguments-array": false },
+  }) as EarlyFlags;
 }
 
 async function parse(
@@ -119,8 +188,7 @@ async function parse(
     failure ??= message ?? error.message;
   });
   const values = await parser.parseAsync(
-    // The word that is to be completed is to stay as it was typed.
-    args.includes(completionFlag) ? [...args] : [...encodeOperands(args)],
+    [...encodeOperands(args)],
     {},
     (_error: unknown, _values: unknown, output: string) => {
       text = output;

@@ -9,6 +9,8 @@ import { invalidArgument, isContentHash, QuorumError } from "@quorumfs/core";
 import { lockFile, LockHeld } from "@quorumfs/platform";
 import { statOf } from "./find-local.js";
 import { attempt, behindLink, besides, directoryInTheWay, putInPlace, writeAll } from "./part-file.js";
+import { restoreMetadata } from "./restore-metadata.js";
+import type { FileMetadata } from "../transfer/file-metadata.js";
 
 const markDigits = 16;
 const readBytes = 1024 * 1024;
@@ -85,11 +87,12 @@ export class PartialDownload {
     });
   }
 
-  async publish(): Promise<void> {
+  async publish(metadata: FileMetadata): Promise<void> {
     await attempt(this.#path, async () => {
       const existing = await statOf(this.#path);
       if (existing?.isDirectory()) throw directoryInTheWay(this.#path);
       if (existing) await this.#handle.chmod(existing.mode);
+      await restoreMetadata(this.#part, metadata);
       await this.#handle.sync();
       await putInPlace(this.#part, this.#path);
     });

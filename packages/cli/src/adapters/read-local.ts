@@ -47,6 +47,10 @@ export class LocalReading {
     }
   }
 
+  get mode(): number {
+    return this.#opened.mode;
+  }
+
   get modifiedMs(): number {
     return this.#opened.mtimeMs;
   }

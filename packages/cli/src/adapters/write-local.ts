@@ -10,6 +10,8 @@ import { QuorumError } from "@quorumfs/core";
 import { statOf } from "./find-local.js";
 import { isNodeError, localError } from "./local-error.js";
 import { attempt, behindLink, besides, directoryInTheWay, putInPlace, writeAll } from "./part-file.js";
+import { restoreMetadata } from "./restore-metadata.js";
+import type { FileMetadata } from "../transfer/file-metadata.js";
 
 // Temporary names that are in use, so that a second Ctrl-C, which ends the process at once, leaves none behind.
 const unfinished = new Set<string>();
@@ -32,6 +34,8 @@ export interface LocalState {
 export interface WriteOptions {
   /** Replace nothing but this. Undefined: whatever is there. */
   readonly replacing?: LocalState | "nothing";
+  /** Default: the mode of the file that is replaced, and the current time. */
+  readonly metadata?: FileMetadata;
 }
 
 /**
@@ -52,7 +56,7 @@ export async function writeLocal(
   const place = isAnything ? await attempt(path, () => behindLink(path)) : path;
   let draft: LocalDraft;
   try {
-    draft = await LocalDraft.create(place, existing);
+    draft = await LocalDraft.create(place, existing, options.metadata?.mode);
   } catch (error) {
     if (isAnything && existing?.isFile() && isClosedDirectory(error)) return writeThrough(path, content);
     throw error;
@@ -105,14 +109,15 @@ class LocalDraft {
     this.#mode = mode;
   }
 
-  static create(path: string, existing: Stats | undefined): Promise<LocalDraft> {
+  /** @param mode keeps a private file private while it is written */
+  static create(path: string, existing: Stats | undefined, mode: number | undefined): Promise<LocalDraft> {
     return attempt(path, async () => {
       if (existing?.isDirectory()) throw directoryInTheWay(path);
       await mkdir(dirname(path), { recursive: true });
       const temporary = besides(path, randomUUID());
       unfinished.add(temporary);
       try {
-        return new LocalDraft(path, temporary, await open(temporary, "wx"), existing?.mode);
+        return new LocalDraft(path, temporary, await open(temporary, "wx", mode), existing?.mode);
       } catch (error) {
         unfinished.delete(temporary);
         throw error;
@@ -124,9 +129,10 @@ class LocalDraft {
     await attempt(this.#path, () => writeAll(this.#handle, bytes));
   }
 
-  async publish({ replacing }: WriteOptions): Promise<void> {
+  async publish({ replacing, metadata = {} }: WriteOptions): Promise<void> {
     await attempt(this.#path, async () => {
       if (this.#mode !== undefined) await this.#handle.chmod(this.#mode);
+      await restoreMetadata(this.#temporary, metadata);
       await this.#handle.sync();
       await this.#closeHandle();
       if (replacing !== undefined) await requireUnchanged(this.#path, replacing);

@@ -43,6 +43,7 @@ const create = command({
       describe: "Succeed if the bucket already exists with these quorums and this durability",
     },
   },
+  canBeSilent: true,
   examples: [
     ["$0 bucket create backups", "Majorities, on disk"],
     ["$0 bucket create config -R 1 -W 3", "Cheap reads; writes need every replica (N = 3)"],
@@ -131,6 +132,7 @@ export function bucketTable(buckets: readonly BucketInfo[]): string {
 
 const info = command({
   names: ["info"],
+  completes: ["bucket"],
   operands: "<name>",
   shape: "NAME",
   describe: "Show a bucket's quorums and durability",
@@ -145,6 +147,7 @@ const info = command({
 
 const audit = command({
   names: ["audit"],
+  completes: ["bucket"],
   operands: "<name> <setting>",
   shape: "NAME off|writes|all",
   describe: "Choose what the audit log records of a bucket",
@@ -152,6 +155,7 @@ const audit = command({
     "writes: who writes and deletes files, and whatever was refused for lack of permission. all: also who reads and lists them. " +
     "See `quorumfs audit show`.",
   options: {},
+  canBeSilent: true,
   examples: [["$0 bucket audit builds writes", "From now on; needs the right operate"]],
   async run({ operands: [name = "", setting = ""] }, context) {
     const wanted = auditSettings.find((known) => known === setting);
@@ -164,10 +168,12 @@ const audit = command({
 
 const remove = command({
   names: ["delete", "rm"],
+  completes: ["bucket"],
   operands: "<name>",
   shape: "NAME",
   describe: "Delete an empty bucket",
   options: {},
+  canBeSilent: true,
   examples: [["$0 bucket delete backups", "All DataNodes must be up"]],
   async run({ operands: [name = ""] }, context) {
     const cluster = await context.cluster();

@@ -24,7 +24,7 @@ export const doctor = command({
     "Exit codes: 0 no errors (there may be warnings), 1 errors.",
   options: {
     disk: { type: "boolean", default: true, describe: "Have each DataNode measure its disk" },
-    quiet: { alias: "q", type: "boolean", default: false, describe: "Show only warnings and errors" },
+    quiet: { type: "boolean", default: false, describe: "Show only warnings and errors" },
   },
   examples: [
     ["$0 doctor", "All checks"],
@@ -46,10 +46,10 @@ export const doctor = command({
 
 /** Without a SuperNode there is nothing else to be found. */
 async function diagnose(context: Context, withDisks: boolean): Promise<readonly Finding[]> {
-  const { config, clock, terminal, version } = context;
+  const { config, clock, printer, version } = context;
   const endpoint = config.endpoints.join(" or ");
   let waiting: readonly string[] = ["SuperNode"];
-  const endDisplay = terminal.progress(() => `waiting for: ${waiting.join(", ")}`);
+  const endDisplay = printer.progress(() => `waiting for: ${waiting.join(", ")}`);
   try {
     const { timeoutMs, signal } = operationOptions(context);
     const facts = await gatherFacts({

@@ -15,6 +15,8 @@ import { checkDirectoryMarker, isDirectoryMarker, placeBelow } from "../transfer
 import { findRemote, type RemoteFile, type Selection, selectRemote, splitRemote } from "../transfer/remote-files.js";
 import { forEachFile } from "../transfer/for-each-file.js";
 import { printable } from "../output/wording.js";
+import { filterOf, filterOptions } from "../options/filter-options.js";
+import { preserveOption } from "../transfer/file-metadata.js";
 
 export const get = command({
   names: ["get", "download"],
@@ -34,10 +36,13 @@ export const get = command({
       describe:
         "Keep the downloaded part if interrupted (.NAME.ETAG.part), and continue from there if the file has not changed",
     },
+    ...filterOptions,
+    ...preserveOption,
     ...dryRunOption,
     ...explainOption,
     ...literalOption,
   },
+  canBeSilent: true,
   examples: [
     ["$0 get files/notes.txt", "Download to ./notes.txt"],
     ["$0 get files/notes.txt copy.txt", "Download under another name"],
@@ -47,9 +52,13 @@ export const get = command({
     ["$0 get files/disk.img - --range 0-511", "Show the first 512 bytes"],
   ],
   async run({ operands: [remote = "", local], values }, given) {
-    const { recursive, range: rangeText, resume, explain, literal } = values;
+    const { recursive, range: rangeText, resume, explain, literal, preserve = recursive } = values;
     const context = { ...given, explain };
-    const selection = await selectRemote(context, remote, { recursive, literal });
+    const selection = await selectRemote(context, remote, {
+      recursive,
+      literal,
+      filter: await filterOf(context, values),
+    });
     const many = selection.isMany;
     const range = rangeText === undefined ? undefined : parseByteRange(rangeText);
     if (range && many) throw invalidArgument("--range works with a single file only");
@@ -71,7 +80,7 @@ export const get = command({
             if (many && isDirectoryMarker(file.relative))
               return makeMarkedDirectory(context, { name: file.name, path });
             const how = resume ? downloadResumably : download;
-            return how(context, { name: file.name, path, meter, ...(range ? { range } : {}) });
+            return how(context, { name: file.name, path, meter, preserve, ...(range ? { range } : {}) });
           };
           const info = await (many ? guard.write(path, fetch) : fetch());
           await rows.add({ ...info, local: path });

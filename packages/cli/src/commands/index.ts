@@ -2,15 +2,21 @@ import type { Command } from "../command.js";
 import { audit } from "./audit.js";
 import { bucket } from "./bucket.js";
 import { cat } from "./cat.js";
+import { completion } from "./completion.js";
+import { context } from "./context.js";
 import { cp } from "./cp.js";
+import { diff } from "./diff.js";
 import { doctor } from "./doctor.js";
+import { du } from "./du.js";
 import { events } from "./events.js";
 import { explain } from "./explain.js";
+import { find } from "./find.js";
 import { get } from "./get.js";
 import { key } from "./key.js";
 import { layout } from "./layout.js";
 import { login, logout } from "./login.js";
 import { ls } from "./ls.js";
+import { mv } from "./mv.js";
 import { node } from "./node.js";
 import { put } from "./put.js";
 import { rm } from "./rm.js";
@@ -20,6 +26,7 @@ import { stat } from "./stat.js";
 import { state } from "./state.js";
 import { sync } from "./sync.js";
 import { status } from "./status.js";
+import { tail } from "./tail.js";
 import { top } from "./top.js";
 import { wait } from "./wait.js";
 
@@ -28,14 +35,20 @@ export const commands: readonly Command[] = [
   put,
   get,
   cat,
+  tail,
   cp,
+  mv,
   sync,
+  diff,
   ls,
+  find,
+  du,
   stat,
   explain,
   rm,
   bucket,
   key,
+  context,
   login,
   logout,
   status,
@@ -50,4 +63,5 @@ export const commands: readonly Command[] = [
   layout,
   scrub,
   state,
+  completion,
 ];

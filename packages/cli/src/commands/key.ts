@@ -106,6 +106,7 @@ const disable = command({
   shape: "NAME",
   describe: "Refuse requests with an access key until it is enabled",
   options: {},
+  canBeSilent: true,
   examples: [["$0 key disable ci", "Takes effect within a second"]],
   async run({ operands: [name = ""] }, context) {
     const cluster = await context.cluster();
@@ -120,6 +121,7 @@ const enable = command({
   shape: "NAME",
   describe: "Accept requests with a disabled access key again",
   options: {},
+  canBeSilent: true,
   examples: [["$0 key enable ci", "Its secret is the same as before"]],
   async run({ operands: [name = ""] }, context) {
     const cluster = await context.cluster();
@@ -134,6 +136,7 @@ const remove = command({
   shape: "NAME",
   describe: "Delete an access key; requests with it are refused from then on",
   options: {},
+  canBeSilent: true,
   examples: [["$0 key delete ci", "Cannot be undone; key disable can"]],
   async run({ operands: [name = ""] }, context) {
     const cluster = await context.cluster();
@@ -151,6 +154,7 @@ const revoke = command({
     "For a secret that has leaked. What is under way with it ends within seconds, also while the SuperNode is down. The key keeps\n" +
     "its name and rules; key rotate gives it a new secret.",
   options: {},
+  canBeSilent: true,
   examples: [["$0 key revoke ci && $0 key rotate ci", "Lock the thief out, then give the programs a new secret"]],
   async run({ operands: [name = ""] }, context) {
     const cluster = await context.cluster();

@@ -26,6 +26,7 @@ export const login = command({
       requiresArg: true,
     },
   },
+  canBeSilent: true,
   examples: [
     ["$0 login s1:7000", "Log in with an access key"],
     ["$0 login --file data/supernode/admin-login.json", "Log in as the administrator, on the SuperNode's machine"],
@@ -54,6 +55,7 @@ export const logout = command({
   shape: "[HOST:PORT]",
   describe: "Remove the stored login for a cluster",
   options: {},
+  canBeSilent: true,
   examples: [["$0 logout s1:7000", "The access key stays valid; key disable or key revoke end it"]],
   async run({ operands: [endpoint] }, context) {
     const endpoints = endpoint === undefined ? context.config.endpoints : [endpoint];

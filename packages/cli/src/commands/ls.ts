@@ -1,5 +1,4 @@
 import type { ListEntry } from "@quorumfs/client";
-import { formatBytes } from "@quorumfs/core";
 import { command } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
 import { allOption } from "../options/all-option.js";
@@ -13,8 +12,11 @@ import {
   splitRemote,
 } from "../transfer/remote-files.js";
 import type { RemoteGlob } from "../transfer/remote-glob.js";
-import { printable, timeText } from "../output/wording.js";
+import { listingLine, printable } from "../output/wording.js";
 import { listBuckets } from "./bucket.js";
+import { filterOf, filterOptions } from "../options/filter-options.js";
+import type { PathFilter } from "../transfer/path-filter.js";
+import { fileNamed } from "../transfer/search-remote.js";
 
 export const ls = command({
   names: ["ls", "list"],
@@ -23,6 +25,7 @@ export const ls = command({
   describe: "List files; without a path, buckets",
   options: {
     recursive: { alias: "r", type: "boolean", default: false, describe: "List directories and everything in them" },
+    ...filterOptions,
     ...literalOption,
     ...allOption,
   },
@@ -34,12 +37,14 @@ export const ls = command({
     ["$0 ls 'files/logs/*.log'", "List files that match a pattern"],
     ["$0 ls -r files -o jsonl | jq -r .name", "Names only, in a script"],
   ],
-  async run({ operands, values: { recursive, literal, all } }, context) {
+  async run({ operands, values }, context) {
+    const { recursive, literal, all } = values;
     if (operands.length === 0) return listBuckets(context, { internal: all });
+    const filter = await filterOf(context, values);
     const rows = context.printer.rows<ListEntry>({ line: lineOf });
     try {
       for (const operand of operands) {
-        for await (const entry of entriesOf({ context, operand, recursive, literal })) await rows.add(entry);
+        for await (const entry of entriesOf({ context, operand, recursive, literal, filter })) await rows.add(entry);
       }
     } finally {
       await rows.end();
@@ -50,15 +55,19 @@ export const ls = command({
 interface Query extends SelectOptions {
   readonly context: Context;
   readonly operand: string;
+  readonly filter: PathFilter;
 }
 
 async function* entriesOf(query: Query): AsyncGenerator<ListEntry> {
   const { name, glob } = await selectRemote(query.context, query.operand, query);
   const { bucket, rest } = splitRemote(name);
+  const base = glob?.base ?? directoryOf(rest);
   let found = rest === "";
   for await (const entry of glob ? matching(query, bucket, glob) : within(query, bucket, rest)) {
     found = true;
-    yield entry;
+    const { kind, path } = entry;
+    const relative = path.slice(path.startsWith(base) ? base.length : path.lastIndexOf("/") + 1);
+    if (kind === "prefix" ? query.filter.enters(relative) : query.filter.accepts(relative)) yield entry;
   }
   if (!found) throw nothingThere(query.operand, glob !== undefined);
 }
@@ -75,11 +84,8 @@ async function* within(query: Query, bucket: string, path: string): AsyncGenerat
   const cluster = await context.cluster();
   const options = operationOptions(context);
   if (path !== "" && !path.endsWith("/")) {
-    for await (const entry of cluster.list(bucket, { ...options, prefix: path, pageSize: 1 })) {
-      // Of all paths with this prefix it is the first in order.
-      if (entry.path === path) yield entry;
-      break;
-    }
+    const file = await fileNamed(context, bucket, path);
+    if (file) yield { kind: "file", ...file };
   }
   const delimiter = recursive ? {} : { delimiter: "/" };
   yield* cluster.list(bucket, { ...options, ...delimiter, prefix: directoryOf(path) });
@@ -87,6 +93,5 @@ async function* within(query: Query, bucket: string, path: string): AsyncGenerat
 
 function lineOf(entry: ListEntry): string {
   if (entry.kind === "prefix") return `${"".padStart(54)}${printable(entry.name)}`;
-  const { size, modifiedAt, version, name } = entry;
-  return `${formatBytes(size).padStart(10)}  ${timeText(modifiedAt)}  ${`version ${version}`.padEnd(18)}  ${printable(name)}`;
+  return listingLine(entry);
 }

@@ -15,6 +15,8 @@ import { pipedInput } from "../transfer/piped-input.js";
 import { isResumable, checkpointBytesMin, upload } from "../transfer/upload.js";
 import { isOneFile, type UploadItem, uploadsOf } from "../transfer/upload-plan.js";
 import { fileBlock, fileLine, printable } from "../output/wording.js";
+import { filterOf, filterOptions } from "../options/filter-options.js";
+import { preserveOption } from "../transfer/file-metadata.js";
 
 interface Sent extends PutResult {
   readonly resumedBytes?: number;
@@ -24,10 +26,13 @@ export const put = command({
   names: ["put", "upload"],
   operands: "<paths..>",
   shape: "LOCAL... BUCKET/PATH",
+  completes: ["local", "either"],
   describe: "Upload files of any size; - is standard input",
   options: {
     recursive: { alias: "r", type: "boolean", default: false, describe: "Upload directories and everything in them" },
     links: linksOption,
+    ...filterOptions,
+    ...preserveOption,
     ...dryRunOption,
     ...literalTargetOption,
     append: { type: "boolean", default: false, describe: "Append to the file, or create it" },
@@ -51,6 +56,7 @@ export const put = command({
       requiresArg: true,
     },
   },
+  canBeSilent: true,
   examples: [
     ["$0 put notes.txt files/notes.txt", "Upload a file"],
     ["$0 put *.log files/logs/", "Upload several files under their own names"],
@@ -68,7 +74,8 @@ export const put = command({
     if (target === undefined || sources.length === 0) {
       throw invalidArgument("put needs local files and a target: quorumfs put LOCAL... BUCKET/PATH");
     }
-    const { recursive, links, append, resume, explain, literal: isLiteral } = values;
+    const { recursive, links, append, resume, explain, literal: isLiteral, preserve = recursive } = values;
+    if (append && values.preserve) throw invalidArgument("--append and --preserve cannot be used together");
     if (append && explain) throw invalidArgument("--append and --explain cannot be used together");
     const isSingle = await isOneFile(sources);
     if (isLiteral && !isSingle) throw invalidArgument("--literal works with a single file only");
@@ -80,7 +87,14 @@ export const put = command({
       if (append) return appendTo(context, { path, name, meter });
       if (path === undefined)
         return fromStandardInput(context, { name, meter, options, canBeEmpty: values["allow-empty"] });
-      const { result, resumedBytes, isOutdated } = await upload(context, { path, name, meter, options, resume });
+      const { result, resumedBytes, isOutdated } = await upload(context, {
+        path,
+        name,
+        meter,
+        options,
+        resume,
+        preserve,
+      });
       if (isOutdated) {
         context.printer.note(
           `quorumfs: another client has changed ${name} since; to overwrite that, upload it again without --resume`,
@@ -88,7 +102,14 @@ export const put = command({
       }
       return resumedBytes > 0 ? { ...result, resumedBytes } : result;
     };
-    const uploads = uploadsOf({ sources, target, isSingle, isLiteral, find: { recursive, links } });
+    const uploads = uploadsOf({
+      sources,
+      target,
+      isSingle,
+      isLiteral,
+      find: { recursive, links },
+      filterFor: (directory) => filterOf(context, values, directory),
+    });
     if (values["dry-run"]) {
       await requireBucket(context, splitRemote(target).bucket);
       return requireAny(context, await tellUploads(context, { uploads, options, append }));

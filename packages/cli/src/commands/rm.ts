@@ -10,6 +10,7 @@ import { checkTarget, dryRunOption } from "../transfer/dry-run.js";
 import { findEach, mayLackPath, selectRemote } from "../transfer/remote-files.js";
 import { forEachFile } from "../transfer/for-each-file.js";
 import { printable } from "../output/wording.js";
+import { filterOf, filterOptions } from "../options/filter-options.js";
 
 // Deletions hold neither content nor open files, and spend most of their time waiting for round trips and disks. With more than
 // this from one client, DataNodes begin to refuse some, and it is no faster.
@@ -30,11 +31,13 @@ export const rm = command({
       describe: `Do not ask for confirmation before deleting a whole bucket, or ${manyFiles} files or more`,
     },
     parallel: { ...commonSettings.parallel, default: deletionsMax },
+    ...filterOptions,
     ...dryRunOption,
     ...conditionOptions,
     ...explainOption,
     ...literalOption,
   },
+  canBeSilent: true,
   examples: [
     ["$0 rm files/notes.txt", "Delete a file"],
     ["$0 rm -r files/www", "Delete a directory"],
@@ -48,12 +51,14 @@ export const rm = command({
     const context = { ...given, explain };
     const conditions = conditionsOf(values);
     const [first = "", ...others] = operands;
-    const only = others.length === 0 ? await selectRemote(context, first, { recursive, literal }) : undefined;
+    const select = { recursive, literal, filter: await filterOf(context, values) };
+    const only = others.length === 0 ? await selectRemote(context, first, select) : undefined;
     const many = only?.isMany ?? true;
     requireOneFile({ conditions, isMany: many });
     const buckets = recursive ? operands.filter((operand) => !operand.includes("/") || mayLackPath(operand)) : [];
-    if (!isAgreed) await confirmBuckets(context, buckets);
-    const found = findEach(context, only ? [only] : operands, { recursive, literal });
+    const isFiltered = (values.include ?? values.exclude ?? values["ignore-file"]) !== undefined;
+    if (!isAgreed) await confirmBuckets(context, buckets, { isFiltered });
+    const found = findEach(context, only ? [only] : operands, select);
     const rows = context.printer.rows({
       line: (row: { name: string; version?: number; dryRun?: true }) =>
         row.version === undefined

@@ -29,6 +29,7 @@ const start = command({
     },
     restart: { type: "boolean", default: false, describe: "Start over, even if a pass is in progress" },
   },
+  canBeSilent: true,
   examples: [
     ["$0 scrub start", "Check all nodes, at their usual rate"],
     ["$0 scrub start --node 2 --rate 200MiB", "Check one node quickly"],
@@ -49,6 +50,7 @@ const pause = command({
   shape: "",
   describe: "Pause the check until the next scrub start, even across restarts",
   options: nodeOption,
+  canBeSilent: true,
   examples: [["$0 scrub pause", "On all nodes"]],
   async run({ values: { node } }, context) {
     const cluster = await context.cluster();

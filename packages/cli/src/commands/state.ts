@@ -108,7 +108,7 @@ function filterOf(target: string | undefined, flags: Flags): StateOptions {
 
 /** Shows how far a query is while somebody waits for it. */
 async function watched<T>(context: Context, query: StateQuery, run: () => Promise<T>): Promise<T> {
-  const end = context.terminal.progress((columns) => `counted ${query.filesSoFar} files`.slice(0, columns));
+  const end = context.printer.progress((columns) => `counted ${query.filesSoFar} files`.slice(0, columns));
   try {
     return await run();
   } finally {

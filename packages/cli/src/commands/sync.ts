@@ -2,9 +2,11 @@ import { formatBytes } from "@quorumfs/core";
 import { command } from "../command.js";
 import { linksOption } from "../transfer/local-file.js";
 import { mirror, type MirrorAction } from "../sync/mirror.js";
-import { checkPlaces, placeOf, requireFiles } from "../sync/place.js";
+import { checkPlaces, localRootOf, placeOf, requireFiles } from "../sync/place.js";
 import { dryRunOption } from "../transfer/dry-run.js";
 import { printable } from "../output/wording.js";
+import { filterOf, filterOptions } from "../options/filter-options.js";
+import { preserveOption } from "../transfer/file-metadata.js";
 
 const details = `SRC and DST are each BUCKET or BUCKET/PREFIX, or one of them is a local directory that starts with ./, ../ or /.
 Files are compared by size and SHA-256, never by time, and identical ones are skipped. Files that only DST has are
@@ -26,7 +28,10 @@ export const sync = command({
       describe: "Let --delete empty DST if SRC has no files; an error by default, because a disk may not be mounted",
     },
     links: linksOption,
+    ...filterOptions,
+    ...preserveOption,
   },
+  canBeSilent: true,
   examples: [
     ["$0 sync ./site files/www", "Upload new and changed files"],
     ["$0 sync ./site files/www --delete --dry-run", "See what making an exact copy would do"],
@@ -39,6 +44,7 @@ export const sync = command({
     const canBeEmpty = values["allow-empty"];
     if (!canBeEmpty) await requireFiles(context, source);
     const isTrial = values["dry-run"];
+    const filter = await filterOf(context, values, await localRootOf({ source, target }));
     const summary = new Summary(isTrial);
     const rows = context.printer.rows<MirrorAction>({ line: (action) => lineOf(action, isTrial), under: "actions" });
     try {
@@ -49,9 +55,13 @@ export const sync = command({
         canBeEmpty,
         isTrial,
         links: values.links,
+        filter,
+        preserve: values.preserve ?? true,
         onAction: async (action) => {
           summary.add(action);
-          if (action.action !== "skip") await rows.add(action);
+          if (action.action === "skip") context.printer.detail(`unchanged ${action.to}`);
+          // Programs take each action for a change of content.
+          else if (action.action !== "update" || context.printer.format === "table") await rows.add(action);
         },
       });
     } finally {
@@ -64,18 +74,26 @@ class Summary {
   readonly #isTrial: boolean;
   readonly #counts = { upload: 0, download: 0, copy: 0, delete: 0, skip: 0 };
   #bytes = 0;
+  /** Skipped files that got a new mode or time. */
+  #updated = 0;
 
   constructor(isTrial: boolean) {
     this.#isTrial = isTrial;
   }
 
   add({ action, bytes }: MirrorAction): void {
-    this.#counts[action] += 1;
-    if (action !== "skip" && action !== "delete") this.#bytes += bytes;
+    this.#counts[action === "update" ? "skip" : action] += 1;
+    if (action === "update") this.#updated += 1;
+    else if (action !== "skip" && action !== "delete") this.#bytes += bytes;
   }
 
   get value(): object {
-    return { ...this.#counts, bytes: this.#bytes, dryRun: this.#isTrial };
+    return {
+      ...this.#counts,
+      ...(this.#updated > 0 && { update: this.#updated }),
+      bytes: this.#bytes,
+      dryRun: this.#isTrial,
+    };
   }
 
   get text(): string {
@@ -85,13 +103,16 @@ class Summary {
       ...(download > 0 ? [`download ${download}`] : []),
       ...(copy > 0 ? [`copy ${copy}`] : []),
       `delete ${deleted}`,
-      `skip ${skip}`,
+      `skip ${skip}${this.#updated > 0 ? ` (${this.#updated} with a new mode or time)` : ""}`,
     ];
     return `${counts.join(", ")}: ${formatBytes(this.#bytes)}${this.#isTrial ? " (nothing was changed)" : ""}`;
   }
 }
 
 function lineOf({ action, from, to, bytes }: MirrorAction, isTrial: boolean): string {
-  const what = from === undefined ? printable(to) : `${printable(from)} -> ${printable(to)}  ${formatBytes(bytes)}`;
+  const what =
+    from === undefined || action === "update"
+      ? printable(to)
+      : `${printable(from)} -> ${printable(to)}  ${formatBytes(bytes)}`;
   return `${isTrial ? "would " : ""}${action}  ${what}`;
 }

@@ -36,6 +36,7 @@ Exit codes: 0 all are in sync, 4 timed out and some are not, 5 timed out and the
       describe: "Wait until all DataNodes are up and in sync, and no files are being moved",
     },
   },
+  canBeSilent: true,
   examples: [["$0 wait --in-sync --timeout 1h", "Before restarting the next machine"]],
   async run({ values }, context) {
     if (!values["in-sync"]) throw invalidArgument("missing condition; use quorumfs wait --in-sync");

@@ -18,18 +18,17 @@ export async function followChange(
   begun: LayoutChange,
   onNews: (change: LayoutChange) => Promise<void>,
 ): Promise<LayoutChange> {
-  const { terminal, clock, stopping } = context;
+  const { printer, clock, stopping } = context;
   const cluster = await context.cluster();
   const pace = new ChangePace(new TransferMeter(clock));
   let last = begun;
   let told: readonly string[] = [];
-  const endDisplay = terminal.progress((columns) => pace.line(columns));
+  const endDisplay = printer.progress((columns) => pace.line(columns));
   try {
     for await (const change of cluster.layout.watch({ ...operationOptions(context), signal: stopping })) {
       last = change;
       pace.heard(change);
-      for (const obstacle of change.obstacles)
-        if (!told.includes(obstacle)) context.printer.note(`quorumfs: ${obstacle}`);
+      for (const obstacle of change.obstacles) if (!told.includes(obstacle)) printer.note(`quorumfs: ${obstacle}`);
       told = change.obstacles;
       await onNews(change);
     }

@@ -3,7 +3,14 @@ import stringWidth from "string-width";
 import type { Paint, Style } from "./paint.js";
 
 const gap = "  ";
-const segments = new Intl.Segmenter();
+let segmenter: Intl.Segmenter | undefined;
+
+/** Splits text into what a terminal shows as single characters. */
+export function graphemes(text: string): Intl.Segments {
+  // Creating it takes 10 ms, which most commands need not pay.
+  segmenter ??= new Intl.Segmenter();
+  return segmenter.segment(text);
+}
 
 /** Cut to so many columns, with an ellipsis where something is left out. Text without colours. */
 export function cut(text: string, columns: number): string {
@@ -11,7 +18,7 @@ export function cut(text: string, columns: number): string {
   if (stringWidth(text) <= columns) return text;
   let width = 1;
   let shown = "";
-  for (const { segment } of segments.segment(text)) {
+  for (const { segment } of graphemes(text)) {
     width += stringWidth(segment);
     if (width > columns) break;
     shown += segment;

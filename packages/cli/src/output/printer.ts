@@ -25,25 +25,33 @@ export interface Rows<Row> {
   end(extra?: { readonly value: object; readonly text: string }): Promise<void>;
 }
 
+export interface PrinterOptions {
+  /** False: what nobody reads any more is dropped, without an `OutputClosed`. Default: true. */
+  readonly needsReader?: boolean;
+  /** Drops results, unless they were asked for as JSON. */
+  readonly isSilent?: boolean;
+  /** Shows no progress. */
+  readonly isQuiet?: boolean;
+  readonly isVerbose?: boolean;
+}
+
 /** Results on standard output, problems on standard error, in the format that was asked for. */
 export class Printer {
   readonly #terminal: Terminal;
   readonly format: OutputFormat;
-  readonly #needsReader: boolean;
+  readonly #options: PrinterOptions;
   #pending = "";
   #writing: Promise<void> | undefined;
   #failure: { readonly error: unknown } | undefined;
 
-  /** @param options.needsReader false: what nobody reads any more is dropped, without an `OutputClosed` */
-  constructor(terminal: Terminal, format: OutputFormat, { needsReader = true } = {}) {
+  constructor(terminal: Terminal, format: OutputFormat, options: PrinterOptions = {}) {
     this.#terminal = terminal;
     this.format = format;
-    this.#needsReader = needsReader;
+    this.#options = { needsReader: true, ...options };
   }
 
-  /** The same for a command whose work goes on when nobody reads its output any more. */
-  withoutReader(): Printer {
-    return new Printer(this.#terminal, this.format, { needsReader: false });
+  with(options: PrinterOptions): Printer {
+    return new Printer(this.#terminal, this.format, { ...this.#options, ...options });
   }
 
   rows<Row extends object>(options: RowsOptions<Row>): Rows<Row> {
@@ -111,6 +119,19 @@ export class Printer {
     if (this.format === "table") this.#terminal.writeError(printable(text));
   }
 
+  /** As {@link Terminal.progress}, unless `--quiet` was given. */
+  progress(line: (columns: number) => string): () => void {
+    return this.#options.isQuiet ? () => undefined : this.#terminal.progress(line);
+  }
+
+  /** A line on standard error, only with `--verbose`. */
+  detail(text: string): void {
+    if (!this.#options.isVerbose) return;
+    this.#terminal.writeError(
+      printable(this.format === "table" ? `quorumfs: ${text}` : JSON.stringify({ detail: text })),
+    );
+  }
+
   problem(error: QuorumError): void {
     if (this.format !== "table") {
       this.#terminal.writeError(JSON.stringify({ error: problemOf(error) }));
@@ -146,15 +167,16 @@ export class Printer {
 
   /** Never rejects: whoever prints next hears of a failure. */
   async #write(): Promise<void> {
+    const isSilent = this.#options.isSilent && this.format === "table";
     try {
       while (this.#pending !== "") {
         const text = this.#pending;
         this.#pending = "";
         // In JSON what is escaped stands in strings, where it means the same.
-        await this.#terminal.write(printableLines(text));
+        await (isSilent ? undefined : this.#terminal.write(printableLines(text)));
       }
     } catch (error) {
-      if (this.#needsReader || !(error instanceof OutputClosed)) this.#failure = { error };
+      if (this.#options.needsReader || !(error instanceof OutputClosed)) this.#failure = { error };
     } finally {
       this.#writing = undefined;
     }

@@ -36,6 +36,11 @@ export function fileLine(file: FileInfo & VoteInfo): string {
   return `${printable(file.name)}  ${facts.join("  ")}`;
 }
 
+/** A file as `ls` shows it. */
+export function listingLine({ size, modifiedAt, version, name }: FileInfo): string {
+  return `${formatBytes(size).padStart(10)}  ${timeText(modifiedAt)}  ${`version ${version}`.padEnd(18)}  ${printable(name)}`;
+}
+
 // Control characters, on which terminals act, and invisible marks that reorder or hide what stands beside them.
 const misleading = /[\u0000-\u001f\u007f-\u009f\u00ad\u200b-\u200f\u202a-\u202e\u2060-\u2069\ufeff]/gu;
 

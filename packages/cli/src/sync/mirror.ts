@@ -9,17 +9,20 @@ import { LinkGuard } from "../adapters/link-guard.js";
 import { isInTheWay } from "../adapters/local-error.js";
 import { NameGuard } from "../adapters/name-guard.js";
 import { removeLocal } from "../adapters/remove-local.js";
+import { restoreMetadata } from "../adapters/restore-metadata.js";
 import { makeDirectory } from "../adapters/write-local.js";
 import { type Context, operationOptions } from "../context.js";
 import { copyRemote } from "../transfer/copy-remote.js";
 import { download } from "../transfer/download.js";
+import { type FileMetadata, metadataAttributes, metadataDiffers, metadataOf } from "../transfer/file-metadata.js";
+import type { PathFilter } from "../transfer/path-filter.js";
 import type { Links } from "../transfer/local-file.js";
-import { checkDirectoryMarker, hasPlaceBelow, isDirectoryMarker } from "../transfer/local-place.js";
+import { checkDirectoryMarker, isDirectoryMarker } from "../transfer/local-place.js";
 import type { FileMeter } from "../transfer/transfer-meter.js";
 import { forEachFile } from "../transfer/for-each-file.js";
 import { upload } from "../transfer/upload.js";
 import { type Pair, pairsOf } from "./pairs.js";
-import { addressIn, addressOfPlace, filesOf } from "./place.js";
+import { addressIn, addressOfPlace, filesOf, isMarkerOfDirectory } from "./place.js";
 import { haveSameContent } from "./same-content.js";
 import type { LocalTreeFile, Place, RemoteTreeFile, TreeFile } from "./tree.js";
 
@@ -36,11 +39,16 @@ export interface Mirror {
   /** Only say what would be done. */
   readonly isTrial: boolean;
   readonly links: Links;
+  /** Applies to both sides, so excluded files are never deleted. */
+  readonly filter: PathFilter;
+  /** Keep modes and modification times. */
+  readonly preserve: boolean;
   readonly onAction: (action: MirrorAction) => Promise<void>;
 }
 
 export interface MirrorAction {
-  readonly action: "upload" | "download" | "copy" | "delete" | "skip";
+  /** `update`: only the mode or the time has changed. */
+  readonly action: "upload" | "download" | "copy" | "update" | "delete" | "skip";
   /** Of the target: `bucket/path`, or a local path. */
   readonly to: string;
   /** Absent for deletions. */
@@ -112,12 +120,6 @@ interface ExtrasOptions {
   readonly stays: (file: TreeFile) => Promise<boolean>;
 }
 
-/** Directories are not among the files of a local tree, but a bucket may have a marker for one. */
-async function isMarkerOfDirectory(source: Place, file: TreeFile): Promise<boolean> {
-  if (source.kind !== "local" || file.kind !== "remote" || !isDirectoryMarker(file.relative)) return false;
-  return file.size === 0 && hasPlaceBelow(file.relative) && isDirectory(addressIn(source, file));
-}
-
 /** What only the target has. */
 class Extras {
   readonly files: TreeFile[] = [];
@@ -169,21 +171,43 @@ async function settle(
   { source, target }: Difference,
   meter: FileMeter,
 ): Promise<void> {
-  const { onAction, isTrial } = options;
+  const { onAction, isTrial, preserve } = options;
   const action = { to: addressIn(options.target, source), from: addressOf(source), bytes: source.size };
   if (options.target.kind === "local" && isDirectoryMarker(source.relative)) {
     return settleDirectory(options, source, action);
   }
   if (target && (await haveSameContent(context, source, target))) {
-    return onAction({ action: "skip", ...action });
+    const wanted = metadataIn(source);
+    const isStale = preserve && metadataDiffers(wanted, metadataIn(target));
+    const isUpdated = isStale && (isTrial || (await updateMetadata(context, target, wanted)));
+    return onAction({ action: isUpdated ? "update" : "skip", ...action });
   }
   if (isTrial) return onAction({ action: verbOf(source, options.target), ...action });
   await options.guard?.check(source.relative);
   const { to } = action;
   const isLocal = options.target.kind === "local";
-  const copying = (): Promise<void> => copy(context, { source, target, to, isLocal, meter });
+  const copying = (): Promise<void> => copy(context, { source, target, to, isLocal, meter, preserve });
   await (isLocal ? options.names.write(to, copying) : copying());
   await onAction({ action: verbOf(source, options.target), ...action });
+}
+
+function metadataIn(file: TreeFile): FileMetadata {
+  return file.kind === "local" ? file : metadataOf(file.attributes);
+}
+
+/** @returns false if the target cannot take it */
+async function updateMetadata(context: Context, target: TreeFile, metadata: FileMetadata): Promise<boolean> {
+  if (target.kind === "local") return restoreMetadata(target.path, metadata);
+  const cluster = await context.cluster();
+  const attributes = { ...target.attributes, ...metadataAttributes(metadata) };
+  try {
+    await cluster.setAttributes(target.name, attributes, { ...operationOptions(context), ifVersion: target.version });
+    return true;
+  } catch (thrown) {
+    // It takes the right to read, which a key for backups may lack.
+    if (QuorumError.from(thrown).code === "permission_denied") return false;
+    throw thrown;
+  }
 }
 
 async function settleDirectory(
@@ -203,14 +227,15 @@ async function settleDirectory(
 interface Copy extends Difference {
   readonly to: string;
   readonly isLocal: boolean;
+  readonly preserve: boolean;
   readonly meter: FileMeter;
 }
 
-async function copy(context: Context, { source, target, to, isLocal, meter }: Copy): Promise<void> {
-  if (source.kind === "local") return send(context, { source, target, to, meter });
+async function copy(context: Context, { source, target, to, isLocal, meter, preserve }: Copy): Promise<void> {
+  if (source.kind === "local") return send(context, { source, target, to, meter, preserve });
   if (isLocal) {
     const replacing = target?.kind === "local" ? target : "nothing";
-    await download(context, { name: source.name, path: to, meter, replacing });
+    await download(context, { name: source.name, path: to, meter, replacing, preserve });
     return;
   }
   await copyRemote(context, { from: source.name, to, meter, options: unchanged(target) });
@@ -218,15 +243,15 @@ async function copy(context: Context, { source, target, to, isLocal, meter }: Co
 
 async function send(
   context: Context,
-  { source, target, to, meter }: Omit<Copy, "isLocal"> & { source: LocalTreeFile },
+  { source, target, to, meter, preserve }: Omit<Copy, "isLocal"> & { source: LocalTreeFile },
 ): Promise<void> {
   const { path } = source;
   parseFileName(to);
   const options = unchanged(target);
   // One that was interrupted goes on by itself: what is to be done is the same.
-  const { isOutdated } = await upload(context, { path, name: to, meter, options, resume: true });
+  const { isOutdated } = await upload(context, { path, name: to, meter, options, preserve, resume: true });
   // The earlier upload had taken effect after all, and was overwritten before this command looked.
-  if (isOutdated) await upload(context, { path, name: to, meter, options, resume: false });
+  if (isOutdated) await upload(context, { path, name: to, meter, options, preserve, resume: false });
 }
 
 async function remove(context: Context, options: Mirror, file: TreeFile): Promise<void> {

@@ -1,12 +1,14 @@
 import { join } from "node:path";
+import type { FileInfo } from "@quorumfs/client";
 import { invalidArgument, QuorumError } from "@quorumfs/core";
 import { isDirectory, statOf } from "../adapters/find-local.js";
 import { walkLocal } from "../adapters/local-tree.js";
 import { type Context, operationOptions } from "../context.js";
 import type { Links } from "../transfer/local-file.js";
-import { placeBelow } from "../transfer/local-place.js";
-import { directoryOf, filesUnder, nothingThere, splitRemote } from "../transfer/remote-files.js";
+import { hasPlaceBelow, isDirectoryMarker, placeBelow } from "../transfer/local-place.js";
+import { directoryOf, filesUnder, isLocalPath, nothingThere, splitRemote } from "../transfer/remote-files.js";
 import type { Place, TreeEntry, TreeFile } from "./tree.js";
+import type { PathFilter } from "../transfer/path-filter.js";
 
 /**
  * Reads `./site`, `/srv/site`, `..` as local directories and everything else as `BUCKET/PREFIX`: by the text alone, so that
@@ -15,7 +17,7 @@ import type { Place, TreeEntry, TreeFile } from "./tree.js";
  * @throws QuorumError `invalid_argument`
  */
 export async function placeOf(operand: string): Promise<Place> {
-  if (/^(\/|\.{1,2}(\/|$))/.test(operand)) return { kind: "local", root: operand };
+  if (isLocalPath(operand)) return { kind: "local", root: operand };
   try {
     const { bucket, rest } = splitRemote(operand);
     return { kind: "remote", bucket, prefix: directoryOf(rest) };
@@ -74,22 +76,38 @@ async function requireNoDirectory({ bucket, prefix }: Place & { kind: "remote" }
 export async function* filesOf(
   context: Context,
   place: Place,
-  options: { readonly links: Links },
+  { links, filter }: { readonly links: Links; readonly filter: PathFilter },
 ): AsyncGenerator<TreeEntry, void, undefined> {
   if (place.kind === "remote") {
-    for await (const { name, path, size, etag, version } of filesUnder(context, place.bucket, place.prefix)) {
-      const relative = path.slice(place.prefix.length);
+    for await (const file of filesUnder(context, place.bucket, place.prefix)) {
+      const relative = file.path.slice(place.prefix.length);
       // An empty file that marks the place itself as a directory is not in it.
-      if (relative === "" && size === 0) continue;
-      yield { kind: "file", file: { kind: "remote", relative, name, size, etag, version } };
+      if (relative === "" && file.size === 0) continue;
+      if (filter.accepts(relative)) yield { kind: "file", file: remoteTreeFile(file, relative) };
     }
     return;
   }
   if (!(await statOf(place.root))) return;
-  for await (const entry of walkLocal({ root: place.root, links: options.links })) {
+  for await (const entry of walkLocal({ root: place.root, links, filter })) {
     if (entry.kind === "problem") yield entry;
     else yield { kind: "file", file: { kind: "local", ...entry.file, size: entry.file.size ?? 0 } };
   }
+}
+
+export function remoteTreeFile({ name, size, etag, version, attributes }: FileInfo, relative: string): TreeFile {
+  return { kind: "remote", relative, name, size, etag, version, attributes };
+}
+
+/** The local directory whose ignore file applies to both sides. */
+export async function localRootOf({ source, target }: { source: Place; target: Place }): Promise<string | undefined> {
+  const root = [source, target].find((place) => place.kind === "local")?.root;
+  return root !== undefined && (await isDirectory(root)) ? root : undefined;
+}
+
+/** Directories are not among the files of a local tree, but a bucket may have a marker for one. */
+export async function isMarkerOfDirectory(place: Place, file: TreeFile): Promise<boolean> {
+  if (place.kind !== "local" || file.kind !== "remote" || !isDirectoryMarker(file.relative)) return false;
+  return file.size === 0 && hasPlaceBelow(file.relative) && isDirectory(addressIn(place, file));
 }
 
 /** What a place is called. */

@@ -10,10 +10,16 @@ import type { RemoteTreeFile, TreeFile } from "./tree.js";
  * content is. As a source it is read; as a target it is replaced, after which its etag does tell.
  */
 export async function haveSameContent(context: Context, source: TreeFile, target: TreeFile): Promise<boolean> {
-  if (source.size !== target.size) return false;
   if (target.kind === "remote" && !isContentHash(target.etag)) {
     return source.kind === "remote" && source.etag === target.etag;
   }
+  return areIdentical(context, source, target);
+}
+
+/** Reads a file only if its size and etag leave the answer open. */
+export async function areIdentical(context: Context, source: TreeFile, target: TreeFile): Promise<boolean> {
+  if (source.size !== target.size) return false;
+  if (source.kind === "remote" && target.kind === "remote" && source.etag === target.etag) return true;
   return (await hashOf(context, source)) === (await hashOf(context, target));
 }
 

@@ -13,6 +13,7 @@ export type LocalTreeFile = {
   readonly relative: string;
   readonly path: string;
   readonly size: number;
+  readonly mode: number;
   readonly modifiedMs: number;
 };
 
@@ -24,6 +25,7 @@ export type RemoteTreeFile = {
   readonly size: number;
   readonly etag: string;
   readonly version: number;
+  readonly attributes: Readonly<Record<string, string>>;
 };
 
 export type TreeFile = LocalTreeFile | RemoteTreeFile;

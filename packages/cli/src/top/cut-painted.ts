@@ -1,8 +1,8 @@
 import stringWidth from "string-width";
+import { graphemes } from "../output/columns.js";
 
 // No colours, and one column for each character.
 const simple = /^[ -~]*$/;
-const segments = new Intl.Segmenter();
 const codes = /(\x1b\[\d*m)/;
 
 /** Text with colours, cut to so many columns; the colour that was on ends with it. */
@@ -17,7 +17,7 @@ export function cutPainted(text: string, columns: number): string {
       shown += piece;
       continue;
     }
-    for (const { segment } of segments.segment(piece)) {
+    for (const { segment } of graphemes(piece)) {
       width += stringWidth(segment);
       if (width > columns) return isOn ? `${shown}\x1b[0m` : shown;
       shown += segment;

@@ -7,10 +7,14 @@ import { mayLackPath, type RemoteFile } from "./remote-files.js";
 export const manyFiles = 100;
 
 /** @param buckets as they were given: `files` or `files/` @throws QuorumError unless all of them are to be emptied */
-export async function confirmBuckets(context: Context, buckets: readonly string[]): Promise<void> {
+export async function confirmBuckets(
+  context: Context,
+  buckets: readonly string[],
+  { isFiltered }: { isFiltered: boolean },
+): Promise<void> {
   if (buckets.length === 0) return;
   const names = buckets.map((bucket) => bucket.replace("/", "")).join(", ");
-  const isAgreed = await agree(context, `Delete all files in ${names}?`);
+  const isAgreed = await agree(context, `Delete all ${isFiltered ? "matching " : ""}files in ${names}?`);
   const doubtful = buckets.find((bucket) => mayLackPath(bucket));
   if (isAgreed || doubtful === undefined) return;
   throw invalidArgument(

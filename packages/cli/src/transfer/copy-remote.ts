@@ -1,6 +1,5 @@
 import type { PutOptions, PutResult } from "@quorumfs/client";
-import { type Context, operationOptions, readOptions } from "../context.js";
-import { consuming } from "./download.js";
+import { type Context, operationOptions } from "../context.js";
 import type { FileMeter } from "./transfer-meter.js";
 
 export interface RemoteCopy {
@@ -12,20 +11,12 @@ export interface RemoteCopy {
   readonly options: PutOptions;
 }
 
-/** Copies one version of a file with its attributes, from one bucket to another too; it passes through here as a stream. */
+/** Copies one version of a file with its attributes, within a bucket or between buckets. */
 export async function copyRemote(context: Context, { from, to, meter, options }: RemoteCopy): Promise<PutResult> {
   const cluster = await context.cluster();
-  const source = await cluster.read(from, readOptions(context));
-  const { size, attributes } = source.file;
-  const result = await consuming(source.body, (content) =>
-    cluster.put(to, content, {
-      ...operationOptions(context),
-      ...options,
-      size,
-      attributes,
-      onProgress: (progress) => meter.progress(progress),
-    }),
-  );
-  context.printer.trace(source.trace);
-  return result;
+  return cluster.copy(from, to, {
+    ...operationOptions(context),
+    ...options,
+    onProgress: (progress) => meter.progress(progress),
+  });
 }

@@ -7,6 +7,7 @@ import { type Context, readOptions } from "../context.js";
 import { checkDirectoryMarker } from "./local-place.js";
 import type { FileMeter } from "./transfer-meter.js";
 import { sizeText } from "../output/wording.js";
+import { metadataOf } from "./file-metadata.js";
 
 // A file that is overwritten again and again while it is being fetched is given up after as many attempts.
 const attemptsMax = 5;
@@ -24,17 +25,20 @@ export interface Download {
   readonly range?: ByteRange;
   /** Replace nothing but this; default: whatever is there. */
   readonly replacing?: LocalState | "nothing";
+  /** Restore the mode and modification time, if they were stored. */
+  readonly preserve: boolean;
 }
 
 type Downloaded = FileInfo & VoteInfo & Traced;
 
 /** Downloads one file, or a part of it: it appears whole, verified and on the disk, or not at all. */
 export async function download(context: Context, options: Download): Promise<Downloaded> {
-  const { name, path, meter, range, replacing } = options;
+  const { name, path, meter, range, replacing, preserve } = options;
   const result = await openRemote(context, { name, meter, range });
   const { body, file, length } = result;
+  const metadata = preserve ? metadataOf(file.attributes) : {};
   try {
-    await consuming(body, (bytes) => writeLocal(path, bytes, replacing === undefined ? {} : { replacing }));
+    await consuming(body, (bytes) => writeLocal(path, bytes, { metadata, ...(replacing && { replacing }) }));
   } catch (thrown) {
     const { code, retryable } = QuorumError.from(thrown);
     if (!range && length >= longBytesMin && (retryable || code === "cancelled")) {
@@ -77,7 +81,7 @@ export async function downloadToOutput(
  */
 export async function downloadResumably(
   context: Context,
-  { name, path, meter }: Pick<Download, "name" | "path" | "meter">,
+  { name, path, meter, preserve }: Pick<Download, "name" | "path" | "meter" | "preserve">,
 ): Promise<Downloaded> {
   const cluster = await context.cluster();
   for (let attempt = 1; attempt <= attemptsMax; attempt += 1) {
@@ -88,8 +92,8 @@ export async function downloadResumably(
       if (!(await fill(context, { name, file, part, meter }))) continue;
       // Without a SHA-256, there are the checksums of blocks, which have held when these came.
       if (!isContentHash(file.etag) || (await part.digest()) === file.etag) {
-        await part.publish();
-        if (resumedBytes > 0)
+        await part.publish(preserve ? metadataOf(file.attributes) : {});
+        if (resumedBytes > 0 && !context.config.quiet)
           context.printer.note(`quorumfs: resumed ${name}: ${sizeText(resumedBytes)} had already been downloaded`);
         return infoOf(file, vote);
       }

@@ -45,11 +45,11 @@ export async function forEachFile<Item>(
   items: AsyncIterable<Item> | Iterable<Item>,
   options: Transfers<Item>,
 ): Promise<number> {
-  const { stopping, config, terminal, clock } = context;
+  const { stopping, config, printer, clock } = context;
   const { act, bytesOf, doneBefore = 0 } = options;
   const tally = new TransferTally(context, doneBefore);
   const meter = new TransferMeter(clock);
-  const endDisplay = bytesOf ? terminal.progress((columns) => progressLine(meter.read(), columns)) : () => undefined;
+  const endDisplay = bytesOf ? printer.progress((columns) => progressLine(meter.read(), columns)) : () => undefined;
   let running = 0;
   let onEnded: () => void = () => undefined;
   const fewerThan = async (count: number): Promise<void> => {

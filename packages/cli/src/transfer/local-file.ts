@@ -7,6 +7,7 @@ export interface LocalFile {
   readonly relative: string;
   /** Undefined for what only reading tells: a pipe, a device. */
   readonly size: number | undefined;
+  readonly mode: number;
   readonly modifiedMs: number;
 }
 

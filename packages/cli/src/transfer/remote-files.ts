@@ -2,6 +2,7 @@ import { checkBucketName, parseFileName, QuorumError } from "@quorumfs/core";
 import type { FileInfo } from "@quorumfs/client";
 import { type Context, operationOptions } from "../context.js";
 import { literalOf, type RemoteGlob, remoteGlob } from "./remote-glob.js";
+import type { PathFilter } from "./path-filter.js";
 
 /** A file or several, as an argument names them. */
 export interface RemoteFile {
@@ -27,11 +28,17 @@ export function mayLackPath(argument: string): boolean {
   return /^[^/]+\/$/.test(argument);
 }
 
+/** Whether it starts with `./`, `../` or `/`, as no name in the cluster does. */
+export function isLocalPath(argument: string): boolean {
+  return /^(\/|\.{1,2}(\/|$))/.test(argument);
+}
+
 export interface SelectOptions {
   /** All below a directory. */
   readonly recursive: boolean;
   /** Wildcards and backslashes stand for themselves. */
   readonly literal: boolean;
+  readonly filter?: PathFilter;
 }
 
 /** What an argument names. */
@@ -43,6 +50,7 @@ export interface Selection {
   readonly glob: RemoteGlob | undefined;
   /** It may stand for more than one file. */
   readonly isMany: boolean;
+  readonly filter: PathFilter | undefined;
 }
 
 /**
@@ -52,15 +60,13 @@ export interface Selection {
 export async function selectRemote(
   context: Context,
   argument: string,
-  { recursive, literal }: SelectOptions,
+  { recursive, literal, filter }: SelectOptions,
 ): Promise<Selection> {
-  const plain = { argument, name: argument, glob: undefined };
+  const plain = { argument, name: argument, glob: undefined, filter };
   if (literal || !/[*?\\]/.test(argument)) return { ...plain, isMany: recursive };
   const glob = remoteGlob(splitRemote(argument).rest);
   if (await exists(context, argument)) return { ...plain, isMany: recursive && !glob };
-  return glob
-    ? { argument, name: argument, glob, isMany: true }
-    : { argument, name: literalOf(argument), glob, isMany: recursive };
+  return glob ? { ...plain, glob, isMany: true } : { ...plain, name: literalOf(argument), isMany: recursive };
 }
 
 async function exists(context: Context, name: string): Promise<boolean> {
@@ -85,11 +91,12 @@ async function exists(context: Context, name: string): Promise<boolean> {
  */
 export async function* findRemote(
   context: Context,
-  { argument, name, glob, isMany }: Selection,
+  { argument, name, glob, isMany, filter }: Selection,
 ): AsyncGenerator<RemoteFile> {
   if (!isMany) {
     const { bucket, path } = parseFileName(name);
-    yield { name: `${bucket}/${path}`, relative: path.slice(path.lastIndexOf("/") + 1), size: undefined };
+    const relative = path.slice(path.lastIndexOf("/") + 1);
+    if (!filter || filter.accepts(relative)) yield { name: `${bucket}/${path}`, relative, size: undefined };
     return;
   }
   const { bucket, rest } = splitRemote(name);
@@ -98,7 +105,8 @@ export async function* findRemote(
   for await (const file of filesUnder(context, bucket, glob?.prefix ?? base)) {
     if (glob && !glob.matches(file.path)) continue;
     found = true;
-    yield { name: file.name, relative: file.path.slice(base.length), size: file.size };
+    const relative = file.path.slice(base.length);
+    if (!filter || filter.accepts(relative)) yield { name: file.name, relative, size: file.size };
   }
   if (!found) throw nothingThere(argument, glob !== undefined);
 }

@@ -1,7 +1,8 @@
 import { invalidArgument, parseFileName, QuorumError } from "@quorumfs/core";
-import { findLocal, kindOfLocal } from "../adapters/find-local.js";
+import { findLocal, isDirectory, kindOfLocal } from "../adapters/find-local.js";
 import type { Links, LocalEntry, LocalFile } from "./local-file.js";
 import { directoryOf, splitRemote } from "./remote-files.js";
+import type { PathFilter } from "./path-filter.js";
 
 /** One file that is to be sent, or why it cannot be. */
 export type UploadItem =
@@ -23,6 +24,8 @@ export interface UploadPlan {
   /** The target is a file's whole name, also where it looks like a directory's. */
   readonly isLiteral: boolean;
   readonly find: { readonly recursive: boolean; readonly links: Links };
+  /** Each directory may have its own ignore file. */
+  readonly filterFor: (directory: string | undefined) => Promise<PathFilter>;
 }
 
 /** Whether it is one file that is not looked for in a directory or by a pattern. @throws QuorumError `not_found` */
@@ -38,7 +41,7 @@ export async function* uploadsOf({
   target,
   isSingle,
   isLiteral,
-  find,
+  ...search
 }: UploadPlan): AsyncGenerator<UploadItem, void, undefined> {
   const { bucket, rest } = splitRemote(target);
   const keepsName = !isLiteral && (rest === "" || rest.endsWith("/"));
@@ -56,7 +59,7 @@ export async function* uploadsOf({
       yield itemOf(undefined, target);
       continue;
     }
-    for await (const entry of entriesOf(source, find)) {
+    for await (const entry of entriesOf(source, search)) {
       if (entry.kind === "problem") {
         yield entry;
         continue;
@@ -70,9 +73,13 @@ export async function* uploadsOf({
 }
 
 /** One that does not exist does not keep the others from being sent. */
-async function* entriesOf(source: string, find: UploadPlan["find"]): AsyncGenerator<LocalEntry, void, undefined> {
+async function* entriesOf(
+  source: string,
+  { find, filterFor }: Pick<UploadPlan, "find" | "filterFor">,
+): AsyncGenerator<LocalEntry, void, undefined> {
   try {
-    yield* findLocal(source, find);
+    const filter = await filterFor((await isDirectory(source)) ? source : undefined);
+    yield* findLocal(source, { ...find, filter });
   } catch (thrown) {
     yield { kind: "problem", relative: undefined, problem: QuorumError.from(thrown) };
   }

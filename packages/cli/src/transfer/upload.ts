@@ -6,6 +6,7 @@ import { type Context, operationOptions } from "../context.js";
 import type { FileMeter } from "./transfer-meter.js";
 import type { UploadCheckpoint, UploadKey } from "./upload-checkpoint.js";
 import { sizeText } from "../output/wording.js";
+import { metadataAttributes } from "./file-metadata.js";
 
 /** Below, sending again is as quick as finding out what need not be sent. */
 export const checkpointBytesMin = 16 * 1024 * 1024;
@@ -17,7 +18,9 @@ export interface Upload {
   readonly name: string;
   readonly meter: FileMeter;
   /** Conditions and attributes. */
-  readonly options: PutOptions;
+  readonly options: Omit<PutOptions, "attributes"> & { readonly attributes?: Readonly<Record<string, string>> };
+  /** Store its mode and modification time with it. */
+  readonly preserve: boolean;
   /** Go on with an interrupted upload of the same file to the same name, if there is a checkpoint of it. */
   readonly resume: boolean;
 }
@@ -34,7 +37,10 @@ export interface Uploaded {
  * Uploads one local file as it is when it is opened: if that changes while it is read, nothing takes effect. Large ones get a
  * checkpoint, so that a process that dies can be followed by one with `resume`.
  */
-export async function upload(context: Context, { path, name, meter, options, resume }: Upload): Promise<Uploaded> {
+export async function upload(
+  context: Context,
+  { path, name, meter, options, resume, preserve }: Upload,
+): Promise<Uploaded> {
   const reading = await LocalReading.open(path);
   try {
     const { size } = reading;
@@ -51,6 +57,7 @@ export async function upload(context: Context, { path, name, meter, options, res
       result = await cluster.put(name, reading.bytes(), {
         ...operationOptions(context),
         ...options,
+        ...(preserve && { attributes: { ...metadataAttributes(reading), ...options.attributes } }),
         ...(size === undefined ? {} : { size }),
         ...(checkpoint ? { requestId: checkpoint.requestId } : {}),
         ...(isOwnId ? { resume: true } : {}),
@@ -68,7 +75,7 @@ export async function upload(context: Context, { path, name, meter, options, res
       throw error;
     }
     await checkpoint?.remove();
-    if (resumedBytes > 0)
+    if (resumedBytes > 0 && !context.config.quiet)
       context.printer.note(`quorumfs: resumed ${path}: ${sizeText(resumedBytes)} had already been uploaded`);
     const isOutdated = checkpoint?.isResumed === true && (await hasChanged(context, result));
     return { result, resumedBytes, isOutdated };

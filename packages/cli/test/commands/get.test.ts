@@ -212,7 +212,7 @@ describe("get", () => {
 
   it("--dry-run: says what would come, and writes nothing", async () => {
     cluster.seed({ "files/d/a": "1", "files/d/b/c": "22" });
-    const told = await bench.run(["get", "-r", "files/d", bench.path("d"), "--dry-run"]);
+    const told = await bench.run(["get", "-r", "files/d", bench.path("d"), "--dry-run", "--parallel", "1"]);
     expect(told).toEqual({
       code: 0,
       out: `would download  files/d/a -> ${bench.path("d/a")}  1 B\nwould download  files/d/b/c -> ${bench.path("d/b/c")}  2 B\n`,

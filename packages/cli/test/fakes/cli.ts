@@ -110,6 +110,7 @@ export class CliBench {
     args: readonly string[],
     options: {
       readonly input?: readonly string[];
+      readonly environment?: Readonly<Record<string, string>>;
       readonly takes?: number;
       readonly answer?: boolean;
       /** Somebody has pressed Ctrl-C. */
@@ -129,7 +130,7 @@ export class CliBench {
       version: "1.2.3",
       commands,
       args,
-      environment: {},
+      environment: { XDG_CONFIG_HOME: this.path("config"), ...options.environment },
       terminal,
       clock: options.clock ?? new VirtualClock(),
       checkpoints: uploadCheckpoints({ XDG_STATE_HOME: this.path("state") }),

@@ -426,7 +426,7 @@ describe("places", () => {
 describe("pairs", () => {
   async function* tree(...names: readonly string[]): AsyncGenerator<TreeEntry> {
     for (const relative of names) {
-      yield { kind: "file", file: { kind: "local", relative, path: relative, size: 0, modifiedMs: 0 } };
+      yield { kind: "file", file: { kind: "local", relative, path: relative, size: 0, mode: 0o644, modifiedMs: 0 } };
     }
   }
 

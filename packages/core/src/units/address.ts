@@ -22,3 +22,9 @@ export function parseEndpoint(text: string): string {
   if (port >= 1 && port <= 65_535 && !isWeb && !bareIpv6.test(address)) return address;
   throw invalidArgument(`endpoint ${JSON.stringify(text)} is not HOST:PORT, for example 127.0.0.1:7000 or [::1]:7000`);
 }
+
+/** Whether only this machine reaches what listens there. */
+export function isLoopback(host: string): boolean {
+  const name = host.toLowerCase().replace(/^\[(.*)\]$/, "$1");
+  return name === "localhost" || name === "::1" || /^127\.\d{1,3}\.\d{1,3}\.\d{1,3}$/.test(name);
+}

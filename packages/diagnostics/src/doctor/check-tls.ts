@@ -1,5 +1,5 @@
 /** Whether everybody who can reach the cluster may use it. */
-import { isLoopback } from "@quorumfs/service/http";
+import { isLoopback } from "@quorumfs/core";
 import { activeNodes, type Facts } from "./facts.js";
 import { type Judgement, judged, ok, warning } from "./finding.js";
 

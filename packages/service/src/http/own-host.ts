@@ -3,12 +3,9 @@
  * that machine, and by a name that it lets point there (DNS rebinding) even read the answers. What it cannot do is choose
  * the Host and Origin that the browser puts into them.
  */
+import { isLoopback } from "@quorumfs/core";
 
-/** Whether only this machine reaches what listens there. */
-export function isLoopback(host: string): boolean {
-  const name = host.toLowerCase().replace(/^\[(.*)\]$/, "$1");
-  return name === "localhost" || name === "::1" || /^127\.\d{1,3}\.\d{1,3}\.\d{1,3}$/.test(name);
-}
+export { isLoopback };
 
 export interface AskedOf {
   /** Headers as they came. */

@@ -12,7 +12,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   storage: ["core", "platform"],
   service: ["core", "platform"],
   client: ["core", "platform", "proto", "rpc", "security"],
-  diagnostics: ["client", "core", "service"],
+  diagnostics: ["client", "core"],
   cli: ["client", "core", "diagnostics", "platform", "service"],
   datanode: ["core", "platform", "proto", "rpc", "security", "service", "storage"],
   "workload-generator": ["client", "core", "platform", "service"],

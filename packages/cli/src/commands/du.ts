@@ -1,0 +1,74 @@
+import { formatBytes } from "@quorumfs/core";
+import { command } from "../command.js";
+import { filterOf, filterOptions } from "../options/filter-options.js";
+import { literalOption } from "../options/literal-option.js";
+import { wholeNumber } from "../options/whole-number.js";
+import { printable } from "../output/wording.js";
+import { type SearchHit, searchRemote, searchRoots } from "../transfer/search-remote.js";
+
+interface Usage {
+  readonly name: string;
+  files: number;
+  bytes: number;
+}
+
+export const du = command({
+  names: ["du"],
+  operands: "[remote..]",
+  shape: "[BUCKET[/PATH]...]",
+  describe: "Add up the sizes of files; without a path, of each bucket",
+  details: "Each file counts once, however many replicas it has. For the space used on the disks, see status.",
+  options: {
+    depth: {
+      alias: "d",
+      type: "number",
+      default: 0,
+      describe: "Also show directories down to this depth",
+      requiresArg: true,
+    },
+    ...filterOptions,
+    ...literalOption,
+  },
+  endsWithReader: true,
+  examples: [
+    ["$0 du", "The size of each bucket"],
+    ["$0 du files -d 1", "The size of each top-level directory"],
+    ["$0 du files --include '*.log'", "The size of all logs"],
+  ],
+  async run({ operands, values }, context) {
+    const depth = wholeNumber("depth", values.depth);
+    const options = { literal: values.literal, filter: await filterOf(context, values) };
+    const rows = context.printer.rows({ line: lineOf });
+    try {
+      for (const root of await searchRoots(context, operands)) {
+        for await (const usage of addUp(root, searchRemote(context, root, options), depth)) await rows.add(usage);
+      }
+    } finally {
+      await rows.end();
+    }
+  },
+});
+
+/** Yields each directory after its contents. Its files are adjacent in a listing, so one sum per level is enough. */
+async function* addUp(root: string, hits: AsyncIterable<SearchHit>, depth: number): AsyncGenerator<Usage> {
+  const total = { name: root, files: 0, bytes: 0 };
+  const open: Usage[] = [];
+  for await (const { file, relative } of hits) {
+    const finished = open.findIndex(({ name }) => !file.name.startsWith(name));
+    if (finished >= 0) yield* open.splice(finished).reverse();
+    for (const segment of relative.split("/").slice(0, -1).slice(open.length, depth)) {
+      const parent = open.at(-1)?.name ?? file.name.slice(0, -relative.length);
+      open.push({ name: `${parent}${segment}/`, files: 0, bytes: 0 });
+    }
+    for (const usage of [total, ...open]) {
+      usage.files += 1;
+      usage.bytes += file.size;
+    }
+  }
+  yield* open.reverse();
+  yield total;
+}
+
+function lineOf({ name, files, bytes }: Usage): string {
+  return `${formatBytes(bytes).padStart(10)}  ${String(files).padStart(8)} ${files === 1 ? "file " : "files"}  ${printable(name)}`;
+}

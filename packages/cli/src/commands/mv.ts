@@ -1,0 +1,27 @@
+import { invalidArgument } from "@quorumfs/core";
+import { command } from "../command.js";
+import { copyFiles, copyOptions } from "../transfer/copy-files.js";
+import { isLocalPath, mayLackPath } from "../transfer/remote-files.js";
+
+export const mv = command({
+  names: ["mv", "move"],
+  operands: "<paths..>",
+  shape: "BUCKET/PATH... BUCKET/PATH",
+  describe: "Move or rename files within the cluster",
+  details:
+    "Each file is copied as by cp, then deleted unless it has changed in the meantime. An interruption can leave\n" +
+    "a file under both names, but never under neither. Run the same command again to continue.",
+  options: copyOptions,
+  canBeSilent: true,
+  examples: [
+    ["$0 mv files/draft.txt files/notes.txt --if-absent", "Rename a file, unless the name is taken"],
+    ["$0 mv -r files/www files/old/www", "Move a directory"],
+    ["$0 mv 'files/logs/*.gz' archive/logs/", "Move files that match a pattern"],
+  ],
+  async run(input, context) {
+    const bare = input.operands.slice(0, -1).find((source) => mayLackPath(source) && !isLocalPath(source));
+    if (bare !== undefined)
+      throw invalidArgument(`${bare} has no path; to move the whole bucket, write -r ${bare.slice(0, -1)}`);
+    await copyFiles(context, input, "move");
+  },
+});

@@ -1,0 +1,121 @@
+import { readContexts } from "../adapters/context-file.js";
+import type { Command, OperandKind } from "../command.js";
+import { locate } from "../command-tree.js";
+import { type Context, operationOptions } from "../context.js";
+import { printable } from "../output/wording.js";
+import { splitRemote } from "../transfer/remote-files.js";
+import { completeFlag } from "./scripts.js";
+import { escapeWord, splitLine, type TypedLine } from "./shell-words.js";
+
+/** The prompt is frozen while the cluster is asked. */
+export const completionTimeoutMs = 2000;
+const candidatesMax = 1000;
+
+/** Scripts that 0.1.0 printed pass separate words after this flag, and expect only candidates. */
+const wordsFlag = "--get-yargs-completions";
+
+export interface CompletionRequest extends TypedLine {
+  /** Turns the candidates into the lines that the script expects. */
+  readonly format: (candidates: Candidates) => readonly string[];
+}
+
+/** `files`: the shell knows better. */
+type Candidates = readonly string[] | "files";
+
+/** @returns undefined unless a completion script has made this command line */
+export function completionRequest([flag, ...rest]: readonly string[]): CompletionRequest | undefined {
+  if (flag === wordsFlag) {
+    return {
+      words: rest.slice(0, -1),
+      current: rest.at(-1) ?? "",
+      openQuote: undefined,
+      // These scripts expand what they get.
+      format: (found) => (found === "files" ? [] : found.filter((word) => escapeWord(word, undefined) === word)),
+    };
+  }
+  if (flag !== completeFlag) return undefined;
+  const [line = "", replaced] = rest;
+  const typed = splitLine(line);
+  // zsh takes whole words and quotes them. bash inserts raw text, and replaces only what follows the last `:`, `=` or quote.
+  const kept = splitLine(line.slice(0, line.length - (replaced?.length ?? 0))).current;
+  const insertion = (word: string): string =>
+    replaced === undefined ? word : escapeWord(word.slice(kept.length), typed.openQuote);
+  return { ...typed, format: (found) => (found === "files" ? ["files"] : ["words", ...found.map(insertion)]) };
+}
+
+/** Answers a completion script. If the cluster fails to answer, there are fewer candidates and no error. */
+export async function complete(
+  context: Context,
+  commands: readonly Command[],
+  request: CompletionRequest,
+): Promise<void> {
+  const found = await candidates(context, commands, request.words.slice(1), request.current);
+  const fits = (word: string): boolean => word.startsWith(request.current) && printable(word) === word;
+  const lines = request.format(found === "files" ? found : found.filter(fits));
+  await context.terminal.write(lines.map((line) => `${line}\n`).join(""));
+}
+
+async function candidates(
+  context: Context,
+  commands: readonly Command[],
+  words: readonly string[],
+  current: string,
+): Promise<Candidates> {
+  const { path, choices, operands, options, openFlag, takesFlags } = locate(commands, words);
+  if (openFlag !== undefined) {
+    return options[openFlag]?.choices?.map(String) ?? ofKind(context, kindOfFlag(openFlag), current);
+  }
+  if (takesFlags && current.startsWith("-")) {
+    const [, flag, value = ""] = /^(--[^=]+)=(.*)$/.exec(current) ?? [];
+    if (flag === undefined) return Object.keys(options).map((name) => `--${name}`);
+    const values = await candidates(context, commands, [...words, flag], value);
+    return values === "files" ? values : values.map((each) => `${flag}=${each}`);
+  }
+  if (choices) return operands.length === 0 ? choices.map(({ names }) => names[0]) : [];
+  return ofKind(context, path.at(-1)?.operandAt?.(operands.length) ?? "text", current);
+}
+
+function kindOfFlag(name: string): OperandKind {
+  if (name === "context" || name === "bucket") return name;
+  return /(^config|login|file)$/.test(name) ? "local" : "text";
+}
+
+async function ofKind(context: Context, kind: OperandKind, current: string): Promise<Candidates> {
+  switch (kind) {
+    case "text":
+      return [];
+    case "local":
+      return "files";
+    case "context":
+      return readContexts(context.environment).then(
+        ({ contexts }) => contexts.map(({ name }) => name),
+        () => [],
+      );
+    case "bucket":
+      return bucketNames(context, current).catch(() => []);
+    case "remote":
+      return remoteNames(context, current).catch(() => []);
+    case "either": {
+      const remote = /^[./~$]/.test(current) ? [] : await ofKind(context, "remote", current);
+      return remote.length > 0 ? remote : "files";
+    }
+  }
+}
+
+async function bucketNames(context: Context, current: string): Promise<string[]> {
+  const cluster = await context.cluster();
+  const buckets = await cluster.buckets.list({ ...operationOptions(context), internal: current.startsWith(".") });
+  return buckets.map(({ name }) => name).filter((name) => name.startsWith(current));
+}
+
+async function remoteNames(context: Context, current: string): Promise<string[]> {
+  if (!current.includes("/")) return (await bucketNames(context, current)).map((name) => `${name}/`);
+  const { bucket, rest: prefix } = splitRemote(current);
+  const cluster = await context.cluster();
+  const names: string[] = [];
+  for await (const { name } of cluster.list(bucket, { ...operationOptions(context), prefix, delimiter: "/" })) {
+    // The shell inserts what all candidates have in common, which the names that are left out may not share.
+    if (names.push(name) === candidatesMax) return [current, ...names];
+  }
+  return names;
+}

@@ -1,0 +1,44 @@
+import { join } from "node:path";
+import { invalidArgument } from "@quorumfs/core";
+import type { Settings } from "@quorumfs/service/settings";
+import type { InferredOptionTypes } from "yargs";
+import { statOf } from "../adapters/find-local.js";
+import { readText } from "../adapters/read-text.js";
+import type { Context } from "../context.js";
+import { type PathFilter, pathFilter } from "../transfer/path-filter.js";
+
+const ignoreFileName = ".quorumfsignore";
+const repeatable = { type: "string", array: true, requiresArg: true } as const;
+
+export const filterOptions = {
+  exclude: { ...repeatable, describe: "Skip files that match this pattern, written as in .gitignore; repeatable" },
+  include: { ...repeatable, describe: "Only files that match this pattern and are not excluded; repeatable" },
+  "ignore-file": {
+    ...repeatable,
+    describe: `File with patterns to exclude, instead of the ${ignoreFileName} of a local directory`,
+  },
+} satisfies Settings;
+
+/**
+ * @param directory a local directory whose ignore file applies, if it has one
+ * @throws QuorumError if a pattern is empty, or an ignore file cannot be read
+ */
+export async function filterOf(
+  { terminal, printer }: Context,
+  values: InferredOptionTypes<typeof filterOptions>,
+  directory?: string,
+): Promise<PathFilter> {
+  const { include = [], exclude = [] } = values;
+  // Probably an unset variable, which was meant to protect files from being deleted.
+  if ([...include, ...exclude].includes(""))
+    throw invalidArgument("--include and --exclude need a pattern that is not empty");
+  const paths = values["ignore-file"] ?? (await ignoreFilesIn(directory));
+  const ignoreFiles = await Promise.all(paths.map((path) => readText(path, terminal)));
+  return pathFilter({ include, exclude, ignoreFiles, onSkip: (path) => printer.detail(`excluded ${path}`) });
+}
+
+async function ignoreFilesIn(directory: string | undefined): Promise<string[]> {
+  if (directory === undefined) return [];
+  const path = join(directory, ignoreFileName);
+  return (await statOf(path)) ? [path] : [];
+}

@@ -1,0 +1,71 @@
+/** Guesses what a person meant by an unknown command: first by meaning, then by spelling. No guess beats a wrong one. */
+import type { Command } from "./command.js";
+
+const suggestionsMax = 3;
+
+/** Our commands, each with its names in shells, mc, rclone, aws and etcdctl. */
+const synonyms: Readonly<Record<string, readonly string[]>> = {
+  rm: ["del", "remove", "erase", "unlink", "deletefile"],
+  "rm -r": ["rmdir", "purge"],
+  "bucket create": ["mb", "mkdir", "mkbucket"],
+  "bucket delete": ["rb", "rmbucket"],
+  "bucket list": ["buckets", "lsd"],
+  ls: ["dir", "ll", "lsl", "lsf"],
+  "ls -r": ["tree"],
+  mv: ["rename", "ren", "moveto"],
+  cp: ["copyto"],
+  put: ["push", "set", "write", "pipe", "rcat", "touch"],
+  "put --append": ["append"],
+  get: ["pull", "fetch"],
+  "get --range": ["head"],
+  cat: ["read", "less", "more", "type"],
+  sync: ["mirror", "rsync"],
+  du: ["size", "usage"],
+  diff: ["check", "cmp", "compare"],
+  find: ["search", "locate"],
+  stat: ["info"],
+  status: ["info", "df", "about", "health", "ping"],
+  doctor: ["health", "check"],
+  events: ["log", "logs"],
+  "node list": ["nodes", "member", "members"],
+  key: ["user", "users"],
+  context: ["alias", "remote", "profile", "config", "configure"],
+  "--version": ["version"],
+};
+
+/** Verbs that mean the same within any group. */
+const verbs: readonly (readonly string[])[] = [
+  ["create", "add", "new", "make", "mb", "set"],
+  ["delete", "remove", "rm", "del", "drop", "rb"],
+  ["info", "show", "status", "stat", "get", "describe", "current"],
+  ["stop", "pause", "cancel"],
+  ["use", "switch", "select"],
+];
+
+/** @returns what to type instead of `typed`; often nothing */
+export function suggest(typed: string, choices: readonly Command[], { isInGroup }: { isInGroup: boolean }): string[] {
+  const word = typed.toLowerCase();
+  const named = (fits: (name: string) => boolean): string[] =>
+    choices.filter(({ names }) => names.some(fits)).map(({ names }) => names[0]);
+  const guesses = [
+    named((name) => name === word),
+    isInGroup
+      ? named((name) => verbs.some((same) => same.includes(name) && same.includes(word)))
+      : Object.keys(synonyms).filter((ours) => synonyms[ours]?.includes(word)),
+    choices
+      .filter(({ commands }) => commands?.some(({ names }) => names.includes(word)))
+      .map(({ names }) => `${names[0]} ${word}`),
+    named((name) => isTypo(word, name) || (word.length >= 3 && name.startsWith(word))),
+  ];
+  return guesses.find((found) => found.length > 0)?.slice(0, suggestionsMax) ?? [];
+}
+
+/** Two letters are swapped, or one is extra, missing or wrong. One wrong letter out of two makes a different word. */
+function isTypo(word: string, name: string): boolean {
+  let same = 0;
+  while (same < word.length && word[same] === name[same]) same += 1;
+  const [typed, meant] = [word.slice(same), name.slice(same)];
+  if (typed === meant.charAt(1) + meant.charAt(0) + meant.slice(2)) return true;
+  if (Math.max(word.length, name.length) <= 2) return false;
+  return typed.slice(1) === meant || typed === meant.slice(1) || typed.slice(1) === meant.slice(1);
+}

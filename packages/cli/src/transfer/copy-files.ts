@@ -1,0 +1,96 @@
+/** The work of `cp` and `mv`. */
+import type { FileInfo, PutResult, VoteInfo } from "@quorumfs/client";
+import { formatBytes, parseFileName, QuorumError } from "@quorumfs/core";
+import type { Settings } from "@quorumfs/service/settings";
+import type { Input } from "../command.js";
+import { type Context, operationOptions } from "../context.js";
+import { absentOption, conditionOptions, conditionsOf, requireOneFile } from "../options/condition-options.js";
+import { explainOption } from "../options/explain-option.js";
+import { filterOf, filterOptions } from "../options/filter-options.js";
+import { fileBlock, printable } from "../output/wording.js";
+import { planCopies } from "./copy-plan.js";
+import { copyRemote, type RemoteCopy } from "./copy-remote.js";
+import { checkTarget, dryRunOption, requireBucket } from "./dry-run.js";
+import { forEachFile } from "./for-each-file.js";
+import { splitRemote } from "./remote-files.js";
+
+export const copyOptions = {
+  recursive: { alias: "r", type: "boolean", default: false, describe: "Take everything under the path" },
+  ...filterOptions,
+  ...dryRunOption,
+  ...absentOption,
+  "if-version": conditionOptions["if-version"],
+  "if-match": conditionOptions["if-match"],
+  ...explainOption,
+  literal: {
+    type: "boolean",
+    default: false,
+    describe: "Take names literally: no patterns, and a slash at the end of the target is part of its name",
+  },
+} satisfies Settings;
+
+type Verb = "copy" | "move";
+type Row = { readonly from: string } & (
+  | (FileInfo & VoteInfo)
+  | { readonly name: string; readonly size: number; readonly replaces: number | undefined; readonly dryRun: true }
+);
+
+export async function copyFiles(
+  given: Context,
+  { operands, values }: Input<typeof copyOptions>,
+  verb: Verb,
+): Promise<void> {
+  const { recursive, literal, explain, "dry-run": isDryRun } = values;
+  const context = { ...given, explain };
+  const conditions = conditionsOf(values);
+  const filter = await filterOf(context, values);
+  const { isMany, copies } = await planCopies(context, operands, { recursive, literal, filter });
+  requireOneFile({ conditions, isMany });
+  if (isDryRun) await requireBucket(context, splitRemote(operands.at(-1) ?? "").bucket);
+  const options = { ...conditions, ifAbsent: values["if-absent"] };
+  const rows = context.printer.rows<Row>({ line: (row) => lineOf(row, verb, isMany) });
+  try {
+    await forEachFile(context, copies, {
+      bytesOf: (copy) => (copy instanceof QuorumError ? 0 : copy.size),
+      act: async (copy, meter) => {
+        if (copy instanceof QuorumError) throw copy;
+        const { from, to } = copy;
+        parseFileName(to);
+        if (isDryRun) {
+          const size = copy.size ?? (await (await context.cluster()).stat(from, operationOptions(context))).file.size;
+          const existing = await checkTarget(context, to, options);
+          return rows.add({ from, name: to, size, replaces: existing?.version, dryRun: true });
+        }
+        const { file, ...vote } = await (verb === "move" ? move : copyRemote)(context, { from, to, meter, options });
+        context.printer.trace(vote.trace);
+        await rows.add({ ...file, ...vote, from });
+      },
+    });
+  } finally {
+    await rows.end();
+  }
+}
+
+/** Deletes the source once the copy is durable, and only if nobody has written to it since before the copy began. */
+async function move(context: Context, copy: RemoteCopy): Promise<PutResult> {
+  const { from, to } = copy;
+  const cluster = await context.cluster();
+  const { file } = await cluster.stat(from, operationOptions(context));
+  const result = await copyRemote(context, copy);
+  try {
+    await cluster.delete(from, { ...operationOptions(context), ifVersion: file.version });
+  } catch (cause) {
+    const { code, message, details } = QuorumError.from(cause);
+    if (code === "not_found" || details.currentVersion === 0) return result;
+    const outcome = code === "unknown_outcome" ? "may not have been deleted" : "was not deleted";
+    throw new QuorumError({ code, message: `${from} was copied to ${to}, but ${outcome}: ${message}`, details, cause });
+  }
+  return result;
+}
+
+function lineOf(row: Row, verb: Verb, isMany: boolean): string {
+  const line = `${printable(row.from)} -> ${printable(row.name)}  ${formatBytes(row.size)}`;
+  if ("dryRun" in row)
+    return `would ${verb}  ${line}${row.replaces === undefined ? "" : `  replaces version ${row.replaces}`}`;
+  return isMany || verb === "move" ? `${line}  version ${row.version}` : fileBlock(row);
+}

@@ -1,0 +1,44 @@
+/**
+ * The mode and modification time of a local file, stored as the attributes `mode` (octal: `100644`) and `mtime` (seconds since
+ * 1970). rclone uses the same names and formats on S3.
+ */
+import type { Settings } from "@quorumfs/service/settings";
+
+export interface FileMetadata {
+  /** Only the permission bits count: whoever can write to a bucket must not be able to plant a setuid program. */
+  readonly mode?: number;
+  readonly modifiedMs?: number;
+}
+
+export const permissionBits = 0o777;
+const regularFile = 0o100000;
+
+export const preserveOption = {
+  preserve: {
+    alias: "p",
+    type: "boolean",
+    describe: "Keep modes and modification times; --no-preserve turns this off",
+    defaultDescription: "on for directories",
+  },
+} satisfies Settings;
+
+export function metadataAttributes({ mode, modifiedMs }: FileMetadata): Record<string, string> {
+  return {
+    ...(mode !== undefined && { mode: (regularFile | (mode & permissionBits)).toString(8) }),
+    ...(modifiedMs !== undefined && { mtime: (modifiedMs / 1000).toFixed(6) }),
+  };
+}
+
+/** Ignores values in other formats: programs may use these names for their own purposes. */
+export function metadataOf({ mode = "", mtime = "" }: Readonly<Record<string, string>>): FileMetadata {
+  return {
+    ...(/^10[0-7]{4}$/.test(mode) && { mode: parseInt(mode, 8) & permissionBits }),
+    ...(/^-?\d{1,10}(\.\d+)?$/.test(mtime) && { modifiedMs: Number(mtime) * 1000 }),
+  };
+}
+
+/** Compares what is known of both files; times to the millisecond. */
+export function metadataDiffers(a: FileMetadata, b: FileMetadata): boolean {
+  if (a.mode !== undefined && b.mode !== undefined && ((a.mode ^ b.mode) & permissionBits) !== 0) return true;
+  return a.modifiedMs !== undefined && b.modifiedMs !== undefined && Math.abs(a.modifiedMs - b.modifiedMs) >= 1;
+}

@@ -1,0 +1,58 @@
+import ignore from "ignore";
+
+/** Decides by paths that are relative to the directory that a command works on. */
+export interface PathFilter {
+  accepts(path: string): boolean;
+  /** False if nothing in the directory can be accepted. @param directory ends with a slash */
+  enters(directory: string): boolean;
+}
+
+export interface FilterRules {
+  readonly include: readonly string[];
+  readonly exclude: readonly string[];
+  /** Their contents. */
+  readonly ignoreFiles: readonly string[];
+  readonly onSkip: (path: string) => void;
+}
+
+// The library remembers every path that it was asked about.
+const cachedPathsMax = 10_000;
+
+/** A file passes if it is not excluded and, where there are patterns to include, matches one. Their order does not matter. */
+export function pathFilter({ include, exclude, ignoreFiles, onSkip }: FilterRules): PathFilter {
+  // Users of aws write `--exclude '*' --include '*.jpg'` for "only these".
+  const excluded = include.length > 0 ? exclude.filter((pattern) => pattern !== "*") : exclude;
+  const isExcluded = matcher([...ignoreFiles.flatMap((text) => text.split(/\r?\n/)), ...excluded.map(asRule)]);
+  const isIncluded = include.length > 0 ? matcher(include.map(asRule)) : () => true;
+  const reported = (path: string, passes: boolean): boolean => {
+    if (!passes) onSkip(path);
+    return passes;
+  };
+  return {
+    accepts: (path) => reported(path, isIncluded(path) && !isExcluded(path)),
+    enters: (directory) => reported(directory, !isExcluded(directory)),
+  };
+}
+
+/** A flag is never a comment, and `./build` means the one at the top. */
+function asRule(pattern: string): string {
+  return pattern.replace(/^#/, "\\#").replace(/^\.\//, "/");
+}
+
+function matcher(rules: readonly string[]): (path: string) => boolean {
+  if (rules.length === 0) return () => false;
+  const compile = () => ignore({ ignorecase: false, allowRelativePaths: true }).add(rules);
+  let compiled = compile();
+  let asked = 0;
+  return (path) => {
+    asked += 1;
+    if (asked % cachedPathsMax === 0) compiled = compile();
+    return path !== "" && compiled.ignores(path);
+  };
+}
+
+/** Matches the last segment of a path. */
+export function nameMatcher(pattern: string): (path: string) => boolean {
+  const matches = matcher([`/${pattern}`]);
+  return (path) => matches(path.slice(path.lastIndexOf("/") + 1));
+}

@@ -1,0 +1,64 @@
+import type { FileInfo } from "@quorumfs/client";
+import { QuorumError } from "@quorumfs/core";
+import { type Context, operationOptions } from "../context.js";
+import {
+  directoryOf,
+  filesUnder,
+  nothingThere,
+  type SelectOptions,
+  selectRemote,
+  splitRemote,
+} from "./remote-files.js";
+
+export interface SearchHit {
+  readonly file: FileInfo;
+  /** Its path below the directory that was searched. */
+  readonly relative: string;
+}
+
+/** The operands, or all buckets if there are none. */
+export async function searchRoots(context: Context, operands: readonly string[]): Promise<readonly string[]> {
+  if (operands.length > 0) return operands;
+  const buckets = await (await context.cluster()).buckets.list(operationOptions(context));
+  return buckets.map(({ name }) => name);
+}
+
+/**
+ * All files that an operand stands for, be it a bucket, a directory, a pattern or a file. They come in byte order.
+ *
+ * @throws QuorumError `not_found` if a path or pattern has no files; a bucket may be empty
+ */
+export async function* searchRemote(
+  context: Context,
+  operand: string,
+  { literal, filter }: Omit<Required<SelectOptions>, "recursive">,
+): AsyncGenerator<SearchHit> {
+  const { name, glob } = await selectRemote(context, operand, { recursive: true, literal });
+  const { bucket, rest } = splitRemote(name);
+  const base = glob?.base ?? directoryOf(rest);
+  const exact = glob || rest === base ? undefined : await fileNamed(context, bucket, rest);
+  const ownName = rest.slice(rest.lastIndexOf("/") + 1);
+  if (exact && filter.accepts(ownName)) yield { file: exact, relative: ownName };
+  let exists = rest === "" || exact !== undefined;
+  for await (const file of filesUnder(context, bucket, glob?.prefix ?? base)) {
+    if (glob && !glob.matches(file.path)) continue;
+    exists = true;
+    const relative = file.path.slice(base.length);
+    if (filter.accepts(relative)) yield { file, relative };
+  }
+  if (!exists) throw nothingThere(operand, glob !== undefined);
+}
+
+/** Looks a file up with the right to list. A key that may list only `path/` does not see a file `path`. */
+export async function fileNamed(context: Context, bucket: string, path: string): Promise<FileInfo | undefined> {
+  const cluster = await context.cluster();
+  try {
+    for await (const entry of cluster.list(bucket, { ...operationOptions(context), prefix: path, pageSize: 1 })) {
+      // It sorts before all other paths with this prefix.
+      return entry.kind === "file" && entry.path === path ? entry : undefined;
+    }
+  } catch (thrown) {
+    if (QuorumError.from(thrown).code !== "permission_denied") throw thrown;
+  }
+  return undefined;
+}

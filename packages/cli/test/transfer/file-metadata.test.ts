@@ -1,0 +1,42 @@
+import { chmod, stat, utimes } from "node:fs/promises";
+import { Readable } from "node:stream";
+import { expect, it } from "@jest/globals";
+import { bench, cluster, run, useFreshBench } from "../fakes/each-bench.js";
+
+useFreshBench();
+
+async function modeAndTime(name: string): Promise<[number, number]> {
+  const { mode, mtimeMs } = await stat(bench.path(name));
+  return [mode & 0o7777, mtimeMs];
+}
+
+it.each(["get -r", "get -r --resume", "sync"])("%s restores mode and time, but never setuid", async (command) => {
+  await cluster.put("files/a", Readable.from([Buffer.from("a")]), {
+    attributes: { mode: "104550", mtime: "1500000000.25" },
+  });
+  await cluster.put("files/b", Readable.from([Buffer.from("b")]), { attributes: { mode: "0", mtime: "yesterday" } });
+  expect(await run(`${command} files ~/d`)).toMatchObject({ code: 0 });
+  expect(await modeAndTime("d/a")).toEqual([0o550, 1_500_000_000_250]);
+  expect((await modeAndTime("d/b"))[0] & 0o700).toBe(0o600);
+});
+
+it("sync carries a changed mode and time in both directions, once", async () => {
+  await bench.write({ "d/a": "a" });
+  const lines = ["sync ~/d files", "sync files ~/e"];
+  for (const line of lines) await run(line);
+  await chmod(bench.path("d/a"), 0o700);
+  await utimes(bench.path("d/a"), 1000, 1000);
+  for (const line of lines) expect((await run(line)).out).toContain("skip 1 (1 with a new mode or time): 0 B");
+  expect(await modeAndTime("e/a")).toEqual([0o700, 1_000_000]);
+  for (const line of lines) expect((await run(line)).out).toBe("delete 0, skip 1: 0 B\n");
+});
+
+it.each([
+  ["put ~/d/a files", []],
+  ["put -p ~/d/a files", ["mode", "mtime"]],
+  ["sync ~/d files --no-preserve", []],
+])("%s stores %j", async (line, names) => {
+  await bench.write({ "d/a": "a" });
+  await run(line);
+  expect(Object.keys((await cluster.stat("files/a")).file.attributes)).toEqual(names);
+});
