@@ -81,11 +81,11 @@ export function decodeNode(bytes: Buffer): TreeNode | undefined {
   const lengths: number[] = [];
   let offset = headBytes;
   for (let left = bytes.readUInt32LE(1); left > 0; left -= 1) {
-    if (offset + entryHeadBytes + rowBytes > bytes.length) return undefined;
+    if (offset + entryHeadBytes > bytes.length) return undefined;
     const length = bytes.readUInt32LE(offset + 2);
     const end = offset + entryHeadBytes + bytes.readUInt16LE(offset);
     keys.push(bytes.toString("latin1", offset + entryHeadBytes, end));
-    if (length === outside && end + rowBytes > bytes.length) return undefined;
+    if (end + (length === outside ? rowBytes : 0) > bytes.length) return undefined;
     rows.push(length === outside ? bytes.readUIntLE(end, rowBytes) : 0);
     lengths.push(length);
     offset = end + (length === outside ? rowBytes : 0);

@@ -85,6 +85,12 @@ describe("ordered tree", () => {
     );
   });
 
+  test("reads a leaf whose last key and values are only a few bytes long", () => {
+    const rows = new Rows();
+    rows.write(new OrderedTree(rows, emptyTree), new Map(), [["a", ""]]);
+    expect(entriesOf(new OrderedTree(rows, rows.place), "", "b")).toEqual([["a", ""]]);
+  });
+
   test("stays flat and filled as it grows, and shrinks again", () => {
     const rows = new Rows();
     const model = new Map<string, string>();
