@@ -13,6 +13,7 @@ const shared = {
   moduleNameMapper: {
     // Sources, never a stale build. ".js" comes first: it is right in node_modules and never exists under src/.
     "^(\\.{1,2}/.*)\\.js$": ["$1.js", "$1.ts"],
+    "^fast-check$": "<rootDir>/scripts/seeded-fast-check.mjs",
     // The same tests with every store encrypted: nothing else may notice.
     ...(process.env["QUORUMFS_TEST_ENCRYPTED"] && {
       "^@quorumfs/storage$": "<rootDir>/packages/storage/test/encryption/always-encrypted.ts",
