@@ -53,6 +53,9 @@ const silenceAskedMs = 1000;
 const silenceMaxMs = 3000;
 // Deadlines are watched by one timer for all calls, which fires no more often than this.
 const sweepMinMs = 5;
+// Nagle's algorithm, with limits: a few slow calls delay nobody, and many delay a request by no more than this.
+const lingerInFlightMin = 4;
+const lingerMs = 5;
 
 /**
  * Many small calls to one peer over one duplex stream.
@@ -60,6 +63,9 @@ const sweepMinMs = 5;
  * A gRPC frame costs some 30 microseconds of CPU on each side, an operation in it one or two. So requests are collected while the
  * turn of the event loop lasts, and for as long as earlier frames have not left, and go out as one frame; replies come
  * in any order and are matched by id. No promise, timer or closure chain per call: callbacks, and one sweep for all deadlines.
+ *
+ * Under load, each frame of replies causes requests to several peers, so frames would get smaller with every round. Requests
+ * therefore wait briefly while they are fewer than those that the peer has yet to answer.
  *
  * A stream counts as up once the peer has answered an empty frame on it. Before the first time, calls wait for that;
  * after a stream was lost, calls fail at once until a new one is up, so that an operation can turn to other peers.
@@ -81,6 +87,7 @@ export class Lane<Request extends LaneMessage, Response extends LaneMessage, Req
   /** The stream asked us to hold back. */
   #held = false;
   #flushing = false;
+  #cancelLinger: CancelTimer | undefined;
   #cancelRetry: CancelTimer | undefined;
   #retryAtMs = 0;
   /** Why the peer has refused the last stream. */
@@ -93,7 +100,8 @@ export class Lane<Request extends LaneMessage, Response extends LaneMessage, Req
   #owesSinceMs: number | undefined;
   readonly #flush = (): void => {
     this.#flushing = false;
-    this.#send();
+    if (this.#shouldLinger) this.#cancelLinger ??= this.#options.clock.after(lingerMs, () => this.#send());
+    else this.#send();
   };
 
   constructor(options: LaneOptions<Request, Response, RequestFrame, ResponseFrame>) {
@@ -167,6 +175,7 @@ export class Lane<Request extends LaneMessage, Response extends LaneMessage, Req
     this.#stream = undefined;
     this.#cancelRetry?.();
     this.#cancelSweep?.();
+    this.#cancelLinger?.();
     this.#stopWatch();
     stream?.cancel();
     if (wasUp) this.#options.onChange?.(false);
@@ -217,7 +226,15 @@ export class Lane<Request extends LaneMessage, Response extends LaneMessage, Req
     this.#options.clock.endOfTurn(this.#flush);
   }
 
+  /** Whether the peer is busy with more calls than wait here, so that they may as well wait for company. */
+  get #shouldLinger(): boolean {
+    const { inFlight, queued } = this;
+    return inFlight >= lingerInFlightMin && queued > 0 && queued < inFlight;
+  }
+
   #send(): void {
+    this.#cancelLinger?.();
+    this.#cancelLinger = undefined;
     while (!this.#held && this.#state === "up" && this.#stream !== undefined) {
       const batch = this.#nextBatch();
       if (batch.length === 0) break;

@@ -87,6 +87,42 @@ function upBench(options: Options = {}): Bench {
   return bench;
 }
 
+describe("lingering", () => {
+  function busyBench(): Bench {
+    const bench = upBench();
+    bench.send("a", "b", "c", "d");
+    bench.send("e");
+    bench.send("f");
+    expect(bench.frames).toHaveLength(1);
+    return bench;
+  }
+
+  test("a few unanswered calls delay nobody", () => {
+    const bench = upBench();
+    bench.send("a", "b", "c");
+    bench.send("d");
+    expect(bench.frames.at(-1)).toEqual(["d"]);
+  });
+
+  test("calls to a busy peer leave together when it answers", () => {
+    const bench = busyBench();
+    bench.reply(0, "A");
+    expect(bench.frames.at(-1)).toEqual(["e", "f"]);
+  });
+
+  test("they leave when they are as many as the unanswered ones", () => {
+    const bench = busyBench();
+    bench.send("g", "h");
+    expect(bench.frames.at(-1)).toEqual(["e", "f", "g", "h"]);
+  });
+
+  test("they leave after 5 ms at the latest", () => {
+    const bench = busyBench();
+    bench.clock.advance(5);
+    expect(bench.frames.at(-1)).toEqual(["e", "f"]);
+  });
+});
+
 describe("batching", () => {
   test("one turn's calls share a frame; replies find their calls in any order", () => {
     const bench = upBench();
