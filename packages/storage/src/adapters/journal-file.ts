@@ -10,6 +10,7 @@ import {
   writeSync,
 } from "node:fs";
 import { join } from "node:path";
+import { BlockingWrites } from "../journal/blocking-writes.js";
 
 /**
  * A segment that is this full is closed, and its frames go into the tables. Larger ones would spare some of that work, since
@@ -17,9 +18,12 @@ import { join } from "node:path";
  */
 export const segmentBytes = 8 * 1024 * 1024;
 
-// One write that returns when it is durable costs one trip to the thread pool. Elsewhere the flag is missing, or (macOS)
+// One write that returns when it is durable costs one system call. Elsewhere the flag is missing, or (macOS)
 // does not reach through the disk's own cache, as fdatasync does there.
 const writesThrough = process.platform === "linux";
+
+// A larger frame keeps even a fast disk busy for long enough that the thread pool pays off.
+const blockingBytesMax = 256 * 1024;
 
 /**
  * Two files that take turns: one is written while the frames of the other go into the tables. They are never made
@@ -27,6 +31,7 @@ const writesThrough = process.platform === "linux";
  */
 export class JournalFile {
   readonly #files: readonly [number, number];
+  readonly #blocking = new BlockingWrites();
   #current: 0 | 1 = 0;
   #offset = 0;
 
@@ -44,6 +49,12 @@ export class JournalFile {
   async append(frame: Buffer): Promise<void> {
     const offset = this.#offset;
     this.#offset += frame.length;
+    const fromMs = performance.now();
+    if (writesThrough && frame.length <= blockingBytesMax && this.#blocking.isAllowed(fromMs)) {
+      writeAllSync(this.#files[this.#current], frame, offset);
+      this.#blocking.record({ fromMs, untilMs: performance.now() });
+      return;
+    }
     await this.#writeAll(frame, offset);
     if (!writesThrough) await this.#flush();
   }
@@ -87,8 +98,7 @@ export function wipeSegments(directory: string): void {
   for (const number of [0, 1]) {
     const file = openSync(pathOf(directory, number), constants.O_RDWR | constants.O_CREAT, 0o644);
     try {
-      const zeros = Buffer.alloc(fstatSync(file).size);
-      for (let done = 0; done < zeros.length;) done += writeSync(file, zeros, done, zeros.length - done, done);
+      writeAllSync(file, Buffer.alloc(fstatSync(file).size), 0);
       fsyncSync(file);
     } finally {
       closeSync(file);
@@ -107,6 +117,14 @@ export function readSegments(directory: string): readonly Buffer[] {
       throw error;
     }
   });
+}
+
+function writeAllSync(file: number, bytes: Buffer, offset: number): void {
+  for (let done = 0; done < bytes.length;) {
+    const written = writeSync(file, bytes, done, bytes.length - done, offset + done);
+    if (written === 0) throw new Error("the disk took nothing");
+    done += written;
+  }
 }
 
 function pathOf(directory: string, number: number): string {

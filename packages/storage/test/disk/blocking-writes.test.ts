@@ -1,0 +1,31 @@
+import { describe, expect, test } from "@jest/globals";
+import { BlockingWrites } from "../../src/journal/blocking-writes.js";
+
+/** The share of an hour of writes, one after the other, during which the main thread is blocked. */
+function blockedShare(writeMs: number): number {
+  const writes = new BlockingWrites();
+  const hourMs = 3_600_000;
+  let blockedMs = 0;
+  for (let nowMs = 0; nowMs < hourMs; nowMs += writeMs) {
+    if (!writes.isAllowed(nowMs)) continue;
+    writes.record({ fromMs: nowMs, untilMs: nowMs + writeMs });
+    blockedMs += writeMs;
+  }
+  return blockedMs / hourMs;
+}
+
+describe("journal writes on the main thread", () => {
+  test("a fast disk gets all of them", () => {
+    expect(blockedShare(1)).toBe(1);
+  });
+
+  test.each([4, 10, 350, 5000])("a disk that takes %i ms blocks the thread for under 2 %% of the time", (writeMs) => {
+    expect(blockedShare(writeMs)).toBeLessThan(0.02);
+  });
+
+  test("one stall moves them to the thread pool, but not for good", () => {
+    const writes = new BlockingWrites();
+    writes.record({ fromMs: 0, untilMs: 100 });
+    expect([writes.isAllowed(101), writes.isAllowed(11_000)]).toEqual([false, true]);
+  });
+});
