@@ -13,6 +13,8 @@ export const noBytes: Uint8Array<ArrayBuffer> = new Uint8Array(0);
 const encoder = new TextEncoder();
 const twoTo32 = 2 ** 32;
 const scratch = new Uint8Array(8);
+/** The first bytes of `scratch`, by their number; made once, since every timestamp needs one. */
+const scratchViews = Array.from({ length: scratch.length + 1 }, (_, length) => scratch.subarray(0, length));
 
 export class BinaryWriter extends Writer {
   static #idle: BinaryWriter | undefined;
@@ -41,7 +43,7 @@ export class BinaryWriter extends Writer {
       length += 1;
     }
     scratch[length] = rest;
-    return this.raw(scratch.subarray(0, length + 1));
+    return this.raw(scratchViews[length + 1] ?? scratch);
   }
 }
 

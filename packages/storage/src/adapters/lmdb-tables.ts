@@ -30,6 +30,21 @@ const stretchBytesMax = 1024 * 1024;
 /** How long a failed batch waits to learn why it failed. */
 const reasonTimeoutMs = 100;
 
+/**
+ * Values as they are. A scan hands each one over in a buffer that it uses again, and its own copy would allocate memory outside
+ * the heap for every row. This one comes from Node's pool.
+ */
+const pooledValues = {
+  encode: (value: Uint8Array): Uint8Array => value,
+  decode: (bytes: Uint8Array, length: number): Buffer => {
+    const copy = Buffer.allocUnsafe(length);
+    copy.set(bytes.subarray(0, length));
+    return copy;
+  },
+};
+
+const tableOptions = { encoding: "binary", keyEncoding: "binary", encoder: pooledValues } as const;
+
 export interface LmdbWrite {
   readonly table: string;
   readonly key: Uint8Array;
@@ -111,7 +126,7 @@ export class LmdbTables implements Tables {
   #table(name: string): LmdbTable {
     let table = this.#tables.get(name);
     if (!table) {
-      table = new LmdbTable(name, this.#root.openDB({ name, encoding: "binary", keyEncoding: "binary" }));
+      table = new LmdbTable(name, this.#root.openDB({ name, ...tableOptions }));
       this.#tables.set(name, table);
     }
     return table;

@@ -104,7 +104,8 @@ function mergeSorted(a: readonly MutableEntry[], b: readonly MutableEntry[]): Mu
 
 /** Bytes as characters of their own: compares as the bytes do, and is a key of a Map. */
 export function latin1(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("latin1");
+  const buffer = Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  return buffer.toString("latin1");
 }
 
 /** Index of the first entry whose key is not below `key`. */

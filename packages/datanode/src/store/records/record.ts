@@ -82,7 +82,7 @@ export class StoredRecord {
     return (this.#register ??= {
       promised: ballotAt(this.bytes, at.promised),
       accepted: ballotAt(this.bytes, at.accepted),
-      value: valueIn(this.bytes, true),
+      value: valueIn(this.bytes, this.bytes.subarray(at.etag, at.etag + etagBytes), ringIn(this.bytes)),
     });
   }
 
@@ -123,8 +123,10 @@ export class StoredRecord {
 
   /** The value without its ring, for lists; it shares no memory with the record. */
   listedValue(): Value {
-    const value = valueIn(this.bytes, false);
-    return { ...value, etag: Buffer.from(value.etag) };
+    // V8 keeps so small an array on its heap, and filling it byte by byte needs no view.
+    const etag = new Uint8Array(etagBytes);
+    for (let index = 0; index < etagBytes; index += 1) etag[index] = this.bytes[at.etag + index] ?? 0;
+    return valueIn(this.bytes, etag, noRing);
   }
 
   get contentInTable(): boolean {
@@ -206,7 +208,7 @@ function bytesOf(content: Content): Uint8Array {
   return content.kind === "none" ? noBytes : content.bytes;
 }
 
-function valueIn(bytes: Buffer, withRing: boolean): Value {
+function valueIn(bytes: Buffer, etag: Uint8Array, ring: readonly RequestMark[]): Value {
   const tombstone = ((bytes[at.flags] ?? 0) & tombstoneFlag) !== 0;
   const marks = bytes[at.marks] ?? 0;
   const attributes = bytes.readUInt16LE(at.attributes);
@@ -214,15 +216,16 @@ function valueIn(bytes: Buffer, withRing: boolean): Value {
     kind: tombstone ? "tombstone" : "live",
     version: ballotAt(bytes, at.version),
     size: bytes.readDoubleLE(at.size),
-    etag: tombstone ? noBytes : bytes.subarray(at.etag, at.etag + etagBytes),
+    etag: tombstone ? noBytes : etag,
     modifiedAtMs: bytes.readDoubleLE(at.modifiedAt),
     content: tombstone ? none : omitted,
     attributes: attributes === 0 ? noAttributes : attributesAt(bytes, at.rest + marks * markBytes, attributes),
-    ring: withRing ? ringAt(bytes, marks) : noRing,
+    ring,
   };
 }
 
-function ringAt(bytes: Buffer, marks: number): readonly RequestMark[] {
+function ringIn(bytes: Buffer): readonly RequestMark[] {
+  const marks = bytes[at.marks] ?? 0;
   const ring: RequestMark[] = [];
   for (let mark = 0, offset: number = at.rest; mark < marks; mark += 1, offset += markBytes) {
     const requestId = bytes.subarray(offset, offset + markIdBytes);
