@@ -68,9 +68,6 @@ function isSame(a: RequestMark, b: RequestMark): boolean {
 }
 
 /** A view into a message's buffer would keep all of that in memory. */
-function detached(mark: RequestMark): RequestMark {
-  const { requestId, counter } = mark;
-  return requestId.byteLength === requestId.buffer.byteLength
-    ? mark
-    : { requestId: new Uint8Array(requestId), counter };
+function detached({ requestId, counter }: RequestMark): RequestMark {
+  return { requestId: new Uint8Array(requestId), counter };
 }

@@ -11,7 +11,7 @@ export type ReplicaRequest =
       readonly ballot: Ballot;
       readonly value: Value;
       /** Promised along with the vote: lets this coordinator skip its next prepare. */
-      readonly next?: Ballot;
+      readonly next?: Ballot | undefined;
       /** What the value replaces is known to be chosen, and so are all marks in its ring but the newest. */
       readonly followsChosen?: boolean;
     }

@@ -71,7 +71,7 @@ export interface MutationRequest {
   /** Highest counter that this node knows of the file: saves the round in which a lower ballot is refused. */
   readonly counterHint: number;
   /** Kept from this coordinator's own last write to the file. */
-  readonly kept?: Kept;
+  readonly kept?: Kept | undefined;
   readonly nowMs: number;
 }
 
@@ -215,10 +215,10 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
   }
 
   #prepare(): Effects<MutationOutcome> {
-    const { voters, self } = this.#request;
+    const { voters } = this.#request;
     this.#phase = "prepare";
     this.#newRound("promise");
-    this.#ballot = { counter: this.#highestCounter + 1, ...self };
+    this.#ballot = this.#ballotAt(this.#highestCounter + 1);
     this.#highestCounter = this.#ballot.counter;
     return [this.#send(voters.members, { kind: "prepare", ballot: this.#ballot })];
   }
@@ -237,7 +237,7 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
     this.#timer += 1;
     this.#patienceArmed = false;
     this.#overtaken = false;
-    this.#replies = new Map();
+    if (this.#replies.size > 0) this.#replies = new Map();
     this.#tally = new Tally(this.#request.voters, quorum);
   }
 
@@ -378,7 +378,8 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
   #isUnproven(current: Value | undefined, erased: number): boolean {
     const { mayBeRepeated, mayHaveRun, seenVersion } = this.#request;
     if (!mayBeRepeated || mayHaveRun || this.#inDoubt) return false;
-    return mayBeForgotten({ ...this.#past(current), erased, lowest: seenVersion + 1 });
+    const { value, fromStart } = this.#past(current);
+    return mayBeForgotten({ value, erased, lowest: seenVersion + 1, fromStart });
   }
 
   /** What is known of a value's past: with older marks than its ring has room for, where those matter. */
@@ -421,7 +422,7 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
     assert(intent.kind !== "identity", "an identity round proposes the existing value");
     if (intent.kind === "put") {
       const { size, etag, content, attributes } = intent;
-      return { kind: "live", version, size, etag, content, attributes, modifiedAtMs: nowMs, ring };
+      return { kind: "live", version, size, etag, modifiedAtMs: nowMs, content, attributes, ring };
     }
     return { ...this.#tombstone(), ring };
   }
@@ -470,9 +471,9 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
     this.#newRound("write");
     this.#proposal = proposal;
     const followsChosen = proposal.kind === "ours" && proposal.followsChosen;
-    const request = { kind: "accept", ballot: this.#ballot, value: proposal.value, followsChosen } as const;
-    const { members } = this.#request.voters;
-    return [this.#send(members, this.#isTransfer ? request : { ...request, next: this.#next })];
+    const next = this.#isTransfer ? undefined : this.#next;
+    const request = { kind: "accept", ballot: this.#ballot, value: proposal.value, next, followsChosen } as const;
+    return [this.#send(this.#request.voters.members, request)];
   }
 
   get #isTransfer(): boolean {
@@ -481,7 +482,12 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
   }
 
   get #next(): Ballot {
-    return { counter: this.#ballot.counter + 1, ...this.#request.self };
+    return this.#ballotAt(this.#ballot.counter + 1);
+  }
+
+  #ballotAt(counter: number): Ballot {
+    const { node, incarnation } = this.#request.self;
+    return { counter, node, incarnation };
   }
 
   /** W replicas have voted: the linearization point. */

@@ -77,7 +77,7 @@ function stateOf(view: ReplicaView, withContent: boolean): ReplicaReply {
     value: value && !withContent ? withoutContent(value) : value,
     committed,
     floor,
-    ...(erased !== undefined && erased < floor && { erased }),
+    erased: erased !== undefined && erased < floor ? erased : undefined,
   };
 }
 

@@ -45,7 +45,9 @@ const omitted: Content = Object.freeze({ kind: "omitted" });
 
 /** The value as it goes into a reply that was not asked for content. */
 export function withoutContent(value: Value): Value {
-  return value.content.kind === "inline" || value.content.kind === "manifest" ? { ...value, content: omitted } : value;
+  if (value.content.kind !== "inline" && value.content.kind !== "manifest") return value;
+  const { kind, version, size, etag, modifiedAtMs, attributes, ring } = value;
+  return { kind, version, size, etag, modifiedAtMs, content: omitted, attributes, ring };
 }
 
 export function hasContent(value: Value): boolean {

@@ -47,7 +47,7 @@ export class DigestLog {
   /** Those that are kept. Undefined: what is on disk does not count. */
   #digests: DigestTable | undefined;
   /** Changes of records that were decided, by the key in their write: not yet handed to the disk. */
-  readonly #decided = new Map<Uint8Array, DigestChange>();
+  #decided = new Map<Uint8Array, DigestChange>();
   /** Partitions that have changed in this era. */
   readonly #stale = new Set<number>();
   /** Partitions with a row. */
@@ -148,6 +148,8 @@ export class DigestLog {
       isNoted = false;
     }
     if (isNoted) added.push(this.#changesWrite());
+    // A Map that has grown old keeps whatever passes through it alive until the next full collection.
+    if (this.#decided.size === 0) this.#decided = new Map();
     if (this.#row >= (this.#options.rowsMax ?? rowsMaxDefault)) this.#isWholeDue = true;
   }
 

@@ -89,7 +89,7 @@ export class FileDispatcher {
       const terms = putTerms(request, this.#options.random);
       checkFileRules(this.#options.store.view, { path, attributes: terms.intent.attributes });
       call.requestId = terms.requestId;
-      return this.#options.changes.change({ ...terms, bucket, path, deadlineMs, tracer }, (error, result) => {
+      return this.#options.changes.change({ bucket, path, deadlineMs, tracer, ...terms }, (error, result) => {
         if (!result) {
           settle(named(error, terms.requestId), undefined);
           return;
@@ -98,7 +98,8 @@ export class FileDispatcher {
         const { size, etag, attributes } = terms.intent;
         // Others may have written since an earlier attempt of this request: it is told of its own version.
         const own = version === value.version.counter ? value : { ...value, size, etag, attributes };
-        const file = { ...fileInfo(path, own), version };
+        const file = fileInfo(path, own);
+        file.version = version;
         settle(undefined, { $case: "put", value: { file, vote: voteOf(bucket, place, acknowledged) } });
       });
     });
@@ -114,7 +115,7 @@ export class FileDispatcher {
       const terms = deleteTerms(request, this.#options.random);
       call.requestId = terms.requestId;
       const intent = { kind: "delete" } as const;
-      return this.#options.changes.change({ ...terms, intent, bucket, path, deadlineMs, tracer }, (error, result) => {
+      return this.#options.changes.change({ bucket, path, deadlineMs, tracer, intent, ...terms }, (error, result) => {
         if (!result) {
           settle(named(error, terms.requestId), undefined);
           return;

@@ -14,7 +14,6 @@ import {
   manifestBytesMax,
   QuorumError,
   type Random,
-  sameBytes,
 } from "@quorumfs/core";
 import {
   type Condition as ConditionMessage,
@@ -26,7 +25,7 @@ import {
 } from "@quorumfs/proto";
 import { decodeManifest } from "@quorumfs/rpc";
 import { checkUploads } from "../large-files/manifest-uploads.js";
-import { etagOf } from "../../store/records/content-etag.js";
+import { etagOf, hasEtag } from "../../store/records/content-etag.js";
 
 /** Terms of a mutation that put and delete share. */
 export interface MutationTerms {
@@ -61,14 +60,14 @@ export function putTerms(request: PutRequest, random: Random): PutTerms {
     );
   }
   checkAttributes(attributes);
-  const etag = etagOf(content);
-  if (request.etag.byteLength > 0 && !sameBytes(request.etag, etag)) {
+  const isHashed = request.etag.byteLength > 0;
+  if (isHashed && !hasEtag(content, request.etag)) {
     throw invalidArgument("the content does not match its SHA-256: it was damaged in transit, or the etag is wrong");
   }
-  return {
-    ...mutationTerms(request.mutation, random),
-    intent: { kind: "put", size, etag, content: { kind: "inline", bytes: content }, attributes },
-  };
+  const etag = new Uint8Array(isHashed ? request.etag : etagOf(content));
+  const intent = { kind: "put", size, etag, content: { kind: "inline", bytes: content }, attributes } as const;
+  const { condition, requestId, mayHaveRun, mayBeRepeated, seenVersion } = mutationTerms(request.mutation, random);
+  return { condition, requestId, mayHaveRun, mayBeRepeated, seenVersion, intent };
 }
 
 function largePutTerms(request: PutRequest, random: Random): PutTerms {

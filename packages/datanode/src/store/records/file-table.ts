@@ -118,6 +118,14 @@ export class FileTable {
     return promised ? { ...file.record.register, promised } : file.record.register;
   }
 
+  /** As {@link registerOf}, but never with a value: decoding one is wasted on whoever is about to replace it. */
+  ballotsOf(file: FileState): Register | undefined {
+    if (file.promise === "unread") this.#readPromise(file);
+    if (file.forgotten) return undefined;
+    const promised = typeof file.promise === "string" ? file.record?.promised : file.promise;
+    return promised && { promised, accepted: file.record?.accepted ?? zeroBallot, value: undefined };
+  }
+
   /** Content of the file's value, checked. @returns undefined if it is damaged or lost */
   contentOf(file: FileState): Content | undefined {
     const { record, key } = file;
@@ -338,6 +346,8 @@ function isValued(register: Register): register is ValuedRegister {
 
 /** Whether all that is new is the promise. The stored value is without content, so it is not compared but recognised. */
 function isOnlyPromised(file: FileState, register: ValuedRegister): boolean {
-  const before = file.record?.register;
-  return before !== undefined && register.value === before.value && sameBallot(register.accepted, before.accepted);
+  const { record } = file;
+  return (
+    record !== undefined && sameBallot(register.accepted, record.accepted) && register.value === record.register.value
+  );
 }

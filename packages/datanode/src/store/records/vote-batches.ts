@@ -37,7 +37,8 @@ export interface VoteBatchesOptions {
 export class VoteBatches {
   readonly #options: VoteBatchesOptions;
   #open: VoteBatch | undefined;
-  readonly #underWay = new Set<VoteBatch>();
+  /** Not a Set, whose discarded tables would keep batches, and all operations in them, alive until a full collection. */
+  readonly #underWay: VoteBatch[] = [];
   #waiting = 0;
   #bytes = 0;
   #failure: QuorumError | undefined;
@@ -114,7 +115,7 @@ export class VoteBatches {
     const batch = this.#open;
     assert(batch !== undefined, "a batch must be sent only once");
     this.#open = undefined;
-    this.#underWay.add(batch);
+    this.#underWay.push(batch);
     this.#options.disk.commit(batch.writes).then(
       () => this.#finish(batch, undefined),
       (cause: unknown) => this.#finish(batch, cause),
@@ -122,7 +123,7 @@ export class VoteBatches {
   }
 
   #finish(batch: VoteBatch, cause: unknown): void {
-    this.#underWay.delete(batch);
+    this.#underWay.splice(this.#underWay.indexOf(batch), 1);
     this.#bytes -= batch.bytes;
     this.#waiting -= batch.ends.length;
     if (cause !== undefined) this.#fail(cause);

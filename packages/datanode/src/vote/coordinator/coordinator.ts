@@ -225,7 +225,7 @@ export class Coordinator {
       earlierMarks: replica.earlierMarks(bucket.id, path),
       counterHint: replica.counterHint(bucket.id, path),
       // What is kept is a ballot to propose something new at; an identity round has to ask first what there is.
-      ...(kept && intent.kind !== "identity" && { kept }),
+      kept: intent.kind === "identity" ? undefined : kept,
       nowMs: Math.trunc(nowMs),
     });
   }

@@ -235,8 +235,7 @@ export class LocalReplica {
       // Who asks is about to send a PREPARE.
       this.#files.keep(file);
     }
-    const register = this.#files.registerOf(file, { withPromise: true });
-    const highest = register?.promised.counter ?? file.forgotten?.ceiling ?? 0;
+    const highest = this.#files.ballotsOf(file)?.promised.counter ?? file.forgotten?.ceiling ?? 0;
     return Math.max(highest, this.#floorOf(file) ?? 0);
   }
 
@@ -483,7 +482,10 @@ export class LocalReplica {
 
   #decide(file: FileState, request: ReplicaRequest): ReplicaStep {
     const floor = this.#floorOf(file);
-    let register = this.#files.registerOf(file, { withPromise: request.kind !== "read" });
+    let register =
+      request.kind === "accept"
+        ? this.#files.ballotsOf(file)
+        : this.#files.registerOf(file, { withPromise: request.kind !== "read" });
     if (floor === undefined) return { reply: corrupt };
     if (request.kind === "read" && request.withContent && register?.value?.kind === "live") {
       const content = this.#files.contentOf(file);

@@ -4,7 +4,11 @@ import { GenerationCache } from "../../store/records/generation-cache.js";
 // Files that are written again before so many others are. Their histories take up to 30 MB, if all of them are long.
 const filesMax = 256;
 
+// A history begins with this write in a row. The ring still has all of them then, and most files never get that far.
+const writesMin = 4;
+
 interface Seen {
+  writes: number;
   history: MarkHistory | undefined;
 }
 
@@ -18,9 +22,9 @@ export class RecentMarks {
     if (ring.length < ringSizeMax - 1) return;
     const fromStart = ring.length < ringSizeMax;
     let seen = this.#files.get(file);
-    const isFirst = !seen;
-    if (!seen) this.#files.set(file, (seen = { history: undefined }));
-    if (isFirst && !fromStart) return;
+    if (!seen) this.#files.set(file, (seen = { writes: 0, history: undefined }));
+    seen.writes += 1;
+    if (seen.writes < writesMin && !fromStart && !seen.history) return;
     (seen.history ??= new MarkHistory()).note({ marks: ring.slice(0, -1), fromStart });
   }
 

@@ -144,9 +144,8 @@ function voteFromWire(vote: RequestMessage["vote"]): ReplicaRequest {
 function acceptFromWire(vote: AcceptVote): ReplicaRequest {
   const ballot = checkBallot(vote.ballot, "the ballot");
   const value = checkProposal(vote.value, ballot);
-  const follows = vote.followsChosen ? { followsChosen: true } : undefined;
-  if (!vote.next) return { kind: "accept", ballot, value, ...follows };
-  return { kind: "accept", ballot, value, next: checkBallot(vote.next, "the next ballot"), ...follows };
+  const next = vote.next && checkBallot(vote.next, "the next ballot");
+  return { kind: "accept", ballot, value, next, followsChosen: vote.followsChosen };
 }
 
 function replyMessage(reply: ReplicaReply, have: Ballot | undefined): ResponseMessage["reply"] {
@@ -211,7 +210,7 @@ function stateOf(message: StateMessage, have: ReplicaState | undefined): Replica
     throw malformed("a state must have both a ballot and a value, or neither");
   const committed = optionalBallot(message.committed, "committed");
   const { floor, erased } = message;
-  return { kind: "state", accepted, value, committed, floor, ...(erased !== undefined && { erased }) };
+  return { kind: "state", accepted, value, committed, floor, erased };
 }
 
 function heldValue(accepted: Ballot, have: ReplicaState | undefined): Value | undefined {

@@ -44,7 +44,7 @@ describe("kept promises", () => {
 
   it("keep no content, and no views into larger buffers", () => {
     const promises = new KeptPromises();
-    promises.put("f", kept(1, new Uint8Array(new ArrayBuffer(4096), 8, 16)));
+    promises.put("f", kept(1, Buffer.alloc(4096).subarray(8, 24)));
     const current = promises.take("f")?.current;
     expect(current?.content).toEqual({ kind: "omitted" });
     expect(current?.ring[0]?.requestId.buffer.byteLength).toBe(16);

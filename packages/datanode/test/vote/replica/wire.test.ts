@@ -25,10 +25,10 @@ const optionalBallots = fc.oneof(ballots, fc.constant(zeroBallot));
 
 /** Values as a coordinator proposes them: no newer than the ballot. */
 const accepts: fc.Arbitrary<ReplicaRequest> = fc
-  .tuple(values, ballots, fc.option(ballots, { nil: undefined }))
-  .map(([value, other, next]) => {
+  .tuple(values, ballots, fc.option(ballots, { nil: undefined }), fc.boolean())
+  .map(([value, other, next, followsChosen]) => {
     const higher = compareBallots(value.version, other) > 0 ? value.version : other;
-    return { kind: "accept", ballot: higher, value, ...(next && { next }) };
+    return { kind: "accept", ballot: higher, value, next, followsChosen };
   });
 
 const requests: fc.Arbitrary<ReplicaRequest> = fc.oneof(

@@ -464,9 +464,9 @@ export const mutants: readonly Mutant[] = [
     patches: [
       {
         file: `${register}/mutation.ts`,
-        find: "return [this.#send(members, this.#isTransfer ? request : { ...request, next: this.#next })];",
+        find: "return [this.#send(this.#request.voters.members, request)];",
         replace:
-          'return [this.#send(members, { ...request, next: this.#next }), { kind: "send", round: 0, to: members, request: { kind: "commit", ballot: this.#ballot } }];',
+          'const { members } = this.#request.voters; return [this.#send(members, { ...request, next: this.#next }), { kind: "send", round: 0, to: members, request: { kind: "commit", ballot: this.#ballot } }];',
       },
     ],
     plan: drawn("3/2/2"),
@@ -582,7 +582,7 @@ export const mutants: readonly Mutant[] = [
       shortRing,
       {
         file: `${register}/mutation.ts`,
-        find: "return mayBeForgotten({ ...this.#past(current), erased, lowest: seenVersion + 1 });",
+        find: "return mayBeForgotten({ value, erased, lowest: seenVersion + 1, fromStart });",
         replace: "return false;",
       },
     ],
