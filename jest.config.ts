@@ -31,6 +31,7 @@ const simulation = [
 // Real processes, other people's programs, what 0.1.0 promised: `npm run test:long` runs these and all below.
 const processes = [
   "<rootDir>/compat/test/**/*.test.ts",
+  "<rootDir>/packages/local-cluster/test/feed/{catalog,command-line,history}.test.ts",
   "<rootDir>/packages/local-cluster/test/large/{damage,full-disk,hostile-chunks,transfers}.test.ts",
   "<rootDir>/packages/local-cluster/test/observe/{deploy,metrics-page,prometheus,terminal-tools,traces}.test.ts",
   "<rootDir>/packages/local-cluster/test/processes/{addresses,command-line*,local,machines,sdk-guide,signals}.test.ts",

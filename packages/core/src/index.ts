@@ -26,6 +26,7 @@ export { isContentHash, partsEtagPrefixBytes } from "./content/content-hash.js";
 export { combineCrc32c } from "./content/crc-combine.js";
 export * from "./content/manifest.js";
 export * from "./content/retention.js";
+export * from "./content/s3-facts.js";
 export type * from "./explain/trace.js";
 export * from "./explain/verdict.js";
 export * from "./explain/words.js";

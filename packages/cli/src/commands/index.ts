@@ -10,6 +10,7 @@ import { doctor } from "./doctor.js";
 import { du } from "./du.js";
 import { events } from "./events.js";
 import { explain } from "./explain.js";
+import { feed } from "./feed.js";
 import { find } from "./find.js";
 import { get } from "./get.js";
 import { key } from "./key.js";
@@ -29,6 +30,7 @@ import { status } from "./status.js";
 import { tail } from "./tail.js";
 import { top } from "./top.js";
 import { wait } from "./wait.js";
+import { watch } from "./watch.js";
 
 /** In the order of the help. */
 export const commands: readonly Command[] = [
@@ -46,6 +48,8 @@ export const commands: readonly Command[] = [
   stat,
   explain,
   rm,
+  watch,
+  feed,
   bucket,
   key,
   context,

@@ -68,11 +68,9 @@ export class FeedCalls {
         if (response.expired !== "") throw cursorExpired(bucket, response.expired);
         return response;
       } catch (thrown) {
-        const error = QuorumError.from(thrown);
+        const error = failureOf(thrown, signal);
         const pauseMs = backOffMs(failures, backOff, random);
-        // A connection that breaks under a call can look like a cancellation.
-        const wasCut = error.code === "cancelled" && !signal.aborted;
-        if (!(error.retryable || wasCut) || clock.nowMs() + pauseMs >= deadlineMs) throw error;
+        if (!error.retryable || clock.nowMs() + pauseMs >= deadlineMs) throw error;
         onRetry?.(error);
         await pause(clock, pauseMs, signal);
       }
@@ -95,4 +93,11 @@ export class FeedCalls {
     tried.push(target.id);
     return target.bulk.channel.unary(FeedServiceService.readChanges, { bucket, prefix, ...request }, call);
   }
+}
+
+/** A connection that breaks under a call can look like a cancellation. */
+function failureOf(thrown: unknown, signal: AbortSignal): QuorumError {
+  const error = QuorumError.from(thrown);
+  if (error.code !== "cancelled" || signal.aborted) return error;
+  return new QuorumError({ code: "unavailable", message: "the connection to a DataNode was cut", cause: error });
 }

@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, beforeEach, expect, test } from "@jest/globals";
 import { isCursorExpired, type QuorumFs } from "@quorumfs/client";
+import { parseCursor } from "../../../client/src/feed/cursor.js";
 import { type LocalCluster, startCluster } from "../../src/index.js";
 import { changesSince } from "./changes.js";
 
@@ -65,6 +66,19 @@ test("turning the feed off expires its cursors for good, and a watch does not tu
   await expect(changesSince(client, bucket, { since })).rejects.toMatchObject(expired);
 });
 
+test("the audit log records a watch as a listing", async () => {
+  await client.buckets.create("audited", { audit: "all" });
+  since = await client.watchCursor("audited");
+  await client.put("audited/in/a", "x");
+  await changesSince(client, "audited", { since, prefix: "in/" });
+  await cluster.waitUntil("it is recorded", async () => {
+    for await (const { operation, path } of client.audit.entries({ bucket: "audited" })) {
+      if (operation === "list" && path === "in/") return true;
+    }
+    return false;
+  });
+});
+
 test("bad input is refused", async () => {
   const invalid = { code: "invalid_argument" };
   for (const text of ["", "yesterday", since.slice(0, -4)]) {
@@ -87,6 +101,10 @@ test.each(["signal", "close"])("a waiting watch ends on %s", async (how) => {
 });
 
 test("one voter's log is enough after a crash, and too few logs are an error", async () => {
+  await cluster.waitUntil("every node has answered in time for a cursor", async () => {
+    since = await client.watchCursor(bucket);
+    return parseCursor(since).gaps.length === 0;
+  });
   await cluster.kill(3);
   await client.put(`${bucket}/voted-by-1-and-2`, "x");
   await cluster.kill(1);

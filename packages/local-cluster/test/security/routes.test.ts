@@ -4,6 +4,7 @@ import { type Channel, type ConnectOptions, type Method, QuorumError, silentLog 
 import * as proto from "@quorumfs/proto";
 import { grpcNetwork } from "@quorumfs/rpc";
 import { enrol, knownAuthority, proveAccess } from "@quorumfs/security";
+import { changesSince } from "../feed/changes.js";
 import { buildOnce, buildTimeoutMs } from "../processes/built.js";
 import { SecureCluster } from "./secure-cluster.js";
 
@@ -226,4 +227,13 @@ test("what is missing and what is forbidden cannot be told apart", async () => {
   expect(await refusal("secret/plans")).toBe(await refusal("secret/nothing"));
   expect(await refusal("secret/plans")).toBe(await refusal("nothing/plans"));
   expect(await refusal("files/private")).toContain("permission_denied");
+});
+
+test("a reader can watch its own prefix, and sees no other names", async () => {
+  const client = await cluster.client(reader);
+  const since = await client.watchCursor("files", { prefix: "public/" });
+  for (const path of ["private", "public/news"]) await admin.put(`files/${path}`, "x");
+  expect((await changesSince(client, "files", { since, prefix: "public/" })).lines).toEqual(["put public/news"]);
+  await expect(changesSince(client, "files", { since })).rejects.toMatchObject({ code: "permission_denied" });
+  await expect(client.buckets.setFeed("files", 0)).rejects.toMatchObject({ code: "permission_denied" });
 });

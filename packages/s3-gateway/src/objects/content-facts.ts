@@ -4,11 +4,11 @@
  * the attributes of a file.
  */
 import type { FileInfo } from "@quorumfs/client";
+import { isS3Token, s3FactsAttribute, s3FactsBoundDigits, s3FactsOf } from "@quorumfs/core";
 import { checksumAlgorithms, type ChecksumAlgorithm } from "../body/checksum-algorithm.js";
 
 /** Attributes that begin so belong to the gateway: no client sees or sets them as metadata. */
 export const ownPrefix = "s3:";
-const factsAttribute = "s3:content";
 
 export interface Checksum {
   readonly algorithm: ChecksumAlgorithm;
@@ -35,40 +35,22 @@ export interface ContentFacts {
   readonly upload?: string | undefined;
 }
 
-/** Enough of a hash to tell contents apart; the beginning of one that stands for parts is the same for all. */
-const boundDigits = 16;
-
 /** @param etag of the cluster, 64 hexadecimal digits */
 export function attributeOfFacts(etag: string, facts: ContentFacts): Record<string, string> {
   const { checksum, parts, partSums, upload } = facts;
   const stored = {
-    of: etag.slice(-boundDigits),
+    of: etag.slice(-s3FactsBoundDigits),
     etag: facts.etag,
     ...(checksum && { sum: [checksum.algorithm, checksum.value, checksum.type] }),
     ...(parts && { parts: parts.map(({ size, count }) => [size, count]) }),
     ...(partSums !== undefined && { partSums }),
     ...(upload !== undefined && { upload }),
   };
-  return { [factsAttribute]: JSON.stringify(stored) };
+  return { [s3FactsAttribute]: JSON.stringify(stored) };
 }
 
-export function factsOf({ etag, attributes }: Pick<FileInfo, "etag" | "attributes">): ContentFacts {
-  const stored = attributes[factsAttribute];
-  const facts = stored === undefined ? undefined : parseFacts(stored, etag);
-  // A dash says that this is no MD5 to compare the content with.
-  return facts ?? { etag: `${etag.slice(-32)}-1` };
-}
-
-function parseFacts(text: string, contentEtag: string): ContentFacts | undefined {
-  let parsed: unknown;
-  try {
-    parsed = JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-  if (typeof parsed !== "object" || parsed === null) return undefined;
-  const { of, etag, sum, parts, partSums, upload } = parsed as Readonly<Record<string, unknown>>;
-  if (of !== contentEtag.slice(-boundDigits) || !isToken(etag)) return undefined;
+export function factsOf(file: Pick<FileInfo, "etag" | "attributes">): ContentFacts {
+  const { etag, sum, parts, partSums, upload } = s3FactsOf(file);
   return {
     etag,
     checksum: Array.isArray(sum) ? checksumOf(sum) : undefined,
@@ -78,14 +60,9 @@ function parseFacts(text: string, contentEtag: string): ContentFacts | undefined
   };
 }
 
-/** Clients of the cluster can write any attribute, and these go into headers. */
-function isToken(value: unknown): value is string {
-  return typeof value === "string" && /^[\w+/=-]+$/.test(value);
-}
-
 function checksumOf([name, value, type]: readonly unknown[]): Checksum | undefined {
   const algorithm = checksumAlgorithms.find((known) => known === name);
-  if (algorithm === undefined || !isToken(value)) return undefined;
+  if (algorithm === undefined || !isS3Token(value)) return undefined;
   return { algorithm, value, type: type === "COMPOSITE" ? "COMPOSITE" : "FULL_OBJECT" };
 }
 

@@ -1,0 +1,122 @@
+import type { FileChange } from "@quorumfs/client";
+import { formatBytes, type QuorumError } from "@quorumfs/core";
+import { privateFile } from "@quorumfs/platform";
+import { localError } from "../adapters/local-error.js";
+import { readSecret } from "../adapters/read-secret.js";
+import { command } from "../command.js";
+import type { Context } from "../context.js";
+import { Printer } from "../output/printer.js";
+import { printable, timeText } from "../output/wording.js";
+import { splitRemote } from "../transfer/remote-files.js";
+import { Webhook } from "../webhook/webhook.js";
+
+// Shorter outages, such as a failover, are not worth a word.
+const outageNoticeMs = 5000;
+
+export const watch = command({
+  names: ["watch"],
+  operands: "<remote>",
+  shape: "BUCKET[/PREFIX]",
+  describe: "Print changes to files as they happen, or send them to a webhook",
+  details:
+    "Each changed file is reported at least once, in its newest state. The first watch of a bucket turns its change feed on. " +
+    "json has one object per line, each with a cursor. Exits with 4 if the cursor has expired.",
+  options: {
+    since: {
+      type: "string",
+      describe: "Resume from this cursor; default: from --cursor-file, or now",
+      requiresArg: true,
+    },
+    "cursor-file": { type: "string", describe: "Keep the cursor in this file, and resume from it", requiresArg: true },
+    once: { type: "boolean", default: false, describe: "Exit after catching up" },
+    webhook: {
+      type: "string",
+      describe: "Also POST the changes to this URL, as S3 event notifications",
+      requiresArg: true,
+    },
+    "webhook-secret-file": {
+      type: "string",
+      describe: "Sign requests with the secret in this file",
+      implies: "webhook",
+      requiresArg: true,
+    },
+    "webhook-batch": {
+      type: "number",
+      describe: "Records per request at most; default: 1, like S3",
+      implies: "webhook",
+      requiresArg: true,
+    },
+  },
+  endsWithReader: true,
+  examples: [
+    ["$0 watch files/logs/", "Follow a directory"],
+    ["$0 watch files --cursor-file job.cursor --once -o jsonl", "What has changed since the last run"],
+    ["$0 watch files --cursor-file hook.cursor --webhook https://example.com/hook", "Notify a service"],
+  ],
+  async run({ operands: [remote = ""], values }, context) {
+    const { once, webhook: url, "webhook-secret-file": secretFile, "webhook-batch": recordsMax = 1 } = values;
+    const { config, terminal, stopping: signal } = context;
+    const { bucket, rest: prefix } = splitRemote(remote);
+    const secret = secretFile === undefined ? undefined : await readSecret(secretFile, terminal);
+    const retryForMs = once ? config.timeoutMs : Infinity;
+    const webhook = url === undefined ? undefined : new Webhook({ url, secret, recordsMax, retryForMs }, context);
+    const file = values["cursor-file"] === undefined ? undefined : cursorFile(values["cursor-file"]);
+    const since = values.since ?? (await file?.read());
+    // An array would never end.
+    const printer = new Printer(terminal, config.output === "json" ? "jsonl" : config.output);
+    const rows = printer.rows<FileChange>({ line: lineOf });
+    const outage = outageNotices(context);
+    const options = {
+      prefix,
+      since,
+      signal,
+      onRetry: outage.failed,
+      ...(once && { follow: false, timeoutMs: config.timeoutMs }),
+    };
+
+    let reached: string | undefined;
+    try {
+      for await (const { changes, cursor } of (await context.cluster()).watch(bucket, options).batches()) {
+        outage.ended();
+        if (reached === undefined && !once) printer.note(`quorumfs: watching ${remote}`);
+        await webhook?.deliver(changes);
+        for (const change of changes) await rows.add(change);
+        await printer.flush();
+        if (cursor !== reached) await file?.write(cursor);
+        reached = cursor;
+      }
+    } finally {
+      if (!file && reached !== undefined) printer.note(`quorumfs: to resume, add --since ${reached}`);
+    }
+  },
+});
+
+function lineOf(change: FileChange): string {
+  const size = change.type === "put" ? formatBytes(change.size) : "";
+  return `${timeText(change.modifiedAt)}  ${change.type.padEnd(6)}  ${size.padStart(10)}  ${printable(change.name)}  (version ${change.version})`;
+}
+
+function cursorFile(path: string) {
+  const file = privateFile(path);
+  const failTo = (verb: string) => (error: unknown) => Promise.reject(localError(`cannot ${verb} ${path}`, error));
+  return {
+    read: () => file.read().then((text) => text?.trim() || undefined, failTo("read")),
+    write: (cursor: string) => file.write(`${cursor}\n`).catch(failTo("write")),
+  };
+}
+
+function outageNotices({ clock, printer }: Context) {
+  let dueMs: number | undefined;
+  return {
+    failed: (error: QuorumError): void => {
+      dueMs ??= clock.nowMs() + outageNoticeMs;
+      if (clock.nowMs() < dueMs) return;
+      dueMs = Infinity;
+      printer.note(`quorumfs: ${error.message}; still trying`);
+    },
+    ended: (): void => {
+      if (dueMs === Infinity) printer.note("quorumfs: watching again");
+      dueMs = undefined;
+    },
+  };
+}

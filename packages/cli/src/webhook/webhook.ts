@@ -1,0 +1,80 @@
+/** Posts changes to a URL, in order. A request is repeated until it is accepted: the feed itself is the queue. */
+import { createHmac } from "node:crypto";
+import type { FileChange } from "@quorumfs/client";
+import { BackOff, invalidArgument, pause, QuorumError } from "@quorumfs/core";
+import { systemRandom } from "@quorumfs/platform";
+import type { Context } from "../context.js";
+import { postJson } from "./adapters/post-json.js";
+import { s3EventRecord } from "./s3-event.js";
+
+export interface WebhookOptions {
+  readonly url: string;
+  /** Signs each request; undefined: they are not signed. */
+  readonly secret: string | undefined;
+  readonly recordsMax: number;
+  /** For how long one request is repeated; may be Infinity. */
+  readonly retryForMs: number;
+}
+
+const recordsLimit = 1000;
+
+export class Webhook {
+  readonly #url: URL;
+  readonly #options: WebhookOptions;
+  readonly #context: Context;
+  readonly #backOff = new BackOff({ firstMs: 200, longestMs: 30_000 }, systemRandom());
+
+  /** @throws QuorumError `invalid_argument` */
+  constructor(options: WebhookOptions, context: Context) {
+    const { url, recordsMax } = options;
+    if (!/^https?:\/\//.test(url) || !URL.canParse(url))
+      throw invalidArgument("--webhook must be an http:// or https:// URL");
+    if (!Number.isInteger(recordsMax) || recordsMax < 1 || recordsMax > recordsLimit) {
+      throw invalidArgument(`--webhook-batch must be a whole number from 1 to ${recordsLimit}`);
+    }
+    this.#url = new URL(url);
+    this.#options = options;
+    this.#context = context;
+  }
+
+  /** Resolves when the receiver has accepted them all. @throws QuorumError `unavailable` */
+  async deliver(changes: readonly FileChange[]): Promise<void> {
+    const { recordsMax } = this.#options;
+    for (let start = 0; start < changes.length; start += recordsMax) {
+      await this.#send(JSON.stringify({ Records: changes.slice(start, start + recordsMax).map(s3EventRecord) }));
+    }
+  }
+
+  async #send(body: string): Promise<void> {
+    const { clock, config, printer, stopping: signal } = this.#context;
+    const deadlineMs = clock.nowMs() + this.#options.retryForMs;
+    for (;;) {
+      const failure = await postJson(this.#url, {
+        body,
+        headers: this.#headersFor(body),
+        timeoutMs: config.timeoutMs,
+        signal,
+      }).then(
+        (status) => (status >= 200 && status < 300 ? undefined : `status ${status}`),
+        (thrown: unknown) => QuorumError.from(thrown).message || "no connection",
+      );
+      if (failure === undefined) return this.#backOff.reset();
+      // The rest of the URL may hold a secret.
+      const message = `the webhook at ${this.#url.host} failed: ${failure}`;
+      const pauseMs = this.#backOff.nextMs();
+      if (signal.aborted || clock.nowMs() + pauseMs >= deadlineMs)
+        throw new QuorumError({ code: "unavailable", message });
+      printer.problem(new QuorumError({ code: "unavailable", message: `${message}; trying again` }));
+      await pause(clock, pauseMs, signal);
+    }
+  }
+
+  #headersFor(body: string): Readonly<Record<string, string>> {
+    const { secret } = this.#options;
+    const headers = { "user-agent": `quorumfs/${this.#context.version}` };
+    if (secret === undefined) return headers;
+    const timestamp = String(Math.floor(this.#context.clock.wallMs() / 1000));
+    const signature = createHmac("sha256", secret).update(`${timestamp}.${body}`).digest("hex");
+    return { ...headers, "quorumfs-timestamp": timestamp, "quorumfs-signature": `sha256=${signature}` };
+  }
+}
