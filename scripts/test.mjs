@@ -6,7 +6,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { installS3Programs } from "./s3-programs.mjs";
+import { installTestPrograms } from "./test-programs.mjs";
 import { root, setUp } from "./setup.mjs";
 
 // No step takes a fifth of it on a quiet machine; one that hangs must not hang the whole run.
@@ -55,7 +55,7 @@ if (values.help || unknown.length > 0) {
 }
 
 await setUp();
-if (values.long && chosen.includes("processes")) installS3Programs();
+if (values.long && chosen.includes("processes")) installTestPrograms();
 const temporary = mkdtempSync(join(tmpdir(), "quorumfs-test-"));
 const total = { passed: 0, failed: 0 };
 try {

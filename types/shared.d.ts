@@ -1744,6 +1744,22 @@ interface Watch extends AsyncIterable<FileChange> {
   /** The first batch comes at once. While nothing changes, an empty one comes every two seconds. */
   batches(): AsyncIterable<ChangeBatch>;
 }
+interface ChunkInfo {
+  /** Where in the file it begins. */
+  readonly offset: number;
+  /** Bytes. */
+  readonly size: number;
+  readonly crc32c: number;
+  /** Index into `layout.partitions()`, which names the nodes that hold it. */
+  readonly partition: number;
+}
+/** How one version of a file is cut up. A file that is stored in its record has no chunks. */
+interface FileChunks {
+  readonly file: FileInfo;
+  readonly count: number;
+  /** In order. They are computed as the loop goes on, since a file can have more than a million. */
+  readonly chunks: Iterable<ChunkInfo>;
+}
 /** One line of a listing. */
 type ListEntry =
   | ({
@@ -1855,6 +1871,8 @@ interface QuorumFs extends AsyncDisposable {
    * @throws QuorumError `not_found` (no such bucket), `invalid_argument`, `unavailable`, `resource_exhausted`, `cancelled`
    */
   explain(name: string, options?: OperationOptions): Promise<Explanation>;
+  /** The chunks of a file and their partitions, without fetching them. Needs the right `read`. @throws QuorumError as `get` */
+  chunks(name: string, options?: OperationOptions): Promise<FileChunks>;
   /**
    * Lists a bucket in byte order of path. Each entry was true at some instant within the call; the whole is no
    * snapshot. Pages are fetched as the loop goes on, one ahead.
@@ -2154,6 +2172,7 @@ export {
   type ChangeBatch,
   type Checkup,
   type ChunkHolder,
+  type ChunkInfo,
   Clock,
   type ClusterEvent,
   type ClusterStatus,
@@ -2179,6 +2198,7 @@ export {
   type ExplainedVersion,
   type Explanation,
   type FileChange,
+  type FileChunks,
   type FileContent,
   type FileInfo,
   type FileState,

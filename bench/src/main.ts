@@ -1,5 +1,6 @@
-/** `npm run bench -- small|large|cores|s3|overload|state|observe|tls`: what the smallest real cluster does, and what it costs. See docs/BENCHMARKS.md. */
+/** `npm run bench -- small|large|cores|s3|overload|state|catalog|observe|tls`: what the smallest real cluster does, and what it costs. See docs/BENCHMARKS.md. */
 import { benchCores } from "./cores/cores.js";
+import { benchCatalog } from "./catalog.js";
 import { benchLarge } from "./large/large.js";
 import { benchObserve } from "./observe/observe.js";
 import { benchOverload } from "./overload/overload.js";
@@ -28,6 +29,9 @@ switch (what) {
   case "state":
     await benchState(args);
     break;
+  case "catalog":
+    await benchCatalog(args);
+    break;
   case "observe":
     await benchObserve(args);
     break;
@@ -37,7 +41,7 @@ switch (what) {
   case undefined:
   default:
     process.stderr.write(
-      "npm run bench -- small|large|cores|s3|overload|state|observe|tls [options]; --help after one of them tells them\n",
+      "npm run bench -- small|large|cores|s3|overload|state|catalog|observe|tls [options]; --help after one of them tells them\n",
     );
     process.exitCode = 2;
 }

@@ -108,13 +108,16 @@ export async function benchState(args: readonly string[]): Promise<void> {
 }
 
 /** @returns how many there are */
-async function fill(client: QuorumFs, { files, deadline }: { files: number; deadline: number }): Promise<number> {
+export async function fill(
+  client: QuorumFs,
+  { files, deadline, under = "files" }: { files: number; deadline: number; under?: string },
+): Promise<number> {
   let next = 0;
   const work = async (): Promise<void> => {
     while (next < files && Date.now() < deadline) {
       const index = next++;
       const directory = `d${String(index % directories).padStart(3, "0")}`;
-      await client.put(`files/${directory}/file-${String(index).padStart(7, "0")}.bin`, content);
+      await client.put(`${under}/${directory}/file-${String(index).padStart(7, "0")}.bin`, content);
       if (index % 10_000 === 0) process.stderr.write(`\r${index.toLocaleString("en")} files written `);
     }
   };

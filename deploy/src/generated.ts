@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { alertsChapter, rulesYaml } from "./alert-rules.js";
 import { alerts } from "./alerts.js";
+import { catalogDashboard } from "./catalog-dashboard.js";
 import { dashboards } from "./dashboards/dashboards.js";
 import { eventsTable } from "./event-reference.js";
 import { grafanaJson } from "./grafana.js";
@@ -21,6 +22,7 @@ export function generated(): readonly GeneratedFile[] {
     { path: "docs/METRICS.md", content: metricsPage(registries()) },
     { path: "docs/OPERATIONS.md", content: operations() },
     { path: "deploy/prometheus/alerts.yml", content: rulesYaml(alerts) },
+    { path: "deploy/grafana/catalog.json", content: JSON.stringify(catalogDashboard()) },
     ...dashboards.map((dashboard) => ({
       path: `deploy/grafana/dashboards/${dashboard.id}.json`,
       content: JSON.stringify(grafanaJson(dashboard)),

@@ -33,6 +33,7 @@ import { explainFile } from "./files/explain.js";
 import type { Explanation } from "./model/explanation.js";
 import { expect, FileCalls } from "./files/file-calls.js";
 import type { DeleteResult, FileContent, GetResult, PutResult, ReadResult, StatResult } from "./model/file.js";
+import type { FileChunks } from "./model/file-chunks.js";
 import type { ListEntry } from "./model/list-entry.js";
 import { layoutOf } from "./admin/layout.js";
 import { entriesOf } from "./model/list-entry.js";
@@ -227,6 +228,10 @@ export class Client implements QuorumFs {
     const timeoutMs = checkTimeout(options.timeoutMs);
     const deleting = this.#calls.delete(name, { mutation, timeoutMs, signal, tracer });
     return tracer ? tracer.record(deleting) : deleting;
+  }
+
+  async chunks(name: string, options: OperationOptions = {}): Promise<FileChunks> {
+    return this.#transfers.chunks(name, options);
   }
 
   async explain(name: string, options: OperationOptions = {}): Promise<Explanation> {

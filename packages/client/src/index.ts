@@ -121,6 +121,7 @@ export type {
 } from "./options.js";
 export { isCursorExpired } from "./feed/cursor.js";
 export type { ChangeBatch, DeleteChange, FileChange, PutChange, Watch } from "./model/change.js";
+export type { ChunkInfo, FileChunks } from "./model/file-chunks.js";
 export type { UploadedPart } from "./model/uploaded-part.js";
 export type { Buckets, Checkup, Layout, QuorumFs, Scrub, Uploads } from "./quorumfs.js";
 export { type Json, toJson } from "./model/json.js";

@@ -14,6 +14,7 @@ import type { LayoutChange, LayoutInfo, LayoutPlan, NodeChange, PartitionInfo } 
 import type { Explanation } from "./model/explanation.js";
 import type { DeleteResult, FileContent, GetResult, PutResult, ReadResult, StatResult } from "./model/file.js";
 import type { Watch } from "./model/change.js";
+import type { FileChunks } from "./model/file-chunks.js";
 import type { ListEntry } from "./model/list-entry.js";
 import type { UploadedPart } from "./model/uploaded-part.js";
 import type {
@@ -153,6 +154,9 @@ export interface QuorumFs extends AsyncDisposable {
    * @throws QuorumError `not_found` (no such bucket), `invalid_argument`, `unavailable`, `resource_exhausted`, `cancelled`
    */
   explain(name: string, options?: OperationOptions): Promise<Explanation>;
+
+  /** The chunks of a file and their partitions, without fetching them. Needs the right `read`. @throws QuorumError as `get` */
+  chunks(name: string, options?: OperationOptions): Promise<FileChunks>;
 
   /**
    * Lists a bucket in byte order of path. Each entry was true at some instant within the call; the whole is no

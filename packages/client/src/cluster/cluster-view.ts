@@ -2,6 +2,7 @@ import {
   type BucketId,
   bucketId,
   chunkAssignmentOf,
+  chunkPartition,
   filePartition,
   type PartitionTable,
   QuorumError,
@@ -65,6 +66,10 @@ export class ClusterView {
     const next = joining.filter((node) => !nodes.includes(node));
     const others = [...this.nodes.keys()].filter((node) => !nodes.includes(node) && !next.includes(node));
     return { replicas: [nodes, next], others };
+  }
+
+  partitionOfChunk(upload: Uint8Array, index: number): number {
+    return chunkPartition(this.#table, upload, index);
   }
 
   #chunkPartition(upload: Uint8Array, index: number): Pick<Partition, "nodes" | "joining"> {

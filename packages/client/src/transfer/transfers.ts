@@ -21,6 +21,9 @@ import { overwrittenOr } from "./overwritten.js";
 import { PartUploads } from "./part-uploads.js";
 import { Places } from "./places.js";
 import { ReadAhead } from "./read-ahead.js";
+import { type FileChunks, toFileChunks } from "../model/file-chunks.js";
+import { ownerOf } from "./chunk-owner.js";
+import { extentsOf } from "./file-extents.js";
 import type { TransferContext } from "./transfer-context.js";
 import { UploadBuffers } from "./upload-buffers.js";
 import type { NextPiece } from "./upload-content.js";
@@ -166,6 +169,26 @@ export class Transfers {
   /** Why a version could not be read, as the caller is told. */
   #told({ file }: FoundFile, error: QuorumError, { timeoutMs }: GetOptions): Promise<QuorumError> {
     return overwrittenOr(this.#options.calls, file, { error, timeoutMs: checkTimeout(timeoutMs) });
+  }
+
+  async chunks(name: string, options: GetCall): Promise<FileChunks> {
+    const { calls, view } = this.#options;
+    const timeoutMs = checkTimeout(options.timeoutMs);
+    const found = await calls.get(name, options);
+    if (found.kind === "inline") return toFileChunks(found.file, [], view());
+    const { file, manifest } = found;
+    const lifetime = this.#begin(`chunks ${name}`, options.signal);
+    try {
+      const owner = await ownerOf(this.#context, name, lifetime);
+      const extents = await extentsOf(
+        this.#context,
+        { name, owner, size: file.size, manifest },
+        { timeoutMs, lifetime },
+      );
+      return toFileChunks(file, extents, view());
+    } finally {
+      lifetime.done();
+    }
   }
 
   async read(name: string, options: GetCall): Promise<ReadResult> {

@@ -70,6 +70,10 @@ export class MemoryCluster implements QuorumFs {
     return { file: this.#store(name, whole, existing?.attributes ?? {}), ...vote };
   }
 
+  async chunks(): Promise<never> {
+    throw new Error("files in memory have no chunks");
+  }
+
   watch(): never {
     throw new Error("the change feed is tested on a real cluster");
   }

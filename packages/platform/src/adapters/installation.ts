@@ -7,6 +7,7 @@ const folder = new URL("../../../../", import.meta.url);
 /** Which of our packages has which command. */
 const commands = {
   quorumfs: "cli",
+  "quorumfs-catalog": "catalog",
   "quorumfs-datanode": "datanode",
   "quorumfs-local": "local-cluster",
   "quorumfs-s3": "s3-gateway",

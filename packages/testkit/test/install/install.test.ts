@@ -12,6 +12,7 @@ import { Folder, type Ran } from "./folder.js";
 const clone = fileURLToPath(new URL("../../../../", import.meta.url));
 const commands = [
   "quorumfs",
+  "quorumfs-catalog",
   "quorumfs-datanode",
   "quorumfs-local",
   "quorumfs-s3",

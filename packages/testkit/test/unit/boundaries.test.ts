@@ -16,6 +16,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   cli: ["client", "core", "diagnostics", "platform", "service"],
   datanode: ["core", "platform", "proto", "rpc", "security", "service", "storage"],
   "workload-generator": ["client", "core", "platform", "service"],
+  catalog: ["client", "core", "platform", "service"],
   "s3-gateway": ["client", "core", "platform", "rpc", "security", "service"],
   console: ["client", "core", "diagnostics", "platform", "service"],
   supernode: ["console", "core", "platform", "proto", "rpc", "security", "service", "storage"],

@@ -1,13 +1,16 @@
-// S3 clients that the tests run as users do: what is missing comes from Debian's packages, where that is possible.
+// S3 clients and PostgreSQL, which the tests run. What is missing comes from Debian's packages, where that is possible.
 import { spawnSync } from "node:child_process";
-import { accessSync, constants } from "node:fs";
+import { accessSync, constants, existsSync, readdirSync } from "node:fs";
 import { delimiter, join } from "node:path";
 
 /** Programs, each by the package that has it. */
-const packageOf = { aws: "awscli", rclone: "rclone", restic: "restic", s3cmd: "s3cmd" };
+const packageOf = { aws: "awscli", rclone: "rclone", restic: "restic", s3cmd: "s3cmd", initdb: "postgresql" };
+
+/** Debian keeps the programs of the PostgreSQL server here, by version, and not on the PATH. */
+const postgresHome = "/usr/lib/postgresql";
 
 /** Installs them, as root on a Debian system. Elsewhere it says what the tests will go without; it never fails. */
-export function installS3Programs() {
+export function installTestPrograms() {
   const missing = () => Object.keys(packageOf).filter((name) => !isInstalled(name));
   const packages = missing().map((name) => packageOf[name]);
   if (packages.length === 0) return;
@@ -22,7 +25,10 @@ export function installS3Programs() {
 }
 
 export function isInstalled(name) {
-  return (process.env.PATH ?? "").split(delimiter).some((directory) => {
+  const postgres = existsSync(postgresHome)
+    ? readdirSync(postgresHome).map((each) => join(postgresHome, each, "bin"))
+    : [];
+  return [...(process.env.PATH ?? "").split(delimiter), ...postgres].some((directory) => {
     try {
       accessSync(join(directory, name), constants.X_OK);
       return directory !== "";

@@ -1,0 +1,151 @@
+/**
+ * Keeps the files of one bucket up to date: takes a cursor, scans the bucket, and follows its change feed.
+ *
+ * Scan and feed take turns. Both read by quorum, and nothing that was read in one turn is applied in a later one, so
+ * whatever is written last is the newest. Rows and progress share a transaction, so a crash costs no more than a batch.
+ */
+import { type BucketInfo, type FileInfo, isCursorExpired } from "@quorumfs/client";
+import { BackOff, bucketId, pause, QuorumError, type Semaphore } from "@quorumfs/core";
+import { FileTable, type ListedRange } from "./file-table.js";
+import { retryBackOff, type Session } from "./session.js";
+
+export interface BucketSyncOptions extends Session {
+  readonly bucket: BucketInfo;
+  readonly partitions: number;
+  /** Shared by all buckets, to bound the memory that scans take. */
+  readonly scans: Semaphore;
+}
+
+interface Progress {
+  readonly cursor: string | null;
+  /** Null unless a scan is under way or due. */
+  readonly scanAfter: string | null;
+}
+
+const rangeFiles = 2000;
+const turnMs = 2000;
+// After this long, an outage of the cluster shows up in `progress.error`.
+const outageMs = 30_000;
+
+export class BucketSync {
+  readonly #options: BucketSyncOptions;
+  readonly #files: FileTable;
+  readonly #backOff: BackOff;
+
+  constructor(options: BucketSyncOptions) {
+    this.#options = options;
+    this.#files = new FileTable({ bucket: bucketId(options.bucket.id), partitions: options.partitions });
+    this.#backOff = new BackOff(retryBackOff, options.random);
+  }
+
+  /** Runs until the signal is aborted, and never throws. With `once`, it ends when up to date, or throws. */
+  async run(): Promise<void> {
+    const { bucket, config, database, signal, clock, log } = this.#options;
+    while (!signal.aborted) {
+      try {
+        if ((await this.#turn()) && config.once) return;
+      } catch (thrown) {
+        if (config.once) throw thrown;
+        if (signal.aborted) return;
+        const { message: reason } = QuorumError.from(thrown);
+        log.warn("catalog.bucket-failed", { bucket: bucket.name, reason });
+        await database
+          .query("UPDATE progress SET error = $2 WHERE bucket_id = $1", [bucket.id, reason])
+          .catch(() => undefined);
+        await pause(clock, this.#backOff.nextMs(), signal);
+      }
+    }
+  }
+
+  /** @returns whether the bucket is up to date */
+  async #turn(): Promise<boolean> {
+    const { bucket, scans, signal, log } = this.#options;
+    const { cursor, scanAfter } = await this.#progress();
+    if (cursor !== null) {
+      try {
+        const isScanned = scanAfter === null || (await scans.run(() => this.#scan(scanAfter), signal));
+        return (await this.#follow(cursor, { isScanned })) && isScanned;
+      } catch (error) {
+        if (!isCursorExpired(error)) throw error;
+        log.warn("catalog.cursor-expired", { bucket: bucket.name, reason: QuorumError.from(error).message });
+      }
+    }
+    await this.#startOver();
+    return false;
+  }
+
+  async #progress(): Promise<Progress> {
+    const { bucket, config, database, scans } = this.#options;
+    // A routine scan does not queue behind those of other buckets, since the feed would have to wait with it.
+    const [progress] = await database.query<Progress>(
+      `SELECT cursor, CASE
+         WHEN scanned_at IS NULL THEN scan_after
+         WHEN $3 AND scanned_at + $2 * interval '1 ms' < now() THEN coalesce(scan_after, '')
+       END AS "scanAfter"
+       FROM progress WHERE bucket_id = $1`,
+      [bucket.id, config.rescanEveryMs, scans.taken === 0],
+    );
+    return progress ?? { cursor: null, scanAfter: null };
+  }
+
+  async #startOver(): Promise<void> {
+    const { bucket, fs, database, signal } = this.#options;
+    await database.query(
+      `INSERT INTO progress (bucket_id, cursor, scan_after) VALUES ($1, $2, '')
+       ON CONFLICT (bucket_id) DO UPDATE SET cursor = $2, scan_after = '', scanned_at = NULL`,
+      [bucket.id, await fs.watchCursor(bucket.name, { signal })],
+    );
+  }
+
+  /** Scans for one turn. @returns whether it has reached the end of the bucket */
+  async #scan(start: string): Promise<boolean> {
+    const { bucket, fs, signal, clock, log } = this.#options;
+    const endMs = clock.nowMs() + turnMs;
+    let after = start;
+    let files: FileInfo[] = [];
+    for await (const entry of fs.list(bucket.name, { after, pageSize: rangeFiles, signal })) {
+      if (entry.kind === "file") files.push(entry);
+      if (files.length < rangeFiles) continue;
+      await this.#storeRange({ after, through: entry.path, files });
+      if (clock.nowMs() >= endMs) return false;
+      [after, files] = [entry.path, []];
+    }
+    await this.#storeRange({ after, through: undefined, files });
+    log.info("catalog.scanned", { bucket: bucket.name });
+    return true;
+  }
+
+  async #storeRange(range: ListedRange): Promise<void> {
+    const { bucket, database } = this.#options;
+    await database.transaction(async (query) => {
+      await this.#files.applyRange(query, range);
+      await query("UPDATE progress SET scan_after = $2 WHERE bucket_id = $1", [bucket.id, range.through]);
+      if (range.through !== undefined) return;
+      await this.#files.recount(query);
+      await query("UPDATE progress SET scanned_at = now() WHERE bucket_id = $1", [bucket.id]);
+    });
+  }
+
+  /** Applies changes until it is the scan's turn. @returns whether it had caught up by then */
+  async #follow(since: string, { isScanned }: { readonly isScanned: boolean }): Promise<boolean> {
+    const { bucket, config, fs, database, signal, clock } = this.#options;
+    const watch = fs.watch(bucket.name, { since, follow: isScanned && !config.once, timeoutMs: outageMs, signal });
+    let endMs = clock.nowMs() + turnMs;
+    for await (const { changes, cursor, caughtUp } of watch.batches()) {
+      await database.transaction(async (query) => {
+        await this.#files.applyChanges(query, changes);
+        await query(
+          `UPDATE progress SET cursor = $2, error = NULL,
+             caught_up_at = CASE WHEN $3 AND scanned_at IS NOT NULL THEN now() ELSE caught_up_at END
+           WHERE bucket_id = $1`,
+          [bucket.id, cursor, caughtUp],
+        );
+      });
+      this.#backOff.reset();
+      if (clock.nowMs() < endMs) continue;
+      if ((await this.#progress()).scanAfter !== null) return caughtUp;
+      endMs = clock.nowMs() + turnMs;
+    }
+    return true;
+  }
+}

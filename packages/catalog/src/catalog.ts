@@ -1,0 +1,73 @@
+/** The catalog's life: connect to PostgreSQL, become its only writer, sync, and begin again if the connection breaks. */
+import { BackOff, pause, QuorumError } from "@quorumfs/core";
+import { ClusterSync } from "./cluster-sync.js";
+import type { Database } from "./database.js";
+import { openSchema, tryLock } from "./schema.js";
+import { retryBackOff, type Session } from "./session.js";
+
+export interface CatalogOptions extends Omit<Session, "database"> {
+  readonly connectDatabase: () => Promise<Database>;
+  /** Called whenever this process has become the writer, and the tables exist. */
+  readonly onWriting: () => void;
+}
+
+const lockPollMs = 1000;
+
+/**
+ * Runs until `signal` is aborted or, with `once`, until the tables are up to date. It waits out any outage.
+ *
+ * @throws QuorumError for what only a person can fix, such as a wrong password; with `once`, for any failure
+ */
+export async function runCatalog(options: CatalogOptions): Promise<void> {
+  const { config, fs, signal, clock, random, log } = options;
+  const { clusterId } = await fs.status({ signal });
+  // A mistyped name would remove the rows of the bucket that was meant.
+  for (const name of config.buckets) await fs.buckets.info(name, { signal });
+  const backOff = new BackOff(retryBackOff, random);
+  while (!signal.aborted) {
+    try {
+      return await withSession(options, async (session) => {
+        await becomeWriter(session);
+        await session.database.transaction((query) => openSchema(query, { schema: config.schema, clusterId }));
+        log.info("catalog.writing", { schema: config.schema });
+        options.onWriting();
+        backOff.reset();
+        const sync = new ClusterSync(session);
+        await (config.once ? sync.once() : sync.follow());
+      });
+    } catch (thrown) {
+      const error = QuorumError.from(thrown);
+      if (signal.aborted) return;
+      if (config.once || !error.retryable) throw error;
+      log.warn("catalog.disconnected", { reason: error.message });
+      await pause(clock, backOff.nextMs(), signal);
+    }
+  }
+}
+
+/** @throws why the connection has ended, if it has; else what `work` throws */
+async function withSession(options: CatalogOptions, work: (session: Session) => Promise<void>): Promise<void> {
+  const database = await options.connectDatabase();
+  const close = (): void => void database.close();
+  options.signal.addEventListener("abort", close);
+  try {
+    options.signal.throwIfAborted();
+    await work({ ...options, database, signal: database.ended }).finally(() => database.ended.throwIfAborted());
+  } finally {
+    options.signal.removeEventListener("abort", close);
+    await database.close();
+  }
+}
+
+async function becomeWriter({ config, database, signal, clock, log }: Session): Promise<void> {
+  const { schema } = config;
+  if (await tryLock(database.query, schema)) return;
+  if (config.once) {
+    throw new QuorumError({
+      code: "precondition_failed",
+      message: `another quorumfs-catalog is writing schema ${schema}`,
+    });
+  }
+  log.info("catalog.standing-by", { schema });
+  while (!(await tryLock(database.query, schema))) await pause(clock, lockPollMs, signal);
+}

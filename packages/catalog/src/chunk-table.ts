@@ -1,0 +1,68 @@
+/** Fills the table `chunk`. That takes a read for each large file, so it follows `file` instead of holding it up. */
+import type { ChunkInfo, FileChunks } from "@quorumfs/client";
+import { QuorumError } from "@quorumfs/core";
+import type { Query } from "./database.js";
+import type { Session } from "./session.js";
+
+interface PendingFile {
+  readonly bucketId: number;
+  readonly bucket: string;
+  readonly path: string;
+}
+
+const filesAtOnce = 64;
+const chunksPerInsert = 5000;
+
+/** One pass over the files whose chunks are missing. @throws the first failure, once the other files are done */
+export async function fillChunks({ fs, database, signal }: Session): Promise<void> {
+  let failure: QuorumError | undefined;
+  for (let after = { bucketId: 0, path: "" }; !signal.aborted;) {
+    const pending = await database.query<PendingFile>(
+      `SELECT bucket_id AS "bucketId", (SELECT name FROM bucket WHERE id = bucket_id) AS bucket, path FROM file
+       WHERE chunks IS NULL AND (bucket_id, path) > ($1, $2) ORDER BY bucket_id, path LIMIT $3`,
+      [after.bucketId, after.path, filesAtOnce],
+    );
+    const last = pending.at(-1);
+    if (!last) break;
+    after = last;
+    const reads = pending.map(async ({ bucketId, bucket, path }) => {
+      try {
+        return [{ bucketId, ...(await fs.chunks(`${bucket}/${path}`, { signal })) }];
+      } catch (thrown) {
+        const error = QuorumError.from(thrown);
+        // A deleted file is about to lose its row.
+        if (error.code !== "not_found") failure ??= error;
+        // Do not ask for the rest of a bucket that may not be read.
+        if (error.code === "permission_denied" && bucketId === last.bucketId)
+          after = { bucketId: bucketId + 1, path: "" };
+        return [];
+      }
+    });
+    const found = (await Promise.all(reads)).flat();
+    await database.transaction(async (query) => {
+      for (const file of found) await storeChunks(query, file);
+    });
+  }
+  if (failure) throw failure;
+}
+
+async function storeChunks(
+  query: Query,
+  { bucketId, file, count, chunks }: FileChunks & { readonly bucketId: number },
+): Promise<void> {
+  const updated = await query(
+    "UPDATE file SET chunks = $4 WHERE bucket_id = $1 AND path = $2 AND version = $3 AND chunks IS NULL RETURNING 1",
+    [bucketId, file.path, file.version, count],
+  );
+  // The row is of another version, so a later pass will come back to it.
+  if (updated.length === 0) return;
+  const insert = (rows: readonly ChunkInfo[]) =>
+    query(
+      `INSERT INTO chunk (bucket_id, path, file_offset, size, crc32c, partition)
+       SELECT $1, $2, * FROM json_to_recordset($3) AS ("offset" bigint, size integer, crc32c bigint, partition integer)`,
+      [bucketId, file.path, JSON.stringify(rows)],
+    );
+  const rows: ChunkInfo[] = [];
+  for (const chunk of chunks) if (rows.push(chunk) === chunksPerInsert) await insert(rows.splice(0));
+  await insert(rows);
+}

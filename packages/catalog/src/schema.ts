@@ -1,0 +1,120 @@
+/** The catalog's tables. People's queries depend on them, so they only ever gain columns. See docs/CATALOG.md. */
+import { QuorumError } from "@quorumfs/core";
+import type { Query } from "./database.js";
+
+const schemaVersion = 1;
+
+// `file` has no foreign key to `bucket`: PostgreSQL would check it row by row during a load.
+const tables = `
+  CREATE TABLE catalog (
+    cluster_id     text PRIMARY KEY,
+    schema_version integer NOT NULL
+  );
+  CREATE TABLE node (
+    id             bigint PRIMARY KEY,
+    address        text NOT NULL,
+    zone           text NOT NULL,
+    state          text NOT NULL,
+    role           text NOT NULL,
+    version        text NOT NULL,
+    capacity_bytes bigint NOT NULL,
+    used_bytes     bigint,
+    free_bytes     bigint,
+    updated_at     timestamptz NOT NULL
+  );
+  CREATE TABLE partition_node (
+    partition integer,
+    node_id   bigint,
+    joining   boolean NOT NULL,
+    PRIMARY KEY (partition, node_id)
+  );
+  CREATE TABLE bucket (
+    id           integer PRIMARY KEY,
+    name         text NOT NULL UNIQUE,
+    replicas     integer NOT NULL,
+    read_quorum  integer NOT NULL,
+    write_quorum integer NOT NULL,
+    durability   text NOT NULL,
+    created_at   timestamptz NOT NULL,
+    files        bigint NOT NULL DEFAULT 0,
+    bytes        bigint NOT NULL DEFAULT 0
+  );
+  CREATE TABLE file (
+    bucket_id   integer,
+    path        text COLLATE "C",
+    partition   integer NOT NULL,
+    version     bigint NOT NULL,
+    size        bigint NOT NULL,
+    etag        text NOT NULL,
+    modified_at timestamptz NOT NULL,
+    attributes  jsonb NOT NULL,
+    chunks      integer,
+    PRIMARY KEY (bucket_id, path)
+  );
+  CREATE INDEX file_without_chunks ON file (bucket_id, path) WHERE chunks IS NULL;
+  CREATE TABLE chunk (
+    bucket_id   integer,
+    path        text COLLATE "C",
+    file_offset bigint,
+    size        integer NOT NULL,
+    crc32c      bigint NOT NULL,
+    partition   integer NOT NULL,
+    PRIMARY KEY (bucket_id, path, file_offset),
+    FOREIGN KEY (bucket_id, path) REFERENCES file ON DELETE CASCADE
+  );
+  CREATE TABLE usage_hour (
+    hour      timestamptz,
+    bucket_id integer,
+    bucket    text NOT NULL,
+    files     bigint NOT NULL,
+    bytes     bigint NOT NULL,
+    PRIMARY KEY (hour, bucket_id)
+  );
+  CREATE TABLE progress (
+    bucket_id    integer PRIMARY KEY REFERENCES bucket ON DELETE CASCADE,
+    cursor       text,
+    scan_after   text,
+    scanned_at   timestamptz,
+    caught_up_at timestamptz,
+    error        text
+  )`;
+
+/** Takes the lock that only one writer of a catalog can have. It lasts as long as the connection. */
+export async function tryLock(query: Query, schema: string): Promise<boolean> {
+  const [row] = await query<{ locked: boolean }>(
+    "SELECT pg_try_advisory_lock(hashtext('quorumfs-catalog'), hashtext($1)) AS locked",
+    [schema],
+  );
+  return row?.locked === true;
+}
+
+/**
+ * Creates the tables, or checks that those that exist are this cluster's.
+ *
+ * @param options.schema a name that has been checked
+ * @throws QuorumError `precondition_failed`
+ */
+export async function openSchema(
+  query: Query,
+  { schema, clusterId }: { readonly schema: string; readonly clusterId: string },
+): Promise<void> {
+  await query(`SET search_path = "${schema}"`);
+  const [found] = await query<{ encoding: string; schema: string | null; catalog: string | null }>(
+    "SELECT current_setting('server_encoding') AS encoding, current_schema() AS schema, to_regclass('catalog') AS catalog",
+  );
+  if (found?.encoding !== "UTF8") throw unusable(`the database must have the encoding UTF8, not ${found?.encoding}`);
+  if (found.schema === null) await query(`CREATE SCHEMA "${schema}"`);
+  if (found.catalog === null) {
+    await query(tables);
+    await query("INSERT INTO catalog VALUES ($1, $2)", [clusterId, schemaVersion]);
+  }
+  const [catalog] = await query<{ cluster_id?: string; schema_version?: number }>("SELECT * FROM catalog LIMIT 1");
+  if (catalog?.cluster_id !== clusterId)
+    throw unusable(`schema ${schema} holds the catalog of another cluster; choose another one with --schema`);
+  if (catalog.schema_version !== schemaVersion)
+    throw unusable(`schema ${schema} was written by a newer release; upgrade quorumfs-catalog`);
+}
+
+function unusable(message: string): QuorumError {
+  return new QuorumError({ code: "precondition_failed", message });
+}
