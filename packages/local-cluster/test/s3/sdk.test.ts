@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import {
   CopyObjectCommand,
   DeleteObjectCommand,
+  DeleteObjectsCommand,
   GetObjectCommand,
   HeadObjectCommand,
   ListObjectsV2Command,
@@ -114,6 +115,25 @@ describe("conditions", () => {
     await expect(give(first)).rejects.toMatchObject(refusedWith(412));
     await give(second);
     await expect(put("lease", "4", { IfMatch: second })).rejects.toMatchObject(refusedWith(404));
+  });
+
+  test("a delete that names another size or time leaves the object alone", async () => {
+    const Key = "sized";
+    await put(Key, "four");
+    const remove = (conditions: object) => client.send(new DeleteObjectCommand({ Bucket, Key, ...conditions }));
+    await expect(remove({ IfMatchSize: 0 })).rejects.toMatchObject(refusedWith(412));
+    await expect(remove({ IfMatchSize: -1 })).rejects.toMatchObject(refusedWith(400));
+    await expect(remove({ IfMatchLastModifiedTime: new Date(0) })).rejects.toMatchObject(refusedWith(412));
+    const Objects = [
+      { Key, Size: 5 },
+      { Key, LastModifiedTime: new Date(0) },
+    ];
+    const { Errors = [] } = await client.send(new DeleteObjectsCommand({ Bucket, Delete: { Objects } }));
+    expect(Errors.map(({ Code }) => Code)).toEqual(["PreconditionFailed", "PreconditionFailed"]);
+
+    await remove({ IfMatchSize: 4, IfMatchLastModifiedTime: (await head(Key)).LastModified });
+    await expect(head(Key)).rejects.toMatchObject(refusedWith(404));
+    await remove({ IfMatchSize: 4 });
   });
 });
 

@@ -1,33 +1,65 @@
 import { QuorumError } from "@quorumfs/core";
+import { secondsOfDate } from "../http/adapters/http-date.js";
 import { type Answer, noContent } from "../http/answer.js";
 import type { Call, RepeatableMutation } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
-import { runConditional, type WriteTerms } from "./write-condition.js";
+import { type DeleteConditions, runConditional, type WriteTerms } from "./write-condition.js";
 
 export async function deleteObject(call: Call): Promise<Answer> {
   await call.bucketInfo();
   checkVersionId(call.parameter("versionId"));
-  await removeObject(call, { key: call.key, ifMatch: call.header("if-match"), mutation: call.mutation() });
+  await removeObject(call, {
+    key: call.key,
+    ifMatch: call.header("if-match"),
+    size: call.header("x-amz-if-match-size"),
+    lastModified: call.header("x-amz-if-match-last-modified-time"),
+    mutation: call.mutation(),
+  });
   return noContent;
 }
 
 export interface Removal {
   readonly key: string;
   readonly ifMatch: string | undefined;
+  /** What the object must have, as the client wrote it. */
+  readonly size: string | undefined;
+  readonly lastModified: string | undefined;
   readonly mutation: RepeatableMutation;
 }
 
-/** Succeeds also if there is no such object, unless a condition names it. */
-export async function removeObject(call: Call, { key, ifMatch, mutation }: Removal): Promise<void> {
+/** Succeeds also if there is no such object, unless `ifMatch` names it. */
+export async function removeObject(call: Call, removal: Removal): Promise<void> {
+  const { key, ifMatch, mutation } = removal;
   const name = `${call.bucket}/${key}`;
   const run = async (terms: WriteTerms): Promise<void> => {
+    if (terms.ifAbsent) return;
     try {
       await call.fs.delete(name, terms);
     } catch (thrown) {
       if (QuorumError.from(thrown).code !== "not_found" || ifMatch !== undefined) throw thrown;
     }
   };
-  await runConditional(call, { name, ifMatch, ifNoneMatch: undefined, mutation, isRepeatable: true, run });
+  await runConditional(call, {
+    name,
+    ifMatch,
+    ifNoneMatch: undefined,
+    mutation,
+    isRepeatable: true,
+    run,
+    ...conditionsOf(removal),
+  });
+}
+
+/** A condition that cannot be read is refused: without it, the object would be deleted in any case. */
+function conditionsOf({ size, lastModified }: Removal): DeleteConditions {
+  if (size !== undefined && !/^\d+$/.test(size)) {
+    throw new S3Error("InvalidArgument", "The size in the condition is not a number of bytes.");
+  }
+  const ifModifiedSecond = lastModified === undefined ? undefined : secondsOfDate(lastModified);
+  if (lastModified !== undefined && ifModifiedSecond === undefined) {
+    throw new S3Error("InvalidArgument", "The time in the condition is not a valid date.");
+  }
+  return { ifSize: size === undefined ? undefined : Number(size), ifModifiedSecond };
 }
 
 /** Objects have one version, which S3 calls `null` where versioning was never enabled. */

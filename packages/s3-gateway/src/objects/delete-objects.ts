@@ -39,7 +39,13 @@ async function resultOf(
       throw new S3Error("AccessDenied", "Access Denied");
     }
     checkVersionId(versionId);
-    await removeObject(call, { key, ifMatch: object.text("ETag"), mutation: call.mutation(index, key) });
+    await removeObject(call, {
+      key,
+      ifMatch: object.text("ETag"),
+      size: object.text("Size"),
+      lastModified: object.text("LastModifiedTime"),
+      mutation: call.mutation(index, key),
+    });
     return isQuiet ? "" : element("Deleted", text("Key", key), text("VersionId", versionId));
   } catch (thrown) {
     const { code, message } = S3Error.from(thrown);

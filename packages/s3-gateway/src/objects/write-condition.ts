@@ -18,7 +18,14 @@ export interface ETagConditions {
   readonly ifNoneMatch: string | undefined;
 }
 
-export interface ConditionalWrite<Result> extends ETagConditions {
+/** Only deletes can have these. They hold if there is no object. */
+export interface DeleteConditions {
+  readonly ifSize?: number | undefined;
+  /** Since 1970. */
+  readonly ifModifiedSecond?: number | undefined;
+}
+
+export interface ConditionalWrite<Result> extends ETagConditions, DeleteConditions {
   readonly name: string;
   readonly mutation: RepeatableMutation;
   /** Whether {@link run} can be called once more after it has failed: not if it has read the client's body. */
@@ -37,11 +44,11 @@ const onlyIfDone: ConditionOptions = { ifMatch: "0".repeat(64) };
 
 /** @throws S3Error `PreconditionFailed`, `NoSuchKey`, `ConditionalRequestConflict`; and what `run` throws */
 export async function runConditional<Result>(call: Call, write: ConditionalWrite<Result>): Promise<Result> {
-  const { name, ifMatch, ifNoneMatch, mutation, isRepeatable, run } = write;
+  const { name, ifMatch, ifNoneMatch, ifSize, ifModifiedSecond, mutation, isRepeatable, run } = write;
   // What an earlier attempt has done is found in any case, unless many others have written since. To ask for certainty would keep
   // a repetition from ever writing an object whose past nobody remembers.
   const terms = { requestId: mutation.requestId, mayHaveRun: false };
-  if (ifMatch === undefined && ifNoneMatch === undefined) return run(terms);
+  if ((ifMatch ?? ifNoneMatch ?? ifSize ?? ifModifiedSecond) === undefined) return run(terms);
   if (ifMatch === undefined && ifNoneMatch === "*" && !mutation.mayHaveRun) {
     return run({ ...terms, ifAbsent: true }).catch((thrown: unknown) => {
       throw isLost(thrown) ? preconditionFailed("If-None-Match") : thrown;
@@ -49,7 +56,7 @@ export async function runConditional<Result>(call: Call, write: ConditionalWrite
   }
   for (let round = 1; ; round += 1) {
     const file = await currentFile(call.fs, name);
-    const refusal = refusalOf(file, { ifMatch, ifNoneMatch });
+    const refusal = refusalOf(file, write);
     if (refusal && !mutation.mayHaveRun) throw refusal;
     try {
       // Whoever is told that its write was refused must be able to rely on that.
@@ -59,7 +66,7 @@ export async function runConditional<Result>(call: Call, write: ConditionalWrite
       if (!isLost(thrown)) throw thrown;
       if (refusal) throw refusal;
       if (isRepeatable && round < roundsMax) continue;
-      const now = refusalOf(await currentFile(call.fs, name), { ifMatch, ifNoneMatch });
+      const now = refusalOf(await currentFile(call.fs, name), write);
       throw now ?? conflict(thrown);
     }
   }
@@ -95,13 +102,18 @@ export function checkWriteConditions(file: FileInfo, conditions: ETagConditions)
   if (refusal) throw refusal;
 }
 
-function refusalOf(file: FileInfo | undefined, { ifMatch, ifNoneMatch }: ETagConditions): S3Error | undefined {
+function refusalOf(file: FileInfo | undefined, conditions: ETagConditions & DeleteConditions): S3Error | undefined {
+  const { ifMatch, ifNoneMatch, ifSize, ifModifiedSecond } = conditions;
   if (!file) {
     return ifMatch === undefined ? undefined : new S3Error("NoSuchKey", "The specified key does not exist.");
   }
   const { etag } = factsOf(file);
   if (ifMatch !== undefined && !matches(ifMatch, etag)) return preconditionFailed("If-Match");
   if (ifNoneMatch !== undefined && matches(ifNoneMatch, etag)) return preconditionFailed("If-None-Match");
+  if (ifSize !== undefined && ifSize !== file.size) return preconditionFailed("x-amz-if-match-size");
+  if (ifModifiedSecond !== undefined && ifModifiedSecond !== Math.floor(file.modifiedAt.getTime() / 1000)) {
+    return preconditionFailed("x-amz-if-match-last-modified-time");
+  }
   return undefined;
 }
 
