@@ -20,6 +20,7 @@ import { ls } from "./ls.js";
 import { mv } from "./mv.js";
 import { node } from "./node.js";
 import { put } from "./put.js";
+import { replicate } from "./replicate.js";
 import { rm } from "./rm.js";
 import { scrub } from "./scrub.js";
 import { cert, token } from "./security.js";
@@ -41,6 +42,7 @@ export const commands: readonly Command[] = [
   cp,
   mv,
   sync,
+  replicate,
   diff,
   ls,
   find,

@@ -1,10 +1,9 @@
-import { invalidArgument, parseBytes, parseDuration, parseFileName, pause, QuorumError } from "@quorumfs/core";
+import { parseBytes, parseFileName, pause, QuorumError } from "@quorumfs/core";
 import { command } from "../command.js";
 import type { Context } from "../context.js";
 import { wholeNumber } from "../options/whole-number.js";
 import { FileTail } from "../transfer/file-tail.js";
-
-const intervalMsMin = 10;
+import { parseInterval } from "../options/moment.js";
 
 export const tail = command({
   names: ["tail"],
@@ -36,8 +35,7 @@ export const tail = command({
   async run({ operands: [name = ""], values }, context) {
     const { lines = 10, bytes } = values;
     parseFileName(name);
-    const intervalMs = parseDuration(values.interval);
-    if (intervalMs < intervalMsMin) throw invalidArgument(`--interval must be at least ${intervalMsMin}ms`);
+    const intervalMs = parseInterval("interval", values.interval);
     const file = new FileTail(context, name);
     await file.seek(bytes === undefined ? { lines: wholeNumber("lines", lines) } : { bytes: parseBytes(bytes) });
     await (values.follow ? follow(context, file, intervalMs) : file.print());

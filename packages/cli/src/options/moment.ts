@@ -14,3 +14,12 @@ export function parseMoment(flag: string, text: string, clock: Clock): number {
     `--${flag} ${JSON.stringify(text)} is not a duration like 2h or a time like 2026-11-20T16:00:00Z`,
   );
 }
+
+const intervalMsMin = 100;
+
+/** The time between repetitions, in ms. @throws QuorumError `invalid_argument` */
+export function parseInterval(flag: string, text: string): number {
+  const intervalMs = parseDuration(text);
+  if (intervalMs >= intervalMsMin) return intervalMs;
+  throw invalidArgument(`--${flag} must be at least ${intervalMsMin}ms`);
+}

@@ -114,6 +114,11 @@ export class Printer {
     }
   }
 
+  /** One of an endless series of results, which cannot be a single JSON document. */
+  line(value: object, text: string): Promise<void> {
+    return this.#finish(`${this.format === "table" ? text : JSON.stringify(value)}\n`);
+  }
+
   /** A word to people, on standard error; programs are spared it. */
   note(text: string): void {
     if (this.format === "table") this.#terminal.writeError(printable(text));

@@ -30,9 +30,12 @@ async function hashOf(context: Context, file: TreeFile): Promise<string> {
 
 async function hashRemote(context: Context, { name }: RemoteTreeFile): Promise<string> {
   const { body } = await (await context.cluster()).read(name, readOptions(context));
+  return consuming(body, hashStream);
+}
+
+/** The SHA-256, in hexadecimal. */
+export async function hashStream(content: AsyncIterable<Uint8Array>): Promise<string> {
   const hash = createHash("sha256");
-  await consuming(body, async (content) => {
-    for await (const bytes of content) hash.update(bytes);
-  });
+  for await (const bytes of content) hash.update(bytes);
   return hash.digest("hex");
 }

@@ -6,7 +6,7 @@ import { OutputClosed } from "../terminal.js";
 import { type FileMeter, TransferMeter } from "./transfer-meter.js";
 
 /** Some of the files are done and some are not; the same code as of an outcome that is not known. */
-const partialSuccess = 9;
+export const partialSuccess = 9;
 // Enough for the sizes of nearly every directory to be known at once, and a few MiB at most.
 const prefetchMax = 10_000;
 // More is not read by anybody, and memory stays bounded.

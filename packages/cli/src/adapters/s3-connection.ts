@@ -1,0 +1,156 @@
+/** Signed requests to one S3 bucket. They use `node:http`, because `fetch` would turn the key `a/../b` into `b`. */
+import { createHash } from "node:crypto";
+import http, { type IncomingMessage } from "node:http";
+import https from "node:https";
+import { type ErrorCode, QuorumError } from "@quorumfs/core";
+import { parseXml, XmlElement } from "@rgrove/parse-xml";
+import aws4, { type Credentials } from "aws4";
+
+// A page of 1,000 keys of 1,024 bytes, each byte escaped, with room to spare.
+const documentBytesMax = 8 * 1024 * 1024;
+
+export interface S3ConnectionOptions {
+  readonly endpoint: URL;
+  readonly region: string;
+  readonly bucket: string;
+  readonly credentials: Credentials;
+  /** The longest time without progress. */
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal;
+}
+
+export interface S3Request {
+  readonly method: "GET" | "HEAD" | "PUT" | "POST" | "DELETE";
+  /** Default: the bucket itself. */
+  readonly key?: string;
+  readonly query?: Readonly<Record<string, string>>;
+  readonly headers?: Readonly<Record<string, string>>;
+  /** Sent with its SHA-256 and its MD5, for the store to check. */
+  readonly body?: Buffer;
+}
+
+export interface S3Response {
+  readonly header: (name: string) => string;
+  readonly document: XmlElement | undefined;
+}
+
+/** All methods fail with a QuorumError, which is retryable if the store is down or busy. */
+export class S3Connection {
+  readonly #options: S3ConnectionOptions;
+  readonly #agent: http.Agent;
+
+  constructor(options: S3ConnectionOptions) {
+    this.#options = options;
+    this.#agent = new (options.endpoint.protocol === "https:" ? https : http).Agent({ keepAlive: true });
+  }
+
+  async call(request: S3Request): Promise<S3Response> {
+    const response = await this.#send(request);
+    const document = await this.#documentOf(response);
+    // The completion of an upload can fail after the status 200 was sent.
+    if ((response.statusCode ?? 0) >= 300 || document?.name === "Error") throw this.#refusal(response, document);
+    return { header: (name) => String(response.headers[name] ?? ""), document };
+  }
+
+  async download(key: string): Promise<AsyncIterable<Uint8Array>> {
+    const response = await this.#send({ method: "GET", key });
+    if (response.statusCode !== 200) throw this.#refusal(response, await this.#documentOf(response));
+    return this.#bodyOf(response);
+  }
+
+  close(): void {
+    this.#agent.destroy();
+  }
+
+  #send({ method, key = "", query = {}, headers, body }: S3Request): Promise<IncomingMessage> {
+    const { endpoint, region, bucket, credentials, timeoutMs, signal } = this.#options;
+    const search = Object.entries(query)
+      .map(([name, value]) => `${name}=${encodeURIComponent(value)}`)
+      .join("&");
+    const path = `/${bucket}/${key.split("/").map(encodeSegment).join("/")}${search && `?${search}`}`;
+    const checked = { ...headers, ...(body && { "content-md5": createHash("md5").update(body).digest("base64") }) };
+    const signed = aws4.sign(
+      { service: "s3", region, host: endpoint.host, method, path, headers: checked, ...(body && { body }) },
+      credentials,
+    );
+    return new Promise((resolve, reject) => {
+      const options = {
+        method,
+        path: signed.path,
+        headers: signed.headers,
+        agent: this.#agent,
+        timeout: timeoutMs,
+        signal,
+      };
+      // The agent decides whether the connection has TLS.
+      const request = http.request(endpoint, options, resolve);
+      request.on("timeout", () => request.destroy(new Error(`no progress for ${timeoutMs} ms`)));
+      request.on("error", (error) => reject(this.#unreachable(error)));
+      request.end(body);
+    });
+  }
+
+  async *#bodyOf(response: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    try {
+      yield* response;
+    } catch (error) {
+      throw this.#unreachable(error);
+    }
+  }
+
+  /** @returns undefined if the body is not XML, such as the error page of a proxy */
+  async #documentOf(response: IncomingMessage): Promise<XmlElement | undefined> {
+    const pieces: Uint8Array[] = [];
+    let bytes = 0;
+    for await (const piece of this.#bodyOf(response)) {
+      bytes += piece.length;
+      if (bytes > documentBytesMax) return undefined;
+      pieces.push(piece);
+    }
+    if (bytes === 0) return undefined;
+    try {
+      // Stores echo keys with control characters, which XML 1.0 forbids. The keys that matter here are URL-encoded.
+      const text = Buffer.concat(pieces)
+        .toString()
+        .replace(/&#(x0*1?[\da-f]|0*([12]?\d|3[01]));/gi, "?");
+      return parseXml(text.trimStart()).root ?? undefined;
+    } catch {
+      return undefined;
+    }
+  }
+
+  #refusal({ statusCode = 0, statusMessage }: IncomingMessage, document: XmlElement | undefined): QuorumError {
+    const name = textOf(document, "Code");
+    const reason = name === "" ? `${statusCode} ${statusMessage}` : `${name}: ${textOf(document, "Message")}`;
+    return new QuorumError({
+      code: codeOf(statusCode, name),
+      message: `${this.#options.endpoint.origin} answered ${reason}`,
+    });
+  }
+
+  #unreachable(cause: unknown): QuorumError {
+    const message = `cannot reach ${this.#options.endpoint.origin}: ${QuorumError.from(cause).message || "the connection failed"}`;
+    return new QuorumError({ code: "unavailable", message, cause });
+  }
+}
+
+export function childrenOf(parent: XmlElement | undefined, name: string): XmlElement[] {
+  return (parent?.children ?? []).filter((child) => child instanceof XmlElement).filter((child) => child.name === name);
+}
+
+export function textOf(parent: XmlElement | undefined, name: string): string {
+  return childrenOf(parent, name)[0]?.text ?? "";
+}
+
+/** As Signature Version 4 encodes it. */
+function encodeSegment(segment: string): string {
+  return encodeURIComponent(segment).replace(/[!'()*]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`);
+}
+
+function codeOf(status: number, name: string): ErrorCode {
+  if (status === 404) return "not_found";
+  if (status === 401 || status === 403) return "permission_denied";
+  const isPassing =
+    [200, 408, 409, 429].includes(status) || (status >= 500 && status !== 501) || name === "RequestTimeout";
+  return isPassing ? "unavailable" : "invalid_argument";
+}

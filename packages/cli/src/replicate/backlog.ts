@@ -1,0 +1,108 @@
+import type { Clock, QuorumError } from "@quorumfs/core";
+import type { Task } from "./target.js";
+
+// Enough to keep the workers busy, and so few that a change does not wait long behind a full pass.
+const readyMax = 500;
+/** Includes paths that wait for another attempt. All of them are written to the state file. */
+export const backlogMax = 10_000;
+
+export interface PendingTask extends Task {
+  /** The target may lack changes to this path since then; milliseconds since 1970. */
+  sinceMs: number;
+}
+
+export interface BacklogEntry extends PendingTask {
+  /** When the path first changed again while it was being worked on. */
+  againSinceMs?: number | undefined;
+  failures: number;
+  error?: QuorumError | undefined;
+}
+
+export interface BacklogOptions {
+  readonly parallel: number;
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+  /** Must not reject. @returns undefined when it is done, else the time until the next attempt; Infinity for none */
+  readonly attempt: (entry: BacklogEntry) => Promise<number | undefined>;
+}
+
+/**
+ * The paths that may differ between source and target. Each is worked on by one worker at a time, and stays here until an
+ * attempt that began after its last change has succeeded. So a large or failing file holds up no other.
+ */
+export class Backlog {
+  readonly #options: BacklogOptions;
+  readonly #entries = new Map<string, BacklogEntry>();
+  readonly #ready = new Set<BacklogEntry>();
+  readonly #running = new Set<BacklogEntry>();
+  /** Each with the function that cancels its timer. */
+  readonly #resting = new Map<BacklogEntry, () => void>();
+  readonly #waiting: (() => void)[] = [];
+
+  constructor(options: BacklogOptions) {
+    this.#options = options;
+    options.signal.addEventListener("abort", () => this.#advance(), { once: true });
+  }
+
+  get entries(): readonly BacklogEntry[] {
+    return [...this.#entries.values()];
+  }
+
+  add(task: PendingTask): void {
+    const entry = this.#entries.get(task.path) ?? { ...task, failures: 0 };
+    this.#entries.set(task.path, entry);
+    if (this.#running.has(entry)) entry.againSinceMs ??= task.sinceMs;
+    else this.#enqueue(entry);
+  }
+
+  /** Resolves when more may be added. Rejects once the signal is aborted. */
+  room(): Promise<void> {
+    return this.#until(() => this.#ready.size < readyMax && this.#entries.size < backlogMax);
+  }
+
+  /** Resolves when only paths are left that get no further attempt. Rejects once the signal is aborted. */
+  drained(): Promise<void> {
+    return this.#until(() => this.#ready.size + this.#running.size + this.#resting.size === 0);
+  }
+
+  #enqueue(entry: BacklogEntry): void {
+    this.#resting.get(entry)?.();
+    this.#resting.delete(entry);
+    this.#ready.add(entry);
+    this.#advance();
+  }
+
+  #advance(): void {
+    for (const entry of this.#ready) {
+      if (this.#running.size >= this.#options.parallel || this.#options.signal.aborted) break;
+      this.#ready.delete(entry);
+      this.#running.add(entry);
+      void this.#work(entry);
+    }
+    for (const wake of this.#waiting.splice(0)) wake();
+  }
+
+  async #work(entry: BacklogEntry): Promise<void> {
+    const { attempt, clock } = this.#options;
+    const retryMs = await attempt(entry);
+    const { againSinceMs } = entry;
+    entry.againSinceMs = undefined;
+    this.#running.delete(entry);
+    if (againSinceMs !== undefined) {
+      if (retryMs === undefined) entry.sinceMs = againSinceMs;
+      this.#ready.add(entry);
+    } else if (retryMs === undefined) this.#entries.delete(entry.path);
+    else if (retryMs !== Infinity)
+      this.#resting.set(
+        entry,
+        clock.after(retryMs, () => this.#enqueue(entry)),
+      );
+    this.#advance();
+  }
+
+  async #until(condition: () => boolean): Promise<void> {
+    const { signal } = this.#options;
+    while (!signal.aborted && !condition()) await new Promise<void>((resolve) => this.#waiting.push(resolve));
+    signal.throwIfAborted();
+  }
+}

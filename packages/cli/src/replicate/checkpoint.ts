@@ -1,0 +1,88 @@
+import { invalidArgument, QuorumError } from "@quorumfs/core";
+import type { PendingTask } from "./backlog.js";
+import type { Sides } from "./reconcile.js";
+import { hasFiles } from "./target.js";
+
+/** A full comparison of source and target that is under way. */
+export interface Pass {
+  /** Paths up to this one are equal or pending. */
+  after: string;
+  /** The target may lack files since then. Absent in a routine pass, which is not expected to find anything. */
+  readonly sinceMs?: number | undefined;
+}
+
+/**
+ * All that a replication needs to continue. Every path that differs is pending, or lies ahead of the pass, or has a change after
+ * the cursor. That stays true as time goes on, so resuming from an old checkpoint only repeats work.
+ *
+ * Times are in milliseconds since 1970.
+ */
+export interface Checkpoint {
+  readonly format: 1;
+  /** The identities of the two sides. */
+  readonly source: string;
+  readonly target: string;
+  cursor: string;
+  /** All changes before this time have been read from the feed. */
+  readUntilMs: number;
+  pass?: Pass | undefined;
+  lastPassMs: number;
+  readonly pending: readonly PendingTask[];
+}
+
+/** The target has every change that was made before this time. */
+export function completeUntilMs({ readUntilMs, pass, pending }: Checkpoint): number {
+  return pending.reduce(
+    (oldest, { sinceMs }) => Math.min(oldest, sinceMs),
+    Math.min(readUntilMs, pass?.sinceMs ?? Infinity),
+  );
+}
+
+/**
+ * Decides where to start, and refuses the starts that would destroy a backup or somebody else's files.
+ *
+ * @throws QuorumError `precondition_failed`, `invalid_argument`
+ */
+export async function startingPoint(
+  { source, target, deletes }: Sides,
+  { stored, overwrite, nowMs }: { stored: Checkpoint | undefined; overwrite: boolean; nowMs: number },
+): Promise<Checkpoint> {
+  const identity = await source.identify();
+  if (identity.startsWith(target.identity) || target.identity.startsWith(identity))
+    throw invalidArgument("source and target overlap");
+  if (await hasFiles(target)) {
+    if (stored) requireSameSource(stored, identity);
+    if (stored?.target === target.identity) return stored;
+    if (deletes && !(await hasFiles(source)))
+      throw refusal("the source is empty and the target is not; replicating would delete all files in the target");
+    if (!overwrite)
+      throw refusal(
+        `the target already has files; add --overwrite to replace${deletes ? " or delete" : ""} those that differ from the source`,
+      );
+  }
+  // An empty target may have been wiped, so only the uploads that are still open carry over.
+  const pending = stored?.source === identity && stored.target === target.identity ? stored.pending : [];
+  const cursor = await source.cursor();
+  return {
+    format: 1,
+    source: identity,
+    target: target.identity,
+    cursor,
+    readUntilMs: nowMs,
+    pass: { after: "", sinceMs: nowMs },
+    lastPassMs: nowMs,
+    pending,
+  };
+}
+
+/** After the loss of the source, an empty bucket takes its place just when the copy is needed most. */
+export function requireSameSource({ source }: Checkpoint, identity: string): void {
+  if (source === identity) return;
+  throw refusal(
+    "the source is not the bucket that was replicated before, so the target was left alone; to replicate the new one, start with another --state-file and --overwrite",
+  );
+}
+
+function refusal(message: string): QuorumError {
+  return new QuorumError({ code: "precondition_failed", message });
+}

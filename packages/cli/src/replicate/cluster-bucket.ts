@@ -1,0 +1,55 @@
+import type { FileInfo, OperationOptions, QuorumFs, ReadResult } from "@quorumfs/client";
+import { QuorumError } from "@quorumfs/core";
+import type { BucketPrefix } from "./target-address.js";
+
+/** The files under a prefix in a cluster, by relative path: the source of a replication, or its target. */
+export class ClusterBucket {
+  readonly client: QuorumFs;
+  readonly place: BucketPrefix;
+  readonly call: OperationOptions;
+
+  constructor(client: QuorumFs, place: BucketPrefix, call: OperationOptions) {
+    this.client = client;
+    this.place = place;
+    this.call = call;
+  }
+
+  /** Differs for a bucket of the same name that was created later, or in another cluster. */
+  async identify(): Promise<string> {
+    const { clusterId } = await this.client.status(this.call);
+    const { id } = await this.client.buckets.info(this.place.bucket, this.call);
+    return `${clusterId}/${id}/${this.place.prefix}`;
+  }
+
+  /** The present position of its change feed. */
+  cursor(): Promise<string> {
+    return this.client.watchCursor(this.place.bucket, { ...this.call, prefix: this.place.prefix });
+  }
+
+  nameOf(path: string): string {
+    return `${this.place.bucket}/${this.place.prefix}${path}`;
+  }
+
+  async *list(after: string): AsyncGenerator<FileInfo> {
+    const { bucket, prefix } = this.place;
+    for await (const entry of this.client.list(bucket, { ...this.call, prefix, after: prefix + after })) {
+      if (entry.kind === "file") yield { ...entry, path: entry.path.slice(prefix.length) };
+    }
+  }
+
+  async stat(path: string): Promise<FileInfo | undefined> {
+    return (await unlessMissing(this.client.stat(this.nameOf(path), this.call)))?.file;
+  }
+
+  read(path: string): Promise<ReadResult> {
+    return this.client.read(this.nameOf(path), this.call);
+  }
+}
+
+/** Turns `not_found` into undefined. */
+export function unlessMissing<T>(operation: Promise<T>): Promise<T | undefined> {
+  return operation.catch((thrown: unknown) => {
+    if (QuorumError.from(thrown).code === "not_found") return undefined;
+    throw thrown;
+  });
+}

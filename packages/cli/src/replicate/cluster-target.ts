@@ -1,0 +1,50 @@
+import { isDeepStrictEqual } from "node:util";
+import { chunkBytesMax, isContentHash, QuorumError, type Random } from "@quorumfs/core";
+import type { ClusterBucket } from "./cluster-bucket.js";
+import type { Target, TargetFile } from "./target.js";
+
+/** Every write is conditional, so a request that was delayed in the network cannot undo a later one. */
+export async function clusterTarget(bucket: ClusterBucket, random: Random): Promise<Target> {
+  const { client, call } = bucket;
+  return {
+    identity: await bucket.identify(),
+    list: (after) => bucket.list(after),
+    stat: (path) => bucket.stat(path),
+    isCopyOf: (copy, source) => isDeepStrictEqual({ ...copy.attributes }, attributesOfCopy(source, copy.etag)),
+    read: async (path) => (await bucket.read(path)).body,
+    async put(task, { file, body }, replacing) {
+      const resume = task.upload !== undefined;
+      if (file.size > chunkBytesMax)
+        task.upload ??= { id: Buffer.from(random.bytes(16)).toString("hex"), version: file.version };
+      await client.put(bucket.nameOf(task.path), body, {
+        ...call,
+        ...(replacing ? { ifVersion: replacing.version } : { ifAbsent: true }),
+        ...(task.upload && { requestId: task.upload.id, resume, mayHaveRun: false }),
+        size: file.size,
+        attributes({ etag }) {
+          // The vote comes next, and uses up the request id.
+          task.upload = undefined;
+          const attributes = attributesOfCopy(file, etag);
+          if (attributes) return attributes;
+          throw new QuorumError({ code: "corrupt", message: "the content does not match its SHA-256" });
+        },
+      });
+    },
+    async delete(path, { version }) {
+      await client.delete(bucket.nameOf(path), { ...call, ifVersion: version });
+    },
+    // The DataNodes delete its chunks when their lease ends.
+    abandon: async () => undefined,
+    close: () => client.close(),
+  };
+}
+
+/**
+ * The etag of a file that was uploaded in parts is not its SHA-256, so its copy has a different one. An attribute links the two.
+ *
+ * @returns undefined if content with this etag cannot be a copy
+ */
+function attributesOfCopy(source: TargetFile, etag: string): Record<string, string> | undefined {
+  if (etag === source.etag) return { ...source.attributes };
+  return isContentHash(source.etag) ? undefined : { ...source.attributes, "quorumfs-source": `${source.etag} ${etag}` };
+}

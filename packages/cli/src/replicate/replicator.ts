@@ -1,0 +1,192 @@
+/**
+ * Two producers name paths that may differ: the change feed, and full passes over both listings. Workers reconcile these paths.
+ * A producer moves its position only after its paths are in the backlog, so a checkpoint is valid at any moment.
+ */
+import { isCursorExpired } from "@quorumfs/client";
+import { type Clock, pause, QuorumError } from "@quorumfs/core";
+import type { Printer } from "../output/printer.js";
+import { Backlog, type BacklogEntry, backlogMax } from "./backlog.js";
+import { type Checkpoint, completeUntilMs, type Pass, requireSameSource } from "./checkpoint.js";
+import { comparedPaths } from "./compared-paths.js";
+import { reconcile, type Sides } from "./reconcile.js";
+import { isOutage, type Retries } from "./retries.js";
+import type { ReplicationStatus } from "./status.js";
+
+// An idle feed answers every two seconds. Within this time, silence means that nothing has changed.
+const feedSilenceMs = 3000;
+const passCheckMs = 500;
+// Keeps the workers from running through the whole backlog against a side that is down.
+const outagePauseMs = 250;
+
+export interface ReplicatorOptions extends Sides {
+  readonly once: boolean;
+  /** Time between routine passes; Infinity for none. */
+  readonly passEveryMs: number;
+  readonly parallel: number;
+  readonly retries: Retries;
+  readonly clock: Clock;
+  readonly printer: Printer;
+  /** Ends the replication, with its reason as the error. */
+  readonly stop: AbortController;
+}
+
+export class Replicator {
+  readonly #options: ReplicatorOptions;
+  readonly #position: Omit<Checkpoint, "pending">;
+  readonly #backlog: Backlog;
+  readonly #totals = { copied: 0, deleted: 0, unchanged: 0, bytes: 0 };
+  /** Until this time, the feed counts as read to its end. */
+  #feedIdleUntilMs = -Infinity;
+  #givenUp = 0;
+
+  constructor(options: ReplicatorOptions, { pending, ...position }: Checkpoint) {
+    this.#options = options;
+    this.#position = position;
+    this.#backlog = new Backlog({ ...options, signal: options.stop.signal, attempt: (entry) => this.#attempt(entry) });
+    if (options.readsBack) position.pass = { ...position.pass, after: "" };
+    for (const task of pending) this.#backlog.add(task);
+  }
+
+  /** Resolves only with `once`, when everything that can be copied has been. */
+  async run(): Promise<void> {
+    const {
+      once,
+      clock,
+      stop: { signal },
+    } = this.#options;
+    if (once) {
+      await this.#followFeed();
+      await this.#passIfDue();
+      return this.#backlog.drained();
+    }
+    const passes = async (): Promise<void> => {
+      for (; !signal.aborted; await pause(clock, passCheckMs, signal)) await this.#passIfDue();
+    };
+    await Promise.all([this.#followFeed(), passes()]);
+  }
+
+  get checkpoint(): Checkpoint {
+    return {
+      ...this.#position,
+      pending: this.#backlog.entries.map(({ path, sinceMs, upload }) => ({ path, sinceMs, upload })),
+    };
+  }
+
+  /** The last error of each path that is failing. */
+  get errors(): readonly QuorumError[] {
+    return this.#backlog.entries.flatMap(({ error }) => error ?? []);
+  }
+
+  get status(): ReplicationStatus {
+    const nowMs = this.#options.clock.wallMs();
+    const pending = this.#backlog.entries;
+    const failing = this.errors.length;
+    const lagMs = nowMs - completeUntilMs({ ...this.#position, readUntilMs: this.#readUntilMs(), pending });
+    const isBehind = pending.length > 0 || nowMs > this.#feedIdleUntilMs;
+    const state = failing > 0 ? "failing" : this.#position.pass ? "comparing" : isBehind ? "behind" : "in sync";
+    return {
+      state,
+      lagSeconds: Math.max(0, Math.round(lagMs)) / 1000,
+      pending: pending.length,
+      failing,
+      ...this.#totals,
+    };
+  }
+
+  #readUntilMs(): number {
+    const nowMs = this.#options.clock.wallMs();
+    return nowMs <= this.#feedIdleUntilMs && !this.#options.once ? nowMs : this.#position.readUntilMs;
+  }
+
+  async #followFeed(): Promise<void> {
+    const { retries, source, printer } = this.#options;
+    for (;;) {
+      try {
+        return await retries.outlast(() => this.#readFeed());
+      } catch (error) {
+        if (!isCursorExpired(error)) throw error;
+      }
+      const cursor = await retries.outlast(() => source.cursor());
+      await this.#checkSource();
+      printer.note("quorumfs: the change feed no longer reaches back far enough; comparing all files");
+      this.#position.pass = { after: "", sinceMs: completeUntilMs(this.checkpoint) };
+      this.#position.cursor = cursor;
+    }
+  }
+
+  async #readFeed(): Promise<void> {
+    const { source, once, clock } = this.#options;
+    const { bucket, prefix } = source.place;
+    const watch = source.client.watch(bucket, { ...source.call, prefix, since: this.#position.cursor, follow: !once });
+    let askedAtMs = clock.wallMs();
+    for await (const { changes, cursor, caughtUp } of watch.batches()) {
+      const sinceMs = this.#readUntilMs();
+      const answeredAtMs = clock.wallMs();
+      this.#feedIdleUntilMs = -Infinity;
+      // The marker of the directory itself is not in it.
+      for (const { path } of changes) if (path !== prefix) await this.#add(path.slice(prefix.length), sinceMs);
+      this.#position.cursor = cursor;
+      if (caughtUp) {
+        this.#position.readUntilMs = askedAtMs;
+        this.#feedIdleUntilMs = once ? Infinity : answeredAtMs + feedSilenceMs;
+      }
+      askedAtMs = clock.wallMs();
+    }
+  }
+
+  async #passIfDue(): Promise<void> {
+    const { clock, passEveryMs, retries } = this.#options;
+    if (clock.wallMs() - this.#position.lastPassMs >= passEveryMs) this.#position.pass ??= { after: "" };
+    const { pass } = this.#position;
+    if (!pass) return;
+    await this.#checkSource();
+    await retries.outlast(() => this.#compare(pass));
+  }
+
+  async #compare(pass: Pass): Promise<void> {
+    const { clock, readsBack } = this.#options;
+    for await (const { path, isEqual } of comparedPaths(this.#options, pass.after)) {
+      if (isEqual && !readsBack) this.#totals.unchanged += 1;
+      else await this.#add(path, pass.sinceMs ?? clock.wallMs());
+      pass.after = path;
+    }
+    // An expired cursor may have asked for a new pass in the meantime.
+    if (this.#position.pass === pass) this.#position.pass = undefined;
+    this.#position.lastPassMs = clock.wallMs();
+  }
+
+  async #checkSource(): Promise<void> {
+    const { retries, source } = this.#options;
+    requireSameSource(this.checkpoint, await retries.outlast(() => source.identify()));
+  }
+
+  async #add(path: string, sinceMs: number): Promise<void> {
+    await this.#backlog.room();
+    this.#backlog.add({ path, sinceMs });
+  }
+
+  async #attempt(entry: BacklogEntry): Promise<number | undefined> {
+    const { source, printer, retries, clock, stop } = this.#options;
+    const name = source.nameOf(entry.path);
+    try {
+      const { action, bytes } = await reconcile(this.#options, entry);
+      this.#totals[action] += 1;
+      this.#totals.bytes += bytes;
+      printer.detail(`${action} ${name}`);
+      entry.failures = 0;
+      entry.error = undefined;
+      return undefined;
+    } catch (cause) {
+      if (stop.signal.aborted) return Infinity;
+      const { code, message } = QuorumError.from(cause);
+      const error = new QuorumError({ code, message: `cannot replicate ${name}: ${message}`, cause });
+      // The first refusal after a long outage must not inherit its back-off.
+      if (entry.error && isOutage(entry.error) && !isOutage(error)) entry.failures = 0;
+      entry.error = error;
+      const delayMs = retries.delayMs(error, (entry.failures += 1));
+      if (delayMs === Infinity && (isOutage(error) || (this.#givenUp += 1) >= backlogMax)) stop.abort(error);
+      if (isOutage(error)) await pause(clock, outagePauseMs, stop.signal);
+      return delayMs;
+    }
+  }
+}

@@ -1,0 +1,66 @@
+import { backOffMs, type Clock, pause, QuorumError, type Random } from "@quorumfs/core";
+import type { Printer } from "../output/printer.js";
+
+const outageBackOff = { firstMs: 250, longestMs: 10_000 };
+// What a person has to fix, such as a missing right or a name that the target rejects.
+const refusalBackOff = { firstMs: 1000, longestMs: 10 * 60_000 };
+const attemptsOnce = 3;
+const reportEveryMs = 30_000;
+
+export interface RetriesOptions {
+  /** Give up after a few attempts, instead of never. */
+  readonly once: boolean;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly signal: AbortSignal;
+  readonly printer: Printer;
+}
+
+/** An unknown outcome counts, because the next attempt looks at the target first. */
+export function isOutage({ retryable, code }: QuorumError): boolean {
+  return retryable || code === "unknown_outcome" || code === "cancelled";
+}
+
+/** When a replication tries again, and what it says about that. */
+export class Retries {
+  readonly #options: RetriesOptions;
+  #reportedAtMs = -Infinity;
+
+  constructor(options: RetriesOptions) {
+    this.#options = options;
+  }
+
+  /** Reports a failure. @returns the time until the next attempt; Infinity for none */
+  delayMs(error: QuorumError, failures: number): number {
+    const { once, random, signal, printer } = this.#options;
+    if (signal.aborted || (once && failures >= attemptsOnce)) return Infinity;
+    if (isOutage(error)) this.reportOutage(error);
+    // A single refusal may be a race with another write.
+    else if (!once && failures > 1) printer.problem(error);
+    return backOffMs(failures, once || isOutage(error) ? outageBackOff : refusalBackOff, random);
+  }
+
+  /** An outage fails thousands of operations, which all say the same. */
+  reportOutage({ code, message }: QuorumError): void {
+    const { clock, printer } = this.#options;
+    if (clock.nowMs() - this.#reportedAtMs < reportEveryMs) return;
+    this.#reportedAtMs = clock.nowMs();
+    printer.problem(new QuorumError({ code, message: `${message} (retrying)` }));
+  }
+
+  /** Repeats a step for as long as an outage lasts. */
+  async outlast<T>(step: () => Promise<T>): Promise<T> {
+    const { clock, signal } = this.#options;
+    for (let failures = 1; ; failures += 1) {
+      signal.throwIfAborted();
+      try {
+        return await step();
+      } catch (thrown) {
+        const error = QuorumError.from(thrown);
+        const delayMs = isOutage(error) ? this.delayMs(error, failures) : Infinity;
+        if (delayMs === Infinity) throw error;
+        await pause(clock, delayMs, signal);
+      }
+    }
+  }
+}

@@ -1,0 +1,39 @@
+import type { FileInfo, ReadResult } from "@quorumfs/client";
+
+/** An unfinished upload, which a later attempt or process can continue. */
+export interface OpenUpload {
+  readonly id: string;
+  /** Of the source file. */
+  readonly version: number;
+}
+
+/** One path that is being brought up to date. A target keeps its open upload here, and the state file stores it. */
+export interface Task {
+  /** Below the prefixes of source and target. */
+  readonly path: string;
+  upload?: OpenUpload | undefined;
+}
+
+export type TargetFile = Pick<FileInfo, "size" | "etag" | "version" | "attributes">;
+
+/** Where a bucket is replicated to. All paths are relative to its prefix, and all errors are QuorumErrors. */
+export interface Target {
+  /** Changes if another bucket takes the place of this one, as far as that can be detected. */
+  readonly identity: string;
+  /** In byte order. A listing may know too little for {@link isCopyOf} to recognize a copy. */
+  list(after: string): AsyncIterable<TargetFile & { readonly path: string }>;
+  stat(path: string): Promise<TargetFile | undefined>;
+  isCopyOf(copy: TargetFile, source: TargetFile): boolean;
+  read(path: string): Promise<AsyncIterable<Uint8Array>>;
+  /** Stores the whole file, verified, or nothing. */
+  put(task: Task, source: ReadResult, replacing: TargetFile | undefined): Promise<void>;
+  delete(path: string, file: TargetFile): Promise<void>;
+  /** Frees what an open upload has stored. */
+  abandon(path: string, upload: OpenUpload): Promise<void>;
+  close(): Promise<void>;
+}
+
+export async function hasFiles(side: Pick<Target, "list">): Promise<boolean> {
+  for await (const _ of side.list("")) return true;
+  return false;
+}

@@ -1,0 +1,44 @@
+import { readFileSync } from "node:fs";
+import { expect, it } from "@jest/globals";
+import { VirtualClock } from "../../../client/test/fakes/virtual-clock.js";
+import { headersOf } from "../../src/replicate/s3-headers.js";
+import { bench, run, useFreshBench } from "../fakes/each-bench.js";
+
+useFreshBench();
+
+it("--status takes the lag from the oldest thing that a stored state still has to do", async () => {
+  await bench.write({ state: readFileSync(new URL("../samples/replication.json", import.meta.url)) });
+  const clock = new VirtualClock();
+  await clock.advance(10_000);
+  const { out } = await run("replicate files copy --state-file ~/state --status -o json", { clock });
+  expect(JSON.parse(out)).toEqual({ lagSeconds: 6, pending: 1, comparing: true });
+});
+
+it.each([
+  ["./directory", "the target must be"],
+  ["127.0.0.1:1/files", "the target must be"],
+  ["nowhere:files", "context nowhere does not exist"],
+  ["s3://copy", "set --s3-endpoint"],
+  ["s3://copy --s3-endpoint http://127.0.0.1:1", "needs AWS_ACCESS_KEY_ID"],
+  ["copy --s3-region x", "need a target that starts with s3://"],
+  ["copy --interval 0s", "at least 100ms"],
+  ["copy --status", "has not run yet"],
+])("replicate files %s is refused", async (line, message) => {
+  const { code, err } = await run(`replicate files ${line} --state-file ~/state`);
+  expect(err).toContain(message);
+  expect(code).not.toBe(0);
+});
+
+it("does not overwrite a file that is no state file", async () => {
+  await bench.write({ "d/notes": "{}" });
+  expect(await run("replicate files copy --state-file ~/d/notes")).toMatchObject({ code: 2 });
+  expect(await bench.read("d")).toEqual({ notes: "{}" });
+});
+
+it("maps attributes to S3 headers, and names those that do not fit", () => {
+  const attributes = { "content-type": "text/plain", Owner: "ü", "s3:tags": "a=b", "a b": "", long: "x".repeat(2048) };
+  expect(headersOf({ size: 0, etag: "", version: 1, attributes })).toMatchObject({
+    headers: { "content-type": "text/plain", "x-amz-meta-owner": "=?UTF-8?B?w7w=?=", "x-amz-tagging": "a=b" },
+    dropped: ["a b", "long"],
+  });
+});
