@@ -1362,7 +1362,7 @@ interface ActivityFigures extends OperationFigures {
   readonly bytesReadPerSecond: number;
   readonly bytesWrittenPerSecond: number;
 }
-/** Operations that have ended, as DataNodes count them: an operation that a client repeated counts each time. */
+/** Operations that have ended, as DataNodes count them. Each attempt counts, unless it only led to a routine retry. */
 interface OperationFigures {
   /** Also with "there is no such file" and "the condition does not hold". */
   readonly answered: number;

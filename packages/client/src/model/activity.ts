@@ -48,7 +48,7 @@ export interface ActivityFigures extends OperationFigures {
   readonly bytesWrittenPerSecond: number;
 }
 
-/** Operations that have ended, as DataNodes count them: an operation that a client repeated counts each time. */
+/** Operations that have ended, as DataNodes count them. Each attempt counts, unless it only led to a routine retry. */
 export interface OperationFigures {
   /** Also with "there is no such file" and "the condition does not hold". */
   readonly answered: number;

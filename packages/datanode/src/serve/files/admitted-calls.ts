@@ -2,6 +2,7 @@ import { QuorumError } from "@quorumfs/core";
 import type { Buckets } from "../../cluster/buckets.js";
 import type { BucketView } from "../../cluster/cluster-view.js";
 import type { HotFiles } from "../../observe/hot-files.js";
+import { isInternalRetry } from "../../observe/internal-retry.js";
 import { type MeteredKind, type OperationMeter, outcomeOf } from "../../observe/operation-meter.js";
 import { type OperationLog, slowOperationMs } from "../../observe/tracing/operation-log.js";
 import type { CancelOperation, Done } from "../../vote/coordinator/operations.js";
@@ -23,6 +24,8 @@ export interface Subject {
   readonly bucket: string;
   /** Undefined: no one file. */
   readonly path?: string;
+  /** Of a mutation: an earlier attempt is in doubt. */
+  readonly mayHaveRun?: boolean | undefined;
 }
 
 /** Starts an operation in its bucket. */
@@ -74,13 +77,14 @@ export class AdmittedCalls {
   }
 
   #count(
-    { kind, bucket, path }: Subject,
+    { kind, bucket, path, mayHaveRun = false }: Subject,
     ms: number,
     end: { readonly error: unknown; readonly result?: FileResult | undefined; readonly contentBytes: number },
   ): void {
     const { meter, hotFiles, buckets } = this.#options;
     if (!meter) return;
     const { error, result } = end;
+    if (!result && isInternalRetry(QuorumError.from(error), mayHaveRun)) return;
     const outcome = result ? "answered" : outcomeOf(QuorumError.from(error).code);
     if (outcome === undefined) return;
     // What clients make up is no bucket, and would take the place of one.

@@ -84,7 +84,7 @@ export class FileDispatcher {
     const { deadlineMs, tracer } = call;
     checkFile(request);
     call.contentBytes = content.byteLength + manifest.byteLength;
-    const subject = { kind: "put", bucket: request.bucket, path } as const;
+    const subject = { kind: "put", bucket: request.bucket, path, mayHaveRun: request.mutation?.mayHaveRun } as const;
     return this.#calls.run(subject, call, done, (bucket, settle) => {
       const terms = putTerms(request, this.#options.random);
       checkFileRules(this.#options.store.view, { path, attributes: terms.intent.attributes });
@@ -109,7 +109,7 @@ export class FileDispatcher {
     const { path } = request;
     const { deadlineMs, tracer } = call;
     checkFile(request);
-    const subject = { kind: "delete", bucket: request.bucket, path } as const;
+    const subject = { kind: "delete", bucket: request.bucket, path, mayHaveRun: request.mutation?.mayHaveRun } as const;
     return this.#calls.run(subject, call, done, (bucket, settle) => {
       checkFileRules(this.#options.store.view, request);
       const terms = deleteTerms(request, this.#options.random);
