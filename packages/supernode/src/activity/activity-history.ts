@@ -58,7 +58,10 @@ export class ActivityHistory {
   heard(node: NodeId, beat: { readonly load: Load | undefined; readonly activity: Activity | undefined }): void {
     const before = this.#heard.get(node);
     const activity = beat.activity && addActivity(before?.activity, boundedActivity(beat.activity));
-    this.#heard.set(node, { load: beat.load ?? before?.load, activity: activity ?? before?.activity });
+    // A stall in the first half of the second must not be hidden by a quiet second half.
+    const eventLoopDelayMs = Math.max(beat.load?.eventLoopDelayMs ?? 0, before?.load?.eventLoopDelayMs ?? 0);
+    const load = beat.load && { ...beat.load, eventLoopDelayMs };
+    this.#heard.set(node, { load: load ?? before?.load, activity: activity ?? before?.activity });
   }
 
   /** The last seconds, oldest first; without hot files, buckets, and the details of loads. */
