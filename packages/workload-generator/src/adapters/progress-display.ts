@@ -22,7 +22,7 @@ interface View {
  */
 export function showProgress(options: {
   config: WorkloadConfig;
-  progress: () => SessionProgress;
+  progress: () => SessionProgress & { readonly runId: string };
   clock: Clock;
 }): () => void {
   const { progress, clock } = options;
@@ -104,7 +104,7 @@ class LineView implements View {
   }
 }
 
-/** One object a line: `phase`, `done`, `failed`, `perSecond` and `elapsedMs`, the last three of the phase. */
+/** One object a line: `runId`, `phase`, `done`, `failed`, `perSecond` and `elapsedMs`, the last three of the phase. */
 class JsonView implements View {
   readonly #pace: Pace;
   readonly #progress: () => SessionProgress;

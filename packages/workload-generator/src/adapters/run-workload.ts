@@ -35,7 +35,7 @@ export function startWorkload(config: WorkloadConfig, version: string): Running 
     sessions: shares.map((share) => (config.processes === 1 ? localSession(share) : new ForkedSession(share))),
   });
   const page = config.metrics && openMetricsPage(config, workload, version);
-  const hideProgress = showProgress({ config, progress: () => workload.progress, clock });
+  const hideProgress = showProgress({ config, progress: () => ({ ...workload.progress, runId }), clock });
   let stopped = false;
   let settled = false;
 
