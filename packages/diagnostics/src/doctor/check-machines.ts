@@ -48,6 +48,9 @@ export function checkDisks({ disks }: Facts): readonly Judgement[] {
     if (failure) {
       // Nodes that do not answer at all are told of by another check.
       if (failure.code === "unavailable" || failure.code === "cancelled") return [];
+      if (failure.code === "permission_denied") {
+        return [warning(`the disk of node ${node} was not measured`, "use an access key with the right operate", node)];
+      }
       return [
         failure.code === "resource_exhausted"
           ? warning(`the disk of node ${node} was not measured: ${failure.message}`, "try again in a few seconds", node)
