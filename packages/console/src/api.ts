@@ -9,6 +9,11 @@
  * | `GET /api/stream` | | events of {@link StreamEvents} |
  * | `GET /api/cluster` | | {@link ClusterView} |
  * | `GET /api/layout` | | {@link LayoutView} |
+ * | `POST /api/layout/plan` | {@link LayoutRequest} | {@link PlanView} |
+ * | `POST /api/layout/change` | {@link LayoutRequest} | 204; 412 if the layout is no longer `baseLayout` |
+ * | `DELETE /api/layout/change` | | 204, and the change is stopping |
+ * | `POST /api/join` | | {@link JoinView} |
+ * | `POST /api/doctor` | `{ "disks": true }` also measures the disks | {@link DoctorReport} |
  * | `GET /api/buckets` | | {@link BucketList} |
  * | `POST /api/buckets` | {@link CreateBucketRequest} | 201 {@link BucketView} |
  * | `DELETE /api/buckets?bucket` | | 204 |
@@ -18,6 +23,9 @@
  * | `GET /api/files/content?bucket&path` | | the bytes, as an attachment; `Range` works |
  * | `PUT /api/files/content?bucket&path` | the bytes | 200 or 201 {@link StoredFile}; `If-None-Match: *`, `If-Match: "VERSION"` |
  * | `DELETE /api/files/content?bucket&path` | | {@link DeletedFile}; `If-Match: "VERSION"` |
+ * | `POST /api/files/delete` | {@link DeleteRequest} | {@link DeleteReport} |
+ * | `POST /api/files/archive` | {@link ArchiveRequest} | 201 {@link ArchiveTicket} |
+ * | `GET /api/files/archive?id` | | a ZIP file, as an attachment |
  * | `GET /api/events?before&kinds&severity&node&limit` | | {@link EventPage} |
  * | `GET /api/workload` | | {@link WorkloadView} |
  * | `POST /api/workload` | {@link WorkloadRequest} | 202 {@link WorkloadRun}; 409 while one runs |
@@ -117,7 +125,7 @@ export interface StreamEvents {
   hidden: readonly HiddenPart[];
 }
 
-/** A piece of history. A piece with `from: 0` begins it, and whatever the page had before is void. */
+/** A piece of history. A piece with `from: 0` begins it. */
 export interface History {
   /** Index of the first of these samples in all the history. */
   readonly from: number;
@@ -216,6 +224,81 @@ export interface ClusterView {
   readonly conditions: readonly Condition[];
   /** By id. */
   readonly nodes: readonly NodeView[];
+  /** What it all means for users of the cluster. An error only if the cluster as a whole fails them. */
+  readonly headline: Condition;
+  /** The same nodes, with those of one machine combined. */
+  readonly machines: readonly MachineView[];
+  /** The buckets in which some files cannot be read or written now. */
+  readonly outages: readonly BucketOutage[];
+}
+
+export interface BucketOutage {
+  readonly bucket: string;
+  /** Shares of its files, from 0 to 1. */
+  readonly unreadable: number;
+  readonly unwritable: number;
+  /** Follows the bucket's name: `can be read but not written`. */
+  readonly text: string;
+}
+
+/** One DataNode, or all that share a machine: sums of their figures, the worst of their states, the lowest of their ids. */
+export interface MachineView extends NodeView {
+  /** `Node 3`, or `Machine rack-7`. */
+  readonly name: string;
+  readonly members: readonly number[];
+  /** Partitions that it holds or is taking over. */
+  readonly partitions: number;
+  readonly isSlow: boolean;
+  /** Its state in one sentence. */
+  readonly summary: Condition;
+  /** Null: it has not been watched for long enough. */
+  readonly forecast: DiskForecast | null;
+}
+
+export interface DiskForecast {
+  /** Until it accepts no new content; null: its disk is not filling up. */
+  readonly fullInMs: number | null;
+  /** How far back the growth was measured. */
+  readonly observedMs: number;
+}
+
+/** Without nodes: gives new DataNodes their share, and evens out the others. */
+export interface LayoutRequest {
+  readonly nodes?: readonly number[];
+  readonly role?: NodeRole;
+  /** From the plan; required to apply it. */
+  readonly baseLayout?: number;
+}
+
+/** What `quorumfs layout plan` prints. */
+export interface PlanView {
+  readonly baseLayout: number;
+  readonly summary: readonly string[];
+  readonly columns: readonly string[];
+  readonly rows: readonly (readonly (string | number)[])[];
+  readonly warnings: readonly string[];
+}
+
+/** What a new DataNode needs in order to join. */
+export interface JoinView {
+  /** `host:port` of the SuperNodes, as the console reaches them. */
+  readonly endpoints: readonly string[];
+  /** Secret, and valid for an hour; null in a cluster without TLS. */
+  readonly token: string | null;
+}
+
+/** What `quorumfs doctor` prints. */
+export interface DoctorReport {
+  readonly summary: string;
+  readonly findings: readonly DoctorFinding[];
+}
+
+export interface DoctorFinding {
+  readonly check: string;
+  readonly level: "ok" | "warning" | "error";
+  readonly node?: number;
+  readonly message: string;
+  readonly advice?: string;
 }
 
 export type ConditionLevel = "good" | "info" | "warning" | "error";
@@ -436,6 +519,31 @@ export interface DeletedFile {
   readonly vote: VoteView;
 }
 
+export interface DeleteRequest {
+  readonly bucket: string;
+  /** At most 1,000. Each is deleted only if it still has this version. */
+  readonly files: readonly Pick<FileView, "path" | "version">[];
+}
+
+export interface DeleteReport {
+  /** Including files that were gone already. */
+  readonly deleted: number;
+  readonly failures: readonly { readonly path: string; readonly code: ApiErrorCode; readonly message: string }[];
+}
+
+export interface ArchiveRequest {
+  readonly bucket: string;
+  /** The folder that holds the selection. All names, also those in the archive, are relative to it. */
+  readonly prefix: string;
+  /** Those that end with a slash are folders. */
+  readonly names: readonly string[];
+}
+
+export interface ArchiveTicket {
+  /** Valid for one download with the same login. */
+  readonly id: string;
+}
+
 /** The vote on one file, now. */
 export interface Explanation {
   readonly bucket: string;
@@ -617,7 +725,7 @@ export interface WorkloadRun {
   readonly progress: WorkloadProgress;
   /** Null until it has any; also of stopped runs. */
   readonly result: WorkloadResult | null;
-  /** Why it failed. */
+  /** Why it failed, or why its files are still there. */
   readonly error: string | null;
 }
 

@@ -7,7 +7,9 @@ import { bucketRoutes } from "./routes/buckets.js";
 import { clusterRoutes } from "./routes/cluster.js";
 import { contentRoutes } from "./routes/content.js";
 import { fileRoutes } from "./routes/files.js";
+import { maintenanceRoutes } from "./routes/maintenance.js";
 import { metricsAnswers } from "./routes/metrics.js";
+import { selectionRoutes } from "./routes/selection.js";
 import { openRoutes, sessionRoutes } from "./routes/session.js";
 import { streamRoutes } from "./routes/stream.js";
 import { workloadRoutes } from "./routes/workload.js";
@@ -99,6 +101,8 @@ export async function startConsole(options: ConsoleOptions): Promise<Console> {
       ...bucketRoutes,
       ...fileRoutes,
       ...contentRoutes(),
+      ...selectionRoutes(options.random),
+      ...maintenanceRoutes(options),
       ...workloadRoutes,
     },
     openRoutes,

@@ -1,5 +1,6 @@
 import { type Clock, type Log, QuorumError, type Random } from "@quorumfs/core";
 import { Connection, type ConnectionOptions } from "./connection.js";
+import { NodeTrends } from "./health/node-trends.js";
 import { Hub } from "./live/hub.js";
 import { Upstream } from "./live/upstream.js";
 import { type WorkloadPlace, WorkloadRunner } from "./workload/workload-runner.js";
@@ -20,6 +21,7 @@ export interface ViewerOptions extends ConnectionOptions {
 export class Viewer {
   readonly connection: Connection;
   readonly hub: Hub;
+  readonly trends = new NodeTrends();
   readonly workload: WorkloadRunner;
   readonly #upstream: Upstream;
 
@@ -31,8 +33,16 @@ export class Viewer {
       onWatched: () => this.#upstream.start(),
       onUnwatched: () => void this.#upstream.stop(),
     });
-    this.#upstream = new Upstream({ connection: this.connection, hub: this.hub, clock, log, onRefused });
+    this.#upstream = new Upstream({
+      connection: this.connection,
+      hub: this.hub,
+      trends: this.trends,
+      clock,
+      log,
+      onRefused,
+    });
     this.workload = new WorkloadRunner({
+      connection: this.connection,
       endpoints,
       login,
       place: workloadPlace,

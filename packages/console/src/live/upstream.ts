@@ -1,7 +1,8 @@
-import { type ClusterStatus, type QuorumFs, toJson } from "@quorumfs/client";
-import { type CancelTimer, type Clock, type Log, QuorumError } from "@quorumfs/core";
+import { type ClusterStatus, type PartitionInfo, type QuorumFs, toJson } from "@quorumfs/client";
+import { type CancelTimer, type Clock, type Log, pause, QuorumError } from "@quorumfs/core";
 import type { ClusterView, EventView, HiddenPart } from "../api.js";
 import type { Connection } from "../connection.js";
+import type { NodeTrends } from "../health/node-trends.js";
 import { clusterView, unreachableView } from "../views/cluster-view.js";
 import { layoutView } from "../views/layout-view.js";
 import { liveSample } from "../views/live-sample.js";
@@ -22,6 +23,7 @@ export const eventsShown = 100;
 export interface UpstreamOptions {
   readonly connection: Connection;
   readonly hub: Hub;
+  readonly trends: NodeTrends;
   readonly clock: Clock;
   readonly log: Log;
   /** The cluster does not take the login any more. */
@@ -88,7 +90,7 @@ export class Upstream {
   }
 
   async #followActivity(client: QuorumFs, signal: AbortSignal): Promise<void> {
-    const { hub, clock } = this.#options;
+    const { hub, trends, clock } = this.#options;
     let past: ReturnType<typeof liveSample>[] = [];
     let cancel: CancelTimer | undefined;
     const flush = (): void => {
@@ -100,12 +102,14 @@ export class Upstream {
     try {
       for await (const sample of client.activity({ historySeconds, signal })) {
         this.#hide("activity", false);
+        const live = liveSample(sample);
+        trends.add(live);
         if (sample.isHistory) {
-          past.push(liveSample(sample));
+          past.push(live);
           cancel ??= clock.after(gatherMs, flush);
         } else {
           if (past.length > 0) flush();
-          hub.sample(liveSample(sample));
+          hub.sample(live);
         }
       }
     } finally {
@@ -129,12 +133,15 @@ export class Upstream {
   }
 
   async #followCluster(client: QuorumFs, signal: AbortSignal): Promise<void> {
-    const { hub, clock } = this.#options;
+    const { hub, trends, clock } = this.#options;
     const hidden = this.#hidden;
     let last: ClusterStatus | undefined;
+    let partitions: readonly PartitionInfo[] = [];
     while (!signal.aborted) {
       const status = await client.status({ timeoutMs: statusTimeoutMs, signal });
-      this.#seen = clusterView(status, clock.wallMs());
+      if (status.layout !== last?.layout)
+        partitions = await client.layout.partitions({ timeoutMs: statusTimeoutMs, signal });
+      this.#seen = clusterView({ status, partitions, trends, nowMs: clock.wallMs() });
       hub.publish("nodes", this.#seen);
       // Every partition is in it: only when it has changed, or is about to.
       const isSame = last?.layout === status.layout && last?.change === undefined && status.change === undefined;
@@ -174,18 +181,4 @@ export class Upstream {
     if (error.code === "permission_denied") onRefused();
     else hub.publish("nodes", unreachableView(this.#seen, error, clock.wallMs()));
   }
-}
-
-/** Ends early when the signal says so. */
-function pause(clock: Clock, ms: number, signal: AbortSignal): Promise<void> {
-  if (signal.aborted) return Promise.resolve();
-  return new Promise((resolve) => {
-    const done = (): void => {
-      cancel();
-      signal.removeEventListener("abort", done);
-      resolve();
-    };
-    const cancel = clock.after(ms, done);
-    signal.addEventListener("abort", done, { once: true });
-  });
 }

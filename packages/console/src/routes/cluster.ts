@@ -12,9 +12,10 @@ const kindsMax = 20;
 
 /** What the SuperNode tells of the cluster. */
 export const clusterRoutes: Routes = {
-  "GET /api/cluster": async ({ client, clock, signal }): Promise<ClusterView> => {
-    const status = await (await client()).status({ signal });
-    return clusterView(status, clock.wallMs());
+  "GET /api/cluster": async ({ client, viewer, clock, signal }): Promise<ClusterView> => {
+    const cluster = await client();
+    const [status, partitions] = await Promise.all([cluster.status({ signal }), cluster.layout.partitions({ signal })]);
+    return clusterView({ status, partitions, trends: viewer().trends, nowMs: clock.wallMs() });
   },
   "GET /api/layout": async ({ client, signal }): Promise<LayoutView> => layoutView(await client(), signal),
   "GET /api/events": async ({ client, query, signal }): Promise<EventPage> => {

@@ -34,7 +34,7 @@ export function contentRoutes(): Routes {
 }
 
 /** The next one is refused, since a browser that waits looks as if it hung. */
-function transfers(transfersMax: number): Semaphore {
+export function transfers(transfersMax: number): Semaphore {
   const message = `${transfersMax} transfers of this kind are already running; try again when one has ended`;
   return new Semaphore({ unitsMax: transfersMax, waitingMax: 0, refusal: { message, details: { retryAfterMs } } });
 }

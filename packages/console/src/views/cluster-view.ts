@@ -1,10 +1,21 @@
-import { type ClusterStatus, type NodeInfo, toJson } from "@quorumfs/client";
+import type { ClusterStatus, PartitionInfo } from "@quorumfs/client";
 import type { QuorumError } from "@quorumfs/core";
-import type { ClusterView, NodeLoad, NodeView } from "../api.js";
-import { conditionsOf, damagedOf } from "./conditions.js";
-import { sampledLoad } from "./live-sample.js";
+import type { ClusterView, Condition } from "../api.js";
+import { clusterConditions, machineSummary } from "../health/conditions.js";
+import { machinesOf } from "../health/machines.js";
+import type { NodeTrends } from "../health/node-trends.js";
+import { availabilityOf } from "../health/outages.js";
+import { nodeView } from "./node-view.js";
 
-export function clusterView(status: ClusterStatus, nowMs: number): ClusterView {
+export function clusterView(facts: {
+  readonly status: ClusterStatus;
+  readonly partitions: readonly PartitionInfo[];
+  readonly trends: NodeTrends;
+  readonly nowMs: number;
+}): ClusterView {
+  const { status, partitions, nowMs } = facts;
+  const machines = machinesOf(status.nodes, facts);
+  const availability = availabilityOf(status, partitions);
   return {
     atMs: nowMs,
     connected: true,
@@ -14,12 +25,14 @@ export function clusterView(status: ClusterStatus, nowMs: number): ClusterView {
     ready: status.ready,
     replicas: status.replicas,
     layout: status.layout ?? null,
-    conditions: conditionsOf(status),
+    ...clusterConditions(status, machines, availability),
     nodes: status.nodes.map(nodeView),
+    machines: machines.map((machine) => ({ ...machine.view, summary: machineSummary(machine) })),
+    outages: availability.outages,
   };
 }
 
-const neverSeen: Omit<ClusterView, "atMs" | "conditions"> = {
+const neverSeen: Omit<ClusterView, "atMs" | "conditions" | "headline"> = {
   connected: false,
   clusterId: null,
   version: null,
@@ -28,6 +41,8 @@ const neverSeen: Omit<ClusterView, "atMs" | "conditions"> = {
   replicas: 0,
   layout: null,
   nodes: [],
+  machines: [],
+  outages: [],
 };
 
 /** While the SuperNode does not answer: what was known last. */
@@ -35,37 +50,6 @@ export function unreachableView(last: ClusterView | undefined, error: QuorumErro
   const text =
     `The SuperNode does not answer, so this page shows older data. Files can still be read and written. ` +
     `(${error.message})`;
-  return { ...(last ?? neverSeen), atMs: nowMs, connected: false, conditions: [{ level: "error", text }] };
-}
-
-function nodeView(node: NodeInfo): NodeView {
-  const { id, address, zone, state, role, version, incarnation, load } = node;
-  return {
-    id,
-    address,
-    zone,
-    state,
-    stateSinceMs: node.stateSince.getTime(),
-    role,
-    version,
-    incarnation,
-    load: load ? nodeLoad(load, node.capacityBytes) : null,
-    sync: load?.sync ? toJson(load.sync) : null,
-  };
-}
-
-type Load = NonNullable<NodeInfo["load"]>;
-
-function nodeLoad(load: Load, capacityBytes: number): NodeLoad {
-  const { operationsPerSecond, full, records, chunks, chunkBytes, damage } = load;
-  return {
-    ...sampledLoad(load),
-    operationsPerSecond,
-    capacityBytes,
-    full,
-    records,
-    chunks,
-    chunkBytes,
-    damaged: damagedOf(damage),
-  };
+  const headline: Condition = { level: "error", text: "The SuperNode does not answer." };
+  return { ...(last ?? neverSeen), atMs: nowMs, connected: false, headline, conditions: [{ level: "error", text }] };
 }

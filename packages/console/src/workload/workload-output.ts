@@ -22,6 +22,12 @@ export function readProgress(line: string): Progress | undefined {
   };
 }
 
+/** The id in the paths of the run's files. */
+export function readRunId(line: string): string | undefined {
+  const runId = objectIn(line)?.["runId"];
+  return typeof runId === "string" && /^[0-9a-f]+$/.test(runId) ? runId : undefined;
+}
+
 const operationsDefault = 10_000;
 const filesDefault = 1_000;
 

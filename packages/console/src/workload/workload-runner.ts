@@ -2,7 +2,9 @@ import type { Login } from "@quorumfs/client";
 import type { CancelTimer, Clock, Log, Random } from "@quorumfs/core";
 import type { WorkloadProgress, WorkloadRequest, WorkloadRun, WorkloadState, WorkloadView } from "../api.js";
 import { startWorkloadProcess, type WorkloadEnd, type WorkloadProcess } from "../adapters/workload-process.js";
-import { progressView, readProgress, readResult } from "./workload-output.js";
+import type { Connection } from "../connection.js";
+import { deleteLeftovers } from "./leftovers.js";
+import { progressView, readProgress, readResult, readRunId } from "./workload-output.js";
 import { workloadArguments } from "./workload-request.js";
 
 const finishedMax = 10;
@@ -19,6 +21,7 @@ export interface WorkloadPlace {
 }
 
 export interface WorkloadRunnerOptions {
+  readonly connection: Connection;
   readonly endpoints: readonly string[];
   /** What the generator logs in with. */
   readonly login: Login | false;
@@ -33,6 +36,8 @@ interface Current {
   run: WorkloadRun;
   readonly process: WorkloadProcess;
   cancelKill: CancelTimer | undefined;
+  /** The generator's own id of the run, once it has reported any progress. */
+  runId?: string | undefined;
 }
 
 /** Runs the workload generator, once at a time, and remembers the last results. */
@@ -42,6 +47,9 @@ export class WorkloadRunner {
   #finished: readonly WorkloadRun[] = [];
   #count = 0;
   #closed = false;
+  /** Resolves when the last run has ended and its files are deleted. */
+  #settled = Promise.resolve();
+  readonly #cleanUp = new AbortController();
 
   constructor(options: WorkloadRunnerOptions) {
     this.#options = options;
@@ -72,7 +80,7 @@ export class WorkloadRunner {
     const current: Current = { run, process, cancelKill: undefined };
     this.#current = current;
     log.info("console.workload-started", { run: run.id, mode: request.mode });
-    void process.ended.then((end) => this.#onEnd(current, end));
+    this.#settled = process.ended.then((end) => this.#onEnd(current, end));
     this.#tell();
     return run;
   }
@@ -94,6 +102,7 @@ export class WorkloadRunner {
 
   #onProgress(line: string): void {
     const current = this.#current;
+    if (current) current.runId ??= readRunId(line);
     const progress = readProgress(line);
     if (!current || !progress || current.run.state === "stopping") return;
     const view = progressView(current.run.request, progress);
@@ -101,13 +110,17 @@ export class WorkloadRunner {
     this.#update(current, { state: isOver ? "checking" : progress.phase, progress: view });
   }
 
-  #onEnd(current: Current, end: WorkloadEnd): void {
-    current.cancelKill?.();
+  async #onEnd(current: Current, end: WorkloadEnd): Promise<void> {
     const { clock, log } = this.#options;
     const result = readResult(end.output) ?? null;
     const state = stateAt(current.run.state, end, result !== null);
+    // After a violation, the files are evidence.
+    const leftovers = state === "stopped" && result?.linearizable !== false ? await this.#deleteFiles(current) : null;
+    current.cancelKill?.();
     const error =
-      state === "failed" ? (end.lastLine ?? `the workload generator exited with code ${end.code ?? "none"}`) : null;
+      state === "failed"
+        ? (end.lastLine ?? `the workload generator exited with code ${end.code ?? "none"}`)
+        : leftovers;
     const run: WorkloadRun = {
       ...current.run,
       state,
@@ -120,6 +133,11 @@ export class WorkloadRunner {
     this.#finished = [run, ...this.#finished].slice(0, finishedMax);
     log.info("console.workload-ended", { run: run.id, state, error });
     this.#tell();
+  }
+
+  async #deleteFiles({ run, runId }: Current): Promise<string | null> {
+    if (runId === undefined) return null;
+    return deleteLeftovers(this.#options.connection, { ...run.request, runId }, this.#cleanUp.signal);
   }
 
   #update(current: Current, change: Partial<WorkloadRun>): void {
@@ -137,7 +155,10 @@ export class WorkloadRunner {
     const current = this.#current;
     if (!current) return;
     this.#endWithin(current, closeGraceMs);
-    await current.process.ended;
+    this.#update(current, { state: "stopping" });
+    const cancel = this.#options.clock.after(closeGraceMs, () => this.#cleanUp.abort());
+    await this.#settled;
+    cancel();
   }
 }
 

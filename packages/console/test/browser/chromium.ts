@@ -24,7 +24,10 @@ export function launchChromium(): Promise<Browser> {
     );
   }
   // Chromium's sandbox refuses root, and containers often lack what it needs; only our own page is opened.
-  return chromium.launch({ executablePath, args: ["--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage"] });
+  return chromium.launch({
+    executablePath,
+    args: ["--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--disable-quic"],
+  });
 }
 
 function onPath(): string | undefined {

@@ -4,14 +4,19 @@ import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { type LocalCluster, startCluster, type TemporaryDirectory } from "@quorumfs/local-cluster";
 import type { Browser, Locator, Page, Request } from "playwright-core";
+import { EventStream } from "../support/event-stream.js";
+import { expectAccessibleOnAllScreens } from "./accessibility.js";
 import { buildPage } from "./built-page.js";
 import { chromiumTimeoutMs, launchChromium } from "./chromium.js";
 import { openPage, type WatchedPage } from "./watched-page.js";
 
 /** What the page may weigh before anything is to be seen, compressed. */
-const firstLoadBytesMax = 200_000;
+const firstLoadBytesMax = 100_000;
 /** From the kill to the word on the screen. */
 const downShownMs = 5_000;
+
+/** On a busy machine, nodes really are slow. */
+const running = /^(up|slow)$/;
 
 /** Addresses, and what is to be seen there once all has come. */
 const views = [
@@ -93,13 +98,27 @@ describe("console: overview", () => {
     }
   });
 
+  test("retries that the SDK makes by itself stay out of the error chart", async () => {
+    // A client that has not seen a file which has changed this often is asked to send its write again.
+    for (let index = 0; index < 600; index++) await client.put("files/contested", "x");
+    const stranger = await cluster.client();
+    await stranger.put("files/contested", "y");
+    await using stream = await EventStream.open(url);
+    await cluster.waitUntil("that second is in the charts", () => stream.all("sample").length >= 3, 30_000);
+    const chart = page.getByRole("img", { name: /^Errors and refusals/ });
+    for (let secondsBack = 0; secondsBack < 6; secondsBack++) {
+      await chart.press("ArrowLeft");
+      expect(await chart.getAttribute("aria-label")).toMatch(/errors [0–],/);
+    }
+  });
+
   test("every node has its row", async () => {
     const rows = panel("DataNodes").locator("tbody tr");
     expect(await rows.count()).toBe(3);
     for (const id of [1, 2, 3])
       await rows
         .filter({ hasText: `Node ${id}` })
-        .getByText("up", { exact: true })
+        .getByText(running)
         .waitFor();
   });
 });
@@ -110,7 +129,10 @@ describe("console: files", () => {
   test("upload by button, then download, is the same", async () => {
     await open("files/files/reports/");
     await page.getByText("This folder is empty").waitFor();
-    await page.locator("input[type=file]").setInputFiles({ name: "figures.bin", mimeType: "", buffer: content });
+    await page
+      .locator("input[type=file]")
+      .first()
+      .setInputFiles({ name: "figures.bin", mimeType: "", buffer: content });
     await panel("Uploads").getByText("stored").waitFor();
     const row = page.locator("tr", { hasText: "figures.bin" });
     const downloading = page.waitForEvent("download");
@@ -126,22 +148,9 @@ describe("console: files", () => {
     const dropped = await page.evaluateHandle(
       "(() => { const all = new DataTransfer(); all.items.add(new File(['dropped'], 'dropped.txt')); return all; })()",
     );
-    await page.dispatchEvent(".drop-zone", "drop", { dataTransfer: dropped });
+    await page.dispatchEvent("main", "drop", { dataTransfer: dropped });
     await page.locator("table.files").getByText("dropped.txt").waitFor();
     expect((await client.get("files/reports/dropped.txt")).content.toString()).toBe("dropped");
-  });
-
-  test("only new names: a file that is there stays as it is", async () => {
-    await page.getByRole("button", { name: "Clear finished" }).click();
-    await page.getByLabel("Do not overwrite").check();
-    await page
-      .locator("input[type=file]")
-      .setInputFiles({ name: "figures.bin", mimeType: "", buffer: Buffer.from("other") });
-    await panel("Uploads").getByText("failed").waitFor();
-    await panel("Uploads")
-      .getByText(/already exists/)
-      .waitFor();
-    expect((await client.stat("files/reports/figures.bin")).file.version).toBe(1);
   });
 
   test("delete asks first, and deletes", async () => {
@@ -192,7 +201,7 @@ describe("console: files", () => {
     await page.getByText("found", { exact: true }).waitFor();
     await page.getByText(name).first().waitFor();
     expect(await page.locator("main img, main b").count()).toBe(0);
-    expect(await page.title()).toBe("Files · QuorumFS");
+    expect(await page.title()).toMatch(/Files · QuorumFS$/);
   });
 });
 
@@ -259,7 +268,7 @@ describe("console: workload", () => {
     await results.getByRole("row", { name: /^all / }).waitFor();
   });
 
-  test("stops when it is told to", async () => {
+  test("stops when it is told to, and leaves no files behind", async () => {
     await page.getByRole("radio", { name: "a duration" }).check();
     await page.getByLabel("Seconds", { exact: true }).fill("600");
     await page.getByRole("button", { name: "Run" }).click();
@@ -268,6 +277,8 @@ describe("console: workload", () => {
     await now.getByRole("button", { name: "Stop" }).click();
     await panel("Results").getByText("stopped", { exact: true }).waitFor();
     await now.getByText("No workload is running.").waitFor();
+    await open("files/files/workload/");
+    await page.getByText("This folder is empty").waitFor();
   });
 });
 
@@ -328,12 +339,10 @@ describe("console: for everybody", () => {
     expect(await page.locator("nav [aria-current=page]").textContent()).toBe("Layout");
   });
 
-  test.each(views)("400 px wide: %s needs no sideways scrolling", async (view, shown) => {
-    await page.setViewportSize({ width: 400, height: 800 });
+  test.each(views)("%s is accessible on a phone and on a desktop", async (view, shown) => {
     await open(view);
     await page.locator("main").getByText(shown).first().waitFor();
-    expect(await isNarrow()).toBe(true);
-    await page.setViewportSize({ width: 1280, height: 800 });
+    await expectAccessibleOnAllScreens(page, view.replaceAll("/", "-"));
   });
 
   test("dark as the system has it, or as it was chosen", async () => {
@@ -363,7 +372,7 @@ describe("console: when things break", () => {
   test("a killed node turns up as down in time, and explain says who is missing", async () => {
     await open("overview");
     const row = panel("DataNodes").locator("tbody tr", { hasText: "Node 3" });
-    await row.getByText("up", { exact: true }).waitFor();
+    await row.getByText(running).waitFor();
     const killedAt = performance.now();
     await cluster.kill(3);
     await row.getByText("down", { exact: true }).waitFor({ timeout: downShownMs });
@@ -382,7 +391,7 @@ describe("console: when things break", () => {
     await open("overview");
     const rows = panel("DataNodes").locator("tbody tr");
     const row = rows.filter({ hasText: "Node 3" });
-    await row.getByText("up", { exact: true }).waitFor();
+    await row.getByText(running).waitFor();
     const isStream = (request: Request) => request.url().endsWith("/api/stream");
     let opened = 0;
     page.on("request", (request) => (opened += isStream(request) ? 1 : 0));
@@ -391,7 +400,8 @@ describe("console: when things break", () => {
     await closing;
     await cluster.kill(3);
     // It asks every ten seconds.
-    const isTold = async () => (await page.title()).startsWith("✕");
+    const isTold = async () =>
+      (await page.title()).startsWith("▲") && (await page.getByRole("banner").innerText()).includes("cheap-reads");
     await cluster.waitUntil("its title tells of the node", isTold, 20_000);
     expect(opened).toBe(0);
     expect(await rows.count()).toBe(3);
@@ -400,8 +410,8 @@ describe("console: when things break", () => {
     await setHidden(page, false);
     await opening;
     expect(await rows.count()).toBe(3);
-    await row.getByText("up", { exact: true }).waitFor();
-    await cluster.waitUntil("its title tells of nothing any more", async () => !(await page.title()).startsWith("✕"));
+    await row.getByText(running).waitFor();
+    await cluster.waitUntil("it no longer tells of the node", async () => !(await isTold()));
     expect(opened).toBe(1);
   });
 

@@ -3,6 +3,7 @@ import type { KeyPair } from "@quorumfs/core";
 import type { Browser, Page } from "playwright-core";
 import { buildOnce, buildTimeoutMs } from "../../../local-cluster/test/processes/built.js";
 import { type SecureCluster, startSecureCluster } from "../support/secure-cluster.js";
+import { expectAccessibleOnAllScreens } from "./accessibility.js";
 import { chromiumTimeoutMs, launchChromium } from "./chromium.js";
 import { openPage } from "./watched-page.js";
 
@@ -35,6 +36,7 @@ test("with an access key over TLS: sees what it may, is told what it may not, an
   await page.goto(`${cluster.url.replace("http:", "https:")}/#/overview`);
   await logIn(page, { ...ci, secretKey: "another-secret" });
   await page.getByText(/secret is wrong/).waitFor();
+  await expectAccessibleOnAllScreens(page, "login");
   await logIn(page, ci);
   await page.getByText("1 of 1").waitFor();
   await page
@@ -59,6 +61,32 @@ test("with an access key over TLS: sees what it may, is told what it may not, an
   await page.getByRole("link", { name: "Overview" }).click();
   await page.getByRole("heading", { name: "Activity" }).waitFor();
   expect(problems).toEqual([]);
+  await page.close();
+});
+
+test("a key that may only look cannot delete, download or change the cluster, and is told so", async () => {
+  await cluster.admin.put("builds/logs/one", "1");
+  const { page } = await openPage(browser);
+  await page.goto(`${cluster.url}/#/files/builds/`);
+  await logIn(page, await cluster.keyFor("onlooker", "list:builds", "observe:*"));
+  const dialog = page.getByRole("dialog");
+  await page.getByRole("button", { name: "Download logs/" }).click();
+  await page.getByText(/^Could not download/).waitFor();
+  await page.getByRole("button", { name: "Delete logs/" }).click();
+  await dialog.getByRole("button", { name: "Delete" }).click();
+  await page.getByText(/^Deleted 0 of 1 file/).waitFor();
+  expect((await cluster.admin.stat("builds/logs/one")).file.size).toBe(1);
+  await page.getByRole("link", { name: "Nodes" }).click();
+  await page.getByRole("button", { name: "Run checks" }).click();
+  await page.getByText("use an access key with the right operate").waitFor();
+  await page.getByRole("button", { name: "Add a node" }).click();
+  await dialog.getByRole("alert").getByText("operate").waitFor();
+
+  await page.context().clearCookies();
+  await page.reload();
+  await logIn(page, cluster.adminKey);
+  await page.getByRole("button", { name: "Add a node" }).click();
+  await dialog.getByText(/^quorumfs-datanode --join qfs1-\S+@127/).waitFor();
   await page.close();
 });
 

@@ -2,17 +2,25 @@
 import type {
   About,
   ApiError,
+  ArchiveRequest,
+  ArchiveTicket,
   BucketList,
   BucketView,
   ClusterView,
   CreateBucketRequest,
   DeletedFile,
+  DeleteReport,
+  DeleteRequest,
+  DoctorReport,
   EventPage,
   Explanation,
   FilePage,
   FileStat,
+  JoinView,
   KeyLoginRequest,
+  LayoutRequest,
   LoginRequest,
+  PlanView,
   StoredFile,
   WorkloadRequest,
   WorkloadRun,
@@ -45,6 +53,11 @@ export function describeError(error: unknown): string {
   return `${error.message} (${nodes.map(({ node, reason }) => `node ${node}: ${reason}`).join("; ")})`;
 }
 
+/** Whether the same request may succeed later, when the server or the cluster is back. */
+export function isTransient(error: unknown): boolean {
+  return error instanceof RequestError && [0, 429, 502, 503, 504].includes(error.status);
+}
+
 type Query = Readonly<Record<string, string | number | undefined>>;
 
 export function apiUrl(path: string, query: Query = {}): string {
@@ -62,13 +75,28 @@ export const api = {
   buckets: (signal?: AbortSignal) => get<BucketList>("buckets", {}, signal),
   createBucket: (request: CreateBucketRequest) => send<BucketView>("POST", "buckets", {}, request),
   deleteBucket: (bucket: string) => send<undefined>("DELETE", "buckets", { bucket }),
-  files: (query: { bucket: string; prefix?: string; after?: string; limit?: number }, signal?: AbortSignal) =>
-    get<FilePage>("files", { ...query, delimiter: "/" }, signal),
+  files: (
+    query: { bucket: string; prefix?: string; after?: string; limit?: number; delimiter?: string },
+    signal?: AbortSignal,
+  ) => get<FilePage>("files", query, signal),
   stat: (file: FileName, signal?: AbortSignal) => get<FileStat>("files/stat", file, signal),
   explain: (file: FileName, signal?: AbortSignal) => get<Explanation>("files/explain", file, signal),
   deleteFile: (file: FileName, version?: number) =>
     send<DeletedFile>("DELETE", "files/content", file, undefined, version && { "If-Match": `"${version}"` }),
   contentUrl: (file: FileName) => apiUrl("files/content", file),
+  /** The first bytes of a file that is not empty. */
+  head: async (file: FileName, bytes: number, signal: AbortSignal) =>
+    (
+      await respond(apiUrl("files/content", file), { headers: { Range: `bytes=0-${bytes - 1}` }, signal })
+    ).arrayBuffer(),
+  deleteFiles: (request: DeleteRequest) => send<DeleteReport>("POST", "files/delete", {}, request),
+  archiveUrl: async (request: ArchiveRequest) =>
+    apiUrl("files/archive", { ...(await send<ArchiveTicket>("POST", "files/archive", {}, request)) }),
+  plan: (request: LayoutRequest) => send<PlanView>("POST", "layout/plan", {}, request),
+  changeLayout: (request: LayoutRequest) => send<undefined>("POST", "layout/change", {}, request),
+  stopLayoutChange: () => send<undefined>("DELETE", "layout/change"),
+  join: () => send<JoinView>("POST", "join"),
+  doctor: (disks: boolean) => send<DoctorReport>("POST", "doctor", {}, { disks }),
   events: (query: { before?: number; kinds?: string; severity?: string; limit?: number }, signal?: AbortSignal) =>
     get<EventPage>("events", query, signal),
   startWorkload: (request: WorkloadRequest) => send<WorkloadRun>("POST", "workload", {}, request),
@@ -97,13 +125,16 @@ function send<T>(
 }
 
 async function request<T>(url: string, init: RequestInit): Promise<T> {
+  return parse<T>(await (await respond(url, init)).text());
+}
+
+async function respond(url: string, init: RequestInit): Promise<Response> {
   const response = await fetch(url, { ...init, cache: "no-store" }).catch((error: unknown) => {
     if (error instanceof DOMException && error.name === "AbortError") throw error;
     throw new RequestError(0, undefined);
   });
-  const text = await response.text();
-  if (!response.ok) throw failure(response.status, text);
-  return parse<T>(text);
+  if (!response.ok) throw failure(response.status, await response.text());
+  return response;
 }
 
 /** Also notes that a login is needed. */
@@ -121,11 +152,6 @@ function parse<T>(text: string): T {
   }
 }
 
-export interface Upload {
-  readonly stored: Promise<StoredFile>;
-  abort(): void;
-}
-
 /**
  * Sends a file. By XMLHttpRequest, which alone tells how far an upload is and takes the file from the disk piece by piece.
  *
@@ -135,8 +161,10 @@ export function uploadFile(options: {
   file: FileName;
   content: Blob;
   ifAbsent: boolean;
+  signal: AbortSignal;
   onProgress: (sentBytes: number) => void;
-}): Upload {
+}): Promise<StoredFile> {
+  options.signal.throwIfAborted();
   const transfer = new XMLHttpRequest();
   transfer.open("PUT", api.contentUrl(options.file));
   for (const [name, value] of Object.entries(ownHeader)) transfer.setRequestHeader(name, value);
@@ -152,5 +180,6 @@ export function uploadFile(options: {
     transfer.addEventListener("abort", () => reject(new DOMException("cancelled", "AbortError")));
   });
   transfer.send(options.content);
-  return { stored, abort: () => transfer.abort() };
+  options.signal.addEventListener("abort", () => transfer.abort());
+  return stored;
 }

@@ -1,7 +1,7 @@
 /** Which view the address names: `#/files/photos/2026/` is the view `files` at `photos/2026/`. */
 import { signal } from "./ui/reactive.js";
 
-export const viewNames = ["overview", "layout", "files", "buckets", "workload", "events"] as const;
+export const viewNames = ["overview", "layout", "nodes", "files", "buckets", "workload", "events"] as const;
 export type ViewName = (typeof viewNames)[number];
 
 export interface Route {
@@ -18,6 +18,8 @@ export const route = signal<Route>(parseRoute(location.hash));
 
 /** Follows the address. */
 export function startRouter(): void {
+  // Folders restore their own position once their rows are there.
+  history.scrollRestoration = "manual";
   addEventListener("hashchange", () => route.set(parseRoute(location.hash)));
 }
 

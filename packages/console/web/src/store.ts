@@ -27,11 +27,16 @@ export const samples = signal<readonly LiveSample[]>([]);
 /** The last one, with its buckets and hot files. */
 export const latest = signal<LiveSample | undefined>(undefined);
 
-export function addSamples(added: readonly LiveSample[]): void {
-  const known = samples.peek();
-  const lastMs = known.at(-1)?.atMs ?? 0;
-  const fresh = added.filter(({ atMs }) => atMs > lastMs);
-  if (fresh.length > 0) samples.set([...known, ...fresh].slice(-historySeconds));
+/** Keeps what the page already has: a SuperNode that was restarted may know less. */
+export function addHistory(added: readonly LiveSample[]): void {
+  const byTime = new Map([...samples.peek(), ...added].map((sample) => [sample.atMs, sample]));
+  samples.set([...byTime.values()].sort((a, b) => a.atMs - b.atMs).slice(-historySeconds));
+}
+
+/** Drops any later samples, which are from before the clock was set back. */
+export function addSample(sample: LiveSample): void {
+  samples.set([...samples.peek().filter(({ atMs }) => atMs < sample.atMs), sample].slice(-historySeconds));
+  latest.set(sample);
 }
 
 export function addEvents(added: readonly EventView[]): void {

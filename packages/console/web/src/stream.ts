@@ -10,14 +10,13 @@ import { api, loginNeeded } from "./api.js";
 import {
   about,
   addEvents,
-  addSamples,
+  addHistory,
+  addSample,
   cluster,
   connection,
   heardAtMs,
   hidden,
-  latest,
   layout,
-  samples,
   workload,
 } from "./store.js";
 import { batch } from "./ui/reactive.js";
@@ -33,14 +32,8 @@ const glanceEveryMs = 10_000;
 type Handlers = { readonly [K in keyof StreamEvents]: (data: StreamEvents[K]) => void };
 
 const handlers: Handlers = {
-  history({ from, samples: piece }) {
-    if (from === 0) samples.set([]);
-    addSamples(piece);
-  },
-  sample(sample) {
-    addSamples([sample]);
-    latest.set(sample);
-  },
+  history: (piece) => addHistory(piece.samples),
+  sample: addSample,
   events: (page) => addEvents(page.events),
   nodes: (view) => cluster.set(view),
   layout: (view) => layout.set(view),

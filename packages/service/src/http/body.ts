@@ -2,7 +2,7 @@ import type { IncomingMessage } from "node:http";
 import { type Clock, invalidArgument } from "@quorumfs/core";
 import { Refusal } from "./refusal.js";
 
-/** The longest that is asked for is a token of 1 KiB, or a bucket's name and figures. */
+/** Enough for a token of 1 KiB, or a bucket's name and figures. */
 const jsonBytesMax = 16 * 1024;
 const jsonWithinMs = 10_000;
 
@@ -11,7 +11,7 @@ const jsonWithinMs = 10_000;
  *
  * @throws QuorumError `invalid_argument`
  */
-export async function readJson(request: IncomingMessage, clock: Clock): Promise<unknown> {
+export async function readJson(request: IncomingMessage, clock: Clock, bytesMax = jsonBytesMax): Promise<unknown> {
   const type = request.headers["content-type"] ?? "";
   if (!/^application\/json\s*(;|$)/i.test(type)) {
     throw new Refusal(415, "invalid_argument", "the body must be JSON, with Content-Type: application/json");
@@ -22,8 +22,7 @@ export async function readJson(request: IncomingMessage, clock: Clock): Promise<
   try {
     for await (const piece of piecesOf(request)) {
       bytes += piece.length;
-      if (bytes > jsonBytesMax)
-        throw new Refusal(413, "invalid_argument", `the body is larger than ${jsonBytesMax} bytes`);
+      if (bytes > bytesMax) throw new Refusal(413, "invalid_argument", `the body is larger than ${bytesMax} bytes`);
       pieces.push(piece);
     }
   } finally {
@@ -78,6 +77,13 @@ export class Fields {
     const value = this.#values.get(name);
     if (value === undefined || typeof value === "boolean") return value;
     throw invalidArgument(`${name} must be true or false`);
+  }
+
+  /** The items still have to be checked. A list that is missing is empty. */
+  list(name: string, lengthMax: number): readonly unknown[] {
+    const value = this.#values.get(name) ?? [];
+    if (Array.isArray(value) && value.length <= lengthMax) return value;
+    throw invalidArgument(`${name} must be a list of at most ${lengthMax} items`);
   }
 
   oneOf<Choice extends string>(name: string, choices: readonly Choice[]): Choice | undefined {

@@ -64,7 +64,9 @@ export function timeChart(options: ChartOptions): HTMLElement {
     tabindex: 0,
     "aria-label": () => `${title}: ${lines.map(({ label }, line) => `${label} ${figure(line)}`).join(", ")}`,
     onkeydown: (event) => {
-      const step = { ArrowLeft: -1, ArrowRight: 1, PageUp: -30, PageDown: 30 }[event.key];
+      const step = { ArrowLeft: -1, ArrowRight: 1, PageUp: -30, PageDown: 30, Home: -Infinity, End: Infinity }[
+        event.key
+      ];
       if (step === undefined) return;
       event.preventDefault();
       pointAt(Math.max(0, Math.min(data.peek()[0].length - 1, (pointed.peek() ?? data.peek()[0].length) + step)));

@@ -99,3 +99,19 @@ export function enumerate(items: readonly (string | number)[]): string {
   if (items.length <= 1) return items.join("");
   return `${items.slice(0, -1).join(", ")} and ${String(items.at(-1))}`;
 }
+
+/** For estimates, which do not deserve more digits: 40 minutes, 5 hours, 12 days, 7 months. */
+export function formatRoughly(ms: number): string {
+  const units = [
+    ["month", 30 * 86_400_000],
+    ["day", 86_400_000],
+    ["hour", 3_600_000],
+    ["minute", 60_000],
+  ] as const;
+  const [name, unitMs] = units.find(([, length]) => ms >= 2 * length) ?? ["second", 1000];
+  return plural(Math.max(1, Math.round(ms / unitMs)), name);
+}
+
+export function capitalized(text: string): string {
+  return text.charAt(0).toUpperCase() + text.slice(1);
+}

@@ -4,6 +4,7 @@ import { svg } from "./h.js";
 const strokes = {
   overview: "M3 16V9m4.7 7V4m4.6 12v-5m4.7 5V7",
   layout: "M3 3h6v6H3zM11 3h6v6h-6zM3 11h6v6H3zM11 11h6v6h-6z",
+  nodes: "M3 3.5h14v5.5H3zM3 11h14v5.5H3zM6 6.25h.01M6 13.75h.01",
   files: "M3 16V4h5l2 2.5h7V16z",
   buckets: "M3.5 5.5c0-3 13-3 13 0s-13 3-13 0l1.5 10c.2 2 9.8 2 10 0l1.5-10",
   workload: "M10 16.5a6.5 6.5 0 1 1 6.3-5M10 10l4.5-4",

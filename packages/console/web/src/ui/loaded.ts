@@ -1,5 +1,5 @@
 /** Something asked of the server: being asked, there, or failed. Asking again leaves the old answer until the new one is there. */
-import { describeError } from "../api.js";
+import { retriedFailure } from "./failure.js";
 import { onEnd, signal } from "./reactive.js";
 
 export interface Loaded<T> {
@@ -14,12 +14,12 @@ export interface Loaded<T> {
 /** @param ask is given up when the surrounding scope ends */
 export function loaded<T>(ask: (abort: AbortSignal) => Promise<T>): Loaded<T> {
   const value = signal<T | undefined>(undefined);
-  const fault = signal("");
+  const failure = retriedFailure(() => result.load());
   let current: AbortController | undefined;
   onEnd(() => current?.abort());
-  return {
+  const result: Loaded<T> = {
     value: () => value.get(),
-    fault: () => fault.get(),
+    fault: failure.text,
     set: (next) => value.set(next),
     load() {
       current?.abort();
@@ -28,14 +28,15 @@ export function loaded<T>(ask: (abort: AbortSignal) => Promise<T>): Loaded<T> {
       ask(mine.signal).then(
         (answer) => {
           if (mine.signal.aborted) return;
-          fault.set("");
+          failure.set(undefined);
           value.set(answer);
         },
         (error: unknown) => {
           if (mine.signal.aborted) return;
-          fault.set(describeError(error));
+          failure.set(error);
         },
       );
     },
   };
+  return result;
 }

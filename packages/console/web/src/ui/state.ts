@@ -1,6 +1,6 @@
 /** States and severities: always a shape and a word, the colour only says it again. */
 import type { ConditionLevel, NodeState, Severity } from "../../../src/api.js";
-import { h, svg } from "./h.js";
+import { type Child, h, svg } from "./h.js";
 
 export type Tone = "good" | "info" | "warning" | "error";
 
@@ -41,6 +41,10 @@ function shapeOf(tone: Tone): SVGElement {
 
 export function stateBadge(look: StateLook): HTMLSpanElement {
   return h("span", { class: `state tone-${look.tone}` }, shape(look.tone), look.word);
+}
+
+export function note(tone: Tone, ...text: readonly Child[]): HTMLElement {
+  return h("p", { class: `note tone-${tone}` }, shape(tone), h("span", {}, text));
 }
 
 const severityTones: Readonly<Record<Severity, Tone>> = { info: "info", warning: "warning", error: "error" };

@@ -3,6 +3,7 @@ import type { EventPage, EventView, Severity } from "../../../src/api.js";
 import { api, describeError } from "../api.js";
 import { connection, events } from "../store.js";
 import { each, slot } from "../ui/dynamic.js";
+import { faultNote } from "../ui/failure.js";
 import { formatCount, formatTime } from "../ui/format.js";
 import { h } from "../ui/h.js";
 import { unlessHidden } from "../ui/hidden-note.js";
@@ -80,11 +81,7 @@ function eventPanel(): HTMLElement {
       h("label", { class: "check small", for: "event-kind" }, "About"),
       select,
     ),
-    slot(() =>
-      page.fault() === ""
-        ? undefined
-        : h("p", { class: "note tone-error", role: "alert" }, shape("error"), page.fault()),
-    ),
+    faultNote(page.fault),
     h("div", { class: "heard", role: "log", "aria-live": "polite" }, () => newestWords(shown()[0])),
     each({
       parent: h("ol", { class: "events" }),

@@ -2,6 +2,7 @@
 import { route } from "../router.js";
 import { slot } from "../ui/dynamic.js";
 import { h } from "../ui/h.js";
+import { untracked } from "../ui/reactive.js";
 import { bucketChoice } from "./files/bucket-choice.js";
 import { filePage } from "./files/file-page.js";
 import { folderPage } from "./files/folder.js";
@@ -16,7 +17,7 @@ export function filesView(): HTMLElement {
       const [bucket, ...path] = segments;
       if (bucket === undefined || bucket === "") return bucketChoice();
       return path.length === 0 || (path.at(-1) === "" && !isFile)
-        ? folderPage({ bucket, prefix: path.join("/") })
+        ? untracked(() => folderPage({ bucket, prefix: path.join("/") }))
         : filePage({ bucket, path: path.join("/") });
     }),
   );

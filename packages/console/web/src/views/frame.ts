@@ -5,21 +5,24 @@ import { linkTo, route, type ViewName, viewNames } from "../router.js";
 import { about, cluster, connection, heardAtMs } from "../store.js";
 import { slot } from "../ui/dynamic.js";
 import { formatClock } from "../ui/format.js";
-import { h, svg } from "../ui/h.js";
+import { type Child, h, svg } from "../ui/h.js";
 import { icon } from "../ui/icons.js";
-import { computed, effect } from "../ui/reactive.js";
+import { computed, effect, onEnd } from "../ui/reactive.js";
 import { levelTone, shape } from "../ui/state.js";
 import { themeToggle } from "../ui/theme.js";
 import { bucketsView } from "./buckets.js";
 import { eventsView } from "./events.js";
 import { filesView } from "./files.js";
 import { layoutView } from "./layout.js";
+import { nodesView } from "./nodes.js";
 import { overviewView } from "./overview.js";
+import { uploadTray } from "./uploads/tray.js";
 import { workloadView } from "./workload.js";
 
 const titles: Readonly<Record<ViewName, string>> = {
   overview: "Overview",
   layout: "Layout",
+  nodes: "Nodes",
   files: "Files",
   buckets: "Buckets",
   workload: "Workload",
@@ -32,6 +35,7 @@ const titleSigns: Readonly<Record<ConditionLevel, string>> = { good: "", info: "
 const builders: Readonly<Record<ViewName, () => HTMLElement>> = {
   overview: overviewView,
   layout: layoutView,
+  nodes: nodesView,
   files: filesView,
   buckets: bucketsView,
   workload: workloadView,
@@ -43,16 +47,19 @@ export function appFrame(): HTMLElement {
   const isLost = computed(() => connection.get() === "lost" || cluster.get()?.connected === false);
   const main = h("main", { class: "main", id: "main", tabindex: -1 });
   main.append(slot(() => builders[view.get()]()));
-  const level = computed(() => cluster.get()?.conditions[0]?.level);
+  const level = computed(() => cluster.get()?.headline.level);
   effect(() => {
     document.title = `${titleSigns[level.get() ?? "good"]}${titles[view.get()]} · QuorumFS`;
   });
+  const toTheTop = (): void => {
+    main.focus({ preventScroll: true });
+    scrollTo(0, 0);
+  };
   let first = true;
   effect(() => {
-    view.get();
+    route.get();
     // A new view is read from its beginning; the first one leaves the focus where browsers put it.
-    if (!first) main.focus({ preventScroll: true });
-    if (!first) scrollTo(0, 0);
+    if (!first) queueMicrotask(toTheTop);
     first = false;
   });
   return h(
@@ -71,8 +78,8 @@ export function appFrame(): HTMLElement {
       "Skip to the content",
     ),
     h(
-      "div",
-      { class: "side" },
+      "aside",
+      { class: "side", "aria-label": "Console" },
       h("a", { class: "brand", href: linkTo("overview") }, mark(), "QuorumFS"),
       h(
         "nav",
@@ -105,9 +112,7 @@ export function appFrame(): HTMLElement {
     h(
       "div",
       {},
-      h(
-        "div",
-        { class: "head" },
+      stickyHead(
         h(
           "header",
           { class: "top" },
@@ -117,8 +122,18 @@ export function appFrame(): HTMLElement {
         slot(() => (isLost.get() ? lostBanner() : undefined)),
       ),
       main,
+      uploadTray(),
     ),
   );
+}
+
+/** Tells the style sheet its height, which depends on the headline, so that other things can stick below it. */
+function stickyHead(...children: readonly Child[]): HTMLElement {
+  const head = h("div", { class: "head" }, children);
+  const resize = new ResizeObserver(() => document.body.style.setProperty("--head-height", `${head.offsetHeight}px`));
+  resize.observe(head);
+  onEnd(() => resize.disconnect());
+  return head;
 }
 
 function mark(): SVGSVGElement {
@@ -139,8 +154,8 @@ function buildLine(): string {
 
 /** The worst of what there is to say, or that all is well; told again only when it is something else. */
 function healthLine(): DocumentFragment {
-  const level = computed(() => cluster.get()?.conditions[0]?.level);
-  const text = computed(() => cluster.get()?.conditions[0]?.text ?? "");
+  const level = computed(() => cluster.get()?.headline.level);
+  const text = computed(() => cluster.get()?.headline.text ?? "");
   return slot(() => {
     const known = level.get();
     if (!known) return undefined;

@@ -3,12 +3,13 @@ import { h } from "../ui/h.js";
 import { onlyIfSeen, unlessHidden } from "../ui/hidden-note.js";
 import { signal } from "../ui/reactive.js";
 import { segmented } from "../ui/segmented.js";
+import { capacityPanel } from "./nodes/capacity.js";
+import { nodeTable } from "./nodes/table.js";
 import { activityCharts } from "./overview/charts.js";
 import { conditionList } from "./overview/conditions.js";
 import { figures } from "./overview/figures.js";
 import { busiest } from "./overview/busiest.js";
 import { newestEvents } from "./overview/newest-events.js";
-import { nodeTable } from "./overview/nodes.js";
 
 /** Kept from visit to visit of the view. */
 const seconds = signal(300);
@@ -20,6 +21,7 @@ export function overviewView(): HTMLElement {
     conditionList(),
     figures(),
     unlessHidden("activity", activity),
+    capacityPanel(),
     nodeTable(seconds),
     h("div", { class: "columns" }, onlyIfSeen("activity", busiest), onlyIfSeen("events", newestEvents)),
   );

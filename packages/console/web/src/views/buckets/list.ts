@@ -4,23 +4,20 @@ import { api, describeError } from "../../api.js";
 import { linkTo } from "../../router.js";
 import { confirm } from "../../ui/confirm.js";
 import { each, slot } from "../../ui/dynamic.js";
+import { faultNote } from "../../ui/failure.js";
 import { formatTime } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
 import { icon } from "../../ui/icons.js";
 import type { Loaded } from "../../ui/loaded.js";
-import { shape } from "../../ui/state.js";
 import { toast } from "../../ui/toast.js";
+import { outageNote } from "./outage.js";
 
 export function bucketTable(list: Loaded<BucketList>): HTMLElement {
   return h(
     "section",
     { class: "panel", "aria-labelledby": "buckets" },
     h("header", {}, h("h2", { id: "buckets" }, "Buckets")),
-    slot(() =>
-      list.fault() === ""
-        ? undefined
-        : h("p", { class: "note tone-error", role: "alert" }, shape("error"), list.fault()),
-    ),
+    faultNote(list.fault),
     h(
       "div",
       { class: "scroll", tabindex: 0, role: "group", "aria-label": "Buckets, table" },
@@ -72,6 +69,7 @@ function bucketRow(bucket: BucketView, reload: () => void): HTMLElement {
     h(
       "td",
       { class: "meaning whole" },
+      outageNote(name),
       meaning.summary,
       meaning.warning !== null && h("p", { class: "small tone-warning" }, meaning.warning),
     ),

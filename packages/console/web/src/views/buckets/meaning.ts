@@ -1,5 +1,6 @@
 /** What a valid choice of R and W means, in words. */
 import type { QuorumChoice } from "../../../../src/api.js";
+import { figure } from "../../ui/figure.js";
 import { plural } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
 import { shape } from "../../ui/state.js";
@@ -29,15 +30,5 @@ export function choiceMeaning(options: {
     h("p", {}, tolerates),
     h("p", { class: "second" }, costs),
     warning !== null && h("p", { class: "note tone-warning" }, shape("warning"), h("span", {}, warning)),
-  );
-}
-
-function figure(name: string, value: string, note: string): HTMLElement {
-  return h(
-    "div",
-    { class: "figure" },
-    h("dt", {}, name),
-    h("dd", { class: "figure-value" }, value),
-    h("dd", { class: "figure-note" }, note),
   );
 }

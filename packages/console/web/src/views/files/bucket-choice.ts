@@ -6,6 +6,7 @@ import { h } from "../../ui/h.js";
 import { icon } from "../../ui/icons.js";
 import { loaded } from "../../ui/loaded.js";
 import { shape } from "../../ui/state.js";
+import { outageNote } from "../buckets/outage.js";
 
 export function bucketChoice(): HTMLElement {
   const list = loaded((abort) => api.buckets(abort));
@@ -33,6 +34,7 @@ export function bucketChoice(): HTMLElement {
             {},
             h("a", { href: linkTo("files", name, "") }, icon("buckets"), name),
             h("span", { class: "muted small" }, meaning.summary),
+            outageNote(name),
           ),
         ),
       );

@@ -3,12 +3,13 @@ import type { Explanation, ReplicaVoteView, Verdict } from "../../../../src/api.
 import { api, type FileName } from "../../api.js";
 import { ballotText, votePicture } from "../../charts/vote-picture.js";
 import { slot } from "../../ui/dynamic.js";
+import { faultNote } from "../../ui/failure.js";
 import { formatBytes, formatCount, formatMs, noFigure, plural } from "../../ui/format.js";
 import { checkbox } from "../../ui/checkbox.js";
 import { type Child, h } from "../../ui/h.js";
 import { loaded } from "../../ui/loaded.js";
 import { computed, effect, onEnd, type Signal, signal } from "../../ui/reactive.js";
-import { shape, stateBadge, type StateLook } from "../../ui/state.js";
+import { stateBadge, type StateLook } from "../../ui/state.js";
 
 /** For watching a vote change; every question asks all replicas. */
 const againMs = 2_000;
@@ -50,11 +51,7 @@ export function explainPanel(file: FileName): HTMLElement {
         h("button", { type: "button", class: "button", onclick: explanation.load }, "Refresh"),
       ),
     ),
-    slot(() =>
-      explanation.fault() === ""
-        ? undefined
-        : h("p", { class: "note tone-error", role: "alert" }, shape("error"), explanation.fault()),
-    ),
+    faultNote(explanation.fault),
     slot(() => {
       const known = verdict.get();
       const look = known && verdicts[known];

@@ -10,6 +10,7 @@ import { loaded } from "../../ui/loaded.js";
 import { shape } from "../../ui/state.js";
 import { deleteFile } from "./delete-file.js";
 import { explainPanel } from "./explain.js";
+import { previewPanel } from "./preview.js";
 import { trail } from "./trail.js";
 
 /** What is shown when there is no such file. */
@@ -45,6 +46,10 @@ export function filePage(file: FileName): HTMLElement {
         return facts(known);
       }),
     ),
+    slot(() => {
+      const known = stat.value();
+      return known && "file" in known ? previewPanel(known) : undefined;
+    }),
     explainPanel(file),
   );
 }

@@ -1,236 +1,163 @@
-/** What a folder holds, and the way to put more into it. */
-import type { FileEntry, FileView } from "../../../../src/api.js";
-import { api, describeError } from "../../api.js";
-import { linkTo, linkToFile } from "../../router.js";
-import { checkbox } from "../../ui/checkbox.js";
-import { each, slot } from "../../ui/dynamic.js";
-import { formatBytes, formatCount, formatTime } from "../../ui/format.js";
+/** A folder: find files in it, select them, and add more. */
+import { button, iconButton } from "../../ui/button.js";
+import { faultNote } from "../../ui/failure.js";
+import { formatCount, plural } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
 import { icon } from "../../ui/icons.js";
-import { computed, effect, type Signal, signal, untracked } from "../../ui/reactive.js";
-import { type Loaded, loaded } from "../../ui/loaded.js";
-import { shownName } from "../../ui/shown-name.js";
-import { shape } from "../../ui/state.js";
-import { toast } from "../../ui/toast.js";
-import { deleteFile } from "./delete-file.js";
+import { listen } from "../../ui/listen.js";
+import { computed, effect, onEnd } from "../../ui/reactive.js";
+import { outageNote } from "../buckets/outage.js";
+import { totals } from "../uploads/queue.js";
+import { dropTarget, uploadButtons } from "../uploads/sources.js";
+import { deleteEntries } from "./delete-entries.js";
+import { downloadEntries } from "./download-entries.js";
+import { entryTable, focusCurrentRow } from "./entry-table.js";
+import { type FolderState, folderState } from "./folder-state.js";
+import { entriesMax, type Folder } from "./listing.js";
+import { placeIn, rememberPlace } from "./places.js";
 import { trail } from "./trail.js";
-import { uploadList } from "./upload-list.js";
-import { addUpload, storedCount } from "./uploads.js";
 
-/** A screenful or two. */
-const pageLimit = 100;
-/** Of one request. */
-const limitMax = 1000;
+/** While uploads arrive. */
+const refreshEveryMs = 1_000;
 
-interface Place {
-  readonly bucket: string;
-  /** Empty, or with a slash at its end. */
-  readonly prefix: string;
-}
-
-interface Listing {
-  readonly entries: readonly FileEntry[];
-  readonly nextAfter: string | null;
-}
-
-export function folderPage(place: Place): HTMLElement {
-  const { bucket, prefix } = place;
-  const ifAbsent = signal(false);
-  const isTarget = signal(false);
-  // As many as are shown already, so that an upload does not fold up what somebody has unfolded.
-  const limit = (): number => Math.min(limitMax, Math.max(pageLimit, untracked(listing.value)?.entries.length ?? 0));
-  const listing: Loaded<Listing> = loaded((abort) => api.files({ bucket, prefix, limit: limit() }, abort));
-  const isThere = computed(() => listing.value() !== undefined);
-  effect(() => {
-    storedCount.get();
-    listing.load();
-  });
-  const take = (files: Iterable<File>): void => {
-    for (const content of files) {
-      addUpload({ file: { bucket, path: prefix + content.name }, content, ifAbsent: ifAbsent.peek() });
-    }
-  };
-  return h(
-    "div",
-    { class: "stack" },
-    h(
-      "section",
-      {
-        class: () => `panel drop-zone${isTarget.get() ? " target" : ""}`,
-        "aria-label": "Folder",
-        ondragover: (event) => {
-          if (!event.dataTransfer?.types.includes("Files")) return;
-          event.preventDefault();
-          isTarget.set(true);
-        },
-        ondragleave: (event) => {
-          if (!(event.relatedTarget instanceof Node) || !isInside(event.currentTarget, event.relatedTarget))
-            isTarget.set(false);
-        },
-        ondrop: (event) => {
-          event.preventDefault();
-          isTarget.set(false);
-          take(event.dataTransfer?.files ?? []);
-        },
-      },
-      h("header", {}, trail(bucket, prefix), h("div", { class: "row end" }, ...uploadControls(ifAbsent, take))),
-      slot(() => {
-        if (listing.fault() !== "") return faultNote(listing.fault(), listing.load);
-        if (!isThere.get()) return h("p", { class: "muted", role: "status" }, "Loading files …");
-        return entryTable(place, listing);
-      }),
-    ),
-    uploadList(),
+export function folderPage(folder: Folder): HTMLElement {
+  const state = folderState(folder, placeIn(folder));
+  const { listing } = state;
+  refreshAfterUploads(state);
+  const page = h(
+    "section",
+    { class: "panel folder", "aria-label": "Folder" },
+    h("header", {}, trail(folder.bucket, folder.prefix), h("div", { class: "row end" }, uploadButtons(folder))),
+    outageNote(folder.bucket),
+    toolbar(state),
+    faultNote(listing.fault, listing.refresh),
+    entryTable(state),
+    tableEnd(state),
+    dropTarget(folder),
   );
+  // Last, so that it ends first, while the rows still give the page its height.
+  keepPlace(state);
+  return page;
 }
 
-function isInside(outer: EventTarget | null, inner: Node): boolean {
-  return outer instanceof Node && outer.contains(inner);
+function refreshAfterUploads({ listing }: FolderState): void {
+  let seen = totals.peek().stored;
+  const timer = setInterval(() => {
+    if (seen !== totals.peek().stored) listing.refresh();
+    seen = totals.peek().stored;
+  }, refreshEveryMs);
+  onEnd(() => clearInterval(timer));
 }
 
-function uploadControls(ifAbsent: Signal<boolean>, take: (files: Iterable<File>) => void): readonly Node[] {
-  const input: HTMLInputElement = h("input", {
-    type: "file",
-    multiple: true,
-    hidden: true,
-    tabindex: -1,
-    "aria-hidden": "true",
-    onchange: () => {
-      take([...(input.files ?? [])]);
-      input.value = "";
+function keepPlace({ folder, listing, filter, order, rows, current }: FolderState): void {
+  const earlierY = placeIn(folder)?.scrollY ?? 0;
+  let isRestored = false;
+  effect(() => {
+    if (isRestored || listing.isLoading()) return;
+    isRestored = true;
+    // After the rows have been added.
+    queueMicrotask(() => {
+      scrollTo(0, earlierY);
+      if (current.peek() !== undefined || document.activeElement?.id === "main") focusCurrentRow();
+    });
+  });
+  rememberPlace(folder, () => ({
+    filter: filter.peek(),
+    order: order.peek(),
+    rows: rows.peek(),
+    current: current.peek(),
+    scrollY: isRestored ? scrollY : earlierY,
+  }));
+}
+
+function toolbar(state: FolderState): HTMLElement {
+  const { selected } = state;
+  const filter: HTMLInputElement = h("input", {
+    type: "search",
+    placeholder: "Filter by name",
+    "aria-label": "Filter by name",
+    "aria-keyshortcuts": "/",
+    spellcheck: "false",
+    value: state.filter.peek(),
+    oninput: () => state.filterBy(filter.value),
+    onkeydown: (event) => {
+      if (event.isComposing || (event.key !== "ArrowDown" && event.key !== "Enter")) return;
+      event.preventDefault();
+      focusCurrentRow();
     },
   });
-  return [
-    checkbox({
-      label: "Do not overwrite",
-      value: ifAbsent,
-      title: "An upload fails if a file with that name already exists",
-    }),
-    input,
-    h("button", { type: "button", class: "button primary", onclick: () => input.click() }, icon("upload"), "Upload"),
-  ];
-}
-
-function faultNote(fault: string, again: () => void): HTMLElement {
-  return h(
-    "div",
-    { class: "note tone-error", role: "alert" },
-    shape("error"),
-    h("span", {}, fault),
-    h("button", { type: "button", class: "button", onclick: again }, "Try again"),
-  );
-}
-
-function entryTable(place: Place, listing: Loaded<Listing>): HTMLElement {
-  const entries = () => listing.value()?.entries ?? [];
-  const more = async (): Promise<void> => {
-    const known = listing.value();
-    if (!known?.nextAfter) return;
-    try {
-      const page = await api.files({ ...place, after: known.nextAfter, limit: pageLimit });
-      listing.set({ entries: [...known.entries, ...page.entries], nextAfter: page.nextAfter });
-    } catch (error) {
-      toast("error", describeError(error));
-    }
+  listen("keydown", (event) => {
+    if (event.key !== "/" || event.target === filter) return;
+    event.preventDefault();
+    filter.focus({ preventScroll: true });
+    filter.select();
+  });
+  const clear = (): void => {
+    state.selectNone();
+    focusCurrentRow();
   };
   return h(
     "div",
-    {},
+    { class: "row toolbar" },
+    filter,
+    h("span", { class: "muted small", role: "status" }, () => countText(state)),
     h(
-      "table",
-      { class: "files" },
-      h(
-        "thead",
-        {},
-        h(
-          "tr",
-          {},
-          h("th", { scope: "col" }, "Name"),
-          h("th", { scope: "col", class: "number" }, "Size"),
-          h("th", { scope: "col", class: "number wide-only" }, "Version"),
-          h("th", { scope: "col", class: "wide-only" }, "Modified"),
-          h("th", { scope: "col" }, h("span", { class: "heard" }, "Actions")),
-        ),
-      ),
-      each({
-        parent: h("tbody"),
-        items: entries,
-        key: (entry) => (entry.kind === "file" ? `${entry.path} ${entry.version}` : entry.path),
-        build: (entry) => entryRow(place, entry.peek(), listing.load),
+      "div",
+      {
+        class: "row end selection",
+        role: "group",
+        "aria-label": "Selection",
+        hidden: () => selected.get().length === 0,
+      },
+      h("strong", { role: "status" }, () => `${formatCount(selected.get().length)} selected`),
+      button([icon("download"), "Download"], () => downloadEntries(state.folder, selected.peek()), {
+        class: "button end",
       }),
-    ),
-    slot(() =>
-      entries().length === 0
-        ? h("p", { class: "empty" }, icon("upload"), "This folder is empty. Drop files here, or use Upload.")
-        : undefined,
-    ),
-    slot(() =>
-      listing.value()?.nextAfter
-        ? h(
-            "p",
-            { class: "row more" },
-            h("button", { type: "button", class: "button", onclick: () => void more() }, "Load more"),
-            h("span", { class: "muted small" }, () => `${formatCount(entries().length)} shown`),
-          )
-        : undefined,
+      button([icon("trash"), "Delete"], () => deleteEntries(state, selected.peek()), { class: "button danger" }),
+      iconButton("close", "Clear the selection", clear),
     ),
   );
 }
 
-function entryRow({ bucket, prefix }: Place, entry: FileEntry, reload: () => void): HTMLElement {
-  // Object stores mark a folder by a file that is called just like it.
-  const name = shownName(entry.path.slice(prefix.length)) || "(the folder itself)";
-  if (entry.kind === "directory") {
-    const href = linkTo("files", bucket, ...entry.path.split("/"));
-    return h(
-      "tr",
-      {},
-      h("td", { class: "name" }, h("a", { href }, icon("folder"), h("span", { class: "break" }, name))),
-      h("td"),
-      h("td", { class: "wide-only" }),
-      h("td", { class: "wide-only" }),
-      h("td"),
+function countText({ listing, matches, filter }: FolderState): string {
+  if (listing.isLoading()) return listing.fault() === "" ? "Loading …" : "";
+  const { length } = listing.entries();
+  const part = length >= entriesMax ? "only the first " : "more than ";
+  const all = `${listing.isComplete() ? "" : part}${plural(length, "item")}`;
+  return filter.get() === "" ? all : `${formatCount(matches.get().length)} of ${all}`;
+}
+
+/** More rows appear before this comes into sight. */
+function tableEnd({ listing, matches, shown, showMore }: FolderState): HTMLElement {
+  const hasMore = computed(
+    () => shown.get().length < matches.get().length || (!listing.isComplete() && listing.entries().length < entriesMax),
+  );
+  const end = h(
+    "div",
+    { class: "table-end" },
+    h("p", { class: "empty", hidden: () => listing.isLoading() || shown.get().length > 0 }, () =>
+      listing.entries().length === 0
+        ? "This folder is empty. Drop files or folders here to upload them."
+        : "No name in this folder matches the filter.",
+    ),
+    h(
+      "p",
+      { class: "muted small more wide-only", hidden: () => hasMore.get() || shown.get().length === 0 },
+      Object.entries({ "/": "filter", "↑ ↓": "move", Space: "select", Enter: "open", Del: "delete" }).map(
+        ([key, action]) => [h("kbd", {}, key), action],
+      ),
+    ),
+  );
+  effect(() => {
+    if (!hasMore.get() || shown.get().length === 0 || listing.isLoading()) return;
+    const observer = new IntersectionObserver(
+      (changes) => {
+        if (changes.some(({ isIntersecting }) => isIntersecting)) showMore();
+      },
+      { rootMargin: "800px" },
     );
-  }
-  const href = linkToFile({ bucket, path: entry.path });
-  return h(
-    "tr",
-    {},
-    h("td", { class: "name" }, h("a", { href }, icon("file"), h("span", { class: "break" }, name))),
-    h("td", { class: "number" }, formatBytes(entry.size)),
-    h("td", { class: "number wide-only" }, formatCount(entry.version)),
-    h("td", { class: "wide-only nowrap" }, formatTime(entry.modifiedAtMs)),
-    h("td", { class: "number actions" }, ...actions(bucket, entry, reload)),
-  );
-}
-
-function actions(bucket: string, { path, version }: FileView, reload: () => void): readonly Node[] {
-  const file = { bucket, path };
-  return [
-    h(
-      "a",
-      {
-        class: "button plain only-icon",
-        href: api.contentUrl(file),
-        download: "",
-        "aria-label": `Download ${shownName(path)}`,
-        title: "Download",
-      },
-      icon("download"),
-    ),
-    h(
-      "button",
-      {
-        type: "button",
-        class: "button plain only-icon",
-        "aria-label": `Delete ${shownName(path)}`,
-        title: "Delete",
-        onclick: () =>
-          void deleteFile(file, version).then((gone) => {
-            if (gone) reload();
-          }),
-      },
-      icon("trash"),
-    ),
-  ];
+    observer.observe(end);
+    onEnd(() => observer.disconnect());
+  });
+  return end;
 }

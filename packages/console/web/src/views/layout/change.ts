@@ -1,11 +1,15 @@
 /** The change of the layout that is under way, or the last one. */
 import type { LayoutChangeState, LayoutChangeView } from "../../../../src/api.js";
+import { api, describeError } from "../../api.js";
 import { layout } from "../../store.js";
+import { button } from "../../ui/button.js";
+import { confirm } from "../../ui/confirm.js";
 import { slot } from "../../ui/dynamic.js";
 import { formatBytes, formatCount, formatDuration, formatTime, plural } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
 import { computed } from "../../ui/reactive.js";
 import { shape, stateBadge, type StateLook } from "../../ui/state.js";
+import { toast } from "../../ui/toast.js";
 
 const looks: Readonly<Record<LayoutChangeState, StateLook>> = {
   moving: { tone: "info", word: "moving" },
@@ -32,6 +36,7 @@ export function changePanel(): HTMLElement {
           return known && stateBadge(looks[known]);
         }),
       ),
+      button("Stop", stopChange, { hidden: () => state.get() !== "moving" }),
     ),
     slot(() => {
       const change = layout.get()?.change;
@@ -40,6 +45,19 @@ export function changePanel(): HTMLElement {
         : h("p", { class: "muted" }, "The layout has not changed since the cluster was created.");
     }),
   );
+}
+
+/** The same panel, but only while something moves. */
+export function changeUnderWay(): DocumentFragment {
+  const isShown = computed(() => isUnderWay(layout.get()?.change?.state));
+  return slot(() => (isShown.get() ? changePanel() : undefined));
+}
+
+async function stopChange(): Promise<void> {
+  const text =
+    "Partitions that are moving now finish, and the others stay where they are. Rebalance moves the rest later.";
+  if (!(await confirm({ title: "Stop this change?", text, action: "Stop" }))) return;
+  await api.stopLayoutChange().catch((error: unknown) => toast("error", describeError(error)));
 }
 
 function isUnderWay(state: LayoutChangeState | undefined): boolean {

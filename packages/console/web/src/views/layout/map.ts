@@ -92,10 +92,10 @@ export function mapPanel(): HTMLElement {
 }
 
 function nodeGroups(): readonly Group[] {
-  return (cluster.get()?.nodes ?? []).map(({ id }) => ({
-    name: `Node ${id}`,
+  return (cluster.get()?.machines ?? []).map(({ id, name, members }) => ({
+    name,
     label: String(id),
-    nodes: new Set([id]),
+    nodes: new Set(members),
   }));
 }
 

@@ -8,10 +8,7 @@ import { computed, type Signal } from "../../ui/reactive.js";
 
 export function sharesPanel(): HTMLElement {
   const max = computed(() =>
-    Math.max(
-      1,
-      ...(layout.get()?.shares ?? []).flatMap(({ partitions, idealPartitions }) => [partitions, idealPartitions]),
-    ),
+    Math.max(1, ...machineShares().flatMap(({ partitions, idealPartitions }) => [partitions, idealPartitions])),
   );
   return h(
     "section",
@@ -36,7 +33,7 @@ export function sharesPanel(): HTMLElement {
         ),
         each({
           parent: h("tbody"),
-          items: () => layout.get()?.shares ?? [],
+          items: machineShares,
           key: ({ node }) => node,
           build: (share) => shareRow(share, max),
         }),
@@ -45,13 +42,31 @@ export function sharesPanel(): HTMLElement {
   );
 }
 
+function machineShares(): readonly NodeShareView[] {
+  return (cluster.get()?.machines ?? []).map(({ id, members }) => {
+    const shares = (layout.get()?.shares ?? []).filter(({ node }) => members.includes(node));
+    const sum = (field: keyof NodeShareView): number => shares.reduce((total, share) => total + share[field], 0);
+    return {
+      node: id,
+      partitions: sum("partitions"),
+      preferred: sum("preferred"),
+      idealPartitions: sum("idealPartitions"),
+    };
+  });
+}
+
 function shareRow(share: Signal<NodeShareView>, max: { get(): number }): HTMLElement {
   const { node } = share.peek();
-  const zone = () => cluster.get()?.nodes.find(({ id }) => id === node)?.zone ?? "";
+  const machine = () => cluster.get()?.machines.find(({ id }) => id === node);
   return h(
     "tr",
     {},
-    h("th", { scope: "row" }, `Node ${node}`, h("div", { class: "muted small" }, zone)),
+    h(
+      "th",
+      { scope: "row" },
+      () => machine()?.name ?? "",
+      h("div", { class: "muted small" }, () => machine()?.zone ?? ""),
+    ),
     h(
       "td",
       { class: "share-bar" },

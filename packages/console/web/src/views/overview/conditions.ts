@@ -1,5 +1,6 @@
 /** What there is to say of the cluster, worst first, where it is more than the line at the top says. */
 import type { Condition } from "../../../../src/api.js";
+import { linkTo } from "../../router.js";
 import { cluster } from "../../store.js";
 import { each, slot } from "../../ui/dynamic.js";
 import { h } from "../../ui/h.js";
@@ -11,9 +12,15 @@ export function conditionList(): HTMLElement {
     items: notable,
     key: ({ level, text }) => `${level} ${text}`,
     build: (condition) => {
-      const { level, text } = condition.peek();
+      const { level, text, node } = condition.peek();
       const tone = levelTone(level);
-      return h("li", { class: `note tone-${tone}` }, shape(tone), h("span", {}, text));
+      return h(
+        "li",
+        { class: `note tone-${tone}` },
+        shape(tone),
+        h("span", {}, text),
+        node !== undefined && h("a", { href: linkTo("nodes", String(node)) }, "Details"),
+      );
     },
   });
   return h(
@@ -25,6 +32,5 @@ export function conditionList(): HTMLElement {
 }
 
 function notable(): readonly Condition[] {
-  const all = cluster.get()?.conditions ?? [];
-  return all.some(({ level }) => level !== "good") ? all : [];
+  return cluster.get()?.conditions.filter(({ level }) => level !== "good") ?? [];
 }

@@ -1,5 +1,6 @@
 /** The figures of the last second, large. */
 import { cluster, latest, samples } from "../../store.js";
+import { figure } from "../../ui/figure.js";
 import { formatBytes, formatMs, formatShort, noFigure } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
 
@@ -47,14 +48,4 @@ function nodesUp(): string {
   const nodes = cluster.get()?.nodes;
   if (!nodes) return noFigure;
   return `${nodes.filter(({ state }) => state === "up").length} of ${nodes.length}`;
-}
-
-function figure(name: string, value: () => string, note: string | (() => string)): HTMLElement {
-  return h(
-    "div",
-    { class: "figure" },
-    h("dt", {}, name),
-    h("dd", { class: "figure-value" }, value),
-    h("dd", { class: "figure-note" }, note),
-  );
 }

@@ -9,10 +9,12 @@ import { severityTone, shape } from "../../ui/state.js";
 
 const rowsMax = 10;
 
-export function newestEvents(): HTMLElement {
+/** @param nodes only events about these */
+export function newestEvents(nodes?: () => readonly number[]): HTMLElement {
+  const shown = () => events.get().filter(({ node }) => !nodes || nodes().includes(node ?? 0));
   const list = each({
     parent: h("ol", { class: "event-lines live" }),
-    items: () => events.get().slice(0, rowsMax),
+    items: () => shown().slice(0, rowsMax),
     key: ({ id }) => id,
     build: (event) => {
       const { atMs, severity, message } = event.peek();
@@ -44,6 +46,6 @@ export function newestEvents(): HTMLElement {
       h("a", { class: "end", href: linkTo("events") }, "All events"),
     ),
     list,
-    slot(() => (events.get().length === 0 ? h("p", { class: "muted" }, "No events yet.") : undefined)),
+    slot(() => (shown().length === 0 ? h("p", { class: "muted" }, "No recent events.") : undefined)),
   );
 }

@@ -3,6 +3,7 @@ import type { WorkloadGroup, WorkloadRun, WorkloadState } from "../../../../src/
 import { api, describeError } from "../../api.js";
 import { workload } from "../../store.js";
 import { each, slot } from "../../ui/dynamic.js";
+import { figure } from "../../ui/figure.js";
 import {
   formatBytes,
   formatCount,
@@ -103,10 +104,6 @@ function runningNow(run: Signal<WorkloadRun>): HTMLElement {
   );
 }
 
-function figure(name: string, value: () => string): HTMLElement {
-  return h("div", { class: "figure" }, h("dt", {}, name), h("dd", { class: "figure-value" }, value));
-}
-
 function title({ request }: WorkloadRun): string {
   const { mode, operations, durationSeconds, ratePerSecond, size, files, bucket } = request;
   return [
@@ -174,7 +171,7 @@ function finishedRun(run: WorkloadRun): HTMLElement {
 function groupTable(groups: readonly WorkloadGroup[]): HTMLElement {
   return h(
     "div",
-    { class: "scroll inner" },
+    { class: "scroll inner", tabindex: 0, role: "group", "aria-label": "Results, table" },
     h(
       "table",
       {},

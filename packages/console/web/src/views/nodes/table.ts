@@ -1,7 +1,8 @@
-/** The DataNodes by zone: state, load, and their last minutes in small charts on one scale. */
-import type { LiveSample, NodeRole, NodeSample, NodeView } from "../../../../src/api.js";
+/** The machines by zone: state, load, and their last minutes in small charts on one scale. */
+import type { LiveSample, MachineView, NodeRole } from "../../../../src/api.js";
 import { sparkline } from "../../charts/sparkline.js";
 import { roundUp } from "../../charts/scale.js";
+import { linkTo } from "../../router.js";
 import { cluster, samples } from "../../store.js";
 import { each, slot } from "../../ui/dynamic.js";
 import {
@@ -17,6 +18,7 @@ import {
 import { type Child, h } from "../../ui/h.js";
 import { type Computed, computed, type Signal } from "../../ui/reactive.js";
 import { nodeLook, stateBadge } from "../../ui/state.js";
+import { operationsOf, p99Of, type Reading } from "./readings.js";
 
 const headings = [
   "Node",
@@ -30,17 +32,17 @@ const headings = [
   "Replication",
 ] as const;
 
-export function nodeTable(seconds: Signal<number>): HTMLElement {
+export function nodeTable(seconds: Signal<number>, actions?: Child): HTMLElement {
   const visible = computed(() => {
     const all = samples.get();
     const sinceMs = (all.at(-1)?.atMs ?? 0) - seconds.get() * 1000;
     return all.filter(({ atMs }) => atMs >= sinceMs);
   });
-  const operationsMax = computed(() => largest(visible.get(), ({ traffic }) => traffic?.answeredPerSecond ?? 0));
-  const latencyMax = computed(() => largest(visible.get(), ({ traffic }) => traffic?.p99Ms ?? 0));
+  const operationsMax = computed(() => largest(visible.get(), operationsOf));
+  const latencyMax = computed(() => largest(visible.get(), p99Of));
   const body = each({
     parent: h("tbody"),
-    items: () => byZone(cluster.get()?.nodes ?? []),
+    items: () => byZone(cluster.get()?.machines ?? []),
     key: ({ id }) => id,
     build: (node) => nodeRow({ node, visible, seconds, operationsMax, latencyMax }),
   });
@@ -51,7 +53,8 @@ export function nodeTable(seconds: Signal<number>): HTMLElement {
       "header",
       {},
       h("h2", { id: "nodes" }, "DataNodes"),
-      h("span", { class: "muted" }, () => zoneSummary(cluster.get()?.nodes ?? [])),
+      h("span", { class: "muted" }, () => zoneSummary(cluster.get()?.machines ?? [])),
+      h("div", { class: "row end" }, actions),
     ),
     h(
       "div",
@@ -74,34 +77,27 @@ export function nodeTable(seconds: Signal<number>): HTMLElement {
   );
 }
 
-function byZone(nodes: readonly NodeView[]): readonly NodeView[] {
+function byZone(nodes: readonly MachineView[]): readonly MachineView[] {
   return [...nodes].sort((a, b) => (a.zone < b.zone ? -1 : a.zone > b.zone ? 1 : a.id - b.id));
 }
 
-function zoneSummary(nodes: readonly NodeView[]): string {
+function zoneSummary(nodes: readonly MachineView[]): string {
   const zones = new Map<string, number>();
   for (const { zone } of nodes) zones.set(zone, (zones.get(zone) ?? 0) + 1);
   if (nodes.length === 0) return "none have joined yet";
   return [...zones].map(([zone, count]) => `${zone === "" ? "no zone" : `zone ${zone}`}: ${count}`).join(" · ");
 }
 
-function largest(visible: readonly LiveSample[], read: (node: NodeSample) => number): number {
+function largest(visible: readonly LiveSample[], read: Reading): number {
   let max = 0;
-  for (const { nodes } of visible) for (const node of nodes) max = Math.max(max, read(node));
+  for (const { members } of cluster.get()?.machines ?? []) {
+    for (const sample of visible) max = Math.max(max, read(sample, members) ?? 0);
+  }
   return roundUp(max);
 }
 
-const indexes = new WeakMap<LiveSample, ReadonlyMap<number, NodeSample>>();
-
-/** A sample's nodes by id; each is looked up in every small chart, each second. */
-function byNode(sample: LiveSample): ReadonlyMap<number, NodeSample> {
-  const known = indexes.get(sample) ?? new Map(sample.nodes.map((node) => [node.node, node]));
-  indexes.set(sample, known);
-  return known;
-}
-
 function nodeRow(options: {
-  node: Signal<NodeView>;
+  node: Signal<MachineView>;
   visible: Computed<readonly LiveSample[]>;
   seconds: Signal<number>;
   operationsMax: Computed<number>;
@@ -109,13 +105,11 @@ function nodeRow(options: {
 }): HTMLTableRowElement {
   const { node, visible, seconds, operationsMax, latencyMax } = options;
   const { id } = node.peek();
-  const ofNode = (sample: LiveSample): NodeSample | undefined => byNode(sample).get(id);
-  const now = () => {
+  const now = (read: Reading): number | undefined => {
     const last = visible.get().at(-1);
-    return last && ofNode(last);
+    return (last && read(last, node.get().members)) ?? undefined;
   };
   const load = () => node.get().load;
-  const state = computed(() => node.get().state);
   const role = computed(() => node.get().role);
   return h(
     "tr",
@@ -126,7 +120,7 @@ function nodeRow(options: {
       h(
         "div",
         {},
-        `Node ${id}`,
+        h("a", { href: linkTo("nodes", String(id)) }, () => node.get().name),
         slot(() => roleTag(role.get())),
       ),
       h("div", { class: "muted small address", title: () => `version ${node.get().version}` }, () =>
@@ -135,29 +129,29 @@ function nodeRow(options: {
     ),
     cell(
       "State",
-      slot(() => stateBadge(nodeLook(state.get()))),
+      machineBadge(node),
       h("div", { class: "muted small" }, () => since(node.get())),
     ),
     cell(
       "Operations/s",
-      h("span", {}, () => short(now()?.traffic?.answeredPerSecond)),
+      h("span", {}, () => short(now(operationsOf))),
       sparkline({
         samples: () => visible.get(),
         seconds,
         max: () => operationsMax.get(),
         colour: "--series-1",
-        value: (sample) => ofNode(sample)?.traffic?.answeredPerSecond ?? null,
+        value: (sample) => operationsOf(sample, node.peek().members),
       }),
     ),
     cell(
       "p99",
-      h("span", {}, () => formatMs(now()?.traffic?.p99Ms ?? undefined)),
+      h("span", {}, () => formatMs(now(p99Of))),
       sparkline({
         samples: () => visible.get(),
         seconds,
         max: () => latencyMax.get(),
         colour: "--series-4",
-        value: (sample) => ofNode(sample)?.traffic?.p99Ms ?? null,
+        value: (sample) => p99Of(sample, node.peek().members),
       }),
     ),
     cell(
@@ -188,8 +182,15 @@ function cell(column: (typeof headings)[number], ...children: readonly Child[]):
   return h("td", { "data-label": column, class: `node-${column.split(/[ ,/]/)[0]?.toLowerCase() ?? ""}` }, ...children);
 }
 
-function nodeLine({ zone, address }: NodeView): string {
-  return zone === "" ? address : `${zone} · ${address}`;
+function machineBadge(machine: Computed<MachineView>): DocumentFragment {
+  const state = computed(() => machine.get().state);
+  const isSlow = computed(() => machine.get().isSlow && state.get() === "up");
+  return slot(() => stateBadge(isSlow.get() ? { tone: "warning", word: "slow" } : nodeLook(state.get())));
+}
+
+function nodeLine({ zone, address, members }: MachineView): string {
+  const where = members.length === 1 ? address : plural(members.length, "DataNode");
+  return zone === "" ? where : `${zone} · ${where}`;
 }
 
 function roleTag(role: NodeRole): HTMLElement | undefined {
@@ -197,13 +198,13 @@ function roleTag(role: NodeRole): HTMLElement | undefined {
 }
 
 /** How long it has been away. */
-function since({ state, stateSinceMs }: NodeView): string {
+function since({ state, stateSinceMs }: MachineView): string {
   const nowMs = cluster.get()?.atMs;
   if (state === "up" || nowMs === undefined) return "";
   return `for ${formatDuration(Math.max(0, Math.round((nowMs - stateSinceMs) / 1000) * 1000))}`;
 }
 
-function disk(node: Signal<NodeView>): HTMLElement {
+function disk(node: Signal<MachineView>): HTMLElement {
   const used = () => node.get().load?.diskUsedBytes ?? 0;
   const free = () => node.get().load?.diskFreeBytes ?? 0;
   const total = () => used() + free();
@@ -224,18 +225,18 @@ function disk(node: Signal<NodeView>): HTMLElement {
   );
 }
 
-function chunkLine({ load }: NodeView): string {
+function chunkLine({ load }: MachineView): string {
   if (!load || load.chunks === 0) return "";
   return plural(load.chunks, "chunk");
 }
 
-function replicationLine({ sync, load }: NodeView): string {
+export function replicationLine({ sync, load }: MachineView): string {
   const damaged = load && load.damaged > 0 ? `${formatCount(load.damaged)} damaged; ` : "";
   if (!sync) return damaged === "" ? noFigure : damaged;
   return damaged + syncWords(sync);
 }
 
-function syncWords(sync: NonNullable<NodeView["sync"]>): string {
+function syncWords(sync: NonNullable<MachineView["sync"]>): string {
   const moves = [
     sync.joiningPartitions > 0 ? `taking over ${plural(sync.joiningPartitions, "partition")}` : "",
     sync.leavingPartitions > 0 ? `handing over ${plural(sync.leavingPartitions, "partition")}` : "",

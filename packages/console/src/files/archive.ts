@@ -1,0 +1,80 @@
+/** Files and folders as one ZIP file, streamed. Nothing is compressed, since that would take the SuperNode's processor. */
+import { Readable } from "node:stream";
+import type { FileInfo, QuorumFs } from "@quorumfs/client";
+import { QuorumError } from "@quorumfs/core";
+import type { ArchiveRequest } from "../api.js";
+
+/** ZIP counts entries in 16 bits, and the library only switches to ZIP64 for size. */
+export const archiveFilesMax = 65_000;
+/** Small files come with the answer, so reading some ahead hides the round trips. Large ones are opened in turn. */
+const readAhead = { files: 16, bytesMax: 128 * 1024 };
+
+/**
+ * Finds what would make the download fail later, when a browser could no longer say why.
+ *
+ * @throws QuorumError `not_found`, `permission_denied`, `resource_exhausted`
+ */
+export async function checkArchive(client: QuorumFs, request: ArchiveRequest, signal: AbortSignal): Promise<void> {
+  let last: FileInfo | undefined;
+  for await (const file of selectedFiles(client, request, signal)) last = file;
+  if (!last) throw new QuorumError({ code: "not_found", message: "the selected files no longer exist" });
+  await client.stat(last.name, { signal });
+}
+
+/** Fails instead of leaving out a file that cannot be read. */
+export async function openArchive(client: QuorumFs, request: ArchiveRequest, signal: AbortSignal): Promise<Readable> {
+  const { makeZip } = await import("client-zip");
+  const open = async ({ name, path }: FileInfo) => {
+    const { file, content, body } = await client.read(name, { signal });
+    const relative = path.slice(request.prefix.length);
+    const lastModified = file.modifiedAt;
+    const isFolderMarker = relative.endsWith("/") && file.size === 0;
+    return isFolderMarker
+      ? { name: entryName(relative.slice(0, -1)), lastModified }
+      : { name: entryName(relative), lastModified, input: content ?? body };
+  };
+  async function* entries() {
+    const small: FileInfo[] = [];
+    for await (const file of selectedFiles(client, request, signal)) {
+      if (file.size > readAhead.bytesMax) yield await open(file);
+      else small.push(file);
+      if (small.length === readAhead.files) yield* await Promise.all(small.splice(0).map(open));
+    }
+    yield* await Promise.all(small.map(open));
+  }
+  return Readable.fromWeb(makeZip(entries()));
+}
+
+async function* selectedFiles(
+  client: QuorumFs,
+  request: ArchiveRequest,
+  signal: AbortSignal,
+): AsyncGenerator<FileInfo> {
+  const { bucket, prefix, names } = request;
+  const wanted = new Set(names);
+  let count = 0;
+  for await (const entry of client.list(bucket, { prefix, delimiter: "/", signal })) {
+    if (!wanted.delete(entry.path.slice(prefix.length))) continue;
+    for await (const file of entry.kind === "file" ? [entry] : client.list(bucket, { prefix: entry.path, signal })) {
+      count += 1;
+      if (count > archiveFilesMax) {
+        const message = `an archive holds at most ${archiveFilesMax} files; select fewer, or use quorumfs get -r`;
+        throw new QuorumError({ code: "resource_exhausted", message });
+      }
+      if (file.kind === "file") yield file;
+    }
+    if (wanted.size === 0) return;
+  }
+}
+
+// The last alternative is a percent sign that could be mistaken for one of our own escapes.
+const unsafe = /^\.\.?$|[\u0000-\u001f\\]|(?<=^[A-Za-z]):|%(?=[01][0-9A-F]|2[5EF]|3A|5C)/g;
+
+/** Percent-encodes whatever could lead out of the folder in which the archive is unpacked. Different paths stay different. */
+export function entryName(path: string): string {
+  const encode = (text: string): string => Buffer.from(text).toString("hex").toUpperCase().replace(/../g, "%$&");
+  return path
+    .split("/")
+    .map((segment) => (segment === "" ? "%2F" : segment.replace(unsafe, encode)))
+    .join("/");
+}

@@ -1,0 +1,91 @@
+/** People start, stop and drain machines, however many DataNodes run on each. */
+import type { NodeInfo, PartitionInfo } from "@quorumfs/client";
+import type { MachineView, NodeLoad, NodeSync, NodeView } from "../api.js";
+import { nodeRoles } from "../api-values.js";
+import { nodeView } from "../views/node-view.js";
+import type { NodeTrends } from "./node-trends.js";
+
+export interface Machine {
+  readonly view: Omit<MachineView, "summary">;
+  /** What sentences call it. */
+  readonly subject: string;
+  /** How many of its DataNodes are down. */
+  readonly down: number;
+  readonly slowness: string | undefined;
+}
+
+export function machinesOf(
+  nodes: readonly NodeInfo[],
+  facts: { readonly partitions: readonly PartitionInfo[]; readonly trends: NodeTrends; readonly nowMs: number },
+): readonly Machine[] {
+  const { partitions, trends, nowMs } = facts;
+  const keyOf = ({ machine, id }: NodeInfo): string | number => machine ?? id;
+  return [...new Set(nodes.map(keyOf))].map((key) => {
+    const group = nodes.filter((node) => keyOf(node) === key);
+    const members = group.map(({ id }) => id);
+    const isMember = (id: number): boolean => members.includes(id);
+    const [slowness] = members.flatMap((id) => trends.slowness(id, nowMs) ?? []);
+    const [forecast = null] = members
+      .flatMap((id) => trends.forecast(id, nowMs) ?? [])
+      .sort((a, b) => (a.fullInMs ?? Number.MAX_VALUE) - (b.fullInMs ?? Number.MAX_VALUE));
+    const isSingle = typeof key === "number";
+    const view = {
+      ...group.map(nodeView).reduce(combineNodes),
+      name: isSingle ? `Node ${key}` : `Machine ${key}`,
+      members,
+      partitions: partitions.filter((one) => one.nodes.some(isMember) || one.joining.some(isMember)).length,
+      isSlow: slowness !== undefined,
+      forecast,
+    };
+    const down = group.filter(({ state }) => state === "down").length;
+    return { view, subject: isSingle ? `DataNode ${key}` : view.name, down, slowness };
+  });
+}
+
+function combineNodes(a: NodeView, b: NodeView): NodeView {
+  const state = earlierIn(["down", "suspect", "up"], a.state, b.state);
+  return {
+    ...a,
+    state,
+    stateSinceMs: (state === a.state ? a : b).stateSinceMs,
+    role: earlierIn(nodeRoles, a.role, b.role),
+    load: a.load && b.load ? combineLoads(a.load, b.load) : (a.load ?? b.load),
+    sync: a.sync && b.sync ? combineSyncs(a.sync, b.sync) : null,
+  };
+}
+
+/** Each DataNode reports only its part of a shared disk, so space adds up too. */
+function combineLoads(a: NodeLoad, b: NodeLoad): NodeLoad {
+  return {
+    eventLoopDelayMs: Math.max(a.eventLoopDelayMs, b.eventLoopDelayMs),
+    full: a.full || b.full,
+    inFlight: a.inFlight + b.inFlight,
+    cpuFraction: a.cpuFraction + b.cpuFraction,
+    residentBytes: a.residentBytes + b.residentBytes,
+    diskUsedBytes: a.diskUsedBytes + b.diskUsedBytes,
+    diskFreeBytes: a.diskFreeBytes + b.diskFreeBytes,
+    operationsPerSecond: a.operationsPerSecond + b.operationsPerSecond,
+    capacityBytes: a.capacityBytes + b.capacityBytes,
+    records: a.records + b.records,
+    chunks: a.chunks + b.chunks,
+    chunkBytes: a.chunkBytes + b.chunkBytes,
+    damaged: a.damaged + b.damaged,
+  };
+}
+
+function combineSyncs(a: NodeSync, b: NodeSync): NodeSync {
+  return {
+    state: earlierIn(["catching_up", "comparing", "in_sync"], a.state, b.state),
+    remainingMs: Math.max(a.remainingMs ?? 0, b.remainingMs ?? 0) || null,
+    obstacle: a.obstacle ?? b.obstacle,
+    behindRecords: a.behindRecords + b.behindRecords,
+    behindBytes: a.behindBytes + b.behindBytes,
+    behindChunks: a.behindChunks + b.behindChunks,
+    joiningPartitions: a.joiningPartitions + b.joiningPartitions,
+    leavingPartitions: a.leavingPartitions + b.leavingPartitions,
+  };
+}
+
+function earlierIn<T extends string>(order: readonly T[], a: T, b: T): T {
+  return order.indexOf(a) <= order.indexOf(b) ? a : b;
+}

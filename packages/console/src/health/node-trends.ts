@@ -1,0 +1,72 @@
+/** What only shows over time: whether a DataNode is slow, and how fast its disk fills up. */
+import type { DiskForecast, LiveSample, NodeSample } from "../api.js";
+
+/** Long enough that a node which stalls now and then does not flicker between slow and up. */
+const slowWindowMs = 30_000;
+/** A single pause, at the start or for garbage collection, is not worth a warning. */
+const stallLimits = [
+  { delayMs: 250, seconds: 2 },
+  { delayMs: 100, seconds: 5 },
+];
+/** A slow disk or link does not delay the event loop, but shows when the node is compared with the others. */
+const lagLimit = { medianMs: 50, factor: 5, seconds: 5 };
+
+const diskEveryMs = 10_000;
+const diskWindowMs = 60 * 60_000;
+const observedMsMin = 20_000;
+/** By default, DataNodes accept no new content with less than this share of the disk free. */
+const diskReserve = 0.05;
+/** Slower growth is noise. */
+const forecastMsMax = 5 * 365 * 86_400_000;
+
+export class NodeTrends {
+  #recent: readonly LiveSample[] = [];
+  #sparse: readonly LiveSample[] = [];
+
+  /** A sample that is older than others replaces them: the history is being sent again, or the clock was set back. */
+  add(sample: LiveSample): void {
+    const within = (samples: readonly LiveSample[], windowMs: number): readonly LiveSample[] =>
+      samples.filter(({ atMs }) => atMs < sample.atMs && atMs > sample.atMs - windowMs);
+    this.#recent = [...within(this.#recent, slowWindowMs), sample];
+    const sparse = within(this.#sparse, diskWindowMs);
+    const isDue = sample.atMs - (sparse.at(-1)?.atMs ?? -Infinity) >= diskEveryMs;
+    this.#sparse = isDue ? [...sparse, sample] : sparse;
+  }
+
+  /** @returns why the node counts as slow; undefined if it does not */
+  slowness(node: number, nowMs: number): string | undefined {
+    const recent = this.#recent.filter(({ atMs }) => atMs > nowMs - slowWindowMs);
+    const delays = recent.map((sample) => ofNode(sample, node)?.load?.eventLoopDelayMs ?? 0);
+    if (stallLimits.some(({ delayMs, seconds }) => delays.filter((delay) => delay >= delayMs).length >= seconds)) {
+      return `it stalls for up to ${Math.round(Math.max(...delays))} ms at a time`;
+    }
+    const isLagging = recent.filter((sample) => lagsBehind(sample, node)).length >= lagLimit.seconds;
+    return isLagging ? `it takes over ${lagLimit.factor} times as long to answer as the other nodes` : undefined;
+  }
+
+  forecast(node: number, nowMs: number): DiskForecast | undefined {
+    const points = this.#sparse.flatMap((sample) => {
+      const load = ofNode(sample, node)?.load;
+      return load && sample.atMs > nowMs - diskWindowMs ? [{ atMs: sample.atMs, load }] : [];
+    });
+    const [first, last] = [points[0], points.at(-1)];
+    if (!first || !last || last.atMs - first.atMs < observedMsMin) return undefined;
+    const observedMs = last.atMs - first.atMs;
+    const { diskUsedBytes, diskFreeBytes } = last.load;
+    const grownBytes = diskUsedBytes - first.load.diskUsedBytes;
+    const roomBytes = Math.max(0, diskFreeBytes - diskReserve * (diskUsedBytes + diskFreeBytes));
+    const fullInMs = grownBytes > 0 ? Math.round((roomBytes / grownBytes) * observedMs) : Infinity;
+    return { fullInMs: fullInMs > forecastMsMax ? null : fullInMs, observedMs };
+  }
+}
+
+function ofNode({ nodes }: LiveSample, id: number): NodeSample | undefined {
+  return nodes.find(({ node }) => node === id);
+}
+
+function lagsBehind(sample: LiveSample, id: number): boolean {
+  const ownMs = ofNode(sample, id)?.traffic?.p50Ms ?? 0;
+  if (ownMs < lagLimit.medianMs) return false;
+  const others = sample.nodes.flatMap(({ node, traffic }) => (node === id ? [] : (traffic?.p50Ms ?? [])));
+  return others.filter((otherMs) => ownMs > lagLimit.factor * otherMs).length > others.length / 2;
+}

@@ -1,0 +1,73 @@
+/** What missing and full DataNodes mean for each bucket. That depends on its quorums. */
+import type { ClusterStatus, NodeInfo, PartitionInfo } from "@quorumfs/client";
+import { isInternalBucket } from "@quorumfs/core";
+import type { BucketOutage, Condition } from "../api.js";
+import { quorumMeaning } from "../views/quorum-meaning.js";
+
+/** More names do not fit a headline; the conditions list them all. */
+const namesInHeadlineMax = 4;
+
+export interface Availability {
+  readonly outages: readonly BucketOutage[];
+  /** One for each kind of outage, with all buckets that have it. */
+  readonly conditions: readonly Condition[];
+  /** Undefined without outages. */
+  readonly headline: Condition | undefined;
+}
+
+export function availabilityOf(status: ClusterStatus, partitions: readonly PartitionInfo[]): Availability {
+  const { nodes, replicas } = status;
+  const buckets = status.buckets.filter(({ name }) => !isInternalBucket(name));
+  const running = nodes.filter(({ state }) => state !== "down");
+  const withRoom = running.filter(({ load }) => load?.full !== true);
+  if (withRoom.length === nodes.length) return { outages: [], conditions: [], headline: undefined };
+  const lacksVotes = shortfall(partitions, running);
+  const lacksRoom = shortfall(partitions, withRoom);
+  const outages = buckets.flatMap(({ name, readQuorum: read, writeQuorum: write, durability }) => {
+    const { writesTolerate } = quorumMeaning({ replicas, read, write }, durability);
+    const unreadable = lacksVotes(read);
+    const unwritable = Math.max(lacksVotes(replicas - writesTolerate), lacksRoom(write));
+    return unwritable === 0 ? [] : [{ bucket: name, unreadable, unwritable, text: outageText(unreadable, unwritable) }];
+  });
+  if (outages.length === 0) return { outages, conditions: [], headline: undefined };
+
+  // A bucket that asks for more than a majority has chosen to stop early. That is no failure of the cluster.
+  const healthy = buckets.length - outages.length;
+  const level = healthy === 0 || lacksRoom(Math.floor(replicas / 2) + 1) > 0 ? "error" : "warning";
+  const others = healthy === 1 ? "The other bucket works." : `The other ${healthy} buckets work.`;
+  return {
+    outages,
+    conditions: sentencesOf(outages, Infinity).map((text) => ({ level, text })),
+    headline: {
+      level,
+      text: [...sentencesOf(outages, namesInHeadlineMax), ...(healthy > 0 ? [others] : [])].join(" "),
+    },
+  };
+}
+
+/** @returns for a quorum, the share of partitions that cannot reach it with these nodes */
+function shortfall(partitions: readonly PartitionInfo[], available: readonly NodeInfo[]): (quorum: number) => number {
+  const ids = new Set(available.map(({ id }) => id));
+  const count = (group: readonly number[]): number => group.filter((id) => ids.has(id)).length;
+  // A partition that is moving needs its quorum in both groups.
+  const counts = partitions.map(({ nodes, joining }) =>
+    Math.min(count(nodes), joining.length > 0 ? count(joining) : Infinity),
+  );
+  return (quorum) => counts.filter((present) => present < quorum).length / Math.max(1, counts.length);
+}
+
+function outageText(unreadable: number, unwritable: number): string {
+  const part = (share: number): string => (share === 1 ? "" : ` (${Math.ceil(share * 100)} % of the files)`);
+  if (unreadable === 0) return `can be read but not written${part(unwritable)}`;
+  if (unreadable === unwritable) return `cannot be read or written${part(unwritable)}`;
+  return `cannot be read${part(unreadable)} or written${part(unwritable) || " at all"}`;
+}
+
+function sentencesOf(outages: readonly BucketOutage[], namesMax: number): readonly string[] {
+  const kinds = new Set(outages.toSorted((a, b) => b.unreadable - a.unreadable).map(({ text }) => text));
+  return [...kinds].map((kind) => {
+    const names = outages.filter(({ text }) => text === kind).map(({ bucket }) => bucket);
+    const rest = names.length > namesMax ? ` and ${names.length - namesMax} more` : "";
+    return `${names.length === 1 ? "Bucket" : "Buckets"} ${names.slice(0, namesMax).join(", ")}${rest} ${kind}.`;
+  });
+}

@@ -1,0 +1,67 @@
+import type { NodeChange } from "@quorumfs/client";
+import { invalidArgument } from "@quorumfs/core";
+import { describePlan, examine, gatherFacts, summaryOf, summaryText } from "@quorumfs/diagnostics";
+import { Fields, readJson } from "@quorumfs/service/http";
+import type { DoctorReport, JoinView, PlanView } from "../api.js";
+import { nodeRoles } from "../api-values.js";
+import type { Exchange, Routes } from "./route.js";
+
+/** More than any machine runs. */
+const nodesMax = 1024;
+/** A node that does not answer by then is a finding in itself. */
+const doctorTimeoutMs = 5_000;
+
+/** What `quorumfs node`, `layout` and `doctor` do. The cluster decides whether the login may. */
+export function maintenanceRoutes(options: {
+  readonly endpoints: readonly string[];
+  readonly version: string;
+}): Routes {
+  const { endpoints, version } = options;
+  return {
+    "POST /api/layout/plan": async (exchange): Promise<PlanView> => {
+      const { signal } = exchange;
+      const { changes } = await readLayoutRequest(exchange);
+      const cluster = await exchange.client();
+      const [plan, nodes] = await Promise.all([cluster.layout.plan(changes, { signal }), cluster.nodes({ signal })]);
+      return { baseLayout: plan.baseLayout, ...describePlan(plan, nodes) };
+    },
+    "POST /api/layout/change": async (exchange) => {
+      const { changes, baseLayout } = await readLayoutRequest(exchange);
+      if (baseLayout === undefined) throw invalidArgument("baseLayout is missing; ask for the plan first");
+      await (await exchange.client()).layout.apply(changes, { baseLayout, signal: exchange.signal });
+      exchange.response.statusCode = 204;
+    },
+    "DELETE /api/layout/change": async ({ client, response, signal }) => {
+      await (await client()).layout.stop({ signal });
+      response.statusCode = 204;
+    },
+    "POST /api/join": async ({ client, signal }): Promise<JoinView> => {
+      const cluster = await client();
+      const { tls } = await cluster.status({ signal });
+      return { endpoints, token: tls === "off" ? null : (await cluster.security.createJoinToken({ signal })).token };
+    },
+    "POST /api/doctor": async ({ client, request, clock, signal }): Promise<DoctorReport> => {
+      const fields = new Fields(await readJson(request, clock), ["disks"]);
+      const facts = await gatherFacts({
+        cluster: await client(),
+        here: { endpoint: endpoints.join(" or "), version, runtimeVersion: process.version, nowMs: clock.wallMs() },
+        withDisks: fields.flag("disks") ?? false,
+        call: { timeoutMs: doctorTimeoutMs, signal },
+        onWaiting: () => undefined,
+      });
+      const findings = examine(facts);
+      return { findings, summary: summaryText(summaryOf(findings)) };
+    },
+  };
+}
+
+async function readLayoutRequest({ request, clock }: Exchange) {
+  const fields = new Fields(await readJson(request, clock), ["nodes", "role", "baseLayout"]);
+  const role = fields.oneOf("role", nodeRoles);
+  const changes = fields.list("nodes", nodesMax).map((node): NodeChange => {
+    if (typeof node !== "number") throw invalidArgument("nodes must be ids of DataNodes");
+    if (role === undefined) throw invalidArgument("role is missing");
+    return { node, role };
+  });
+  return { changes, baseLayout: fields.whole("baseLayout", Number.MAX_SAFE_INTEGER) };
+}

@@ -1,0 +1,40 @@
+import { type NodeInfo, toJson } from "@quorumfs/client";
+import type { NodeLoad, NodeView } from "../api.js";
+import { sampledLoad } from "./live-sample.js";
+
+export function nodeView(node: NodeInfo): NodeView {
+  const { id, address, zone, state, role, version, incarnation, load } = node;
+  return {
+    id,
+    address,
+    zone,
+    state,
+    stateSinceMs: node.stateSince.getTime(),
+    role,
+    version,
+    incarnation,
+    load: load ? nodeLoad(load, node.capacityBytes) : null,
+    sync: load?.sync ? toJson(load.sync) : null,
+  };
+}
+
+type Load = NonNullable<NodeInfo["load"]>;
+
+function nodeLoad(load: Load, capacityBytes: number): NodeLoad {
+  const { operationsPerSecond, full, records, chunks, chunkBytes, damage } = load;
+  return {
+    ...sampledLoad(load),
+    operationsPerSecond,
+    capacityBytes,
+    full,
+    records,
+    chunks,
+    chunkBytes,
+    damaged: damagedOf(damage),
+  };
+}
+
+/** Found, and not known to be repaired. */
+function damagedOf({ recordsDamaged, recordsRepaired, chunksDamaged, chunksRepaired }: Load["damage"]): number {
+  return Math.max(0, recordsDamaged - recordsRepaired) + Math.max(0, chunksDamaged - chunksRepaired);
+}

@@ -1,0 +1,38 @@
+import type { FileInfo } from "@quorumfs/client";
+import { QuorumError } from "@quorumfs/core";
+import type { Connection } from "../connection.js";
+import { deleteFiles } from "../files/delete-files.js";
+
+const batchFiles = 256;
+
+/**
+ * Deletes the files of a run that was stopped. The generator leaves them, because it has to exit soon after a signal.
+ *
+ * @returns what to tell the user if some are still there
+ */
+export async function deleteLeftovers(
+  connection: Connection,
+  { bucket = "files", runId }: { readonly bucket?: string; readonly runId: string },
+  signal: AbortSignal,
+): Promise<string | null> {
+  const prefix = `workload/${runId}/`;
+  const endUse = connection.use();
+  try {
+    const client = await connection.client();
+    const batch: FileInfo[] = [];
+    const flush = async (): Promise<void> => {
+      const [failure] = (await deleteFiles(client, { bucket, files: batch.splice(0) }, signal)).failures;
+      if (failure) throw new QuorumError(failure);
+    };
+    for await (const entry of client.list(bucket, { prefix, signal })) {
+      if (entry.kind === "file") batch.push(entry);
+      if (batch.length === batchFiles) await flush();
+    }
+    await flush();
+    return null;
+  } catch (thrown) {
+    return `some files are left in ${bucket}/${prefix}: ${QuorumError.from(thrown).message}`;
+  } finally {
+    endUse();
+  }
+}

@@ -1,0 +1,67 @@
+import { join } from "node:path";
+import { expect } from "@jest/globals";
+import axe from "axe-core";
+import type { Locator, Page } from "playwright-core";
+
+export const screens = [
+  { width: 1440, height: 900, colorScheme: "light" },
+  { width: 390, height: 844, colorScheme: "dark" },
+] as const;
+
+export async function useScreen(page: Page, { colorScheme, ...size }: (typeof screens)[number]): Promise<void> {
+  await page.setViewportSize(size);
+  await page.emulateMedia({ colorScheme });
+}
+
+/**
+ * Checks the page as it is now: no findings of axe (WCAG A and AA, and best practices), and no sideways scrolling.
+ *
+ * @param name of the screenshot that is saved if `QUORUMFS_TEST_SCREENSHOTS` names a folder
+ */
+export async function expectAccessible(page: Page, name: string): Promise<void> {
+  const folder = process.env["QUORUMFS_TEST_SCREENSHOTS"];
+  if (folder)
+    await page.screenshot({ path: join(folder, `${name}-${page.viewportSize()?.width}.png`), caret: "initial" });
+  if (await page.evaluate<boolean>("!window.axe")) await page.evaluate(axe.source);
+  const options: axe.RunOptions = { resultTypes: ["violations"], preload: false };
+  const violations = await page.evaluate<axe.Result[]>(
+    `axe.run(${JSON.stringify(options)}).then((all) => all.violations)`,
+  );
+  expect(
+    violations.flatMap(({ id, nodes }) =>
+      nodes.map(({ html, failureSummary }) => `${name}: ${id}: ${html} ${failureSummary}`),
+    ),
+  ).toEqual([]);
+  expect(await page.evaluate("document.documentElement.scrollWidth - document.documentElement.clientWidth")).toBe(0);
+}
+
+export async function expectAccessibleOnAllScreens(page: Page, name: string): Promise<void> {
+  for (const screen of screens.toReversed()) {
+    await useScreen(page, screen);
+    await expectAccessible(page, name);
+  }
+}
+
+const tabsMax = 80;
+
+/** Reaches a control with the Tab key alone, and presses a key on it. */
+export async function pressByKeyboard(control: Locator, key = "Enter"): Promise<void> {
+  const page = control.page();
+  await control.and(page.locator(":not(:disabled)")).waitFor();
+  for (let tabs = 0; tabs < tabsMax; tabs += 1) {
+    const position = await control.evaluate((element: PageElement) =>
+      element.compareDocumentPosition(element.ownerDocument.activeElement),
+    );
+    if (position === 0) return page.keyboard.press(key);
+    await page.keyboard.press(position & following ? "Shift+Tab" : "Tab");
+  }
+  throw new Error(`the Tab key does not reach ${await control.innerText()}`);
+}
+
+/** `Node.DOCUMENT_POSITION_FOLLOWING`. Tests are compiled without the types of the DOM. */
+const following = 4;
+
+interface PageElement {
+  readonly ownerDocument: { readonly activeElement: unknown };
+  compareDocumentPosition(other: unknown): number;
+}

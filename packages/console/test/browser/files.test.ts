@@ -1,0 +1,276 @@
+/** Working with 5,000 files. Apart from dropping files and one test of the mouse, everything is done by keyboard. */
+import { mkdir, readFile, writeFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { afterAll, afterEach, beforeAll, describe, expect, jest, test } from "@jest/globals";
+import type { QuorumFs } from "@quorumfs/client";
+import { Semaphore } from "@quorumfs/core";
+import { type LocalCluster, startCluster, temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
+import { unzipSync } from "fflate";
+import type { Browser, CDPSession, Locator, Page } from "playwright-core";
+import { expectAccessible, pressByKeyboard, screens, useScreen } from "./accessibility.js";
+import { buildPage } from "./built-page.js";
+import { chromiumTimeoutMs, launchChromium } from "./chromium.js";
+import { openPage } from "./watched-page.js";
+
+jest.setTimeout(180_000);
+
+const oddNames = ["Übersicht café", "100% #1?&+", "日本語 🎉", `<b>"it's"`, "long-".repeat(20)];
+const nameOf = (index: number): string => `${String(index).padStart(4, "0")} ${oddNames[index % 5]}.txt`;
+/** Each file contains its own path. */
+const flat = Array.from({ length: 2500 }, (_, index) => `flat/${nameOf(index)}`);
+const nested = flat.map((_, index) => `nested/${oddNames[index % 5]}/${index % 7}/${nameOf(index)}`);
+
+let built: TemporaryDirectory;
+let local: TemporaryDirectory;
+let cluster: LocalCluster;
+let client: QuorumFs;
+let browser: Browser;
+let page: Page;
+let session: CDPSession;
+let problems: string[];
+
+beforeAll(async () => {
+  [built, local] = await Promise.all([buildPage(), temporaryDirectory("quorumfs-drop-")]);
+  browser = await launchChromium();
+  cluster = await startCluster({ nodes: 1, console: { pageDirectory: built.path } });
+  client = await cluster.client();
+  await putAll([...flat, ...nested]);
+  await client.put("files/flat/1777 largest.log", "a line of the log\n".repeat(10_000));
+}, chromiumTimeoutMs);
+
+afterAll(async () => {
+  await browser?.close();
+  await cluster?.close();
+  await Promise.all([built?.remove(), local?.remove()]);
+});
+
+afterEach(() => expect(problems).toEqual([]));
+
+const rows = (): Locator => page.locator("table.files tbody tr");
+const tray = (): Locator => page.locator(".tray");
+const focused = (): Promise<string> => page.locator(":focus").innerText();
+const see = (text: string | RegExp): Promise<void> => page.getByText(text).first().waitFor();
+const press = (name: string, within = page.locator("body")): Promise<void> =>
+  pressByKeyboard(within.getByRole("button", { name, exact: true }));
+const contentOf = async (path: string): Promise<string> =>
+  Buffer.from((await client.get(`files/${path}`)).content).toString();
+
+async function putAll(paths: readonly string[]): Promise<void> {
+  const turns = new Semaphore({ unitsMax: 64 });
+  await Promise.all(paths.map((path) => turns.run(() => client.put(`files/${path}`, path, { timeoutMs: 60_000 }))));
+}
+
+async function pathsIn(prefix: string): Promise<readonly string[]> {
+  const paths = [];
+  for await (const { path } of client.list("files", { prefix })) paths.push(path);
+  return paths;
+}
+
+async function open(path: string): Promise<void> {
+  await page.goto(`${cluster.consoleUrl}/#/files/files/${path}`);
+  await page
+    .locator(".trail [aria-current]")
+    .getByText(path.split("/").findLast(Boolean) ?? "")
+    .waitFor();
+  if (path.endsWith("/")) await see(/\d items?$/);
+}
+
+async function keys(...names: readonly string[]): Promise<void> {
+  for (const name of names) await page.keyboard.press(name);
+}
+
+/** @returns the files and folders at the top */
+async function writeLocal(files: Readonly<Record<string, string>>): Promise<string[]> {
+  for (const [path, content] of Object.entries(files)) {
+    await mkdir(dirname(join(local.path, path)), { recursive: true });
+    await writeFile(join(local.path, path), content);
+  }
+  return [...new Set(Object.keys(files).map((path) => join(local.path, path.replace(/\/.*/, ""))))];
+}
+
+async function choose(button: string, files: Readonly<Record<string, string>>): Promise<void> {
+  const [chooser] = await Promise.all([page.waitForEvent("filechooser"), press(button)]);
+  await chooser.setFiles(await writeLocal(files));
+}
+
+const limitUploads = (uploadThroughput: number): Promise<unknown> =>
+  session.send("Network.emulateNetworkConditions", {
+    offline: false,
+    latency: 0,
+    downloadThroughput: -1,
+    uploadThroughput,
+  });
+
+describe.each(screens)("$width px", (screen) => {
+  const home = `work-${screen.width}`;
+
+  beforeAll(async () => {
+    ({ page, problems } = await openPage(browser));
+    session = await page.context().newCDPSession(page);
+    await useScreen(page, screen);
+  });
+  afterAll(() => page.close());
+
+  test("loads more while scrolling, and returns to the same place after Back and after a reload", async () => {
+    await open("flat/");
+    await see("more than 1,000 items");
+    expect(await rows().count()).toBe(100);
+    await keys("/", "ArrowDown");
+    for (let count = 100; count <= 1000; count += 100) {
+      await keys("End");
+      await rows().nth(count).waitFor();
+    }
+    await keys("PageDown");
+    expect(await focused()).toBe(nameOf(1014));
+    const scrollY = await page.evaluate<number>("scrollY");
+    await keys("Enter");
+    await see(`flat/${nameOf(1014)}`);
+    for (const comeBack of [() => page.goBack(), () => page.reload()]) {
+      await comeBack();
+      await page.locator("a:focus", { hasText: nameOf(1014) }).waitFor();
+      // The headline above the rows may have become a line or two longer.
+      expect(Math.abs((await page.evaluate<number>("scrollY")) - scrollY)).toBeLessThan(100);
+    }
+  });
+
+  test("filters and sorts the whole folder, not only what is loaded", async () => {
+    await keys("/");
+    await page.keyboard.insertText("95 üBERSICHT");
+    await see("25 of 2,501 items");
+    await press("Name");
+    expect(await rows().first().innerText()).toContain(nameOf(2495));
+    await keys("/", "Enter", "Enter");
+    await see(`flat/${nameOf(2495)}`);
+    await pressByKeyboard(page.getByRole("link", { name: "flat", exact: true }));
+    await see("25 of 2,501 items");
+    await keys("Space", "Shift+ArrowDown");
+    await expectAccessible(page, "filtered");
+    await keys("Escape", "/", "Backspace");
+    for (const column of ["Size", "Modified"]) {
+      await press(column, page.locator("thead"));
+      expect(await rows().first().innerText()).toContain("1777 largest.log");
+    }
+  });
+
+  test("selects everything, also rows that are not shown yet", async () => {
+    await press("Name", page.locator("thead"));
+    await page.reload();
+    await see("more than 1,000 items");
+    await keys("/", "Enter", "Control+a");
+    await see("2,501 selected");
+  });
+
+  test("downloads selected folders as one ZIP file", async () => {
+    await open("nested/");
+    await keys("Space", "End", "Space");
+    await see("2 selected");
+    const [download] = await Promise.all([page.waitForEvent("download"), press("Download")]);
+    expect(download.suggestedFilename()).toBe("nested.zip");
+    const unpacked = Object.entries(unzipSync(await readFile(await download.path())));
+    expect(unpacked.map(([name]) => `nested/${name}`).sort()).toEqual(
+      nested.filter((path) => /^nested\/(100%|日本語)/.test(path)).sort(),
+    );
+    expect(unpacked.filter(([name, bytes]) => Buffer.from(bytes).toString() !== `nested/${name}`)).toEqual([]);
+  });
+
+  test("deletes selected files and folders after counting them, but not a file that has changed since", async () => {
+    await putAll(["a", "b", ...nested.slice(0, 300), "nested2"].map((path) => `${home}/old/${path}`));
+    await open(`${home}/old/`);
+    await keys("Shift+ArrowDown", "Shift+ArrowDown", "Delete");
+    await see("This deletes 302 files");
+    await expectAccessible(page, "delete");
+    await client.put(`files/${home}/old/b`, "newer");
+    await press("Delete", page.getByRole("dialog"));
+    await see("Deleted 301 of 302 files. Kept 1 file that changed");
+    await see(/^2 items/);
+    expect(await pathsIn(`${home}/old/`)).toEqual([`${home}/old/b`, `${home}/old/nested2`]);
+    expect(await focused()).toBe("nested2");
+    await press("Dismiss", page.locator(".toast", { hasText: "Kept" }));
+  });
+
+  test("uploads dropped files and folders", async () => {
+    await open(`${home}/dropped/`);
+    const paths = ["single.txt", ...flat.slice(0, 110), ...nested.slice(0, 9)];
+    const files = await writeLocal(Object.fromEntries(paths.map((path) => [path, path])));
+    for (const type of ["dragEnter", "dragOver", "drop"] as const) {
+      await session.send("Input.dispatchDragEvent", {
+        type,
+        x: 300,
+        y: 600,
+        data: { items: [], files, dragOperationsMask: 1 },
+      });
+      if (type === "dragOver") await see("Drop to upload into");
+    }
+    await tray().getByText("120 of 120 files uploaded").waitFor({ timeout: 120_000 });
+    await see(/^3 items/);
+    expect(await Promise.all(paths.map((path) => contentOf(`${home}/dropped/${path}`)))).toEqual(paths);
+  });
+
+  test("asks before it replaces a file", async () => {
+    const [a, b, large] = [`${home}/docs/a`, `${home}/docs/b`, `${home}/docs/large`];
+    await putAll([a, b, large]);
+    await open(`${home}/`);
+    await choose("Upload folder", { "docs/a": "new", "docs/b": "new", "docs/c": "new", "docs/large": "x".repeat(2e6) });
+    await see("3 files already exist. Replace them?");
+    await expectAccessible(page, "replace");
+    expect(await Promise.all([a, b, large].map(contentOf))).toEqual([a, b, large]);
+    await press(`Skip ${a}`);
+    await press("Replace all");
+    await see("3 of 4 files uploaded, 1 skipped");
+    expect([await contentOf(a), await contentOf(b), (await contentOf(large)).length]).toEqual([a, "new", 2e6]);
+  });
+
+  test("the tray stays in sight with rate and time left, warns before the page closes, cancels and retries", async () => {
+    await session.send("Network.enable");
+    await limitUploads(30_000);
+    await choose("Upload files", { "video.bin": "v".repeat(5e6) });
+    await pressByKeyboard(page.getByRole("link", { name: "Events" }));
+    await see(/iB\/s · \d+ \w+ left/);
+    await expectAccessible(page, "tray");
+    const [warning] = await Promise.all([page.waitForEvent("dialog"), session.send("Page.close")]);
+    expect(warning.type()).toBe("beforeunload");
+    await warning.dismiss();
+    await press("Cancel all");
+    await see("0 of 1 file uploaded, 1 cancelled");
+    expect(await pathsIn(`${home}/video`)).toEqual([]);
+    await limitUploads(-1);
+    await page.context().setOffline(true);
+    await press("Retry all");
+    await see("0 of 1 file uploaded, 1 failed");
+    await page.context().setOffline(false);
+    await press(`Retry ${home}/video.bin`);
+    await see("1 of 1 file uploaded");
+    expect(await contentOf(`${home}/video.bin`)).toHaveLength(5e6);
+    await press("Clear finished");
+    await tray().waitFor({ state: "hidden" });
+  });
+
+  test("previews text and images, and says when it cannot", async () => {
+    await open("flat/1777 largest.log");
+    await see("The first 128 KiB of 176 KiB.");
+    await client.put("files/shown/photo.JPG", await page.screenshot({ type: "jpeg", caret: "initial" }));
+    await client.put("files/shown/drawing.svg", '<svg xmlns="http://www.w3.org/2000/svg" width="9" height="9"/>');
+    await client.put("files/shown/zeros", new Uint8Array(100));
+    for (const [name, width] of [
+      ["drawing.svg", 9],
+      ["photo.JPG", screen.width],
+    ] as const) {
+      await open(`shown/${name}`);
+      await page.getByAltText(`Preview of shown/${name}`).waitFor();
+      expect(await page.evaluate("document.querySelector('main img').naturalWidth")).toBe(width);
+    }
+    await expectAccessible(page, "preview");
+    await open("shown/zeros");
+    await see("neither text nor an image");
+  });
+
+  test("a click with Shift selects a range", async () => {
+    await open("nested/");
+    await rows().nth(0).getByRole("checkbox").click();
+    await rows()
+      .nth(3)
+      .getByRole("checkbox")
+      .click({ modifiers: ["Shift"] });
+    await see("4 selected");
+  });
+});

@@ -1,0 +1,217 @@
+/** Looking after a cluster of real processes, by keyboard. The tests build on each other. */
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { afterAll, afterEach, beforeAll, expect, jest, test } from "@jest/globals";
+import { connect, type QuorumFs } from "@quorumfs/client";
+import { freePorts, temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
+import { systemRandom } from "@quorumfs/platform";
+import type { Browser, Locator, Page } from "playwright-core";
+import { binary, buildOnce, buildTimeoutMs } from "../../../local-cluster/test/processes/built.js";
+import { Program } from "../../../local-cluster/test/processes/program.js";
+import { expectAccessibleOnAllScreens, pressByKeyboard } from "./accessibility.js";
+import { chromiumTimeoutMs, launchChromium } from "./chromium.js";
+import { openPage } from "./watched-page.js";
+
+jest.setTimeout(240_000);
+
+const programs = new Map<string, Program>();
+let directory: TemporaryDirectory;
+let port: number;
+let client: QuorumFs;
+let browser: Browser;
+let page: Page;
+let problems: string[];
+
+const endpoint = (): string => `127.0.0.1:${port}`;
+const open = (view: string): Promise<unknown> => page.goto(`http://127.0.0.1:${port + 1}/#/${view}`);
+const dialog = (): Locator => page.getByRole("dialog");
+const see = (text: string | RegExp, within = page.locator("main")): Promise<void> =>
+  within.getByText(text).first().waitFor();
+const press = (name: string, within = page.locator("main")): Promise<void> =>
+  pressByKeyboard(within.getByRole("button", { name, exact: true }));
+const row = (name: string): Locator => page.locator("tbody tr", { has: page.getByRole("link", { name, exact: true }) });
+
+async function start(name: string, kind: "supernode" | "datanode", args: readonly string[]): Promise<void> {
+  const home = join(directory.path, name);
+  const program = new Program(binary(kind), [...args, "--data-dir", home, "--log-dir", `${home}-logs`]);
+  programs.set(name, program);
+  await program.said(/^ready /m);
+}
+
+const startSuperNode = () => start("supernode", "supernode", ["--port", `${port}`, "--console-port", `${port + 1}`]);
+const startNode = (name: string, ...args: readonly string[]) =>
+  start(name, "datanode", ["--port", "0", "--metrics-port", "0", ...args]);
+
+async function kill(name: string): Promise<void> {
+  programs.get(name)?.signal("SIGKILL");
+  await programs.get(name)?.ended;
+}
+
+async function inTerminal(...args: readonly string[]): Promise<string> {
+  const command = new Program(binary("client"), [...args, "--endpoint", endpoint()]);
+  await command.ended;
+  return command.stdout;
+}
+
+beforeAll(async () => {
+  buildOnce();
+  browser = await launchChromium();
+  directory = await temporaryDirectory("quorumfs-console-");
+  port = await freePorts({ host: "127.0.0.1", count: 2, random: systemRandom() });
+  await startSuperNode();
+  await Promise.all(
+    ["1", "2", "3"].map((id) => startNode(id, "--node-id", id, "--capacity", "10GiB", "--supernode", endpoint())),
+  );
+  client = await connect({ endpoints: [endpoint()] });
+  await client.buckets.create("photos");
+  await client.buckets.create("trial", { readQuorum: 1, writeQuorum: 3 });
+  await Promise.all(
+    Array.from({ length: 50 }, (_, index) => client.put(`photos/${index}.txt`, "x", { timeoutMs: 60_000 })),
+  );
+  await client.put("trial/one", "1", { timeoutMs: 60_000 });
+  ({ page, problems } = await openPage(browser));
+  page.setDefaultTimeout(90_000);
+}, buildTimeoutMs + chromiumTimeoutMs);
+
+afterAll(async () => {
+  await browser?.close();
+  await client?.close();
+  await Promise.all([...programs.values()].map((program) => program[Symbol.asyncDispose]()));
+  await directory?.remove();
+});
+
+afterEach(() => expect(problems).toEqual([]));
+
+test("doctor finds what it finds in the terminal", async () => {
+  await open("nodes");
+  await press("Run checks");
+  const finding = "bucket trial (R = 1, W = 3, N = 3): a single node that is down stops all writes";
+  await see(finding);
+  expect(await inTerminal("doctor", "--no-disk")).toContain(finding);
+  await expectAccessibleOnAllScreens(page, "doctor");
+});
+
+test("adds a machine with two DataNodes, and shows them as one", async () => {
+  await press("Add a node");
+  const [, flag = "", address = ""] = (await dialog().locator("pre").innerText()).split(" ");
+  await startNode("big", flag, address, "--processes", "2", "--machine", "big", "--capacity", "1GiB");
+  await see("Machine big joined.", dialog());
+  await expectAccessibleOnAllScreens(page, "add");
+  await press("Show the plan", dialog());
+  await press("Apply", dialog());
+  await see("2 DataNodes", row("Machine big"));
+  await dialog().waitFor({ state: "detached" });
+  expect(await page.locator("table.nodes tbody tr").count()).toBe(4);
+  await inTerminal("layout", "show", "--follow");
+  expect((await client.layout.show()).shares.filter(({ partitions }) => partitions > 0)).toHaveLength(5);
+});
+
+test("drains the machine as one, with the plan that the terminal shows, and removes it", async () => {
+  await pressByKeyboard(page.getByRole("link", { name: "Machine big" }));
+  await press("Drain");
+  await see("quorumfs node drain 4 5", dialog());
+  await see("partitions to move", dialog());
+  // Bytes are estimated from the latest heartbeats, and so are left out.
+  const figures = (text: string) =>
+    text.replace(/[ \t]+/g, " ").match(/^\d+ partitions to move|(?<=^\d \S+ \w+ )\d+ \d+/gm);
+  const shown = figures(await dialog().innerText());
+  expect(shown).toHaveLength(6);
+  expect(shown).toEqual(figures(await inTerminal("node", "drain", "4", "5", "--plan")));
+  await expectAccessibleOnAllScreens(page, "plan");
+  await press("Drain", dialog());
+  await see("Machine big is drained and can be stopped");
+  expect((await client.nodes()).map(({ role }) => role)).toEqual([
+    "active",
+    "active",
+    "active",
+    "draining",
+    "draining",
+  ]);
+  await press("Remove");
+  await press("Remove", dialog());
+  await see("DataNode 4 is not a member of the cluster.");
+});
+
+test("removes a node that is down for good, but only after a confirmation", async () => {
+  await startNode("6", "--node-id", "6", "--supernode", endpoint());
+  await kill("6");
+  await open("nodes/6");
+  await press("Remove as lost");
+  await see("Nothing has to move", dialog());
+  expect(await dialog().getByRole("button", { name: "Remove" }).isDisabled()).toBe(true);
+  await pressByKeyboard(dialog().getByRole("checkbox"), "Space");
+  await press("Remove", dialog());
+  await see("DataNode 6 is not a member of the cluster.");
+});
+
+test("a node that stalls for 350 ms at a time looks slow, and its page says why", async () => {
+  await open("nodes");
+  const enough = new AbortController();
+  const stalling = (async () => {
+    while (!enough.signal.aborted) {
+      programs.get("2")?.signal("SIGSTOP");
+      await sleep(350);
+      programs.get("2")?.signal("SIGCONT");
+      await sleep(650);
+    }
+  })();
+  try {
+    await see(/^slow$/, row("Node 2"));
+    await pressByKeyboard(page.getByRole("link", { name: "Node 2" }));
+    await see(/^DataNode 2 is slow: it stalls for up to \d+ ms at a time\.$/, page.locator(".node-summary"));
+  } finally {
+    enough.abort();
+    await stalling;
+  }
+  await expectAccessibleOnAllScreens(page, "slow");
+});
+
+test("shows capacity used and free, and when it runs out", async () => {
+  await open("overview");
+  const capacity = page.getByRole("region", { name: "Capacity" });
+  await see("with 3 copies", capacity);
+  await see("at the rate of the last", capacity);
+  expect(await capacity.innerText()).toMatch(/Used\s+[\d.]+ .iB.*Free\s+[\d.]+ .iB.*Runs out\s+(in \d|not in sight)/s);
+});
+
+test("after a restart of the SuperNode, failed panels reload and the charts still have their past", async () => {
+  const oldestSecond = async (): Promise<string> => {
+    await open("overview");
+    await page.getByRole("radio", { name: "15 minutes" }).press("Space");
+    await pressByKeyboard(page.getByRole("img", { name: /^Operations per second/ }), "Home");
+    return page
+      .locator("figcaption")
+      .getByText(/\d:\d\d/)
+      .first()
+      .innerText();
+  };
+  const before = await oldestSecond();
+  await kill("supernode");
+  await pressByKeyboard(page.getByRole("link", { name: "Files", exact: true }));
+  await see("the console server does not answer");
+  await startSuperNode();
+  await see("photos");
+  expect(await oldestSecond()).toBe(before);
+});
+
+test("the headline names the buckets that suffer, and is only red when the cluster does", async () => {
+  await open("buckets");
+  await kill("3");
+  await see(
+    "Bucket trial can be read but not written. The other 2 buckets work.",
+    page.locator(".health.tone-warning"),
+  );
+  await see("Right now, this bucket can be read but not written.", row("trial"));
+  expect(await row("photos").innerText()).not.toContain("Right now");
+  await kill("2");
+  await see("Buckets files, photos cannot be read or written. Bucket trial can", page.locator(".health.tone-error"));
+  expect((await client.stat("trial/one")).file.size).toBe(1);
+  await expectAccessibleOnAllScreens(page, "outage");
+});
+
+test("a change that the cluster refuses is explained, and cannot be applied", async () => {
+  await open("nodes/1");
+  await press("Drain");
+  await see("DataNodes", dialog().getByRole("alert"));
+  expect(await dialog().getByRole("button", { name: "Drain" }).isDisabled()).toBe(true);
+});

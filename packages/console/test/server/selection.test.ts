@@ -1,0 +1,62 @@
+import { afterAll, beforeAll, expect, test } from "@jest/globals";
+import type { QuorumFs } from "@quorumfs/client";
+import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
+import { unzipSync } from "fflate";
+import type { ArchiveTicket } from "../../src/api.js";
+import { askJson } from "../support/ask.js";
+
+const large = Buffer.alloc(20 * 2 ** 20, "0123456");
+
+let cluster: LocalCluster;
+let client: QuorumFs;
+let url: string;
+
+beforeAll(async () => {
+  cluster = await startCluster({ nodes: 1, console: true });
+  client = await cluster.client();
+  url = cluster.consoleUrl ?? "";
+  await client.put("files/large", large);
+});
+
+afterAll(() => cluster.close());
+
+async function archiveUrl(...names: readonly string[]): Promise<string> {
+  const { json } = await askJson(url, "/api/files/archive", "POST", { bucket: "files", names });
+  return `${url}/api/files/archive?id=${(json as ArchiveTicket).id}`;
+}
+
+const unpack = async (address: string) => unzipSync(new Uint8Array(await (await fetch(address)).arrayBuffer()));
+
+test("names in an archive stay inside its folder, and stay different", async () => {
+  const names = {
+    "../up": "%2E%2E/up",
+    "/top": "%2F/top",
+    "C:": "C%3A",
+    "a//b": "a/%2F/b",
+    "a/%2F/b": "a/%252F/b",
+    "a/x\\y\n": "a/x%5Cy%0A",
+    "a/50%": "a/50%",
+    "a/marker/": "a/marker/",
+  };
+  for (const path of Object.keys(names)) await client.put(`files/${path}`, "");
+  const address = await archiveUrl("../", "/", "C:", "a/");
+  expect(Object.keys(await unpack(address)).sort()).toEqual(Object.values(names).sort());
+  expect((await fetch(address)).status).toBe(404);
+});
+
+test("a large file arrives whole, also after more cancelled downloads than may run at once", async () => {
+  for (let round = 0; round < 5; round += 1) await (await fetch(await archiveUrl("large"))).body?.cancel();
+  expect(large.equals((await unpack(await archiveUrl("large")))["large"] ?? new Uint8Array())).toBe(true);
+});
+
+test.each([
+  ["files/archive", { bucket: "files", names: ["missing/"] }, 404],
+  ["files/archive", { bucket: "files", names: [1] }, 400],
+  ["files/delete", { bucket: "files", files: [{ path: "large" }] }, 400],
+  ["files/delete", { bucket: "files", files: "large" }, 400],
+  ["layout/plan", { nodes: [1] }, 400],
+  ["layout/change", { nodes: [1], role: "active" }, 400],
+  ["layout/change", { nodes: [1], role: "active", baseLayout: 99 }, 412],
+])("POST /api/%s refuses %j", async (path, body, status) => {
+  expect((await askJson(url, `/api/${path}`, "POST", body)).status).toBe(status);
+});

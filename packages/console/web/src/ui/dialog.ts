@@ -1,0 +1,39 @@
+import { type Child, h } from "./h.js";
+import { scope } from "./reactive.js";
+
+/**
+ * Shows a modal dialog. Whatever `build` starts ends when the dialog closes.
+ *
+ * @returns the value of the submit button that closed it; empty after Escape or `close`
+ */
+export function openDialog(options: {
+  title: string;
+  isWide?: boolean;
+  build: (close: () => void) => Child;
+}): Promise<string> {
+  const dialog = h("dialog", { "aria-label": options.title, class: options.isWide && "wide" });
+  const end = scope(() =>
+    dialog.append(
+      h(
+        "form",
+        { method: "dialog" },
+        h("h2", { class: "break" }, options.title),
+        options.build(() => dialog.close()),
+      ),
+    ),
+  );
+  document.body.append(dialog);
+  dialog.showModal();
+  return new Promise((resolve) => {
+    dialog.addEventListener("close", () => {
+      end();
+      dialog.remove();
+      resolve(dialog.returnValue);
+    });
+  });
+}
+
+/** The last row of a dialog. The button that closes it has the focus, so that a stray Enter does no harm. */
+export function dialogButtons(closeLabel: Child, action?: Child): HTMLElement {
+  return h("div", { class: "row" }, h("button", { class: "button end", autofocus: true }, closeLabel), action);
+}

@@ -1,0 +1,43 @@
+/** Why a panel could not be loaded. If that can pass, the panel tries again by itself whenever the page is connected. */
+import { describeError, isTransient } from "../api.js";
+import { connection } from "../store.js";
+import { slot } from "./dynamic.js";
+import { h } from "./h.js";
+import { computed, effect, onEnd, signal } from "./reactive.js";
+import { shape } from "./state.js";
+import { isVisible } from "./visibility.js";
+
+const retryMs = 1_500;
+
+export interface Failure {
+  /** Empty: nothing went wrong. */
+  readonly text: () => string;
+  /** Undefined clears it. */
+  set(error: unknown): void;
+}
+
+export function retriedFailure(retry: () => void): Failure {
+  const error = signal<unknown>(undefined);
+  const text = computed(() => (error.get() === undefined ? "" : describeError(error.get())));
+  effect(() => {
+    if (!isTransient(error.get()) || connection.get() !== "live" || !isVisible.get()) return;
+    const timer = setTimeout(retry, retryMs);
+    onEnd(() => clearTimeout(timer));
+  });
+  return { text: () => text.get(), set: (next) => error.set(next) };
+}
+
+/** Shows nothing while the text is empty. */
+export function faultNote(text: () => string, retry?: () => void): DocumentFragment {
+  return slot(() =>
+    text() === ""
+      ? undefined
+      : h(
+          "div",
+          { class: "note tone-error", role: "alert" },
+          shape("error"),
+          h("span", {}, text()),
+          retry && h("button", { type: "button", class: "button", onclick: retry }, "Try again"),
+        ),
+  );
+}

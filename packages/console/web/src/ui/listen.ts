@@ -1,0 +1,7 @@
+import { onEnd } from "./reactive.js";
+
+/** Listens on the window until the surrounding scope ends. */
+export function listen<K extends keyof WindowEventMap>(name: K, listener: (event: WindowEventMap[K]) => void): void {
+  addEventListener(name, listener);
+  onEnd(() => removeEventListener(name, listener));
+}

@@ -1,0 +1,18 @@
+import type { FileEntry } from "../../../../src/api.js";
+import { api, describeError } from "../../api.js";
+import { h } from "../../ui/h.js";
+import { toast } from "../../ui/toast.js";
+import type { Folder } from "./listing.js";
+
+/** One file comes as it is, anything else as a ZIP file. */
+export async function downloadEntries({ bucket, prefix }: Folder, entries: readonly FileEntry[]): Promise<void> {
+  const save = (href: string): void => h("a", { href, download: "" }).click();
+  const [first] = entries;
+  if (entries.length === 1 && first?.kind === "file") return save(api.contentUrl({ bucket, path: first.path }));
+  toast("info", "Preparing a ZIP file …");
+  try {
+    save(await api.archiveUrl({ bucket, prefix, names: entries.map(({ path }) => path.slice(prefix.length)) }));
+  } catch (error) {
+    toast("error", `Could not download: ${describeError(error)}`);
+  }
+}

@@ -1,0 +1,182 @@
+/** The rows of a folder. Tab stops at one row only, and the arrow keys move between rows, as in a file manager. */
+import type { FileEntry } from "../../../../src/api.js";
+import { api } from "../../api.js";
+import { linkTo, linkToFile } from "../../router.js";
+import { button, iconButton } from "../../ui/button.js";
+import { each } from "../../ui/dynamic.js";
+import { formatBytes, formatCount, formatTime } from "../../ui/format.js";
+import { h } from "../../ui/h.js";
+import { icon } from "../../ui/icons.js";
+import { type Computed, computed, effect, onEnd } from "../../ui/reactive.js";
+import { shownName } from "../../ui/shown-name.js";
+import type { Order } from "./arrange.js";
+import { deleteEntries } from "./delete-entries.js";
+import { downloadEntries } from "./download-entries.js";
+import type { FolderState } from "./folder-state.js";
+
+const steps: Readonly<Record<string, number>> = {
+  ArrowDown: 1,
+  ArrowUp: -1,
+  PageDown: 15,
+  PageUp: -15,
+  End: Infinity,
+  Home: -Infinity,
+};
+
+export function entryTable(state: FolderState): HTMLElement {
+  const { shown, current } = state;
+  let index = 0;
+  // If the current row is deleted, the one that moves up takes its place.
+  const tabStop = computed(() => {
+    const found = shown.get().findIndex(({ path }) => path === current.get());
+    if (found >= 0 || current.get() === undefined) index = Math.max(0, found);
+    return (shown.get()[index] ?? shown.get().at(-1))?.path;
+  });
+  return h(
+    "table",
+    { class: "files", hidden: () => shown.get().length === 0 },
+    h(
+      "thead",
+      {},
+      h(
+        "tr",
+        {},
+        h("td", { class: "pick" }, selectAllBox(state)),
+        sortHeading(state, "name", "Name", "name"),
+        sortHeading(state, "size", "Size", "number size"),
+        h("th", { scope: "col", class: "number version wide-only" }, "Version"),
+        sortHeading(state, "modifiedAtMs", "Modified", "modified"),
+        h("th", { scope: "col", class: "actions wide-only" }, h("span", { class: "heard" }, "Actions")),
+      ),
+    ),
+    each({
+      parent: h("tbody"),
+      items: () => shown.get(),
+      key: (entry) => `${entry.kind === "file" ? entry.version : ""} ${entry.path}`,
+      build: (entry) => entryRow(state, entry.peek(), tabStop),
+    }),
+  );
+}
+
+export function focusCurrentRow(): void {
+  const link = document.querySelector<HTMLElement>(".files .name a[tabindex='0']");
+  (link ?? document.querySelector("main"))?.focus({ preventScroll: true });
+}
+
+function selectAllBox({ selected, matches, selectAll, selectNone }: FolderState): HTMLElement {
+  const box: HTMLInputElement = h("input", {
+    type: "checkbox",
+    "aria-label": "Select all",
+    onchange: () => (box.checked ? selectAll() : selectNone()),
+  });
+  effect(() => {
+    const { length } = selected.get();
+    box.checked = length > 0 && length === matches.get().length;
+    box.indeterminate = length > 0 && !box.checked;
+  });
+  return h("label", {}, box);
+}
+
+function sortHeading({ order, sortBy }: FolderState, by: Order["by"], title: string, classes: string): HTMLElement {
+  const direction = (): string | false =>
+    order.get().by === by && (order.get().isDescending ? "descending" : "ascending");
+  return h(
+    "th",
+    { scope: "col", class: classes, "aria-sort": direction },
+    button([title, icon("chevron")], () => sortBy(by), { class: "sort" }),
+  );
+}
+
+function entryRow(state: FolderState, entry: FileEntry, tabStop: Computed<string | undefined>): HTMLElement {
+  const { bucket, prefix } = state.folder;
+  const { path } = entry;
+  const file = entry.kind === "file" && entry;
+  // Object stores mark a folder by a file that is called just like it.
+  const name = shownName(path.slice(prefix.length)) || "(the folder itself)";
+  const href = file ? linkToFile({ bucket, path }) : linkTo("files", bucket, ...path.split("/"));
+  const isTabStop = computed(() => tabStop.get() === path);
+  const tabindex = (): number => (isTabStop.get() ? 0 : -1);
+  const download = `Download ${shownName(path)}`;
+  const box: HTMLInputElement = h("input", {
+    type: "checkbox",
+    tabindex,
+    "aria-label": `Select ${name}`,
+    checked: () => state.isSelected(entry),
+    onclick: ({ shiftKey }) => state.select(entry, { isSelected: box.checked, isRange: shiftKey }),
+  });
+  const row: HTMLTableRowElement = h(
+    "tr",
+    {
+      onfocusin: () => state.current.set(path),
+      onkeydown: (event) => {
+        if (moveByKey(state, row, event) || actByKey(state, entry, event)) event.preventDefault();
+      },
+    },
+    h("td", { class: "pick" }, h("label", {}, box)),
+    h(
+      "td",
+      { class: "name" },
+      h("a", { href, tabindex }, icon(file ? "file" : "folder"), h("span", { class: "break" }, name)),
+    ),
+    h("td", { class: "number" }, file && formatBytes(file.size)),
+    h("td", { class: "number wide-only" }, file && formatCount(file.version)),
+    h("td", { class: "modified" }, file && formatTime(file.modifiedAtMs)),
+    h(
+      "td",
+      { class: "number wide-only" },
+      file
+        ? h(
+            "a",
+            {
+              class: "button plain only-icon",
+              href: api.contentUrl({ bucket, path }),
+              download: "",
+              "aria-label": download,
+              title: download,
+              tabindex,
+            },
+            icon("download"),
+          )
+        : iconButton("download", download, () => downloadEntries(state.folder, [entry]), { tabindex }),
+      iconButton("trash", `Delete ${shownName(path)}`, () => deleteEntries(state, [entry]), { tabindex }),
+    ),
+  );
+  onEnd(() => {
+    const hadFocus =
+      row.contains(document.activeElement) || (isTabStop.peek() && document.activeElement === document.body);
+    if (hadFocus) queueMicrotask(focusCurrentRow);
+  });
+  return row;
+}
+
+/** With Shift, selects the rows on the way. @returns whether the key is one that moves */
+function moveByKey(
+  { shown, select }: FolderState,
+  row: HTMLTableRowElement,
+  { key, shiftKey }: KeyboardEvent,
+): boolean {
+  const step = steps[key];
+  if (step === undefined) return false;
+  const entries = shown.peek();
+  const index = Math.max(0, Math.min(entries.length - 1, row.sectionRowIndex + step));
+  const [from, to] = [entries[row.sectionRowIndex], entries[index]];
+  if (shiftKey && from && to) {
+    select(from, { isSelected: true });
+    select(to, { isSelected: true, isRange: true });
+  }
+  const next = row.parentElement?.children[index];
+  next?.querySelector("a")?.focus({ preventScroll: true });
+  next?.scrollIntoView({ block: "nearest" });
+  return true;
+}
+
+/** @returns whether the key has a meaning here */
+function actByKey(state: FolderState, entry: FileEntry, { key, target, ctrlKey, metaKey }: KeyboardEvent): boolean {
+  const selected = state.selected.peek();
+  if (key === " " && target instanceof HTMLAnchorElement) state.select(entry, { isSelected: !state.isSelected(entry) });
+  else if (key === "a" && (ctrlKey || metaKey)) state.selectAll();
+  else if (key === "Escape") state.selectNone();
+  else if (key === "Delete") void deleteEntries(state, selected.length > 0 ? selected : [entry]);
+  else return false;
+  return true;
+}

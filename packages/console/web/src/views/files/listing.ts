@@ -1,0 +1,86 @@
+/** The entries of a folder, fetched page by page as far as they are wanted. */
+import type { FileEntry } from "../../../../src/api.js";
+import { api } from "../../api.js";
+import { retriedFailure } from "../../ui/failure.js";
+import { effect, onEnd, signal } from "../../ui/reactive.js";
+
+/** The most that the server sends at once. */
+export const pageEntries = 1000;
+/** A page can hold, filter and sort this many and stay quick. */
+export const entriesMax = 100_000;
+
+export interface Folder {
+  readonly bucket: string;
+  /** Empty, or with a slash at its end. */
+  readonly prefix: string;
+}
+
+interface Pages {
+  readonly entries: readonly FileEntry[];
+  /** Null: there are no more. */
+  readonly nextAfter: string | null;
+}
+
+export interface Listing {
+  readonly entries: () => readonly FileEntry[];
+  readonly isComplete: () => boolean;
+  /** Some of the wanted entries are not there yet. */
+  readonly isLoading: () => boolean;
+  readonly fault: () => string;
+  /** Keeps showing the old entries until the new ones are there. */
+  readonly refresh: () => void;
+}
+
+const nothingYet: Pages = { entries: [], nextAfter: "" };
+
+export function folderListing(folder: Folder, wanted: () => number): Listing {
+  const pages = signal(nothingYet);
+  const abort = new AbortController();
+  const failure = retriedFailure(refresh);
+  let isFetching = false;
+  let isStale = false;
+
+  const lacksMore = ({ entries, nextAfter }: Pages): boolean =>
+    nextAfter !== null && entries.length < Math.min(entriesMax, wanted());
+
+  async function withNextPage({ entries, nextAfter }: Pages): Promise<Pages> {
+    const page = await api.files({ ...folder, after: nextAfter ?? "", limit: pageEntries }, abort.signal);
+    return { entries: [...entries, ...page.entries], nextAfter: page.nextAfter };
+  }
+
+  async function fetchWanted(): Promise<void> {
+    if (isFetching) return;
+    isFetching = true;
+    try {
+      while (isStale || lacksMore(pages.peek())) {
+        const isRefresh = isStale;
+        isStale = false;
+        let next = await withNextPage(isRefresh ? nothingYet : pages.peek());
+        while (isRefresh && lacksMore(next)) next = await withNextPage(next);
+        failure.set(undefined);
+        pages.set(next);
+      }
+    } catch (error) {
+      if (!abort.signal.aborted) failure.set(error);
+    } finally {
+      isFetching = false;
+    }
+  }
+
+  function refresh(): void {
+    isStale = true;
+    void fetchWanted();
+  }
+
+  effect(() => {
+    if (lacksMore(pages.get())) void fetchWanted();
+  });
+  onEnd(() => abort.abort());
+  return {
+    entries: () => pages.get().entries,
+    isComplete: () => pages.get().nextAfter === null,
+    isLoading: () => lacksMore(pages.get()),
+    fault: failure.text,
+    refresh,
+  };
+}

@@ -1,0 +1,46 @@
+/** How each folder was left, so that going back or reloading leads to the same place. */
+import { listen } from "../../ui/listen.js";
+import { onEnd } from "../../ui/reactive.js";
+import type { Order } from "./arrange.js";
+import type { Folder } from "./listing.js";
+
+export interface Place {
+  readonly filter: string;
+  readonly order: Order;
+  readonly rows: number;
+  /** Path of the row that last had the focus. */
+  readonly current: string | undefined;
+  readonly scrollY: number;
+}
+
+const placesMax = 100;
+const storageKey = "quorumfs-place";
+
+const places = new Map(takeStored());
+const keyOf = ({ bucket, prefix }: Folder): string => `${bucket}/${prefix}`;
+
+export function placeIn(folder: Folder): Place | undefined {
+  return places.get(keyOf(folder));
+}
+
+/** Reads the place when the surrounding scope ends, or the page does. */
+export function rememberPlace(folder: Folder, read: () => Place): void {
+  const key = keyOf(folder);
+  onEnd(() => {
+    places.delete(key);
+    places.set(key, read());
+    for (const old of [...places.keys()].slice(0, -placesMax)) places.delete(old);
+  });
+  listen("pagehide", () => sessionStorage.setItem(storageKey, JSON.stringify([[key, read()]])));
+}
+
+/** It holds names, so it is stored only for the moment of a reload. Browsers may forbid even that. */
+function takeStored(): readonly (readonly [string, Place])[] {
+  try {
+    const text = sessionStorage.getItem(storageKey);
+    sessionStorage.removeItem(storageKey);
+    return JSON.parse(text ?? "[]") as [string, Place][];
+  } catch {
+    return [];
+  }
+}

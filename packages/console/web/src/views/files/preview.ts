@@ -1,0 +1,68 @@
+/**
+ * Shows an image, or the beginning of a text. Anybody may have written the file, so it never becomes part of the page: text is
+ * set as text, and an image gets a data URL, which has no access to the console even when it is opened in a tab of its own.
+ */
+import type { FileStat } from "../../../../src/api.js";
+import { api } from "../../api.js";
+import { slot } from "../../ui/dynamic.js";
+import { faultNote } from "../../ui/failure.js";
+import { formatBytes } from "../../ui/format.js";
+import { h } from "../../ui/h.js";
+import { loaded } from "../../ui/loaded.js";
+import { shownName } from "../../ui/shown-name.js";
+
+const textBytesMax = 128 * 1024;
+const imageBytesMax = 20 * 2 ** 20;
+const imageName = /\.(png|jpe?g|gif|webp|avif|bmp|ico|svg)$/i;
+
+export function previewPanel(stat: FileStat): HTMLElement {
+  const preview = loaded((abort) => previewOf(stat, abort));
+  preview.load();
+  return h(
+    "section",
+    { class: "panel preview", "aria-labelledby": "preview" },
+    h("header", {}, h("h2", { id: "preview" }, "Preview")),
+    faultNote(preview.fault),
+    slot(() => preview.value() ?? (preview.fault() === "" ? remark("Loading …") : undefined)),
+  );
+}
+
+async function previewOf({ bucket, file: { path, size } }: FileStat, abort: AbortSignal): Promise<HTMLElement> {
+  if (size === 0) return remark("This file is empty.");
+  if (!imageName.test(path)) return textPreview(await api.head({ bucket, path }, textBytesMax, abort), size);
+  if (size > imageBytesMax) return remark(`Images above ${formatBytes(imageBytesMax)} have no preview.`);
+  return imagePreview(await api.head({ bucket, path }, imageBytesMax, abort), path);
+}
+
+function textPreview(bytes: ArrayBuffer, size: number): HTMLElement {
+  const isPart = bytes.byteLength < size;
+  // As a stream, so that a character which was cut in two is left out.
+  const text = new TextDecoder().decode(bytes, { stream: isPart });
+  const invalid = text.split("\ufffd").length - 1;
+  if (text.includes("\0") || invalid > text.length / 10) return remark("This file is neither text nor an image.");
+  return h(
+    "div",
+    { class: "stack" },
+    h("pre", { tabindex: 0, role: "group", "aria-label": "Content" }, text),
+    isPart && remark(`The first ${formatBytes(bytes.byteLength)} of ${formatBytes(size)}.`),
+  );
+}
+
+async function imagePreview(bytes: ArrayBuffer, path: string): Promise<HTMLElement> {
+  // Browsers recognize all formats but SVG by their content.
+  const reader = new FileReader();
+  reader.readAsDataURL(new Blob([bytes], { type: /svg$/i.test(path) ? "image/svg+xml" : "image/png" }));
+  await new Promise((resolve) => reader.addEventListener("loadend", resolve));
+  const image = h("img", {
+    src: typeof reader.result === "string" && reader.result,
+    alt: `Preview of ${shownName(path)}`,
+  });
+  return image.decode().then(
+    () => image,
+    () => remark("This browser cannot show the image."),
+  );
+}
+
+function remark(text: string): HTMLElement {
+  return h("p", { class: "muted" }, text);
+}

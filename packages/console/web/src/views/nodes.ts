@@ -1,0 +1,48 @@
+/** Looking after the cluster: all nodes at `#/nodes`, one of them at `#/nodes/ID`. */
+import { route } from "../router.js";
+import { button } from "../ui/button.js";
+import { slot } from "../ui/dynamic.js";
+import { h } from "../ui/h.js";
+import { icon } from "../ui/icons.js";
+import { signal } from "../ui/reactive.js";
+import { changeUnderWay } from "./layout/change.js";
+import { addNode } from "./nodes/add-node.js";
+import { capacityPanel } from "./nodes/capacity.js";
+import { doctorPanel } from "./nodes/doctor.js";
+import { nodePage } from "./nodes/node-page.js";
+import { rebalance } from "./nodes/plan.js";
+import { nodeTable } from "./nodes/table.js";
+import { conditionList } from "./overview/conditions.js";
+
+const seconds = signal(300);
+
+export function nodesView(): HTMLElement {
+  return h(
+    "div",
+    { class: "view" },
+    slot(() => {
+      const {
+        view,
+        segments: [id = ""],
+      } = route.get();
+      if (view !== "nodes") return undefined;
+      return id === "" ? allNodes() : nodePage(id, seconds);
+    }),
+  );
+}
+
+function allNodes(): HTMLElement {
+  const actions = [
+    button("Rebalance", rebalance),
+    button([icon("plus"), "Add a node"], addNode, { class: "button primary" }),
+  ];
+  return h(
+    "div",
+    { class: "stack" },
+    conditionList(),
+    changeUnderWay(),
+    capacityPanel(),
+    nodeTable(seconds, actions),
+    doctorPanel(),
+  );
+}

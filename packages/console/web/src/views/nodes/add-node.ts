@@ -1,0 +1,90 @@
+/** Adding a node: the command that starts it, and once it has joined, the plan that gives it files. */
+import type { JoinView } from "../../../../src/api.js";
+import { api } from "../../api.js";
+import { cluster } from "../../store.js";
+import { button } from "../../ui/button.js";
+import { dialogButtons, openDialog } from "../../ui/dialog.js";
+import { slot } from "../../ui/dynamic.js";
+import { faultNote } from "../../ui/failure.js";
+import { enumerate } from "../../ui/format.js";
+import { type Child, h } from "../../ui/h.js";
+import { loaded } from "../../ui/loaded.js";
+import { computed, signal } from "../../ui/reactive.js";
+import { note } from "../../ui/state.js";
+import { rebalance } from "./plan.js";
+
+const loopback = /^(127\.[\d.]+|localhost|\[::1\])(?=:)/;
+
+export async function addNode(): Promise<void> {
+  if ((await openDialog({ title: "Add a node", isWide: true, build: steps })) === "plan") await rebalance();
+}
+
+function steps(): Child {
+  const join = loaded(api.join);
+  join.load();
+  const joined = computed(() =>
+    enumerate(
+      (cluster.get()?.machines ?? [])
+        .filter(({ role, state, partitions }) => role === "active" && state !== "down" && partitions === 0)
+        .map(({ name }) => name),
+    ),
+  );
+  return [
+    h(
+      "p",
+      {},
+      "Start a DataNode with an empty data directory. It joins by itself, and gets files once you apply the plan.",
+    ),
+    faultNote(join.fault),
+    slot(() => {
+      const known = join.value();
+      return known && commandBox(known);
+    }),
+    h(
+      "div",
+      { role: "status" },
+      slot(() =>
+        joined.get() === "" ? note("info", "Waiting for a new node …") : note("good", `${joined.get()} joined.`),
+      ),
+    ),
+    dialogButtons(
+      "Close",
+      h("button", { class: "button primary", value: "plan", disabled: () => joined.get() === "" }, "Show the plan"),
+    ),
+  ];
+}
+
+function commandBox(join: JoinView): HTMLElement {
+  const command = joinCommand(join);
+  const label = signal("Copy");
+  const copy = (): Promise<void> =>
+    navigator.clipboard.writeText(command).then(
+      () => label.set("Copied"),
+      () => label.set("Could not copy"),
+    );
+  return h(
+    "div",
+    { class: "stack" },
+    h("pre", { class: "command" }, command),
+    h(
+      "p",
+      { class: "row" },
+      h(
+        "span",
+        { class: "muted small" },
+        "Fill in the words in capitals.",
+        join.token !== null && " The token is secret, and valid for an hour.",
+      ),
+      isSecureContext && button(() => label.get(), copy, { class: "button end" }),
+    ),
+  );
+}
+
+/** The console may reach the SuperNode over loopback, which is of no use on another machine. */
+function joinCommand({ endpoints: [endpoint = ""], token }: JoinView): string {
+  const isLocal =
+    cluster.peek()?.nodes.every(({ address }) => loopback.test(address)) === true && loopback.test(endpoint);
+  const address = isLocal ? endpoint : endpoint.replace(loopback, "SUPERNODE_HOST");
+  const way = token === null ? `--supernode ${address}` : `--join ${token}@${address}`;
+  return `quorumfs-datanode ${way} ${isLocal ? "--port PORT" : "--host OWN_ADDRESS"} --data-dir DIRECTORY`;
+}

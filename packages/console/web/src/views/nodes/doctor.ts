@@ -1,0 +1,79 @@
+/** The checks of `quorumfs doctor`, run from the SuperNode's machine. */
+import type { DoctorFinding, DoctorReport } from "../../../../src/api.js";
+import { api } from "../../api.js";
+import { button } from "../../ui/button.js";
+import { checkbox } from "../../ui/checkbox.js";
+import { slot } from "../../ui/dynamic.js";
+import { faultNote } from "../../ui/failure.js";
+import { formatClock } from "../../ui/format.js";
+import { h } from "../../ui/h.js";
+import { loaded } from "../../ui/loaded.js";
+import { signal } from "../../ui/reactive.js";
+import { shownName } from "../../ui/shown-name.js";
+import { stateBadge } from "../../ui/state.js";
+
+export function doctorPanel(): HTMLElement {
+  const withDisks = signal(true);
+  const isRunning = signal(false);
+  const report = loaded(() => {
+    isRunning.set(true);
+    return api.doctor(withDisks.peek()).finally(() => isRunning.set(false));
+  });
+  const status = (): string => {
+    const known = report.value();
+    if (isRunning.get()) return "checking …";
+    return known ? known.summary : "finds problems, and says what to do about them";
+  };
+  return h(
+    "section",
+    { class: "panel", "aria-labelledby": "doctor" },
+    h(
+      "header",
+      {},
+      h("h2", { id: "doctor" }, "Doctor"),
+      h("span", { class: "muted", role: "status" }, status),
+      h(
+        "div",
+        { class: "row end" },
+        checkbox({
+          label: "Measure the disks",
+          value: withDisks,
+          title: "Each DataNode writes and removes 20 files of 4 KiB",
+        }),
+        button("Run checks", () => isRunning.peek() || report.load(), {
+          "aria-disabled": () => isRunning.get() && "true",
+        }),
+      ),
+    ),
+    faultNote(report.fault),
+    slot(() => {
+      const known = report.value();
+      return known && findingList(known);
+    }),
+  );
+}
+
+function findingList({ findings }: DoctorReport): HTMLElement {
+  const worstFirst = ["error", "warning", "ok"].flatMap((wanted) => findings.filter(({ level }) => level === wanted));
+  return h(
+    "div",
+    {},
+    h("ul", { class: "findings" }, worstFirst.map(findingRow)),
+    h("p", { class: "muted small" }, `Checked at ${formatClock(Date.now())}`),
+  );
+}
+
+function findingRow({ level, check, message, advice }: DoctorFinding): HTMLElement {
+  return h(
+    "li",
+    {},
+    stateBadge({ tone: level === "ok" ? "good" : level, word: level }),
+    h("code", { class: "second" }, check),
+    h(
+      "div",
+      { class: "break" },
+      h("p", {}, shownName(message)),
+      advice !== undefined && h("p", { class: "second" }, `→ ${advice}`),
+    ),
+  );
+}

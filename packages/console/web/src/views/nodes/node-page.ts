@@ -1,0 +1,182 @@
+/** One DataNode, or the machine that it is part of: its state in a sentence, its last minutes, and what can be done with it. */
+import type { MachineView, NodeRole } from "../../../../src/api.js";
+import type { Colour } from "../../charts/palette.js";
+import { type ChartLine, dashes, timeChart } from "../../charts/time-chart.js";
+import { linkTo } from "../../router.js";
+import { cluster } from "../../store.js";
+import { button } from "../../ui/button.js";
+import { each, slot } from "../../ui/dynamic.js";
+import {
+  formatBytes,
+  formatCount,
+  formatMs,
+  formatPercent,
+  formatShort,
+  formatTime,
+  noFigure,
+} from "../../ui/format.js";
+import { type Child, h } from "../../ui/h.js";
+import { onlyIfSeen, unlessHidden } from "../../ui/hidden-note.js";
+import { icon } from "../../ui/icons.js";
+import { type Computed, computed, type Signal } from "../../ui/reactive.js";
+import { nodeLook, note, stateBadge } from "../../ui/state.js";
+import { changeUnderWay } from "../layout/change.js";
+import { newestEvents } from "../overview/newest-events.js";
+import { capacityPanel } from "./capacity.js";
+import { changeRole } from "./plan.js";
+import { cpuOf, errorsOf, operationsOf, p50Of, p99Of, type Reading, stallOf } from "./readings.js";
+import { replicationLine } from "./table.js";
+
+export function nodePage(id: string, seconds: Signal<number>): HTMLElement {
+  const found = () => cluster.get()?.machines.filter(({ members }) => members.includes(Number(id))) ?? [];
+  const isUnknown = computed(() => cluster.get()?.connected === true && found().length === 0);
+  return h(
+    "div",
+    {},
+    slot(() =>
+      isUnknown.get()
+        ? note(
+            "info",
+            `DataNode ${id} is not a member of the cluster. `,
+            h("a", { href: linkTo("nodes") }, "All nodes"),
+          )
+        : undefined,
+    ),
+    each({ parent: h("div"), items: found, key: () => id, build: (machine) => panels(machine, seconds) }),
+  );
+}
+
+function panels(machine: Computed<MachineView>, seconds: Signal<number>): HTMLElement {
+  const level = computed(() => machine.get().summary.level);
+  return h(
+    "div",
+    { class: "stack" },
+    h(
+      "section",
+      { class: "panel", "aria-labelledby": "node" },
+      h(
+        "header",
+        {},
+        h(
+          "ol",
+          { class: "trail" },
+          h("li", {}, h("a", { href: linkTo("nodes") }, "Nodes")),
+          h(
+            "li",
+            {},
+            icon("chevron"),
+            h("h2", { id: "node" }, () => machine.get().name),
+          ),
+        ),
+        h("div", { class: "row end" }, actions(machine)),
+      ),
+      h(
+        "div",
+        { class: "stack live" },
+        h(
+          "div",
+          { class: "node-summary", role: "status" },
+          slot(() => note(level.get(), () => machine.get().summary.text)),
+        ),
+        facts(machine),
+      ),
+    ),
+    changeUnderWay(),
+    capacityPanel(() => machine.get()),
+    unlessHidden("activity", () => charts(machine, seconds)),
+    onlyIfSeen("events", () => newestEvents(() => machine.get().members)),
+  );
+}
+
+function actions(machine: Computed<MachineView>): Child {
+  const action = (label: string, role: NodeRole, isOffered: (machine: MachineView) => boolean): Child =>
+    button(label, () => changeRole(machine.peek(), role), {
+      class: role === "leaving" || role === "lost" ? "button danger" : "button",
+      hidden: () => machine.get().role === "lost" || !isOffered(machine.get()),
+    });
+  return [
+    action("Activate", "active", ({ role, partitions }) => role !== "active" || partitions === 0),
+    action("Drain", "draining", ({ role, partitions }) => role === "active" && partitions > 0),
+    action("Remove", "leaving", ({ role }) => role !== "leaving"),
+    action("Remove as lost", "lost", (known) => membersOf(known).every(({ state }) => state === "down")),
+  ];
+}
+
+function membersOf({ members }: MachineView) {
+  return cluster.get()?.nodes.filter(({ id }) => members.includes(id)) ?? [];
+}
+
+function facts(machine: Computed<MachineView>): HTMLElement {
+  const fact = (name: string, read: (machine: MachineView) => string | null): Child => [
+    h("dt", {}, name),
+    h("dd", {}, () => read(machine.get()) || noFigure),
+  ];
+  const processes = each({
+    parent: h("ul"),
+    items: () => membersOf(machine.get()),
+    key: ({ id, address, state }) => `${id} ${address} ${state}`,
+    build: (node) => {
+      const { id, address, state, stateSinceMs } = node.peek();
+      return h(
+        "li",
+        { class: "row" },
+        `DataNode ${id} at ${address}`,
+        stateBadge(nodeLook(state)),
+        h("span", { class: "muted" }, `since ${formatTime(stateSinceMs)}`),
+      );
+    },
+  });
+  return h(
+    "dl",
+    { class: "facts" },
+    h("dt", {}, "Runs"),
+    h("dd", {}, processes),
+    fact("Zone", ({ zone }) => zone),
+    fact("Version", ({ version }) => version),
+    fact("Files", ({ load }) => load && `${formatCount(load.records)}, with ${formatBytes(load.chunkBytes)} in chunks`),
+    fact("Memory", ({ load }) => load && formatBytes(load.residentBytes)),
+    fact("Replication", replicationLine),
+  );
+}
+
+function charts(machine: Computed<MachineView>, seconds: Signal<number>): HTMLElement {
+  const line = (label: string, read: Reading, colour: Colour, dash: ChartLine["dash"] = dashes.solid): ChartLine => ({
+    label,
+    colour,
+    dash,
+    value: (sample) => read(sample, machine.peek().members),
+  });
+  return h(
+    "div",
+    { class: "charts" },
+    timeChart({
+      title: "Operations per second",
+      seconds,
+      format: formatShort,
+      maxAtLeast: 10,
+      lines: [line("answered", operationsOf, "--series-1"), line("errors", errorsOf, "--error", dashes.long)],
+    }),
+    timeChart({
+      title: "Latency",
+      seconds,
+      format: formatMs,
+      scale: "decades",
+      maxAtLeast: 1,
+      lines: [line("p50", p50Of, "--series-3"), line("p99", p99Of, "--series-4", dashes.short)],
+    }),
+    timeChart({
+      title: "Stalls",
+      seconds,
+      format: formatMs,
+      maxAtLeast: 100,
+      lines: [line("event loop delay", stallOf, "--series-2")],
+    }),
+    timeChart({
+      title: "CPU",
+      seconds,
+      format: formatPercent,
+      maxAtLeast: 1,
+      lines: [line("of one core", cpuOf, "--series-5")],
+    }),
+  );
+}

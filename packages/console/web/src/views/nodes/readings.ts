@@ -1,0 +1,38 @@
+/** Figures of a machine in one second, from those of its DataNodes. */
+import type { LiveSample, NodeSample } from "../../../../src/api.js";
+
+/** Null: none of them reported it. */
+export type Reading = (sample: LiveSample, members: readonly number[]) => number | null;
+
+const indexes = new WeakMap<LiveSample, ReadonlyMap<number, NodeSample>>();
+
+/** A sample's nodes by id; each is looked up in every small chart, each second. */
+function byNode(sample: LiveSample): ReadonlyMap<number, NodeSample> {
+  const known = indexes.get(sample) ?? new Map(sample.nodes.map((node) => [node.node, node]));
+  indexes.set(sample, known);
+  return known;
+}
+
+function reading(
+  combine: (a: number, b: number) => number,
+  read: (node: NodeSample) => number | null | undefined,
+): Reading {
+  return (sample, members) => {
+    let result: number | null = null;
+    for (const id of members) {
+      const node = byNode(sample).get(id);
+      const value = node && read(node);
+      if (typeof value === "number") result = combine(result ?? 0, value);
+    }
+    return result;
+  };
+}
+
+const add = (a: number, b: number): number => a + b;
+
+export const operationsOf = reading(add, ({ traffic }) => traffic?.answeredPerSecond);
+export const errorsOf = reading(add, ({ traffic }) => traffic?.errorsPerSecond);
+export const cpuOf = reading(add, ({ load }) => load?.cpuFraction);
+export const p50Of = reading(Math.max, ({ traffic }) => traffic?.p50Ms);
+export const p99Of = reading(Math.max, ({ traffic }) => traffic?.p99Ms);
+export const stallOf = reading(Math.max, ({ load }) => load?.eventLoopDelayMs);

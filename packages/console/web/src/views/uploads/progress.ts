@@ -1,0 +1,54 @@
+/** How far the uploads are, how fast they go, and how long the rest will take. */
+import { formatBytes, formatRoughly } from "../../ui/format.js";
+import { effect, onEnd, signal } from "../../ui/reactive.js";
+import { totals, type Upload, uploads } from "./queue.js";
+
+/** Each file takes about as long as sending this much more. Without it, estimates for small files would be far off. */
+const overheadBytes = 64 * 1024;
+const measureEveryMs = 500;
+const windowMs = 10_000;
+
+function workLeft({ state, content, sentBytes }: Upload): number {
+  if (state === "waiting") return content.size + overheadBytes;
+  return state === "sending" ? content.size + overheadBytes - sentBytes : 0;
+}
+
+const sum = (all: readonly Upload[], read: (upload: Upload) => number): number =>
+  all.reduce((total, one) => total + read(one), 0);
+
+export function fractionDone(all: readonly Upload[]): number {
+  return (
+    1 -
+    sum(all, workLeft) /
+      Math.max(
+        1,
+        sum(all, ({ content }) => content.size + overheadBytes),
+      )
+  );
+}
+
+/** `12 MiB/s · 3 minutes left`, measured over the last seconds. */
+export function paceText(isRunning: () => boolean): () => string {
+  const text = signal("");
+  const read = () => ({ atMs: performance.now(), ...totals.peek() });
+  effect(() => {
+    text.set("");
+    if (!isRunning()) return;
+    let readings = [read()];
+    const timer = setInterval(() => {
+      const now = read();
+      const [first = now] = readings;
+      readings = [...readings.filter(({ atMs }) => atMs > now.atMs - windowMs), now];
+      const elapsedMs = now.atMs - first.atMs;
+      const bytes = now.sentBytes - first.sentBytes;
+      const work = bytes + (now.stored - first.stored) * overheadBytes;
+      const left =
+        work > 0
+          ? `${formatRoughly((sum(uploads.peek(), workLeft) / work) * elapsedMs)} left`
+          : "waiting for the server";
+      text.set(`${formatBytes((bytes * 1000) / elapsedMs)}/s · ${left}`);
+    }, measureEveryMs);
+    onEnd(() => clearInterval(timer));
+  });
+  return () => text.get();
+}

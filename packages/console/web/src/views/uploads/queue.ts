@@ -1,0 +1,175 @@
+/**
+ * Files on their way into the cluster. They go on while another view is open.
+ *
+ * A file is first sent on the condition that its name is free, so the vote decides whether there is something to replace. If
+ * there is, that file waits for an answer while the others continue. There can be many thousands, so uploads are plain objects,
+ * and views hear of their changes a few times a second.
+ */
+import { api, describeError, type FileName, RequestError, uploadFile } from "../../api.js";
+import { signal } from "../../ui/reactive.js";
+
+/** A browser opens six connections to a host. The stream and the open view need the other two. */
+const uploadsAtOnce = 4;
+const publishEveryMs = 200;
+/** A browser sends the whole body before it reads the answer, so a larger file asks first whether its name is free. */
+const lookFirstBytes = 1024 * 1024;
+const busyRetry = { attemptsMax: 5, pauseMs: 1_000 };
+
+export type UploadState = "waiting" | "sending" | "exists" | "stored" | "skipped" | "failed" | "cancelled";
+type Decision = "replace" | "skip";
+
+export interface Upload {
+  readonly id: number;
+  readonly file: FileName;
+  readonly content: File;
+  state: UploadState;
+  sentBytes: number;
+  message: string;
+  decision?: Decision;
+  abort?: AbortController;
+}
+
+export const uploads = signal<readonly Upload[]>([]);
+/** Since the page was loaded. These only grow. */
+export const totals = signal({ stored: 0, sentBytes: 0 });
+
+let all: readonly Upload[] = [];
+const waiting = new Set<Upload>();
+const counts = { added: 0, sending: 0, stored: 0, sentBytes: 0 };
+let publishTimer: number | undefined;
+
+export function addUploads(files: readonly Pick<Upload, "file" | "content">[]): void {
+  const added = files.map((file): Upload => ({
+    ...file,
+    id: counts.added++,
+    state: "waiting",
+    sentBytes: 0,
+    message: "",
+  }));
+  // Progress starts from zero again, unless the last files are still under way.
+  all = [...(all.some(isOpen) ? all : all.filter(({ state }) => state === "failed")), ...added];
+  enqueue(added);
+}
+
+/** Whether closing the page would lose it. */
+export function isOpen({ state }: Upload): boolean {
+  return state === "waiting" || state === "sending" || state === "exists";
+}
+
+export function canRetry({ state }: Upload): boolean {
+  return state === "failed" || state === "cancelled";
+}
+
+export function retryUploads(chosen = all): void {
+  enqueue(chosen.filter(canRetry));
+}
+
+export function cancelUploads(chosen = all): void {
+  for (const upload of chosen.filter(isOpen)) {
+    waiting.delete(upload);
+    if (upload.state === "sending") upload.abort?.abort();
+    else upload.state = "cancelled";
+  }
+  publish();
+}
+
+/** Also holds for those of the chosen files whose names turn out to be taken later. */
+export function decide(decision: Decision, chosen = all): void {
+  for (const upload of chosen.filter(isOpen)) {
+    upload.decision ??= decision;
+    if (upload.state === "exists" && decision === "skip") upload.state = "skipped";
+  }
+  enqueue(chosen.filter(({ state }) => state === "exists"));
+}
+
+export function clearEndedUploads(): void {
+  all = all.filter(isOpen);
+  publish();
+}
+
+function enqueue(added: readonly Upload[]): void {
+  for (const upload of added) {
+    upload.state = "waiting";
+    upload.message = "";
+    waiting.add(upload);
+  }
+  startWaiting();
+  publish();
+}
+
+function startWaiting(): void {
+  for (const upload of waiting) {
+    if (counts.sending >= uploadsAtOnce) return;
+    waiting.delete(upload);
+    void run(upload);
+  }
+}
+
+async function run(upload: Upload): Promise<void> {
+  const abort = new AbortController();
+  upload.abort = abort;
+  upload.state = "sending";
+  counts.sending += 1;
+  try {
+    upload.state = await store(upload, abort.signal);
+    if (upload.state === "stored") counts.stored += 1;
+  } catch (error) {
+    const { aborted } = abort.signal;
+    const wasAnswered = error instanceof RequestError && error.status !== 0;
+    const isUnknown = !wasAnswered && upload.sentBytes >= upload.content.size;
+    upload.state = aborted ? "cancelled" : "failed";
+    upload.message = [!aborted && describeError(error), isUnknown && "it was sent in full and may have been stored"]
+      .filter(Boolean)
+      .join("; ");
+  }
+  counts.sending -= 1;
+  startWaiting();
+  publishSoon();
+}
+
+async function store(upload: Upload, abort: AbortSignal): Promise<UploadState> {
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      if (await send(upload, abort)) return "stored";
+      if (upload.decision !== "replace") return upload.decision === "skip" ? "skipped" : "exists";
+    } catch (error) {
+      if (!hasStatus(error, 429) || attempt >= busyRetry.attemptsMax) throw error;
+      await new Promise((resolve) => setTimeout(resolve, attempt * busyRetry.pauseMs));
+    }
+  }
+}
+
+/** @returns false if the name is taken */
+async function send(upload: Upload, abort: AbortSignal): Promise<boolean> {
+  const { file, content } = upload;
+  const ifAbsent = upload.decision !== "replace";
+  upload.sentBytes = 0;
+  if (ifAbsent && content.size > lookFirstBytes && (await api.stat(file, abort).catch(() => undefined))) return false;
+  const onProgress = (sentBytes: number): void => {
+    counts.sentBytes += sentBytes - upload.sentBytes;
+    upload.sentBytes = sentBytes;
+    publishSoon();
+  };
+  try {
+    await uploadFile({ file, content, ifAbsent, signal: abort, onProgress });
+    return true;
+  } catch (error) {
+    if (ifAbsent && hasStatus(error, 412)) return false;
+    throw error;
+  }
+}
+
+function hasStatus(error: unknown, status: number): boolean {
+  return error instanceof RequestError && error.status === status;
+}
+
+function publishSoon(): void {
+  publishTimer ??= setTimeout(publish, publishEveryMs);
+}
+
+function publish(): void {
+  clearTimeout(publishTimer);
+  publishTimer = undefined;
+  totals.set({ ...counts });
+  uploads.set([...all]);
+}

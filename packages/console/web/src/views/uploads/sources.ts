@@ -1,0 +1,104 @@
+/** Where uploads come from: files and folders that are dropped on the page or chosen in a dialog. */
+import { describeError } from "../../api.js";
+import { button } from "../../ui/button.js";
+import { formatCount } from "../../ui/format.js";
+import { type Child, h } from "../../ui/h.js";
+import { icon } from "../../ui/icons.js";
+import { listen } from "../../ui/listen.js";
+import { signal } from "../../ui/reactive.js";
+import { shownName } from "../../ui/shown-name.js";
+import { toast } from "../../ui/toast.js";
+import type { Folder } from "../files/listing.js";
+import { addUploads } from "./queue.js";
+
+/** The page keeps a handle for each. */
+const filesMax = 100_000;
+
+interface LocalFile {
+  /** Relative to the folder that it is uploaded into. */
+  readonly path: string;
+  readonly content: File;
+}
+
+export function uploadButtons(folder: Folder): Child {
+  const picker = (webkitdirectory: boolean): HTMLInputElement => {
+    const input = h("input", { type: "file", multiple: true, webkitdirectory, hidden: true });
+    input.addEventListener("change", () => {
+      void upload(
+        folder,
+        Array.from(input.files ?? [], (content) => ({ path: content.webkitRelativePath || content.name, content })),
+      );
+      input.value = "";
+    });
+    return input;
+  };
+  const [files, folders] = [picker(false), picker(true)];
+  return [
+    files,
+    folders,
+    button([icon("folder"), "Upload folder"], () => folders.click()),
+    button([icon("upload"), "Upload files"], () => files.click(), { class: "button primary" }),
+  ];
+}
+
+/** The whole window takes drops: a near miss would make the browser leave the page for the file. */
+export function dropTarget(folder: Folder): HTMLElement {
+  const depth = signal(0);
+  const hasFiles = ({ dataTransfer }: DragEvent): boolean => dataTransfer?.types.includes("Files") === true;
+  listen("dragenter", (event) => depth.set(depth.peek() + Number(hasFiles(event))));
+  listen("dragleave", () => depth.set(Math.max(0, depth.peek() - 1)));
+  listen("dragover", (event) => {
+    if (hasFiles(event)) event.preventDefault();
+  });
+  listen("drop", (event) => {
+    depth.set(0);
+    if (!hasFiles(event)) return;
+    event.preventDefault();
+    // The items are only valid until this handler returns.
+    const dropped = [...(event.dataTransfer?.items ?? [])].flatMap(
+      (item) => item.webkitGetAsEntry() ?? item.getAsFile() ?? [],
+    );
+    void upload(folder, walk(dropped, ""));
+  });
+  return h(
+    "div",
+    { class: "drop-target", hidden: () => depth.get() === 0 },
+    h("p", { class: "break" }, icon("upload"), `Drop to upload into ${folder.bucket}/${shownName(folder.prefix)}`),
+  );
+}
+
+async function upload(
+  { bucket, prefix }: Folder,
+  source: Iterable<LocalFile> | AsyncIterable<LocalFile>,
+): Promise<void> {
+  const files = [];
+  try {
+    for await (const { path, content } of source) {
+      if (files.length === filesMax)
+        throw new Error(`for more than ${formatCount(filesMax)} files, use quorumfs put -r`);
+      files.push({ file: { bucket, path: prefix + path }, content });
+    }
+  } catch (error) {
+    return toast("error", `Nothing was uploaded: ${describeError(error)}`);
+  }
+  if (files.length === 0) toast("info", "That folder has no files to upload.");
+  else addUploads(files);
+}
+
+async function* walk(entries: readonly (FileSystemEntry | File)[], prefix: string): AsyncGenerator<LocalFile> {
+  for (const entry of entries) {
+    const path = prefix + entry.name;
+    if (entry instanceof File) yield { path, content: entry };
+    else if (isFile(entry))
+      yield { path, content: await new Promise<File>((resolve, reject) => entry.file(resolve, reject)) };
+    else if (isDirectory(entry)) {
+      // A reader hands out about a hundred entries at a time.
+      const reader = entry.createReader();
+      const next = () => new Promise<FileSystemEntry[]>((resolve, reject) => reader.readEntries(resolve, reject));
+      for (let batch = await next(); batch.length > 0; batch = await next()) yield* walk(batch, `${path}/`);
+    }
+  }
+}
+
+const isFile = (entry: FileSystemEntry): entry is FileSystemFileEntry => entry.isFile;
+const isDirectory = (entry: FileSystemEntry): entry is FileSystemDirectoryEntry => entry.isDirectory;

@@ -1,0 +1,175 @@
+/** The uploads, at the bottom of the window in every view. */
+import { linkToFile } from "../../router.js";
+import { button, iconButton } from "../../ui/button.js";
+import { each, slot } from "../../ui/dynamic.js";
+import { formatBytes, formatCount, plural } from "../../ui/format.js";
+import { type Child, h } from "../../ui/h.js";
+import { listen } from "../../ui/listen.js";
+import { computed, effect, signal } from "../../ui/reactive.js";
+import { shownName } from "../../ui/shown-name.js";
+import { stateBadge, type Tone } from "../../ui/state.js";
+import { fractionDone, paceText } from "./progress.js";
+import {
+  cancelUploads,
+  canRetry,
+  clearEndedUploads,
+  decide,
+  isOpen,
+  retryUploads,
+  type Upload,
+  uploads,
+  type UploadState,
+} from "./queue.js";
+
+const rowsMax = 30;
+/** What needs attention comes first. */
+const order: readonly UploadState[] = ["exists", "failed", "sending", "waiting", "cancelled", "stored", "skipped"];
+const tones: Partial<Record<UploadState, Tone>> = {
+  exists: "warning",
+  failed: "error",
+  cancelled: "warning",
+  stored: "good",
+};
+
+const inState = (wanted: UploadState): readonly Upload[] => uploads.get().filter(({ state }) => state === wanted);
+
+export function uploadTray(): HTMLElement {
+  const isExpanded = signal(true);
+  const hasOpen = computed(() => uploads.get().some(isOpen));
+  const isRunning = computed(() => inState("sending").length > 0);
+  const pace = paceText(() => isRunning.get());
+  effect(() => {
+    if (hasOpen.get()) listen("beforeunload", (event) => event.preventDefault());
+  });
+  const toggle = iconButton("chevron", "Show each file", () => isExpanded.set(!isExpanded.peek()), {
+    "aria-expanded": () => String(isExpanded.get()),
+  });
+  return h(
+    "section",
+    {
+      class: "tray",
+      "aria-labelledby": "uploads",
+      hidden: () => uploads.get().length === 0,
+      // Most buttons here disappear when they are pressed, and would take the keyboard focus with them.
+      onclick: ({ target }) => {
+        if (target instanceof Element && target.closest("button")) toggle.focus();
+      },
+    },
+    h(
+      "header",
+      { class: "row" },
+      h("h2", { id: "uploads" }, "Uploads"),
+      h(
+        "div",
+        { class: "row end" },
+        button("Retry all", retryUploads, { hidden: () => !uploads.get().some(canRetry) }),
+        button("Cancel all", cancelUploads, { hidden: () => !hasOpen.get() }),
+        toggle,
+        iconButton("close", "Clear finished", clearEndedUploads, { hidden: () => hasOpen.get() }),
+      ),
+    ),
+    h("progress", {
+      max: 1,
+      value: () => fractionDone(uploads.get()),
+      "aria-label": "All uploads",
+      hidden: () => !isRunning.get(),
+    }),
+    h(
+      "p",
+      { class: "row small second" },
+      h("span", { role: "status", "aria-busy": () => String(isRunning.get()) }, summary),
+      h("span", { class: "end" }, pace),
+    ),
+    replaceQuestion(),
+    h(
+      "div",
+      { class: "tray-files", hidden: () => !isExpanded.get() },
+      each({
+        parent: h("ul"),
+        items: () => order.flatMap((state) => inState(state).slice(0, rowsMax)).slice(0, rowsMax),
+        key: ({ id, state }) => `${id} ${state}`,
+        build: (item) => uploadRow(item.peek()),
+      }),
+      h(
+        "p",
+        { class: "muted small", hidden: () => uploads.get().length <= rowsMax },
+        () => `and ${formatCount(uploads.get().length - rowsMax)} more`,
+      ),
+    ),
+  );
+}
+
+function summary(): string {
+  const others = (["skipped", "failed", "cancelled"] as const).flatMap((state) => {
+    const { length } = inState(state);
+    return length === 0 ? [] : [`${formatCount(length)} ${state}`];
+  });
+  return [
+    `${formatCount(inState("stored").length)} of ${plural(uploads.get().length, "file")} uploaded`,
+    ...others,
+  ].join(", ");
+}
+
+function replaceQuestion(): DocumentFragment {
+  const count = computed(() => inState("exists").length);
+  const isAsked = computed(() => count.get() > 0);
+  const question = (): string =>
+    count.get() === 1
+      ? "1 file already exists. Replace it?"
+      : `${formatCount(count.get())} files already exist. Replace them?`;
+  return slot(() =>
+    isAsked.get()
+      ? h(
+          "div",
+          { class: "note tone-warning row" },
+          h("span", { role: "alert" }, question),
+          h(
+            "span",
+            { class: "small", hidden: () => inState("sending").length === 0 },
+            "Your answer also applies to the files still to come.",
+          ),
+          h(
+            "div",
+            { class: "row end" },
+            button("Skip all", () => decide("skip")),
+            button("Replace all", () => decide("replace")),
+          ),
+        )
+      : undefined,
+  );
+}
+
+function uploadRow(upload: Upload): HTMLElement {
+  const { file, content, state, message } = upload;
+  const name = shownName(file.path);
+  const sentBytes = (): number => {
+    uploads.get();
+    return upload.sentBytes;
+  };
+  return h(
+    "li",
+    {},
+    h(
+      "div",
+      {},
+      h("a", { href: linkToFile(file), title: `${file.bucket}/${name}` }, name.slice(name.lastIndexOf("/") + 1)),
+      h(
+        "p",
+        { class: "row small muted" },
+        stateBadge({ tone: tones[state] ?? "info", word: state }),
+        h("span", {}, state === "sending" && (() => `${formatBytes(sentBytes())} of `), formatBytes(content.size)),
+      ),
+      message !== "" && h("p", { class: "small break tone-error" }, message),
+    ),
+    rowActions(upload, name),
+  );
+}
+
+function rowActions(upload: Upload, name: string): Child {
+  const action = (verb: string, act: () => void): Child =>
+    button(verb, act, { class: "button plain", "aria-label": `${verb} ${name}` });
+  if (upload.state === "exists")
+    return [action("Skip", () => decide("skip", [upload])), action("Replace", () => decide("replace", [upload]))];
+  if (canRetry(upload)) return action("Retry", () => retryUploads([upload]));
+  return isOpen(upload) && action("Cancel", () => cancelUploads([upload]));
+}
