@@ -4,7 +4,6 @@ import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { type LocalCluster, startCluster, type TemporaryDirectory } from "@quorumfs/local-cluster";
 import type { Browser, Locator, Page, Request } from "playwright-core";
-import { EventStream } from "../support/event-stream.js";
 import { expectAccessibleOnAllScreens } from "./accessibility.js";
 import { buildPage } from "./built-page.js";
 import { chromiumTimeoutMs, launchChromium } from "./chromium.js";
@@ -95,20 +94,6 @@ describe("console: overview", () => {
     } finally {
       writing.abort();
       await traffic;
-    }
-  });
-
-  test("retries that the SDK makes by itself stay out of the error chart", async () => {
-    // A client that has not seen a file which has changed this often is asked to send its write again.
-    for (let index = 0; index < 600; index++) await client.put("files/contested", "x");
-    const stranger = await cluster.client();
-    await stranger.put("files/contested", "y");
-    await using stream = await EventStream.open(url);
-    await cluster.waitUntil("that second is in the charts", () => stream.all("sample").length >= 3, 30_000);
-    const chart = page.getByRole("img", { name: /^Errors and refusals/ });
-    for (let secondsBack = 0; secondsBack < 6; secondsBack++) {
-      await chart.press("ArrowLeft");
-      expect(await chart.getAttribute("aria-label")).toMatch(/errors [0–],/);
     }
   });
 

@@ -1,0 +1,22 @@
+import { expect, test } from "@jest/globals";
+import { startCluster } from "@quorumfs/local-cluster";
+import { EventStream } from "../support/event-stream.js";
+
+test("retries that the SDK makes by itself stay out of the error chart", async () => {
+  await using cluster = await startCluster({ nodes: 1, console: true });
+  const writer = await cluster.client();
+  for (let index = 0; index < 20; index += 1) await writer.put("files/busy", "x");
+  // The node now knows only the last few writes, so a client that has seen none of them has to send its own twice.
+  await cluster.restart(1);
+  const stranger = await cluster.client();
+  await stranger.put("files/other", "x");
+  await using tab = await EventStream.open(cluster.consoleUrl ?? "");
+  const isHeard = () => tab.all("sample").filter(({ nodes }) => nodes[0]?.traffic).length >= 2;
+  await cluster.waitUntil("the node reports its activity", isHeard, 30_000);
+
+  await stranger.delete("files/busy");
+
+  const deletes = () => tab.all("sample").flatMap(({ kinds }) => kinds.delete ?? []);
+  await cluster.waitUntil("it is counted", () => deletes().some((second) => second.answeredPerSecond > 0), 30_000);
+  expect(deletes().filter(({ errorsPerSecond }) => errorsPerSecond > 0)).toEqual([]);
+});
