@@ -8,13 +8,15 @@ import { uploadName } from "./upload-name.js";
 const underWayMax = 2;
 // 16 GiB of chunks. More are told of again at the next check of their owners.
 const waitingMax = 4096;
+// A write needs only W replicas, so the others often hear of a chunk while the client is still sending it to them.
+const arrivalMs = 500;
 // Clients first: a busy node looks again after so long.
 const busyPauseMs = 50;
 // In a row; a node that is busy for good still gets its copies, at a slow rate.
 const busyPausesMax = 20;
 
 export interface MissingChunksOptions {
-  readonly chunks: Pick<ChunkStore, "begin" | "onMissing">;
+  readonly chunks: Pick<ChunkStore, "begin" | "has" | "onMissing">;
   readonly fetch: Pick<ChunkFetch, "fetch">;
   readonly clock: Clock;
   readonly log: Log;
@@ -25,7 +27,7 @@ export interface MissingChunksOptions {
 /** Fetches in the background the chunks that belong here and are missing. */
 export class MissingChunks {
   readonly #options: MissingChunksOptions;
-  readonly #waiting = new Map<string, ChunkKey>();
+  readonly #waiting = new Map<string, { readonly key: ChunkKey; readonly dueAtMs: number }>();
   readonly #underWay = new Map<string, Promise<void>>();
   readonly #stop = new AbortController();
   #fetched = 0;
@@ -48,7 +50,10 @@ export class MissingChunks {
   add(key: ChunkKey): void {
     const name = `${key.owner.bucket}/${uploadName(key.upload)}/${key.index}/${key.owner.path}`;
     if (this.#stop.signal.aborted || this.#underWay.has(name) || this.#waiting.size >= waitingMax) return;
-    this.#waiting.set(name, key);
+    this.#waiting.set(name, {
+      key,
+      dueAtMs: this.#waiting.get(name)?.dueAtMs ?? this.#options.clock.nowMs() + arrivalMs,
+    });
     this.#fetchOn();
   }
 
@@ -60,10 +65,10 @@ export class MissingChunks {
   }
 
   #fetchOn(): void {
-    for (const [name, key] of this.#waiting) {
+    for (const [name, { key, dueAtMs }] of this.#waiting) {
       if (this.#underWay.size >= underWayMax) return;
       this.#waiting.delete(name);
-      const fetching = this.#fetch(key).then(() => {
+      const fetching = this.#fetch(key, dueAtMs).then(() => {
         this.#underWay.delete(name);
         this.#fetchOn();
       });
@@ -71,9 +76,12 @@ export class MissingChunks {
     }
   }
 
-  async #fetch(key: ChunkKey): Promise<void> {
+  async #fetch(key: ChunkKey, dueAtMs: number): Promise<void> {
     const { chunks, fetch, clock, log, isBusy } = this.#options;
     const { signal } = this.#stop;
+    const waitMs = dueAtMs - clock.nowMs();
+    if (waitMs > 0) await pause(clock, waitMs, signal);
+    if (signal.aborted || chunks.has(key)) return;
     for (let pauses = 0; pauses < busyPausesMax && isBusy() && !signal.aborted; pauses += 1) {
       await pause(clock, busyPauseMs, signal);
     }

@@ -9,11 +9,13 @@ class Subject {
   readonly clock = new StepClock();
   readonly begun: number[] = [];
   readonly ends: ((error?: QuorumError) => void)[] = [];
+  readonly arrived = new Set<number>();
   busy = false;
   tell: (key: ChunkKey) => void = () => {};
   readonly missing = new MissingChunks({
     chunks: {
       onMissing: (listener) => (this.tell = listener),
+      has: ({ index }) => this.arrived.has(index),
       begin: () => Promise.resolve("held"),
     },
     fetch: {
@@ -44,7 +46,7 @@ describe("chunks that belong here and are missing", () => {
   test("are fetched two at a time, each once however often it is told of", async () => {
     subject = new Subject();
     for (const index of [1, 2, 3, 3, 1]) subject.tellOf(index);
-    await settle();
+    await subject.clock.pass(500);
     expect(subject.begun).toEqual([1, 2]);
     subject.ends[0]?.();
     await settle();
@@ -52,15 +54,24 @@ describe("chunks that belong here and are missing", () => {
     expect(subject.missing.fetched).toBe(1);
   });
 
+  test("are not fetched if the client delivers them a moment later", async () => {
+    subject = new Subject();
+    for (const index of [1, 2]) subject.tellOf(index);
+    await subject.clock.pass(100);
+    subject.arrived.add(1);
+    await subject.clock.pass(400);
+    expect(subject.begun).toEqual([2]);
+  });
+
   test("a failure ends the try; told of again, it is tried again", async () => {
     subject = new Subject();
     subject.tellOf(1);
-    await settle();
+    await subject.clock.pass(500);
     subject.ends[0]?.(new QuorumError({ code: "unavailable", message: "no replica" }));
     await settle();
     expect(subject.missing).toMatchObject({ size: 0, fetched: 0 });
     subject.tellOf(1);
-    await settle();
+    await subject.clock.pass(500);
     expect(subject.begun).toEqual([1, 1]);
   });
 
@@ -68,7 +79,7 @@ describe("chunks that belong here and are missing", () => {
     subject = new Subject();
     subject.busy = true;
     subject.tellOf(1);
-    await subject.clock.pass(500);
+    await subject.clock.pass(1000);
     expect(subject.begun).toEqual([]);
     await subject.clock.pass(600);
     expect(subject.begun).toEqual([1]);
