@@ -5,7 +5,7 @@ import { systemClock, systemRandom, installedVersion } from "@quorumfs/platform"
 import { healthRoute, type HttpServing, allowsPlaintextDefault, metricsRoute, serveHttp } from "@quorumfs/service/http";
 import { createLog, logLevels, type ProcessLog } from "@quorumfs/service/log";
 import { Metrics, processMetrics } from "@quorumfs/service/metrics";
-import { processFacts, processProbe, runBinary, type Running } from "@quorumfs/service/process";
+import { keepHeapHeadroom, processFacts, processProbe, runBinary, type Running } from "@quorumfs/service/process";
 import { openTracing } from "@quorumfs/service/tracing";
 import { type KeyRing, openContentFiles, openDiskProbe, openLmdbDisk, setStoreAside } from "@quorumfs/storage";
 import { grpcNetwork } from "@quorumfs/rpc";
@@ -266,6 +266,7 @@ async function startNode(config: BinaryConfig, { number }: Slot): Promise<Runnin
     log,
   });
   page.status = "serving";
+  keepHeapHeadroom();
   return {
     ready: node.address,
     ended: node.ended,
