@@ -23,7 +23,7 @@ export interface Results {
   readonly million?: MillionResult;
 }
 
-const idleAimBytes = 400 * 2 ** 20;
+const idleAimBytes = 250 * 2 ** 20;
 const millionAimBytes = 150 * 2 ** 20;
 
 const widths = [20, 9, 11, 9, 9, 9, 11, 11, 7];
@@ -84,12 +84,15 @@ function speedLines({ name, aim, loads, unit }: ScenarioResult): readonly string
 function idleLines(idle: readonly ProcessMemory[]): readonly string[] {
   const total = idle.reduce((sum, { memory }) => sum + (memory?.totalBytes ?? NaN), 0);
   if (Number.isNaN(total)) return [];
+  // The pages of files are nearly all those of the Node.js binary, which the processes share.
+  const shared = Math.max(...idle.map(({ memory }) => memory?.fileBytes ?? 0));
+  const physical = idle.reduce((sum, { memory }) => sum + (memory?.ownBytes ?? 0), shared);
   const each = idle.map(({ process, memory }) => `${process} ${mib(memory?.totalBytes ?? 0)}`).join(", ");
   return [
     verdict({
       what: "idle memory of four processes",
       met: total <= idleAimBytes,
-      got: `${mib(total)} MiB (${each})`,
+      got: `${mib(total)} MiB (${each}); ${mib(physical)} with shared pages counted once`,
       aim: `at most ${mib(idleAimBytes)}`,
     }),
   ];
