@@ -36,6 +36,7 @@ export * from "./file/feed-retention.js";
 export * from "./file/path.js";
 export * from "./file/path-column.js";
 export * from "./flow/back-off.js";
+export * from "./flow/cancel-source.js";
 export * from "./flow/keyed-queue.js";
 export * from "./flow/latency-estimate.js";
 export * from "./flow/pause.js";

@@ -42,7 +42,9 @@ export class ChunkStream {
     // No deadline of its own: who waits for the bytes turns to another replica when none come.
     this.#stream = peer.channel.duplex(ChunkServiceService.readChunk, {});
     this.#stream.onMessage((message) => this.#onMessage(message));
-    this.#stream.onEnd((error) => this.#end(this.#failureOf(error)));
+    this.#stream.onEnd((error) => {
+      if (!this.#ended) this.#end(this.#failureOf(error));
+    });
     const length = span.end - span.offset;
     this.#stream.write({
       owner: { bucket: owner.bucket, path: owner.path },

@@ -41,7 +41,9 @@ export class ChunkWrite {
     this.#stream.onDrain(() => {
       if (this.#proceeding) this.#send();
     });
-    this.#stream.onEnd((error) => this.#end(this.#failureOf(error)));
+    this.#stream.onEnd((error) => {
+      if (!this.#ended) this.#end(this.#failureOf(error));
+    });
     this.#stream.write({ part: { $case: "header", value: header } });
   }
 

@@ -16,6 +16,7 @@ import { checkServer } from "./check-server.js";
 import { ClientDuplex } from "./client-duplex.js";
 import { codecOf } from "./codec.js";
 import { Connection } from "./connection.js";
+import { callOnce, isDirect } from "./direct-call.js";
 import { EndedDuplex } from "./ended-duplex.js";
 import { identityToMetadata } from "./identity.js";
 import { channelOptionsFor } from "./limits.js";
@@ -35,7 +36,7 @@ interface ClientCall extends Cancellable {
 
 /**
  * A way to one peer, with connections of its own: one by grpc-js for ordinary calls and server streams, one for duplex
- * streams, each made when first used.
+ * streams, and one for direct calls, which must not queue behind bulk data. Each is made when first used.
  */
 export class GrpcChannel implements Channel {
   readonly address: string;
@@ -47,6 +48,7 @@ export class GrpcChannel implements Channel {
   readonly #identity: Metadata;
   readonly #target: string;
   readonly #connection: Connection;
+  readonly #directConnection: Connection;
   readonly #headers: OutgoingHttpHeaders;
 
   /** @param contexts needed for what has a `server` */
@@ -59,6 +61,7 @@ export class GrpcChannel implements Channel {
     this.#identity = identityToMetadata(options.identity);
     this.#client = this.#connect();
     this.#connection = new Connection(options, contexts);
+    this.#directConnection = new Connection(options, contexts);
     this.#headers = { ...duplexHeaders, ":authority": options.address, ...Object.fromEntries(options.identity) };
     this.#target = this.#client.getChannel().getTarget();
   }
@@ -68,6 +71,10 @@ export class GrpcChannel implements Channel {
     request: Request,
     options: CallOptions,
   ): Promise<Response> {
+    if (isDirect(method)) {
+      const { signal, ...deadline } = options;
+      return callOnce(() => this.#open(this.#directConnection, method, deadline), request, signal);
+    }
     return new Promise((resolve, reject) => {
       const codec = codecOf(method);
       const call = this.#usableClient().makeUnaryRequest<Request, Response>(
@@ -116,10 +123,18 @@ export class GrpcChannel implements Channel {
   }
 
   duplex<Request, Response>(method: Method<Request, Response>, options: CallOptions): Duplex<Request, Response> {
+    return this.#open(this.#connection, method, options);
+  }
+
+  #open<Request, Response>(
+    connection: Connection,
+    method: Method<Request, Response>,
+    options: CallOptions,
+  ): Duplex<Request, Response> {
     const timeout = options.timeoutMs === undefined ? {} : { "grpc-timeout": timeoutToHeader(options.timeoutMs) };
     const credentialHeaders = this.#options.credentials && Object.fromEntries(this.#options.credentials());
     const headers = { ...this.#headers, ...credentialHeaders, ...timeout, ":path": method.path };
-    const opened = this.#connection.request(headers);
+    const opened = connection.request(headers);
     if (opened === undefined) {
       const message = `the channel to ${this.address} was closed`;
       return new EndedDuplex(new QuorumError({ code: "cancelled", message, details: { mayHaveRun: false } }));
@@ -141,6 +156,7 @@ export class GrpcChannel implements Channel {
   close(): void {
     this.#client.close();
     this.#connection.close();
+    this.#directConnection.close();
   }
 
   #connect(): Client {

@@ -3,19 +3,22 @@ import { status as Status } from "@grpc/grpc-js";
 import {
   type CallContext,
   type CancelSignal,
+  CancelSource,
   type Log,
   type ProvedCaller,
   QuorumError,
   type Route,
 } from "@quorumfs/core";
 import { provedOf } from "@quorumfs/platform";
-import { CancelSource } from "../lane/cancel-source.js";
 import { codecOf } from "./codec.js";
 import type { StreamHandler } from "./http2-server.js";
 import { identityFromHeaders } from "./identity.js";
 import { ServerDuplex } from "./server-duplex.js";
 import { toStatus } from "./status.js";
 import { timeoutFromHeader } from "./timeout-header.js";
+
+/** Shared, because every stream closes sooner or later and a stack trace for each is expensive. */
+const disconnected = new QuorumError({ code: "cancelled", message: "the caller has disconnected" });
 
 /** Serves the calls of a duplex route. Whatever its handler throws becomes a status; nothing ends the process. */
 export function duplexHandler(route: Extract<Route, { kind: "duplex" }>, log: Log): StreamHandler {
@@ -68,8 +71,7 @@ class StreamCallContext implements CallContext {
   get signal(): CancelSignal {
     if (this.#signal) return this.#signal;
     const source = new CancelSource();
-    const abort = (): void =>
-      source.abort(new QuorumError({ code: "cancelled", message: "the caller has disconnected" }));
+    const abort = (): void => source.abort(disconnected);
     if (this.#stream.destroyed) abort();
     else this.#stream.once("close", abort);
     this.#signal = source;

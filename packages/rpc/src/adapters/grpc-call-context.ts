@@ -1,6 +1,5 @@
 import type { Metadata } from "@grpc/grpc-js";
-import { type CallContext, type CancelSignal, type ProvedCaller, QuorumError } from "@quorumfs/core";
-import { CancelSource } from "../lane/cancel-source.js";
+import { type CallContext, type CancelSignal, CancelSource, type ProvedCaller, QuorumError } from "@quorumfs/core";
 import type { OpenSessions } from "./http2-server.js";
 import { identityFromMetadata } from "./identity.js";
 

@@ -51,9 +51,14 @@ export class OpenSessions {
  *   the streams of `handlers` are served straight from the HTTP/2 stream. Everything else stays with grpc-js.
  *
  * @param handlers by path, `/package.Service/Method`
+ * @param loadStandardServices awaited before grpc-js gets a call of `/grpc.*`; never rejects
  * @throws AssertionError if this grpc-js is not built the way that the pinned version is
  */
-export function adaptHttp2Server(server: object, handlers: ReadonlyMap<string, StreamHandler>): OpenSessions {
+export function adaptHttp2Server(
+  server: object,
+  handlers: ReadonlyMap<string, StreamHandler>,
+  loadStandardServices: () => Promise<unknown>,
+): OpenSessions {
   if (!isAsWeKnowIt(server)) throw new AssertionError("this version of @grpc/grpc-js is not supported");
   const options = server.commonServerOptions;
   options.settings = {
@@ -69,19 +74,32 @@ export function adaptHttp2Server(server: object, handlers: ReadonlyMap<string, S
       session.setLocalWindowSize(connectionWindowBytes);
       sessions.add(session);
     });
-    takeStreams(http2Server, handlers);
+    takeStreams(http2Server, handlers, loadStandardServices);
     return http2Server;
   };
   return sessions;
 }
 
-function takeStreams(http2Server: Http2Server, handlers: ReadonlyMap<string, StreamHandler>): void {
+function takeStreams(
+  http2Server: Http2Server,
+  handlers: ReadonlyMap<string, StreamHandler>,
+  loadStandardServices: () => Promise<unknown>,
+): void {
   const others = http2Server.listeners("stream");
   http2Server.removeAllListeners("stream");
   http2Server.on("stream", (stream: ServerHttp2Stream, headers: IncomingHttpHeaders, flags: number) => {
-    const handler = isGrpc(headers) ? handlers.get(headers[":path"] ?? "") : undefined;
-    if (handler) handler(stream, headers);
-    else for (const other of others) Reflect.apply(other, http2Server, [stream, headers, flags]);
+    const path = headers[":path"] ?? "";
+    const handler = isGrpc(headers) ? handlers.get(path) : undefined;
+    if (handler) return handler(stream, headers);
+    const passOn = (): void => {
+      for (const other of others) Reflect.apply(other, http2Server, [stream, headers, flags]);
+    };
+    if (!path.startsWith("/grpc.")) return passOn();
+    // The caller may reset the stream while it waits.
+    stream.on("error", () => undefined);
+    void loadStandardServices().then(() => {
+      if (!stream.closed && !stream.destroyed) passOn();
+    });
   });
 }
 

@@ -2,12 +2,11 @@ import { createServer, type Server as NetServer, type Socket } from "node:net";
 import { Server, ServerCredentials } from "@grpc/grpc-js";
 import { addressOf, type Listener, type ListenOptions, type Log, type TlsSource } from "@quorumfs/core";
 import { TlsPort } from "@quorumfs/platform";
-import { HealthImplementation } from "grpc-health-check";
 import { bindError } from "./bind-error.js";
+import { asDuplexRoute, isDirect } from "./direct-call.js";
 import { duplexHandler } from "./duplex-route.js";
 import { adaptHttp2Server, type OpenSessions, type StreamHandler } from "./http2-server.js";
 import { connectionsMax, serverOptions } from "./limits.js";
-import { addReflection } from "./reflection.js";
 import { registerRoute } from "./routes.js";
 
 /** Opens a gRPC server at an address. With a certificate it speaks TLS there, too. */
@@ -17,26 +16,27 @@ export async function openListener(
 ): Promise<Listener> {
   const server = new Server(serverOptions);
   const duplexHandlers = new Map<string, StreamHandler>();
-  const sessions = adaptHttp2Server(server, duplexHandlers);
-  for (const route of options.routes) {
+  const services = [...new Set(options.routes.map(({ method }) => serviceOf(method.path)))];
+  let standardServices: Promise<(() => void) | void> | undefined;
+  const loadStandardServices = () =>
+    (standardServices ??= import("./standard-services.js")
+      .then(({ addStandardServices }) => addStandardServices(server, services))
+      .catch((error: unknown) => log.error("rpc.standard-services-failed", { error })));
+  const sessions = adaptHttp2Server(server, duplexHandlers, loadStandardServices);
+  for (const given of options.routes) {
+    const route = given.kind === "unary" && isDirect(given.method) ? asDuplexRoute(given) : given;
     if (route.kind === "duplex") duplexHandlers.set(route.method.path, duplexHandler(route, log));
     else registerRoute(server, route, { log, sessions });
   }
   const acceptor = new Acceptor({ server, sessions, log, tls: tls?.own && tls });
-  const services = [...new Set(options.routes.map(({ method }) => serviceOf(method.path)))];
-  // The empty name stands for the server as a whole.
-  const healthOf = ["", ...services];
-  const health = new HealthImplementation();
-  for (const service of healthOf) health.setStatus(service, "SERVING");
-  health.addToServer(server);
-  addReflection(server, services);
   const address = await acceptor.listen(options);
   let closing: Promise<void> | undefined;
   return {
     address,
     close: (graceMs) => {
       closing ??= (async () => {
-        for (const service of healthOf) health.setStatus(service, "NOT_SERVING");
+        const reportNotServing = standardServices && (await standardServices);
+        reportNotServing?.();
         await acceptor.close(graceMs);
       })();
       return closing;

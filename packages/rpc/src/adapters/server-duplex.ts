@@ -115,7 +115,7 @@ export class ServerDuplex<Out, In> implements ServedDuplex<Out, In> {
 
   #gone(): void {
     this.#closed = true;
-    this.#tell(new QuorumError({ code: "unavailable", message: "the caller has disconnected" }));
+    if (!this.#told) this.#tell(new QuorumError({ code: "unavailable", message: "the caller has disconnected" }));
   }
 
   #tell(error: Error | undefined): void {

@@ -1,4 +1,4 @@
-import { CancelSource } from "./cancel-source.js";
+import { CancelSource } from "@quorumfs/core";
 
 /**
  * The signals of the requests under way on a served lane, by request id.

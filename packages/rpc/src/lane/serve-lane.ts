@@ -1,5 +1,12 @@
-import { type CancelSignal, type CancelTimer, type Clock, type Duplex, type Log, QuorumError } from "@quorumfs/core";
-import { CancelSource } from "./cancel-source.js";
+import {
+  type CancelSignal,
+  CancelSource,
+  type CancelTimer,
+  type Clock,
+  type Duplex,
+  type Log,
+  QuorumError,
+} from "@quorumfs/core";
 import { CancelTable } from "./cancel-table.js";
 import { batchBytesMaxDefault, inFlightMaxDefault, type LaneMessage } from "./lane.js";
 

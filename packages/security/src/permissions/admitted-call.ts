@@ -1,4 +1,11 @@
-import { type CallContext, type CancelSignal, type Principal, type ProvedCaller, QuorumError } from "@quorumfs/core";
+import {
+  type CallContext,
+  type CancelSignal,
+  CancelSource,
+  type Principal,
+  type ProvedCaller,
+  QuorumError,
+} from "@quorumfs/core";
 
 /** A call that was let in: its handler sees who makes it, and hears when he may no longer. */
 export class AdmittedCall implements CallContext {
@@ -9,7 +16,7 @@ export class AdmittedCall implements CallContext {
   readonly #allow: (principal: Principal) => void;
   readonly #onCut: (error: QuorumError) => void;
   #principal: Principal;
-  #ending: AbortController | undefined;
+  #ending: CancelSource | undefined;
   #refusal: QuorumError | undefined;
 
   constructor(
@@ -45,14 +52,14 @@ export class AdmittedCall implements CallContext {
   }
 
   get signal(): CancelSignal {
-    if (this.#ending) return this.#ending.signal;
-    const ending = (this.#ending = new AbortController());
+    if (this.#ending) return this.#ending;
+    const ending = (this.#ending = new CancelSource());
     const { signal } = this.#context;
     const end = (): void => ending.abort(signal.reason);
     if (this.#refusal) ending.abort(this.#refusal);
     else if (signal.aborted) end();
     else signal.addEventListener("abort", end, { once: true });
-    return ending.signal;
+    return ending;
   }
 
   /** Cuts the call off if its caller may not make it any more. */

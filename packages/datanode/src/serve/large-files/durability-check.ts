@@ -1,6 +1,7 @@
 /** Asks the replicas of chunks whether they have them, and has them kept for another while. */
 import {
   type CancelSignal,
+  CancelSource,
   type ChunkPiece,
   type ChunkRange,
   chunksOf,
@@ -56,11 +57,11 @@ export class DurabilityCheck {
     const { peers, store } = this.#options;
     return new Promise((resolve, reject) => {
       const round = new Round({ view: store.view, bucket: file.bucket, pieces });
-      const abort = new AbortController();
+      const abort = new CancelSource();
       const end = (error: QuorumError | undefined) => {
         signal.removeEventListener("abort", giveUp);
         // Who has not answered by now is not needed any more.
-        abort.abort();
+        abort.abort(error);
         if (error) reject(error);
         else resolve();
       };
@@ -72,7 +73,7 @@ export class DurabilityCheck {
       const owner = { bucket: file.bucket.id, path: file.path };
       for (const [node, asked] of round.questions) {
         peers
-          .stat(node, owner, rangesOf(asked), { renew: true, forVote: true, signal: abort.signal })
+          .stat(node, owner, rangesOf(asked), { renew: true, forVote: true, signal: abort })
           .then(
             (states) => round.answered(node, asked, states),
             (thrown: unknown) => round.failed(node, QuorumError.from(thrown).message),

@@ -5,6 +5,8 @@
  * meanwhile. So what the check says is no word on a mutation that may have run; its mark in the file is.
  */
 import {
+  type CancelSignal,
+  CancelSource,
   type ChunkRange,
   type Clock,
   findMark,
@@ -37,48 +39,50 @@ export class LargePuts {
   }
 
   put(request: LargePutRequest, done: Done<LargePut>): CancelOperation {
-    const abort = new AbortController();
-    this.#put(request, abort).then(
+    const caller = new CancelSource();
+    this.#put(request, caller).then(
       (result) => done(undefined, result),
       (thrown: unknown) => done(QuorumError.from(thrown), undefined),
     );
-    return () => abort.abort();
+    return () => caller.abort(undefined);
   }
 
-  async #put(request: LargePutRequest, caller: AbortController): Promise<LargePut> {
+  async #put(request: LargePutRequest, caller: CancelSignal): Promise<LargePut> {
     // The version carries the time from before its chunks' leases were started anew: replicas refuse it long before those
     // are over, however long this process was stopped in between.
     const modifiedAtMs = this.#options.clock.wallMs();
     const sinceMs = this.#options.clock.nowMs();
     let verdict: UploadVerdict;
     try {
-      verdict = await this.#check(request, caller.signal);
+      verdict = await this.#check(request, caller);
       request.tracer?.waited(this.#options.clock.nowMs() - sinceMs, "to check that its chunks are on W replicas");
     } catch (thrown) {
       const error = QuorumError.from(thrown);
       if (!request.mayHaveRun || error.code === "cancelled") throw error;
-      return await this.#otherAttempt(request, error, caller.signal);
+      return await this.#otherAttempt(request, error, caller);
     }
     switch (verdict.kind) {
       case "durable":
-        return { ...(await this.#mutate({ ...request, modifiedAtMs }, caller.signal)), ranges: verdict.ranges };
+        return { ...(await this.#mutate({ ...request, modifiedAtMs }, caller)), ranges: verdict.ranges };
       case "overtaken":
-        return { ...(await this.#mutate(request, caller.signal)), ranges: undefined };
+        return { ...(await this.#mutate(request, caller)), ranges: undefined };
       case "baseless":
-        return await this.#otherAttempt(request, baseless(request, verdict.currentVersion), caller.signal);
+        return await this.#otherAttempt(request, baseless(request, verdict.currentVersion), caller);
     }
   }
 
   /** The check, which takes no longer than the request has time. */
-  async #check(request: LargePutRequest, caller: AbortSignal): Promise<UploadVerdict> {
+  async #check(request: LargePutRequest, caller: CancelSignal): Promise<UploadVerdict> {
     const { clock, check } = this.#options;
     const { intent, deadlineMs } = request;
-    const late = new AbortController();
-    const cancel = clock.after(Math.max(0, deadlineMs - clock.nowMs()), () => late.abort());
+    const stop = new CancelSource();
+    const abort = () => stop.abort(undefined);
+    caller.addEventListener("abort", abort, { once: true });
+    const cancel = clock.after(Math.max(0, deadlineMs - clock.nowMs()), abort);
     try {
-      return await check.check({ ...request, size: intent.size }, AbortSignal.any([caller, late.signal]));
+      return await check.check({ ...request, size: intent.size }, stop);
     } catch (thrown) {
-      if (!late.signal.aborted) throw thrown;
+      if (caller.aborted || !stop.aborted) throw thrown;
       const message = "timed out while checking that its chunks are stored; try again";
       throw new QuorumError({ code: "unavailable", message, cause: thrown });
     } finally {
@@ -86,7 +90,7 @@ export class LargePuts {
     }
   }
 
-  #mutate(request: MutateRequest, signal: AbortSignal): Promise<Mutated> {
+  #mutate(request: MutateRequest, signal: CancelSignal): Promise<Mutated> {
     return finished<Mutated>((done) => this.#options.coordinator.mutate(request, done), signal);
   }
 
@@ -96,7 +100,7 @@ export class LargePuts {
    *
    * @param error why it cannot be made, for which it is told if no attempt has run so far
    */
-  async #otherAttempt(request: LargePutRequest, error: QuorumError, signal: AbortSignal): Promise<LargePut> {
+  async #otherAttempt(request: LargePutRequest, error: QuorumError, signal: CancelSignal): Promise<LargePut> {
     const { requestId, condition, bucket, path, seenVersion } = request;
     const settled = await finished<Settled>((done) => this.#options.coordinator.settle(request, done), signal);
     const { value } = settled;

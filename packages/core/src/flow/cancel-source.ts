@@ -1,4 +1,4 @@
-import type { CancelSignal } from "@quorumfs/core";
+import type { CancelSignal } from "../ports/network.js";
 
 /** A `CancelSignal` and the hand on its lever; a fraction of an AbortController's price, which every request would pay. */
 export class CancelSource implements CancelSignal {

@@ -1,0 +1,56 @@
+/**
+ * Unary calls without grpc-js, for the methods that every large write calls on several nodes. On the wire a unary call is
+ * a duplex stream with one message each way, so the other side may be any gRPC implementation.
+ */
+import { type CancelSignal, type Duplex, duplexRoute, invalidArgument, QuorumError, type Route } from "@quorumfs/core";
+import { ChunkServiceService } from "@quorumfs/proto";
+
+export function isDirect({ path }: { readonly path: string }): boolean {
+  return path === ChunkServiceService.statChunks.path || path === ChunkServiceService.keepChunks.path;
+}
+
+/**
+ * `signal` only ends the wait; the call runs on to its answer or deadline. Most writes give up on their slowest replica,
+ * and Node.js closes a connection on which streams are reset more than 33 times a second for long.
+ */
+export function callOnce<Request, Response>(
+  open: () => Duplex<Request, Response>,
+  request: Request,
+  signal: CancelSignal | undefined,
+): Promise<Response> {
+  return new Promise((resolve, reject) => {
+    const giveUp = () => reject(new QuorumError({ code: "cancelled", message: "the call was cancelled" }));
+    if (signal?.aborted) return giveUp();
+    signal?.addEventListener("abort", giveUp, { once: true });
+    const stream = open();
+    let response: Response | undefined;
+    stream.onMessage((message) => (response = message));
+    stream.onEnd((error) => {
+      signal?.removeEventListener("abort", giveUp);
+      if (!error && response !== undefined) resolve(response);
+      else
+        reject(error ?? new QuorumError({ code: "internal", message: "the server ended the call without an answer" }));
+    });
+    stream.write(request);
+    stream.end();
+  });
+}
+
+export function asDuplexRoute({ method, handle }: Extract<Route, { kind: "unary" }>): Route {
+  return duplexRoute(method, (stream, call) => {
+    let requests = 0;
+    const refuse = () => stream.fail(invalidArgument("this method takes exactly one request"));
+    const answer = async (request: unknown): Promise<void> => {
+      stream.write(await handle(request, call));
+      stream.end();
+    };
+    stream.onMessage((request) => {
+      requests += 1;
+      if (requests > 1) refuse();
+      else answer(request).catch((error: unknown) => stream.fail(error));
+    });
+    stream.onEnd((error) => {
+      if (!error && requests === 0) refuse();
+    });
+  });
+}
