@@ -9,7 +9,7 @@ import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, write
 import { dirname, join, relative, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
-import { bundleCommand } from "./bundle-command.mjs";
+import { bundleCommands } from "./bundle-command.mjs";
 
 export const root = fileURLToPath(new URL("..", import.meta.url));
 
@@ -63,7 +63,7 @@ export async function buildPackages() {
   ]);
   writeFileSync(join(root, "cjs/package.json"), '{ "type": "commonjs" }\n');
   cpSync(join(root, "types"), join(root, "cjs/types"), { recursive: true });
-  const bundled = await bundleCommand(root);
+  const bundled = await bundleCommands(root);
   for (const { path, text } of bundled) {
     mkdirSync(dirname(path), { recursive: true });
     writeIfChanged(path, text);

@@ -1,17 +1,29 @@
 // `quorumfs` runs for a moment, and again for every press of Tab. Finding and loading 600 modules took most of that time, so it
-// runs from a bundle that includes its libraries.
+// runs from a bundle that includes its libraries. So do the servers, for which it saves about 25 MiB each.
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { build } from "esbuild";
 
-// As deep as platform/dist/adapters, whose code finds the root of the installation relative to itself.
-const folder = "packages/cli/dist/bundle";
+// lmdb is native, and prom-client has to find its own copy of @opentelemetry/api.
+const serverLibraries = ["lmdb", "prom-client"];
 
-/** Bundles the compiled command. @returns the files to write, each with `path` and `text` */
-export async function bundleCommand(root) {
+const commands = [
+  { name: "quorumfs", home: "packages/cli", external: [] },
+  { name: "quorumfs-datanode", home: "packages/datanode", external: serverLibraries },
+  { name: "quorumfs-supernode", home: "packages/supernode", external: serverLibraries },
+];
+
+/** Bundles the compiled commands. @returns the files to write, each with `path` and `text` */
+export async function bundleCommands(root) {
+  return (await Promise.all(commands.map((command) => bundleCommand(root, command)))).flat();
+}
+
+async function bundleCommand(root, { name, home, external }) {
+  // As deep as platform/dist/adapters, whose code finds the root of the installation relative to itself.
+  const folder = `${home}/dist/bundle`;
   const { outputFiles, metafile } = await build({
     absWorkingDir: root,
-    entryPoints: { quorumfs: "packages/cli/dist/bin.js" },
+    entryPoints: { [name]: `${home}/dist/bin.js` },
     outdir: folder,
     bundle: true,
     splitting: true,
@@ -20,6 +32,7 @@ export async function bundleCommand(root) {
     format: "esm",
     // Native, optional, or loaded only on demand.
     external: [
+      ...external,
       "@node-rs/crc32",
       "@opentelemetry/*",
       "@grpc/proto-loader",

@@ -1,5 +1,5 @@
-import { fileURLToPath } from "node:url";
 import type { Clock, Log, Network, Random, TlsSource } from "@quorumfs/core";
+import { consolePageDirectory } from "@quorumfs/platform";
 import { allowsPlaintextDefault, serveHttp } from "@quorumfs/service/http";
 import type { Metrics } from "@quorumfs/service/metrics";
 import { Connection } from "./connection.js";
@@ -60,7 +60,7 @@ export interface Console extends AsyncDisposable {
   close(): Promise<void>;
 }
 
-const builtPage = fileURLToPath(new URL("../web/dist", import.meta.url));
+const builtPage = consolePageDirectory();
 
 /** 200 tabs, 24 transfers and what browsers open besides. */
 const connectionsMax = 512;

@@ -4,7 +4,7 @@ export {
   type CertificateFromFilesOptions,
 } from "./adapters/certificate-from-files.js";
 export { lockFile, LockHeld } from "./adapters/file-lock.js";
-export { type CommandName, commandScript, installedVersion } from "./adapters/installation.js";
+export { type CommandName, commandScript, consolePageDirectory, installedVersion } from "./adapters/installation.js";
 export { readKey } from "./adapters/key-source.js";
 export { privateFile, type PrivateFile } from "./adapters/private-file.js";
 export { systemClock } from "./adapters/system-clock.js";

@@ -26,3 +26,8 @@ export function installedVersion(): string {
 export function commandScript(command: CommandName): string {
   return fileURLToPath(new URL(`packages/${commands[command]}/bin/${command}.js`, folder));
 }
+
+/** The directory with the console's built page. */
+export function consolePageDirectory(): string {
+  return fileURLToPath(new URL("packages/console/web/dist", folder));
+}
