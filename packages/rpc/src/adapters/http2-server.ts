@@ -51,13 +51,13 @@ export class OpenSessions {
  *   the streams of `handlers` are served straight from the HTTP/2 stream. Everything else stays with grpc-js.
  *
  * @param handlers by path, `/package.Service/Method`
- * @param loadStandardServices awaited before grpc-js gets a call of `/grpc.*`; never rejects
+ * @param loadReflection awaited before grpc-js gets a call of `/grpc.reflection.*`; never rejects
  * @throws AssertionError if this grpc-js is not built the way that the pinned version is
  */
 export function adaptHttp2Server(
   server: object,
   handlers: ReadonlyMap<string, StreamHandler>,
-  loadStandardServices: () => Promise<unknown>,
+  loadReflection: () => Promise<unknown>,
 ): OpenSessions {
   if (!isAsWeKnowIt(server)) throw new AssertionError("this version of @grpc/grpc-js is not supported");
   const options = server.commonServerOptions;
@@ -74,7 +74,7 @@ export function adaptHttp2Server(
       session.setLocalWindowSize(connectionWindowBytes);
       sessions.add(session);
     });
-    takeStreams(http2Server, handlers, loadStandardServices);
+    takeStreams(http2Server, handlers, loadReflection);
     return http2Server;
   };
   return sessions;
@@ -83,7 +83,7 @@ export function adaptHttp2Server(
 function takeStreams(
   http2Server: Http2Server,
   handlers: ReadonlyMap<string, StreamHandler>,
-  loadStandardServices: () => Promise<unknown>,
+  loadReflection: () => Promise<unknown>,
 ): void {
   const others = http2Server.listeners("stream");
   http2Server.removeAllListeners("stream");
@@ -94,10 +94,10 @@ function takeStreams(
     const passOn = (): void => {
       for (const other of others) Reflect.apply(other, http2Server, [stream, headers, flags]);
     };
-    if (!path.startsWith("/grpc.")) return passOn();
+    if (!path.startsWith("/grpc.reflection.")) return passOn();
     // The caller may reset the stream while it waits.
     stream.on("error", () => undefined);
-    void loadStandardServices().then(() => {
+    void loadReflection().then(() => {
       if (!stream.closed && !stream.destroyed) passOn();
     });
   });

@@ -2,6 +2,7 @@ import { createServer, type Server as NetServer, type Socket } from "node:net";
 import { Server, ServerCredentials } from "@grpc/grpc-js";
 import { addressOf, type Listener, type ListenOptions, type Log, type TlsSource } from "@quorumfs/core";
 import { TlsPort } from "@quorumfs/platform";
+import { HealthImplementation } from "grpc-health-check";
 import { bindError } from "./bind-error.js";
 import { asDuplexRoute, isDirect } from "./direct-call.js";
 import { duplexHandler } from "./duplex-route.js";
@@ -17,26 +18,31 @@ export async function openListener(
   const server = new Server(serverOptions);
   const duplexHandlers = new Map<string, StreamHandler>();
   const services = [...new Set(options.routes.map(({ method }) => serviceOf(method.path)))];
-  let standardServices: Promise<(() => void) | void> | undefined;
-  const loadStandardServices = () =>
-    (standardServices ??= import("./standard-services.js")
-      .then(({ addStandardServices }) => addStandardServices(server, services))
-      .catch((error: unknown) => log.error("rpc.standard-services-failed", { error })));
-  const sessions = adaptHttp2Server(server, duplexHandlers, loadStandardServices);
+  // Only tools such as grpcurl use reflection, and it takes several MiB.
+  let reflection: Promise<void> | undefined;
+  const loadReflection = () =>
+    (reflection ??= import("./reflection.js")
+      .then(({ addReflection }) => addReflection(server, services))
+      .catch((error: unknown) => log.error("rpc.reflection-failed", { error })));
+  const sessions = adaptHttp2Server(server, duplexHandlers, loadReflection);
   for (const given of options.routes) {
     const route = given.kind === "unary" && isDirect(given.method) ? asDuplexRoute(given) : given;
     if (route.kind === "duplex") duplexHandlers.set(route.method.path, duplexHandler(route, log));
     else registerRoute(server, route, { log, sessions });
   }
   const acceptor = new Acceptor({ server, sessions, log, tls: tls?.own && tls });
+  // The empty name stands for the server as a whole.
+  const healthOf = ["", ...services];
+  const health = new HealthImplementation();
+  for (const service of healthOf) health.setStatus(service, "SERVING");
+  health.addToServer(server);
   const address = await acceptor.listen(options);
   let closing: Promise<void> | undefined;
   return {
     address,
     close: (graceMs) => {
       closing ??= (async () => {
-        const reportNotServing = standardServices && (await standardServices);
-        reportNotServing?.();
+        for (const service of healthOf) health.setStatus(service, "NOT_SERVING");
         await acceptor.close(graceMs);
       })();
       return closing;
