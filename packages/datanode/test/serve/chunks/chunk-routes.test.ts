@@ -448,6 +448,12 @@ describe("those who do not get on", () => {
   test("1,000 writers at once: 32 MiB are set aside at most, all are served in their turn", async () => {
     const server = await serve();
     const channels = Array.from({ length: 5 }, () => connect(server));
+    // Connect first: on a busy machine, opening all the streams takes longer than a connection may.
+    for (const channel of channels) {
+      const empty = new Writer(channel);
+      empty.stream.end();
+      await empty.ended;
+    }
     const bytes = bytesOf(1, 70 * kib);
     let most = 0;
     const writing = Array.from({ length: 1000 }, async (_, index) => {
