@@ -38,6 +38,7 @@ const processes = [
   "<rootDir>/packages/local-cluster/test/{s3,security}/**/*.test.ts",
   "<rootDir>/packages/console/test/server/{binaries,stream,workload}.test.ts",
   "<rootDir>/packages/testkit/test/system/command.test.ts",
+  "<rootDir>/packages/testkit/test/control/**/*.test.ts",
 ];
 // Minutes of load and of faults, with the machine for themselves.
 const long = [
@@ -71,7 +72,7 @@ const config: Config = {
         "/node_modules/",
         "/packages/local-cluster/test/",
         "/packages/console/test/(server|browser)/",
-        "/packages/testkit/test/(simulation|system|integration|install)/",
+        "/packages/testkit/test/(simulation|system|control|integration|install)/",
         "/packages/testkit/test/nemesis/run.test.ts",
       ],
     },

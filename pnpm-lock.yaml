@@ -480,6 +480,9 @@ importers:
       '@quorumfs/proto':
         specifier: workspace:*
         version: link:../proto
+      '@quorumfs/rpc':
+        specifier: workspace:*
+        version: link:../rpc
 
   packages/service:
     dependencies:

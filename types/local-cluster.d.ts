@@ -174,6 +174,14 @@ interface SuperNodeConfig {
   readonly host: string;
   /** 0 takes any free port. */
   readonly port: number;
+  /** host:port under which others reach this SuperNode when there are several; empty: where it listens. */
+  readonly advertise?: string;
+  /** host:port of SuperNodes whose cluster this one joins if its store is empty. */
+  readonly join?: readonly string[];
+  /** Joins without a vote, until an operator gives it one. */
+  readonly spare?: boolean;
+  /** With `reseedFrom`, after a majority of several SuperNodes was lost: the generation of the new group. */
+  readonly generation?: number;
   /** N, how many DataNodes hold a file: fixed when the cluster is made. 0: what it was made with, 3 for a new one. */
   readonly replicas: number;
   /** How many partitions the files are spread over: fixed when the cluster is made. Fewer cost less, and spread worse. */
@@ -202,8 +210,12 @@ interface Console extends AsyncDisposable {
   /** Ends all connections, and a workload that runs. Idempotent. */
   close(): Promise<void>;
 }
-/** Who takes part in a local cluster: DataNode 1 to N by its number, the SuperNode, the S3 gateway, or all clients together. */
-type Party = number | "supernode" | "gateway" | "client";
+/** The first SuperNode, or a further one: `supernode-2`, `supernode-3`, and so on. */
+type SuperNodeParty = "supernode" | `supernode-${number}`;
+/** Who takes part in a local cluster: DataNode 1 to N by its number, a SuperNode, the S3 gateway, or all clients together. */
+type Party = number | SuperNodeParty | "gateway" | "client";
+/** @param index from 0 */
+declare function superNodeParty(index: number): SuperNodeParty;
 declare function partyName(party: Party): string;
 /** Which messages a fault hits; a side that is left out means everybody. */
 interface Direction {
@@ -302,6 +314,8 @@ interface MemberOptions {
 interface Service {
   /** Of a DataNode: its number in the cluster. */
   readonly nodeId?: number;
+  /** Of a SuperNode. */
+  readonly isLeader?: boolean;
   close(): Promise<void>;
 }
 declare class Member {
@@ -313,6 +327,7 @@ declare class Member {
   get running(): boolean;
   /** The number under which its cluster knows it; undefined while it does not run. */
   get nodeId(): number | undefined;
+  get isLeader(): boolean;
   /** Why it has ended by itself. */
   get failure(): QuorumError | undefined;
   /** Does nothing while it runs. */
@@ -341,6 +356,17 @@ interface LocalNode {
   /** Why it has ended by itself: its disk refused a write, or its cluster refused it. */
   readonly failure: QuorumError | undefined;
 }
+/** One of the cluster's SuperNodes. */
+interface LocalSuperNode {
+  /** What `kill`, `restart` and `partition` take. */
+  readonly id: SuperNodeParty;
+  /** `host:port`, the same after a restart. */
+  readonly address: string;
+  readonly dataDir: string;
+  readonly running: boolean;
+  /** By its own account: one that is cut off takes a moment to notice that it leads no longer. */
+  readonly leader: boolean;
+}
 interface PartitionOptions {
   /** Only messages from the first group to the second are lost. Default: both ways. */
   readonly oneWay?: boolean;
@@ -363,7 +389,7 @@ type ReplacedDisk =
     };
 interface ClusterParts {
   readonly surroundings: Surroundings;
-  readonly superNode: Member;
+  readonly superNodes: readonly Member[];
   readonly dataNodes: readonly Member[];
   /** Makes one more DataNode with this number, on a port of its own. */
   readonly makeNode: (id: number, options: AddNodeOptions) => Promise<Member>;
@@ -378,7 +404,10 @@ declare class LocalCluster implements AsyncDisposable {
   /** Use `startCluster`. */
   constructor(parts: ClusterParts);
   get nodes(): readonly LocalNode[];
-  /** `host:port` of the SuperNode, for `connect({ endpoints })` and for the command line. */
+  get superNodes(): readonly LocalSuperNode[];
+  /** Waits until exactly one SuperNode leads, and names it: `await cluster.kill(await cluster.leader())`. */
+  leader(): Promise<SuperNodeParty>;
+  /** `host:port` of the SuperNodes, for `connect({ endpoints })` and for the command line. */
   get endpoints(): readonly string[];
   /** `http://127.0.0.1:PORT`, if the cluster was started with a console. */
   get consoleUrl(): string | undefined;
@@ -390,11 +419,11 @@ declare class LocalCluster implements AsyncDisposable {
   /** A new connection, closed with the cluster. Faults between "client" and the members hit it. */
   client(options?: Omit<ConnectOptions, "endpoints" | "network">): Promise<QuorumFs>;
   /** Ends a member as kill -9 would: nothing is flushed or answered any more. Resolves when it is gone. */
-  kill(member: number | "supernode"): Promise<void>;
+  kill(member: number | SuperNodeParty): Promise<void>;
   /** Ends a member in order. */
-  stop(member: number | "supernode"): Promise<void>;
+  stop(member: number | SuperNodeParty): Promise<void>;
   /** Starts a member that was killed or stopped, on its address and its data; one that runs is stopped first. */
-  restart(member: number | "supernode"): Promise<void>;
+  restart(member: number | SuperNodeParty): Promise<void>;
   /**
    * Starts one more DataNode, and resolves when the SuperNode sees it up. What it is to hold moves to it afterwards.
    *
@@ -410,7 +439,7 @@ declare class LocalCluster implements AsyncDisposable {
   replaceDisk(id: number, disk: ReplacedDisk): Promise<void>;
   /**
    * Cuts the network between two groups: what is sent is lost, connections break, new ones fail, until `heal()`.
-   * "client" stands for all clients, "supernode" for the SuperNode, a number for a DataNode.
+   * "client" stands for all clients, "supernode", "supernode-2" and so on for a SuperNode, a number for a DataNode.
    */
   partition(groupA: readonly Party[], groupB: readonly Party[], options?: PartitionOptions): Fault;
   /** Loses single messages (requests, answers, frames of streams) while connections stay up. */
@@ -436,6 +465,8 @@ declare class LocalCluster implements AsyncDisposable {
 interface StartClusterOptions {
   /** DataNodes, 1 to 50; default 3. */
   readonly nodes?: number;
+  /** SuperNodes: 1, 3 or 5; default 1. */
+  readonly superNodes?: number;
   /** N; default 3, or `nodes` if that is less. */
   readonly replicas?: number;
   /** Where the data is, and stays. Default: a temporary directory that is removed by `close()`. */
@@ -572,11 +603,13 @@ export {
   type Fault,
   type LocalCluster,
   type LocalNode,
+  type LocalSuperNode,
   type PartitionOptions,
   type Party,
   ProcessMember,
   type ReplacedDisk,
   type StartClusterOptions,
+  type SuperNodeParty,
   type TemporaryDirectory,
   binaryScript,
   copyDirectory,
@@ -585,6 +618,7 @@ export {
   partyName,
   removeDirectory,
   startCluster,
+  superNodeParty,
   temporaryDirectory,
   waitUntil,
 };

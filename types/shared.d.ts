@@ -95,6 +95,8 @@ interface ErrorDetails {
   readonly cursorExpired?: boolean;
   /** When a DataNode may not join with the store that it has. */
   readonly storeFault?: StoreFault;
+  /** With `unavailable`: the SuperNode that was asked does not lead, and has not acted on the request. */
+  readonly notLeader?: true;
   /**
    * Set where a request was given up without an answer. `false`: it never left this process, so it had no effect;
    * `true`: it did, and the peer may have acted on it. Never sent over the wire: it is the sender's own knowledge.
@@ -134,6 +136,26 @@ declare const eventKinds: {
   readonly "supernode.started": {
     readonly severity: "info";
     readonly meaning: "The SuperNode has started; the message says how long it was down.";
+  };
+  readonly "supernode.elected": {
+    readonly severity: "info";
+    readonly meaning: "A SuperNode has become the leader.";
+  };
+  readonly "supernode.joined": {
+    readonly severity: "info";
+    readonly meaning: "A SuperNode has joined the cluster.";
+  };
+  readonly "supernode.removed": {
+    readonly severity: "info";
+    readonly meaning: "A SuperNode was removed or replaced.";
+  };
+  readonly "supernode.down": {
+    readonly severity: "warning";
+    readonly meaning: "A SuperNode does not answer the leader.";
+  };
+  readonly "supernode.back": {
+    readonly severity: "info";
+    readonly meaning: "A SuperNode that was down answers again.";
   };
   readonly "supernode.reseeded": {
     readonly severity: "warning";
@@ -1585,6 +1607,53 @@ interface Security {
   /** Who has lately called without TLS. Nodes that do not answer are left out. */
   plaintextCallers(options?: OperationOptions): Promise<readonly PlaintextCallerInfo[]>;
 }
+interface SuperNodeInfo {
+  /** `host:port`. */
+  readonly address: string;
+  readonly leader: boolean;
+  /**
+   * All keep a copy of the control state, but only a `voter` counts towards a majority and can lead. A `standby` gets its vote as
+   * soon as that makes three or more voters; a `spare` only by `add` or `replace`.
+   */
+  readonly role: "voter" | "standby" | "spare";
+  /** As the leader sees it. */
+  readonly state: "up" | "down";
+}
+/**
+ * The SuperNodes of the cluster. A new one is started with `quorumfs-supernode --join`.
+ *
+ * Changes throw QuorumError `not_found` for an unknown address, `precondition_failed` if they would leave no working majority, and
+ * `unknown_outcome` if the leader fails meanwhile. With TLS they need the right `operate`.
+ */
+interface SuperNodes {
+  list(options?: OperationOptions): Promise<readonly SuperNodeInfo[]>;
+  /** The addresses that this client knows, without asking: those that it was given and those that it has learned. */
+  known(): readonly string[];
+  /** Gives a spare its vote. Does nothing for a SuperNode that is not a spare. */
+  add(address: string, options?: OperationOptions): Promise<void>;
+  /** Removes `old` and gives `by` its vote, in one step. */
+  replace(
+    addresses: {
+      readonly old: string;
+      readonly by: string;
+    },
+    options?: OperationOptions,
+  ): Promise<void>;
+  /** The SuperNode exits if it is running, and its data directory cannot be used again. It may be the leader. */
+  remove(address: string, options?: OperationOptions): Promise<void>;
+  /** Lets SuperNodes into a cluster with TLS, which gives them the key of its authority. Valid for an hour by default. */
+  createJoinToken(options?: ValidityOptions): Promise<JoinToken>;
+}
+/**
+ * Results of workloads, which the console keeps in the control state: the newest 100, up to 2 MiB in all. With TLS this needs the
+ * right `observe`, and each access key sees only its own.
+ */
+interface WorkloadReports {
+  /** @param report any text of up to 256 KiB */
+  save(report: string, options?: OperationOptions): Promise<void>;
+  /** Newest first. */
+  list(options?: OperationOptions): Promise<readonly string[]>;
+}
 /** Something that happened to the cluster and is worth telling people. */
 interface ClusterEvent {
   /** Grows from event to event. */
@@ -1795,6 +1864,8 @@ interface QuorumFs extends AsyncDisposable {
   readonly audit: Audit;
   readonly scrub: Scrub;
   readonly layout: Layout;
+  readonly superNodes: SuperNodes;
+  readonly workloadReports: WorkloadReports;
   readonly checkup: Checkup;
   /**
    * Stores a file, replacing what was there, and resolves once W of its N replicas have it as durably as the bucket
@@ -2069,7 +2140,7 @@ interface Buckets {
   delete(name: string, options?: OperationOptions): Promise<void>;
 }
 interface ConnectOptions {
-  /** `host:port` of SuperNodes; tried in turn. */
+  /** `host:port` of SuperNodes. One that answers is enough: the client learns of the others and follows the leader. */
   readonly endpoints: readonly string[];
   /** How long to look for a SuperNode. Default 5,000. */
   readonly timeoutMs?: number;
@@ -2268,6 +2339,8 @@ export {
   type StateQuery,
   type StateSummary,
   type StoredContent,
+  type SuperNodeInfo,
+  type SuperNodes,
   type SyncInfo,
   type TraceOptions,
   type TraceStep,
@@ -2286,6 +2359,7 @@ export {
   type WatchCursorOptions,
   type WatchEventsOptions,
   type WatchOptions,
+  type WorkloadReports,
   connect,
   eventKinds,
   formatLogin,

@@ -20,6 +20,24 @@ groups:
           summary: The SuperNode does not answer
           description: Prometheus gets no metrics from a SuperNode.
           runbook_url: docs/OPERATIONS.md#quorumfssupernodeabsent
+      - alert: QuorumFSNoLeader
+        expr: max(quorumfs_supernode_leader) == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: No SuperNode leads
+          description: SuperNodes are running, but none has a majority behind it.
+          runbook_url: docs/OPERATIONS.md#quorumfsnoleader
+      - alert: QuorumFSSuperNodeDown
+        expr: quorumfs_supernode_peers_down > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} SuperNodes are down"
+          description: They do not answer the leader.
+          runbook_url: docs/OPERATIONS.md#quorumfssupernodedown
       - alert: QuorumFSCannotWrite
         expr: quorumfs_supernode_partitions_unwritable > 0
         for: 15s

@@ -5,6 +5,11 @@ import { table } from "./markdown.js";
 const advice: Readonly<Record<EventKind, string>> = {
   "cluster.formed": "",
   "supernode.started": "If the start was unplanned, check its log for why it stopped.",
+  "supernode.elected": "If it was unplanned, check the log of the previous leader.",
+  "supernode.joined": "",
+  "supernode.removed": "Disable its service. Its data directory can be deleted.",
+  "supernode.down": "[SuperNodeDown](#quorumfssupernodedown)",
+  "supernode.back": "",
   "supernode.reseeded": "Check `quorumfs node list` and `quorumfs bucket list` against what you expect.",
   "node.joined": "Run `quorumfs layout apply` to give it its share, once the cluster has formed.",
   "node.suspected": "Nothing, unless it happens often; then see [NodeDown](#quorumfsnodedown).",

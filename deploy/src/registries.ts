@@ -1,7 +1,7 @@
 /** All metrics that there are, as the packages declare them. Nothing is read of them here. */
 import { dataNodeMetrics } from "@quorumfs/datanode";
 import { gatewayMetrics } from "@quorumfs/s3-gateway";
-import { declareReadings, superNodeInstruments } from "@quorumfs/supernode";
+import { declareGroup, declareReadings, superNodeInstruments } from "@quorumfs/supernode";
 import { Metrics, processMetrics } from "@quorumfs/service/metrics";
 import { workloadMetrics } from "@quorumfs/workload-generator";
 import type { Registry } from "./metrics-reference.js";
@@ -23,6 +23,7 @@ function dataNodeRegistry(): Registry {
 function superNodeRegistry(): Registry {
   const metrics = new Metrics();
   superNodeInstruments(metrics);
+  declareGroup(metrics, () => undefined);
   declareReadings(metrics, {
     state: {
       members: [],

@@ -33,6 +33,8 @@ export const supernode: Dashboard = {
           ],
         },
         plain("Buckets", "buckets", "short", "buckets"),
+        plain("Leader", "leader", "short", "{{instance}}"),
+        plain("SuperNodes down", "peers_down", "short", "down"),
       ],
     },
     {

@@ -73,6 +73,8 @@ import { SeenVersions } from "./retry/seen-versions.js";
 import { DataNodes } from "./routing/data-nodes.js";
 import { scrubOf } from "./admin/scrub.js";
 import { stateQuery } from "./admin/state-query.js";
+import { type SuperNodes, superNodesOf } from "./admin/super-nodes.js";
+import { type WorkloadReports, workloadReportsOf } from "./admin/workload-reports.js";
 import type { CheckedPutOptions } from "./transfer/file-put.js";
 import { Transfers } from "./transfer/transfers.js";
 import { toClusterStatus } from "./model/cluster.js";
@@ -105,6 +107,8 @@ export class Client implements QuorumFs {
   readonly scrub: Scrub;
   readonly layout: Layout;
   readonly checkup: Checkup;
+  readonly superNodes: SuperNodes;
+  readonly workloadReports: WorkloadReports;
   readonly #options: ClientOptions;
   readonly #control: ControlPlane;
   readonly #watch: ClusterWatch;
@@ -157,6 +161,8 @@ export class Client implements QuorumFs {
       return nodes();
     });
     this.checkup = checkupOf({ control: this.#control, clock, nodes });
+    this.superNodes = superNodesOf(this.#control);
+    this.workloadReports = workloadReportsOf(this.#control);
     this.audit = auditOf({ control: this.#control, nodes });
     this.keys = accessKeysOf({ control: this.#control, nodes, clock, random });
     const clusterId = () => this.#watch.view?.clusterId ?? "";

@@ -22,7 +22,7 @@ import { checkTimeout } from "./operation/call-options.js";
 import type { QuorumFs } from "./quorumfs.js";
 
 export interface ConnectOptions {
-  /** `host:port` of SuperNodes; tried in turn. */
+  /** `host:port` of SuperNodes. One that answers is enough: the client learns of the others and follows the leader. */
   readonly endpoints: readonly string[];
   /** How long to look for a SuperNode. Default 5,000. */
   readonly timeoutMs?: number;

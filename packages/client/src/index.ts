@@ -43,6 +43,8 @@ export type { NodeInfo, NodeLoadInfo, SyncInfo } from "./model/node.js";
 export { connect, type ConnectOptions } from "./connect.js";
 export { logIn } from "./log-in.js";
 export type { JoinToken, PlaintextCallerInfo, Security, ValidityOptions } from "./admin/security.js";
+export type { SuperNodeInfo, SuperNodes } from "./admin/super-nodes.js";
+export type { WorkloadReports } from "./admin/workload-reports.js";
 export { formatLogin, type Login, parseLogin } from "@quorumfs/security";
 export { loginPath, removeLogin, storeLogin } from "./adapters/stored-logins.js";
 export type { ClusterEvent, EventPage } from "./model/event.js";

@@ -2,6 +2,7 @@ import { type Clock, type KeyPair, parseEndpoint, silentLog } from "@quorumfs/co
 import { systemClock } from "@quorumfs/platform";
 import { grpcNetwork } from "@quorumfs/rpc";
 import { type Login, proveAuthority } from "@quorumfs/security";
+import { holdProcess } from "./adapters/hold-process.js";
 
 /**
  * Makes a login from an access key. Nothing else has to be known of the cluster: the server proves that it knows the key, too,
@@ -18,6 +19,8 @@ export async function logIn(
   const address = parseEndpoint(endpoint);
   const networkFor = (tls: NonNullable<Parameters<typeof grpcNetwork>[0]["tls"]>) =>
     grpcNetwork({ log: silentLog, tls });
-  const proved = await proveAuthority({ address, pair: key, wallMs: clock.wallMs(), networkFor });
+  const proved = await proveAuthority({ address, pair: key, wallMs: clock.wallMs(), networkFor }).finally(
+    holdProcess(),
+  );
   return { endpoints: [address], ...proved, key };
 }

@@ -1,5 +1,7 @@
 import type { Audit } from "./admin/audit.js";
 import type { Security } from "./admin/security.js";
+import type { SuperNodes } from "./admin/super-nodes.js";
+import type { WorkloadReports } from "./admin/workload-reports.js";
 import type { AccessKeys } from "./admin/access-keys.js";
 import type { ActivitySample } from "./model/activity.js";
 import type { NodeDisk, NodeProcess, ProcessInfo } from "./model/process.js";
@@ -69,6 +71,8 @@ export interface QuorumFs extends AsyncDisposable {
   readonly audit: Audit;
   readonly scrub: Scrub;
   readonly layout: Layout;
+  readonly superNodes: SuperNodes;
+  readonly workloadReports: WorkloadReports;
   readonly checkup: Checkup;
 
   /**

@@ -49,6 +49,8 @@ export interface ErrorDetails {
   readonly cursorExpired?: boolean;
   /** When a DataNode may not join with the store that it has. */
   readonly storeFault?: StoreFault;
+  /** With `unavailable`: the SuperNode that was asked does not lead, and has not acted on the request. */
+  readonly notLeader?: true;
   /**
    * Set where a request was given up without an answer. `false`: it never left this process, so it had no effect;
    * `true`: it did, and the peer may have acted on it. Never sent over the wire: it is the sender's own knowledge.

@@ -12,7 +12,7 @@ import { grpcNetwork } from "@quorumfs/rpc";
 import { type CertificateKeeper, certificateFiles, nodeCertificate, parseJoin } from "@quorumfs/security";
 import { Secret } from "@quorumfs/service/settings";
 import { type DataNodeConfig, dataNodeConfig } from "./config.js";
-import { startDataNode } from "./datanode.js";
+import { type DataNode, startDataNode } from "./datanode.js";
 import { processDirectory } from "./machine/adapters/machine-directory.js";
 import type { Slot } from "./machine/adapters/node-process.js";
 import { startMachine } from "./machine/adapters/start-machine.js";
@@ -53,7 +53,7 @@ await runBinary({
     supernode: {
       type: "string",
       default: superNodeDefault,
-      describe: "HOST:PORT of the SuperNode; --join names one, too",
+      describe: "HOST:PORT,... of one or more SuperNodes; --join names one, too",
     },
     join: {
       type: "string",
@@ -258,10 +258,13 @@ async function startNode(config: BinaryConfig, { number }: Slot): Promise<Runnin
   const tracing = await openTracing({ environment: process.env, serviceName: "quorumfs-datanode", version, log });
   const { tracer } = tracing;
   const keyRing = await openEncryption(config.encryption, { dataDirectory: config.dataDirectory, store, log });
-  const certificate = config.insecure ? undefined : await certificateFor(config, log);
+  let superNodes = (): readonly string[] => [config.node.supernode];
+  const certificate = config.insecure ? undefined : await certificateFor(config, () => superNodes(), log);
   const page = await openMetricsPage(config.metrics, certificate, log);
+  const onStarted = (started: DataNode) => (superNodes = () => started.superNodes);
   const node = await superviseNode({
-    begin: (earlier, signal) => startRun(config, earlier, { tracer, log, signal, page, keyRing, certificate }),
+    begin: (earlier, signal) =>
+      startRun(config, earlier, { tracer, log, signal, page, keyRing, certificate, onStarted }),
     setAside: () => setStoreAside({ dataDirectory: config.dataDirectory, store }).directory,
     log,
   });
@@ -287,8 +290,12 @@ function superNodeAddress({ supernode, join }: { readonly supernode: string; rea
 }
 
 /** @returns undefined: the node speaks plaintext */
-function certificateFor({ node, metrics, join: joining, dataDirectory }: BinaryConfig, log: Log) {
-  const { host, advertise, supernode } = node;
+function certificateFor(
+  { node, metrics, join: joining, dataDirectory }: BinaryConfig,
+  superNodes: () => readonly string[],
+  log: Log,
+) {
+  const { host, advertise } = node;
   const known = (advertise === "" ? host : advertise.replace(/:\d+$/, "")).replace(/^\[(.*)\]$/, "$1");
   const listening = [known, metrics?.host ?? known].filter((one) => !["0.0.0.0", "::"].includes(one));
   return nodeCertificate({
@@ -296,7 +303,7 @@ function certificateFor({ node, metrics, join: joining, dataDirectory }: BinaryC
     join: joining?.reveal(),
     kind: "datanode",
     hosts: [...new Set([hostname(), "localhost", "127.0.0.1", ...listening])],
-    supernode,
+    superNodes,
     networkFor: (tls) => grpcNetwork({ log, tls }),
     clock: systemClock(),
     random: systemRandom(),
@@ -352,7 +359,9 @@ async function startRun(
     page,
     keyRing,
     certificate,
+    onStarted,
   }: {
+    readonly onStarted: (node: DataNode) => void;
     readonly tracer: Tracer;
     readonly log: Log;
     readonly signal: AbortSignal;
@@ -405,6 +414,7 @@ async function startRun(
       onFatal: (error) => end({ kind: "failed", error }),
       onLeft: () => end({ kind: "left" }),
     });
+    onStarted(node);
     page.requiresTls = () => node.tlsMode === "required";
     olderData?.start();
     let closing: Promise<void> | undefined;

@@ -131,7 +131,7 @@ export function dataNodeConfig(given: Partial<DataNodeConfig> & { readonly super
   requireWhole("grace period of tombstones in ms", config.tombstoneGraceMs, { min: 100, max: 366 * dayMs });
   requireWhole("limit of operations", config.limits.operationsMax, { min: 1, max: 1_000_000 });
   requireWhole("limit of content bytes", config.limits.contentBytesMax, { min: 1, max: Number.MAX_SAFE_INTEGER });
-  requireAddress("SuperNode's address", config.supernode);
+  for (const address of config.supernode.split(",")) requireAddress("SuperNode's address", address);
   if (config.advertise !== "") requireAddress("advertised address", config.advertise);
   if (config.advertise === "" && isWildcard(config.host)) {
     throw invalidArgument(

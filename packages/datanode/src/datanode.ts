@@ -29,6 +29,8 @@ export interface DataNode extends AsyncDisposable {
   readonly address: string;
   /** What the cluster demands of its callers now. */
   readonly tlsMode: "off" | "optional" | "required";
+  /** host:port of the SuperNodes that it knows. */
+  readonly superNodes: readonly string[];
   /** Lets running calls finish for a moment, then ends them. Idempotent. */
   close(): Promise<void>;
 }
@@ -215,6 +217,9 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   return {
     nodeId,
     address: listener.address,
+    get superNodes() {
+      return cluster.superNodes;
+    },
     get tlsMode() {
       return local.store.view.tlsMode;
     },

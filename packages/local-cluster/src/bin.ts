@@ -14,6 +14,7 @@ await runBinary({
   version: installedVersion(),
   settings: {
     nodes: { type: "number", default: 3, describe: "Number of DataNodes" },
+    supernodes: { type: "number", default: 1, describe: "Number of SuperNodes: 1, 3 or 5" },
     replicas: {
       type: "number",
       describe: "Number of copies of each file",
@@ -61,6 +62,7 @@ await runBinary({
     ["$0", "three DataNodes, ports 7000 to 7003, data in ./data"],
     ["$0 --nodes 5 --port 9000", "five DataNodes, each file on three of them"],
     ["$0 --nodes 6 --zones a,b,c", "two DataNodes in each of three zones, and a copy of every file in each zone"],
+    ["$0 --supernodes 3", "three SuperNodes, any one of which may fail"],
     ["$0 --ephemeral", "a throwaway cluster"],
   ],
   configOf: (values) =>

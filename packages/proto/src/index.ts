@@ -11,6 +11,7 @@ export * from "./gen/quorumfs/v1/file.js";
 export * from "./gen/quorumfs/v1/maintenance.js";
 export * from "./gen/quorumfs/v1/replica.js";
 export * from "./gen/quorumfs/v1/state.js";
+export * from "./gen/quorumfs/v1/supernode.js";
 export * from "./gen/quorumfs/v1/sync.js";
 export * from "./gen/quorumfs/v1/trust.js";
 export * from "./gen/quorumfs/v1/types.js";

@@ -1,5 +1,6 @@
 export { grpcNetwork, type GrpcNetworkOptions } from "./adapters/grpc-network.js";
 export { type CallDone, type CancelCall, Lane, type LaneMessage, type LaneOptions } from "./lane/lane.js";
 export { type LaneCaller, serveLane, type ServedLane, type ServeLaneOptions } from "./lane/serve-lane.js";
+export { LeaderChannel } from "./leader/leader-channel.js";
 export { errorFromDetail, errorToDetail } from "./wire/error-detail.js";
 export { decodeManifest, encodeManifest } from "./wire/manifest-codec.js";

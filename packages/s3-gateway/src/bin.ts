@@ -53,7 +53,7 @@ await runBinary({
       type: "string",
       array: true,
       default: [superNodeDefault],
-      describe: "HOST:PORT of the SuperNode; several are tried in turn, and --join names one, too",
+      describe: "HOST:PORT,... of one or more SuperNodes; --join names one, too",
     },
     join: {
       type: "string",
@@ -176,7 +176,9 @@ await runBinary({
 /** A token names a SuperNode, too. */
 function endpointsOf({ endpoint, join: joining }: { readonly endpoint: readonly string[]; readonly join: string }) {
   const isDefault = endpoint.length === 1 && String(endpoint[0]) === superNodeDefault;
-  return joining === "" || !isDefault ? endpoint.map(String) : [parseJoin(joining).address];
+  return joining === "" || !isDefault
+    ? endpoint.flatMap((text) => String(text).split(","))
+    : [parseJoin(joining).address];
 }
 
 async function serveWithWorkers(config: BinaryConfig, log: ProcessLog): Promise<Running> {
@@ -217,6 +219,7 @@ async function serve(config: BinaryConfig, log: ProcessLog): Promise<Running> {
   const clock = systemClock();
   const cacheFile = join(dataDirectory, "cluster.json");
   const fs = await connect({ ...tls.connection, endpoints, log, tracer: tracing.tracer, cacheFile, actsFor });
+  tls.renewAt(() => fs.superNodes.known());
   const random = systemRandom();
   const keys = new CachedAccessKeys({
     watch: (signal) => fs.keys.watch({ signal }),

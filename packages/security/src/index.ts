@@ -17,9 +17,23 @@ export {
   type IssuedCertificate,
   type StoredCertificate,
 } from "./certificates/certificate-keeper.js";
-export { enrol, type EnrolOptions, knownAuthority, type NetworkFor, renewCertificate } from "./certificates/enrol.js";
+export {
+  enrol,
+  type EnrolOptions,
+  fetchSharedAuthority,
+  knownAuthority,
+  type NetworkFor,
+  renewCertificate,
+} from "./certificates/enrol.js";
 export { nodeCertificate, type NodeCertificateOptions } from "./certificates/node-certificate.js";
-export { checkJoinToken, type JoinToken, makeJoinToken, parseJoin, readJoinToken } from "./certificates/join-token.js";
+export {
+  checkJoinToken,
+  type JoinToken,
+  makeJoinToken,
+  parseJoin,
+  readJoinToken,
+  type TokenKind,
+} from "./certificates/join-token.js";
 export { type CertificateKeys, fingerprintOf, newCertificateKeys } from "./certificates/key-pair.js";
 export { accessKeySetOf } from "./credentials/access-key-set.js";
 export { accessHeader, proveAccess } from "./credentials/access-proof.js";

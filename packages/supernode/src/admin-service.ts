@@ -102,8 +102,8 @@ class AdminService {
     return { buckets: visibleBuckets(state.buckets, principal), replicas: state.replicas };
   }
 
-  async deleteBucket({ name }: DeleteBucketRequest): Promise<DeleteBucketResponse> {
-    await this.#options.deletion.delete(name);
+  async deleteBucket({ name, requestId }: DeleteBucketRequest): Promise<DeleteBucketResponse> {
+    await this.#options.deletion.delete(name, requestId);
     return {};
   }
 

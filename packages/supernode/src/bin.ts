@@ -1,5 +1,6 @@
+import { hostname } from "node:os";
 import { join, resolve } from "node:path";
-import { parseDuration, QuorumError } from "@quorumfs/core";
+import { parseDuration, parseEndpoint, QuorumError } from "@quorumfs/core";
 import { systemClock, systemRandom, installedVersion } from "@quorumfs/platform";
 import { createLog, logLevels } from "@quorumfs/service/log";
 import { Metrics } from "@quorumfs/service/metrics";
@@ -13,6 +14,7 @@ import { tlsFlags } from "./authority/tls-setting.js";
 import { ControlStore } from "./cluster/control-store.js";
 import { type ConsoleSettings, consoleSettings } from "./console-settings.js";
 import { replicasDefault, type SuperNodeConfig, superNodeConfig } from "./config.js";
+import { readVoter } from "./group/voter-record.js";
 import { startSuperNode } from "./supernode.js";
 
 interface BinaryConfig {
@@ -35,6 +37,23 @@ await runBinary({
   settings: {
     host: { type: "string", default: "127.0.0.1", describe: "Address to listen on" },
     port: { type: "number", default: 7000, describe: "Port to listen on; 0: any free port" },
+    advertise: {
+      type: "string",
+      default: "",
+      defaultDescription: "--host, or the host name, and --port",
+      describe: "HOST:PORT under which others reach this SuperNode when there are several",
+    },
+    join: {
+      type: "string",
+      default: "",
+      defaultDescription: "none",
+      describe: "HOST:PORT,... of running SuperNodes, or TOKEN@HOST:PORT with TLS: join their cluster",
+    },
+    spare: {
+      type: "boolean",
+      default: false,
+      describe: "With --join: keep a copy, but do not vote until `quorumfs supernode add` or `replace`",
+    },
     replicas: {
       type: "number",
       default: 0,
@@ -58,6 +77,12 @@ await runBinary({
       default: [],
       defaultDescription: "none",
       describe: "HOST:PORT,... of DataNodes: rebuild a lost or outdated store from what they know",
+    },
+    generation: {
+      type: "number",
+      default: 0,
+      defaultDescription: "none",
+      describe: "With --reseed-from, after losing a majority of several SuperNodes: the number of the new group",
     },
     "console-port": {
       type: "string",
@@ -131,6 +156,7 @@ await runBinary({
   },
   examples: [
     ["$0", "Start a SuperNode on this machine, for three or more DataNodes"],
+    ["$0 --port 7010 --data-dir data/supernode-2 --join 127.0.0.1:7000", "Add a SuperNode to a running cluster"],
     [
       "$0 --host 0.0.0.0 --replicas 5 --data-dir /var/lib/quorumfs",
       "Keep five copies of each file, and accept connections from other machines",
@@ -140,6 +166,10 @@ await runBinary({
     superNode: superNodeConfig({
       host: values.host,
       port: values.port,
+      advertise: values.advertise,
+      join: values.join === "" ? [] : values.join.replace(/^.*@/, "").split(",").map(parseEndpoint),
+      spare: values.spare,
+      generation: values.generation,
       replicas: values.replicas,
       initialNodes: values["initial-nodes"],
       deadAfterMs: values["dead-after"] === "0" ? 0 : parseDuration(values["dead-after"]),
@@ -156,6 +186,7 @@ await runBinary({
     }),
     tls: {
       flag: values.tls,
+      join: values.join.includes("@") ? values.join.split(",")[0] : undefined,
       insecure: values.insecure,
       directory: resolve(
         values["authority-dir"] === "" ? join(values["data-dir"], "authority") : values["authority-dir"],
@@ -177,17 +208,22 @@ await runBinary({
     });
     const disk = openLmdbDisk({ directory: join(config.dataDirectory, "control"), log });
     let fail: (error: QuorumError) => void = () => undefined;
-    const failed = new Promise<never>((_resolve, reject) => {
+    let leave: () => void = () => undefined;
+    const ended = new Promise<void>((onLeft, reject) => {
+      leave = onLeft;
       fail = reject;
     });
     // Told while it still starts, it fails the start.
-    failed.catch(() => undefined);
+    ended.catch(() => undefined);
     const system = { clock: systemClock(), random: systemRandom(), log };
+    const { group } = readVoter(disk);
+    const hasPeers = group ? group.members.length > 1 : (config.superNode.join ?? []).length > 0;
     const security = await openTls({
       ...system,
       settings: { ...config.tls, names: [...config.tls.names, ...consoleHosts(config.console)] },
       host: config.superNode.host,
-      isNewCluster: ControlStore.identityOn(disk) === undefined,
+      isNewCluster: ControlStore.identityOn(disk) === undefined && !hasPeers,
+      hasPeers,
     });
     const demanded = demandedTls(security);
     const certificate = config.console && (await consoleCertificate(config.console, { ...system, security: demanded }));
@@ -204,6 +240,8 @@ await runBinary({
         open: (clusterId) => security.tls.open(clusterId),
         openKnown: () => security.tls.openKnown(),
       },
+      hostName: hostname(),
+      onLeft: () => leave(),
       onFatal: (error) => fail(error),
     });
     const { address, clusterId } = superNode;
@@ -213,7 +251,7 @@ await runBinary({
       (await openConsole(config.console, { ...ports, address, clusterId, security: demanded, certificate, metrics }));
     return {
       ready: address,
-      ended: failed,
+      ended,
       close: async () => {
         await page?.close();
         certificate?.close();

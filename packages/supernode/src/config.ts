@@ -1,10 +1,18 @@
-import { checkQuorum, invalidArgument, partitionCount } from "@quorumfs/core";
+import { checkQuorum, invalidArgument, parseEndpoint, partitionCount } from "@quorumfs/core";
 
 /** What a SuperNode can be told. */
 export interface SuperNodeConfig {
   readonly host: string;
   /** 0 takes any free port. */
   readonly port: number;
+  /** host:port under which others reach this SuperNode when there are several; empty: where it listens. */
+  readonly advertise?: string;
+  /** host:port of SuperNodes whose cluster this one joins if its store is empty. */
+  readonly join?: readonly string[];
+  /** Joins without a vote, until an operator gives it one. */
+  readonly spare?: boolean;
+  /** With `reseedFrom`, after a majority of several SuperNodes was lost: the generation of the new group. */
+  readonly generation?: number;
   /** N, how many DataNodes hold a file: fixed when the cluster is made. 0: what it was made with, 3 for a new one. */
   readonly replicas: number;
   /** How many partitions the files are spread over: fixed when the cluster is made. Fewer cost less, and spread worse. */
@@ -71,7 +79,15 @@ export function superNodeConfig(given: Partial<SuperNodeConfig> = {}): SuperNode
   if (config.initialNodes !== 0 && config.initialNodes < config.replicas) {
     throw invalidArgument(`${config.initialNodes} DataNodes cannot hold ${config.replicas} replicas of a file`);
   }
+  checkGroupSettings(config);
   return config;
+}
+
+function checkGroupSettings({ advertise = "", join = [], spare, generation = 0, reseedFrom }: SuperNodeConfig): void {
+  for (const address of advertise === "" ? join : [advertise, ...join]) parseEndpoint(address);
+  requireWhole("generation", generation, { min: 0, max: 1_000_000 });
+  if (spare && join.length === 0) throw invalidArgument("--spare needs --join");
+  if (generation !== 0 && reseedFrom.length === 0) throw invalidArgument("--generation needs --reseed-from");
 }
 
 function requireWhole(what: string, value: number, range: { readonly min: number; readonly max: number }): void {

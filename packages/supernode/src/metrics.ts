@@ -37,6 +37,8 @@ export interface SuperNodeReadings {
   readonly driver: { readonly isStuck: boolean };
 }
 
+type Gauges = Pick<Metrics, "gauge">;
+
 /** A memory disk takes microseconds, a bad one seconds. */
 const commitBounds = exponentialBounds({ from: 0.0005, factor: 2, count: 14 });
 
@@ -84,13 +86,27 @@ function outcomes(...names: readonly string[]): readonly { readonly outcome: str
   return names.map((outcome) => ({ outcome }));
 }
 
-export function declareReadings(metrics: Metrics, readings: SuperNodeReadings): void {
+export function declareReadings(metrics: Gauges, readings: SuperNodeReadings): void {
   declareNodes(metrics, readings);
   declareLayout(metrics, readings);
   declareEvents(metrics, readings);
 }
 
-function declareNodes(metrics: Metrics, { state, heartbeats }: SuperNodeReadings): void {
+/** @param superNodes as the leader sees them; undefined on the others */
+export function declareGroup(metrics: Gauges, superNodes: () => readonly { readonly up: boolean }[] | undefined): void {
+  metrics.gauge({
+    name: "quorumfs_supernode_leader",
+    help: "1 on the SuperNode that leads, 0 on the others. Only the leader reports the state of the cluster.",
+    read: () => (superNodes() ? 1 : 0),
+  });
+  metrics.gauge({
+    name: "quorumfs_supernode_peers_down",
+    help: "SuperNodes that do not answer the leader.",
+    read: () => superNodes()?.filter(({ up }) => !up).length,
+  });
+}
+
+function declareNodes(metrics: Gauges, { state, heartbeats }: SuperNodeReadings): void {
   metrics.gauge({
     name: "quorumfs_supernode_nodes",
     help: "DataNodes in the cluster, by state: up, suspect, or down.",
@@ -124,7 +140,7 @@ function declareNodes(metrics: Metrics, { state, heartbeats }: SuperNodeReadings
   });
 }
 
-function declareLayout(metrics: Metrics, { state, driver }: SuperNodeReadings): void {
+function declareLayout(metrics: Gauges, { state, driver }: SuperNodeReadings): void {
   metrics.gauge({
     name: "quorumfs_supernode_layout_number",
     help: "Number of the newest layout; 0 while the cluster is forming.",
@@ -179,7 +195,7 @@ function declareLayout(metrics: Metrics, { state, driver }: SuperNodeReadings): 
   });
 }
 
-function declareEvents(metrics: Metrics, { events, watchers }: SuperNodeReadings): void {
+function declareEvents(metrics: Gauges, { events, watchers }: SuperNodeReadings): void {
   metrics.gauge({
     name: "quorumfs_supernode_events_total",
     help: "Events recorded, by kind.",

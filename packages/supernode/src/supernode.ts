@@ -1,58 +1,42 @@
-import { setMaxListeners } from "node:events";
 import {
   type Clock,
   type Disk,
+  invalidArgument,
+  isZeroBallot,
   type KeyPair,
   type Listener,
   type Log,
   type Network,
-  type QuorumError,
+  QuorumError,
   type Random,
-  Semaphore,
 } from "@quorumfs/core";
 import { Metrics } from "@quorumfs/service/metrics";
 import type { ProcessFacts } from "@quorumfs/service/process";
 import { watchedDisk } from "@quorumfs/storage";
-import { AccessKeys } from "./access/access-keys.js";
-import { accessRoutes } from "./access/access-routes.js";
-import { guardSuperNode } from "./access/guard.js";
-import { KnownKeys } from "./access/known-keys.js";
-import { ActivityHistory } from "./activity/activity-history.js";
-import { activityRoutes } from "./activity/activity-routes.js";
-import { adminRoutes } from "./admin-service.js";
-import { AuditHeads } from "./audit/audit-heads.js";
-import { auditRoutes } from "./audit/audit-routes.js";
 import type { Authority } from "./authority/authority.js";
-import { trustRoutes } from "./authority/trust-service.js";
-import { Buckets } from "./buckets/buckets.js";
-import { Deletion } from "./buckets/deletion.js";
-import { clusterRoutes } from "./cluster-service.js";
-import { ClusterState, type TlsSetting } from "./cluster/cluster-state.js";
-import { conditionOf } from "./cluster/condition.js";
-import { ControlStore } from "./cluster/control-store.js";
+import type { TlsSetting } from "./cluster/cluster-state.js";
+import { checkReplicas, ControlStore } from "./cluster/control-store.js";
 import type { SuperNodeConfig } from "./config.js";
-import { EventLog, type Notice } from "./events/event-log.js";
-import { eventRoutes } from "./events/event-routes.js";
-import { LayoutChanges } from "./layout/layout-changes.js";
-import { LayoutDriver } from "./layout/layout-driver.js";
-import { layoutRoutes } from "./layout/layout-routes.js";
-import { CommitRecords } from "./membership/commit-records.js";
-import { Heartbeats } from "./membership/heartbeats.js";
-import { Joins } from "./membership/joins.js";
+import { controlRoutes } from "./group/control-routes.js";
+import { addressesOf, memberOf } from "./group/group.js";
+import { joinGroup } from "./group/joining.js";
+import { LeaderGate } from "./group/leader-gate.js";
+import { Participant } from "./group/participant.js";
+import { Peers, removedReason } from "./group/peers.js";
+import type { Term } from "./group/term.js";
+import { Voter } from "./group/voter.js";
+import { newMemberId, voterState } from "./group/voter-record.js";
+import { type Leader, openLeader } from "./leader.js";
+import { LeaderGauges } from "./leader-gauges.js";
 import { meteredDisk } from "./metered-disk.js";
-import { declareReadings, superNodeInstruments } from "./metrics.js";
+import { declareGroup, type SuperNodeInstruments, superNodeInstruments } from "./metrics.js";
+import { News } from "./news.js";
 import { reseed } from "./reseed/reseed.js";
-import { DataNodes } from "./state/data-nodes.js";
-import { StateQueries } from "./state/state-queries.js";
-import { Watchers } from "./watchers.js";
 
 /** Long enough for a change that is being stored; watches and beats end at once. */
 const graceMs = 2000;
 
 const joinTokenMs = 60 * 60 * 1000;
-
-/** Changes to the cluster are rare and take a fsync each: whoever found more ahead would wait for a second. */
-const waitingChangesMax = 1000;
 
 export interface SuperNodeOptions {
   readonly config: SuperNodeConfig;
@@ -71,10 +55,14 @@ export interface SuperNodeOptions {
   /** Undefined: the cluster has no TLS, and everybody may do everything. */
   readonly security?: SuperNodeSecurity | undefined;
   /**
-   * The SuperNode cannot go on: its disk refused a write. It changes nothing any more; close it, and end the process if it has
+   * The SuperNode cannot go on: its disk refused a write, or its store is damaged. It changes nothing any more; close it, and end the process if it has
    * one of its own. Called at most once.
    */
   readonly onFatal?: (error: QuorumError) => void;
+  /** The SuperNode was removed from its cluster and serves nothing any more; close it. Called at most once. */
+  readonly onLeft?: () => void;
+  /** This machine's name, which other SuperNodes are given if this one listens on all addresses. */
+  readonly hostName?: string;
 }
 
 export interface SuperNodeSecurity {
@@ -95,13 +83,13 @@ export interface StartedSecurity {
   readonly authority: string;
 }
 
-const nothingKnown: ProcessFacts = { runtimeVersion: "", filesOpen: 0, filesMax: 0 };
-
 /** A SuperNode that serves. */
 export interface SuperNode {
   /** `host:port` with the real port. */
   readonly address: string;
   readonly clusterId: string;
+  /** Whether it serves the cluster at the moment. A single SuperNode always does. */
+  readonly isLeader: boolean;
   /** Undefined: nobody has to use TLS. */
   readonly security: StartedSecurity | undefined;
   /** Stops serving; what was stored stays. Idempotent. */
@@ -109,145 +97,226 @@ export interface SuperNode {
 }
 
 /**
- * Starts a SuperNode on its store; makes a cluster if the store is empty, unless it is told to make the store anew.
+ * Starts a SuperNode on its store. With an empty store it creates a cluster, unless it is told to join one or to rebuild the store.
+ * One of several SuperNodes does not wait for the others, except when it first joins.
  *
- * @throws QuorumError `invalid_argument` if the store's cluster has another N, `unavailable` if the port is taken; what `reseed` throws
+ * @throws QuorumError `invalid_argument` if the settings do not fit the store, `precondition_failed` if this SuperNode was removed,
+ *   `unavailable` if the port is taken or it cannot join; what `reseed` throws
  */
 export async function startSuperNode(options: SuperNodeOptions): Promise<SuperNode> {
-  const { config, network, clock, random, log, version = "", metrics = new Metrics(), security } = options;
-  const tlsMode = security?.tlsMode ?? "off";
+  const { config, clock, log, version = "", metrics = new Metrics(), security } = options;
   const instruments = superNodeInstruments(metrics);
   const watched = watchedDisk(options.disk, (error) => {
     log.error("supernode.disk-failed", { reason: error.message });
     options.onFatal?.(error);
   });
   const disk = meteredDisk(watched, clock, (seconds) => instruments.commitSeconds.observe(seconds));
-  const { initialNodes, partitions } = config;
+  const { reseedFrom: addresses, generation = 0 } = config;
   const isReseeded =
-    config.reseedFrom.length > 0 &&
+    addresses.length > 0 &&
     (await reseed({
-      addresses: config.reseedFrom,
+      ...options,
+      addresses,
+      generation,
       disk,
-      network,
+      version,
       hasTls: (await security?.openKnown()) ?? false,
-      clock,
-      log,
-      version,
     }));
-  const store = await ControlStore.open({ disk, random, replicas: config.replicas });
-  const state = new ClusterState({ store, wallMs: clock.wallMs(), tlsMode });
-  const stopping = new AbortController();
-  // Every watch listens to it; Node would take more than ten for a leak, and say so on stderr.
-  setMaxListeners(0, stopping.signal);
-  // One at a time, so that each finds what the one before has stored.
-  const changes = new Semaphore({
-    unitsMax: 1,
-    waitingMax: waitingChangesMax,
-    refusal: { message: `${waitingChangesMax} changes are already waiting to be stored; try again later` },
-  });
-  const events = new EventLog({ disk, clock, log });
-  const notice: Notice = (kind, message, details) => events.notice(kind, message, details);
-  const history = new ActivityHistory({ nodes: () => state.nodes, clock });
-  const heartbeats = new Heartbeats({ state, history, events, clock, log, times: config });
-  const commitRecords = new CommitRecords({ state, changes, clock, log });
-  const layoutChanges = new LayoutChanges({ state, changes, initialNodes, notice, instruments, clock, log });
-  const { deadAfterMs } = config;
-  const driver = new LayoutDriver({ state, layoutChanges, changes, deadAfterMs, notice, clock, log });
-  const joins = new Joins({ state, heartbeats, changes, initialNodes, partitions, notice, instruments, clock, log });
-  const buckets = new Buckets({ state, changes, initialNodes, notice, clock, log });
-  const dataNodes = new DataNodes({ network, state, clock, version });
-  const queries = new StateQueries({ state, dataNodes, initialNodes, instruments, clock });
-  const keys = new AccessKeys({ disk, changes, notice, clock, random, log });
-  const deletion = new Deletion({ state, changes, queries, timeoutMs: config.deletionTimeoutMs, notice, clock, log });
-  await deletion.recover();
-  const { loadsEveryMs } = config;
-  const watchers = new Watchers();
-  declareReadings(metrics, { state, heartbeats, events, watchers, driver });
-  const { clusterId } = state;
-  const authority = await security?.open(clusterId);
-  const knownKeys = new KnownKeys({ keys, clusterId, clock });
-  const routes = [
-    ...clusterRoutes({
-      state,
-      joins,
-      heartbeats,
-      queries,
-      initialNodes,
-      loadsEveryMs,
-      clock,
-      stopping: stopping.signal,
-    }),
-    ...layoutRoutes({ state, layoutChanges, driver, clock, stopping: stopping.signal }),
-    ...adminRoutes({
-      state,
-      buckets,
-      deletion,
-      driver,
-      initialNodes,
-      version,
-      startedAtMs: clock.wallMs(),
-      process: () => ({ wallMs: clock.wallMs(), ...(options.processFacts?.() ?? nothingKnown) }),
-    }),
-    ...accessRoutes({ keys, clusterId, clock, stopping: stopping.signal }),
-    ...auditRoutes({ heads: new AuditHeads({ disk, clock, log }), clusterId }),
-    ...trustRoutes({ authority, clusterId, keys: knownKeys, clock, random }),
-    ...activityRoutes({ history, clusterId, watchers, stopping: stopping.signal }),
-    ...eventRoutes({ events, clusterId, watchers, stopping: stopping.signal }),
-  ];
-  const guarded = guardSuperNode(routes, { state, keys: knownKeys, clock });
-  let listener: Listener;
+  const server = new Server({ ...options, disk, version, metrics, instruments, isReseeded });
   try {
-    listener = await network.listen({ host: config.host, port: config.port, routes: guarded });
+    return await server.start();
   } catch (error) {
-    heartbeats.close();
-    commitRecords.close();
-    history.close();
-    await events.close();
+    await server.close();
     throw error;
   }
-  tellStart({ events, isReseeded, address: listener.address, nowMs: clock.wallMs() });
-  driver.start();
-  const { text: condition } = conditionOf(state, initialNodes);
-  log.info("supernode.started", { address: listener.address, cluster: state.clusterId, condition });
+}
 
-  const close = async (): Promise<void> => {
-    stopping.abort();
-    driver.close();
-    commitRecords.close();
-    heartbeats.close();
-    deletion.close();
-    await listener.close(graceMs);
-    await changes.settled();
-    history.close();
-    await events.close();
-    dataNodes.close();
-    log.info("supernode.stopped");
-  };
-  let closing: Promise<void> | undefined;
-  const started = authority &&
-    tlsMode !== "off" && {
-      operatorKey: await keys.createOperator(),
+interface ServerOptions extends SuperNodeOptions {
+  readonly version: string;
+  readonly metrics: Metrics;
+  readonly instruments: SuperNodeInstruments;
+  readonly isReseeded: boolean;
+}
+
+/** Puts a SuperNode together: its part in the vote, which lasts, and the leader's services, which come and go. */
+class Server {
+  readonly #options: ServerOptions;
+  readonly #voter: Voter;
+  readonly #participant: Participant;
+  readonly #gauges: LeaderGauges;
+  readonly #gate = new LeaderGate();
+  readonly #tookOver = new News();
+  readonly #stop = new AbortController();
+  /** Under which others reach it. */
+  #address = "";
+  #listener: Listener | undefined;
+  #leader: Leader | undefined;
+  #running: Promise<void> | undefined;
+  #closing: Promise<void> | undefined;
+  #failure: QuorumError | undefined;
+
+  constructor(options: ServerOptions) {
+    const { metrics, network, security } = options;
+    this.#options = options;
+    const voter = (this.#voter = new Voter({ ...options, onRetired: (reason) => this.#leave(reason) }));
+    this.#participant = new Participant({
+      ...options,
+      voter,
+      peers: new Peers({ voter, network, hasTls: security !== undefined }),
+      serve: (term) => this.#takeOver(term),
+      rejoin: () => this.#join(),
+    });
+    this.#gauges = new LeaderGauges(metrics);
+    declareGroup(metrics, () => this.#gate.term && this.#leader?.roster.list());
+  }
+
+  async start(): Promise<SuperNode> {
+    const { config, network, security, clock } = this.#options;
+    const [voter, participant, gate] = [this.#voter, this.#participant, this.#gate];
+    await this.#prepareStore();
+    const alone = voter.state.id === 0 ? await this.#openLeader(participant.leadAlone()) : undefined;
+    if (!alone) await (voter.clusterId === "" ? security?.openKnown() : security?.open(voter.clusterId));
+    const routes = [...gate.routes, ...controlRoutes({ voter, participant, gate, tlsMode: security?.tlsMode, clock })];
+    const { address } = (this.#listener = await network.listen({ host: config.host, port: config.port, routes }));
+    this.#address = this.#advertised(address);
+    if (alone) this.#running = this.#serve(alone).then(() => participant.run(this.#address));
+    else await this.#enterGroup();
+    return {
+      address,
+      clusterId: voter.clusterId,
+      get isLeader() {
+        return gate.term !== undefined;
+      },
+      security: await this.#startSecurity(),
+      close: () => this.close(),
+    };
+  }
+
+  close(): Promise<void> {
+    return (this.#closing ??= this.#close());
+  }
+
+  async #prepareStore(): Promise<void> {
+    const { config, disk, random } = this.#options;
+    const { id, group, retired } = this.#voter.state;
+    const identity = ControlStore.identityOn(disk);
+    const joins = (config.join ?? []).length > 0;
+    if (retired !== "") {
+      const message = `${retired}; to add this one again, start it with an empty data directory and --join`;
+      throw new QuorumError({ code: "precondition_failed", message });
+    }
+    if (identity) checkReplicas(identity, config.replicas);
+    if (group) return;
+    if (identity && joins) {
+      throw invalidArgument(
+        `this data directory already holds cluster ${identity.clusterId}; to join other SuperNodes, use an empty one`,
+      );
+    }
+    if (id !== 0 && !joins)
+      throw invalidArgument("this SuperNode has not finished joining; start it with --join again");
+    if (id === 0 && joins) await this.#voter.begin(voterState({ id: newMemberId(random) }));
+  }
+
+  /** A member keeps its address. That also keeps a copy of its store from voting beside it. */
+  #advertised(listening: string): string {
+    const { config, hostName = "localhost" } = this.#options;
+    const address = config.advertise || listening.replace(/^(0\.0\.0\.0|\[::\])(?=:)/, hostName);
+    const { id, group } = this.#voter.state;
+    const known = memberOf(group, id)?.address ?? address;
+    if (known === address || group?.members.length === 1) return address;
+    throw invalidArgument(
+      `this data directory belongs to the SuperNode at ${known}, not ${address}; start it under that address, ` +
+        "or join as a new SuperNode with an empty data directory",
+    );
+  }
+
+  async #enterGroup(): Promise<void> {
+    const { config, disk, log } = this.#options;
+    if (!this.#voter.state.group) await this.#join();
+    const identity = ControlStore.identityOn(disk);
+    if (identity) checkReplicas(identity, config.replicas);
+    const { id, group, accepted } = this.#voter.state;
+    const isOnlyMember = !isZeroBallot(accepted) && group?.members.every((member) => member.id === id);
+    this.#running = this.#participant.run(this.#address);
+    if (isOnlyMember) await Promise.race([this.#tookOver.next(), this.#running]);
+    else log.info("supernode.started", { address: this.#address, cluster: this.#voter.clusterId });
+    if (this.#failure) throw this.#failure;
+  }
+
+  #join(): Promise<void> {
+    const { config, security } = this.#options;
+    const { state, clusterId } = this.#voter;
+    const addresses = [...(config.join ?? []), ...addressesOf(state.group)];
+    return joinGroup(
+      { id: state.id, address: this.#address, spare: config.spare ?? false },
+      { ...this.#options, addresses, clusterId, hasTls: security !== undefined, signal: this.#stop.signal },
+    );
+  }
+
+  async #openLeader(term: Term): Promise<Leader> {
+    const { security } = this.#options;
+    return (this.#leader = await openLeader({
+      ...this.#options,
+      term,
+      address: () => this.#address,
+      tlsMode: security?.tlsMode ?? "off",
+      openAuthority: security?.open,
+      onRemoved: () => this.#voter.retire(removedReason),
+      gauges: this.#gauges,
+    }));
+  }
+
+  async #takeOver(term: Term): Promise<void> {
+    try {
+      await this.#serve(await this.#openLeader(term));
+    } catch (thrown) {
+      if (term.isOver) return;
+      // It would win elections again and again without being able to serve.
+      this.#failure = QuorumError.from(thrown);
+      this.#participant.close();
+      this.#options.onFatal?.(this.#failure);
+    }
+  }
+
+  async #serve(leader: Leader): Promise<void> {
+    if (!this.#stop.signal.aborted) {
+      leader.start(this.#options);
+      this.#gate.open(leader.term, leader.routes);
+      this.#tookOver.announce();
+    }
+    await leader.term.ended();
+    this.#gate.shut();
+    this.#gauges.clear();
+    await leader.close();
+    this.#leader = undefined;
+  }
+
+  async #startSecurity(): Promise<StartedSecurity | undefined> {
+    const { security } = this.#options;
+    if (!security || security.tlsMode === "off") return undefined;
+    const authority = await security.open(this.#voter.clusterId);
+    return {
+      operatorKey: await this.#leader?.keys.createOperator(),
       joinToken: authority.joinToken(joinTokenMs).joinToken,
       authority: authority.certificate,
     };
-  return { address: listener.address, clusterId, security: started || undefined, close: () => (closing ??= close()) };
-}
-
-function tellStart(start: {
-  readonly events: EventLog;
-  readonly isReseeded: boolean;
-  readonly address: string;
-  readonly nowMs: number;
-}): void {
-  const { events, isReseeded, address, nowMs } = start;
-  const { lastAliveAtMs } = events;
-  const fields = { address };
-  if (isReseeded) {
-    events.notice("supernode.reseeded", "the SuperNode's store was rebuilt from what the DataNodes know", { fields });
   }
-  // The wall clock may have been set back.
-  const awayMs = Math.max(0, nowMs - lastAliveAtMs);
-  const away = lastAliveAtMs === 0 ? "for the first time" : `after being down for about ${Math.ceil(awayMs / 1000)} s`;
-  const known = lastAliveAtMs === 0 ? fields : { ...fields, away_ms: awayMs };
-  events.notice("supernode.started", `the SuperNode has started at ${address} ${away}`, { fields: known });
+
+  #leave(reason: string): void {
+    this.#options.log.warn("supernode.left", { reason });
+    this.#participant.close();
+    this.#options.onLeft?.();
+  }
+
+  async #close(): Promise<void> {
+    this.#stop.abort();
+    if (this.#voter.state.group) this.#gate.shut();
+    this.#leader?.stop();
+    await this.#listener?.close(graceMs);
+    await this.#leader?.close();
+    this.#participant.close();
+    await this.#running;
+    await this.#voter.settled();
+    if (this.#listener) this.#options.log.info("supernode.stopped");
+  }
 }

@@ -28,6 +28,7 @@ import { stat } from "./stat.js";
 import { state } from "./state.js";
 import { sync } from "./sync.js";
 import { status } from "./status.js";
+import { supernode } from "./supernode.js";
 import { tail } from "./tail.js";
 import { top } from "./top.js";
 import { wait } from "./wait.js";
@@ -64,6 +65,7 @@ export const commands: readonly Command[] = [
   doctor,
   wait,
   node,
+  supernode,
   token,
   cert,
   layout,

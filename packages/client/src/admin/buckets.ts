@@ -35,7 +35,7 @@ export function bucketsOf(control: ControlPlane, view: () => ClusterView | undef
         ...(audit !== undefined && { audit: fromAuditSetting(audit) }),
       };
       const title = `bucket create ${name}`;
-      await control.command(AdminServiceService.createBucket, request, { title, ...callWith(options) });
+      await control.commandWithId(AdminServiceService.createBucket, request, { title, ...callWith(options) });
       return info(name, options);
     },
     async list(options = {}) {
@@ -60,7 +60,7 @@ export function bucketsOf(control: ControlPlane, view: () => ClusterView | undef
     async delete(name, options = {}) {
       checkBucketName(name);
       const title = `bucket delete ${name}`;
-      await control.command(AdminServiceService.deleteBucket, { name }, { title, ...callWith(options) });
+      await control.commandWithId(AdminServiceService.deleteBucket, { name }, { title, ...callWith(options) });
     },
   };
 }

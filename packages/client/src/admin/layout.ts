@@ -94,7 +94,6 @@ async function* watch(
     } catch (thrown) {
       const error = QuorumError.from(thrown);
       if (error.code !== "unavailable") throw error;
-      control.turn(channel);
       if (clock.nowMs() - heardAtMs >= timeoutMs) throw noSuperNode([channel.address], error);
     }
     await new Promise<void>((resolve) => void clock.after(backoffMs(Math.max(1, round), random), resolve));

@@ -6,7 +6,7 @@ import {
   type GetFileSystemStateResponse,
   type StateFilter,
 } from "@quorumfs/proto";
-import { type ControlPlane, noSuperNode } from "../cluster/control-plane.js";
+import { type ControlPlane, isUnanswered, noSuperNode } from "../cluster/control-plane.js";
 import type { FileState, StateQuery, StateSummary } from "../model/file-state.js";
 import { callWith } from "../operation/call-options.js";
 import type { StateOptions } from "../options.js";
@@ -15,6 +15,7 @@ import { toStateSummary } from "../model/file-state.js";
 
 // A million files take seconds; a stream that takes longer than this hangs.
 const timeoutMsDefault = 10 * 60_000;
+const attemptsMax = 2;
 
 /** The state query of one call of `state`. @throws QuorumError `invalid_argument` */
 export function stateQuery(control: ControlPlane, options: StateOptions): StateQuery {
@@ -78,7 +79,21 @@ class RunningQuery implements StateQuery {
     }
   }
 
-  #messages(): AsyncIterable<GetFileSystemStateResponse> {
+  /** Starts again under the next leader as long as the caller has seen no file. After that, it can continue with `after`. */
+  async *#messages(): AsyncGenerator<GetFileSystemStateResponse> {
+    for (let attempt = 1; ; attempt += 1) {
+      try {
+        yield* this.#ask();
+        return;
+      } catch (thrown) {
+        const error = QuorumError.from(thrown);
+        const isBrokenOff = isUnanswered(error) && error.details.mayHaveRun !== false && this.#control.channel.isGroup;
+        if (!isBrokenOff || this.#last || attempt === attemptsMax) throw error;
+      }
+    }
+  }
+
+  #ask(): AsyncIterable<GetFileSystemStateResponse> {
     const { channel } = this.#control;
     const { node, timeoutMs = timeoutMsDefault } = this.#options;
     const call = callWith({ ...this.#options, timeoutMs });

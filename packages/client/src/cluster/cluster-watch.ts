@@ -34,7 +34,6 @@ export class ClusterWatch {
   #cached: Cluster | undefined;
   /** The view is the one from the file, and no SuperNode has confirmed it. */
   #isCached = false;
-  #failures = 0;
   #lost = false;
   #lastError: QuorumError | undefined;
   #cancelPause: CancelTimer | undefined;
@@ -57,6 +56,7 @@ export class ClusterWatch {
    */
   async start(timeoutMs: number): Promise<ClusterView> {
     this.#cached = await this.#options.cache?.load();
+    this.#options.control.channel.learn({ superNodes: this.#cached?.superNodes });
     this.#running ??= this.#run();
     const waitMs = this.#cached ? Math.min(timeoutMs, patienceMs) : timeoutMs;
     await new Promise<void>((resolve) => {
@@ -76,9 +76,8 @@ export class ClusterWatch {
   }
 
   async #run(): Promise<void> {
-    const { control, random } = this.#options;
+    const { random } = this.#options;
     for (let round = 1; !this.#abort.signal.aborted; round += 1) {
-      const channel = control.channel;
       try {
         const before = this.#view;
         await this.#follow();
@@ -86,7 +85,6 @@ export class ClusterWatch {
       } catch (thrown) {
         this.#onLost(QuorumError.from(thrown));
       }
-      control.turn(channel);
       await this.#pause(backoffMs(round, random));
     }
   }
@@ -135,7 +133,7 @@ export class ClusterWatch {
   }
 
   #takeCluster(cluster: Cluster): void {
-    const { log, cache } = this.#options;
+    const { control, log, cache } = this.#options;
     const view = new ClusterView(cluster);
     const old = this.#view;
     const isOther = old !== undefined && view.clusterId !== old.clusterId;
@@ -146,6 +144,9 @@ export class ClusterWatch {
     if (isOther) log.warn("cluster.cache-ignored", { reason: `the SuperNode belongs to cluster ${view.clusterId}` });
     // One SuperNode that was restored from an old state must not take us back.
     else if (old && view.layout < old.layout) return;
+    // Nor must a leader that has been deposed.
+    else if (old && !this.#isCached && cluster.superNodes && view.revision < old.revision) return;
+    control.channel.learn(cluster);
     this.#isCached = false;
     this.#install(view);
     if (view.layout > 0) cache?.save(cluster);
@@ -174,8 +175,7 @@ export class ClusterWatch {
   #onLost(error: QuorumError): void {
     if (this.#abort.signal.aborted) return;
     this.#lastError = error;
-    this.#failures += 1;
-    if (this.#failures >= this.#options.endpoints.length) this.#useCached();
+    this.#useCached();
     if (error.code === "permission_denied" && !this.#view) this.#wakeWaiting();
     if (this.#lost) return;
     this.#lost = true;

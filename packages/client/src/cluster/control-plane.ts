@@ -1,12 +1,13 @@
 import {
   type CallOptions,
-  type Channel,
   type Clock,
   type Method,
   type Network,
+  pause,
   QuorumError,
   type Random,
 } from "@quorumfs/core";
+import { LeaderChannel } from "@quorumfs/rpc";
 import { backoffMs } from "../retry/backoff.js";
 
 // Longer than a SuperNode takes to restart; beyond that a person should hear of it.
@@ -19,33 +20,34 @@ export interface ControlPlaneOptions {
   readonly random: Random;
 }
 
-/** Calls to a SuperNode: one that answers among the endpoints, the last good one first. */
+interface CommandOptions {
+  /** What the request does, for messages. */
+  readonly title: string;
+  readonly timeoutMs: number;
+  readonly signal?: CallOptions["signal"];
+}
+
+/** Calls to the SuperNode that leads. */
 export class ControlPlane {
   readonly #options: ControlPlaneOptions;
-  readonly #channels: readonly Channel[];
-  #current = 0;
+  readonly #channel: LeaderChannel;
   #closed = false;
 
   constructor(options: ControlPlaneOptions) {
     this.#options = options;
-    this.#channels = options.endpoints.map((address) =>
-      options.network.connect({ address, purpose: "control", identity: new Map(), server: { role: "supernode" } }),
-    );
+    this.#channel = new LeaderChannel({
+      ...options,
+      addresses: options.endpoints,
+      connection: { purpose: "control", identity: new Map(), server: { role: "supernode" } },
+    });
   }
 
-  /** The endpoint that is in use. */
-  get channel(): Channel {
-    const channel = this.#channels[this.#current];
-    if (channel && !this.#closed) return channel;
+  get channel(): LeaderChannel {
+    if (!this.#closed) return this.#channel;
     throw new QuorumError({ code: "cancelled", message: "the client was closed" });
   }
 
-  /** Turns to the next endpoint, since this one failed. */
-  turn(failed: Channel): void {
-    if (this.#channels[this.#current] === failed) this.#current = (this.#current + 1) % this.#channels.length;
-  }
-
-  /** Repeats the call, at the other endpoints too, until one answers or the time is up. Only for what may be repeated. */
+  /** Repeats the call until a leader answers or the time is up. Only for what may be repeated. */
   async ask<Request, Response>(
     method: Method<Request, Response>,
     request: Request,
@@ -61,11 +63,10 @@ export class ControlPlane {
       } catch (thrown) {
         const error = QuorumError.from(thrown);
         const elapsedMs = clock.nowMs() - startedAtMs;
-        if (error.code !== "unavailable" || error.details.mayHaveRun === undefined) throw error;
-        this.turn(channel);
+        if (!isUnanswered(error)) throw error;
         if (elapsedMs >= Math.min(retryForMs, options.timeoutMs) || this.#closed) throw this.#unreachable(error);
       }
-      await new Promise<void>((resolve) => clock.after(backoffMs(round, random), resolve));
+      await pause(clock, backoffMs(round, random));
     }
   }
 
@@ -73,7 +74,7 @@ export class ControlPlane {
   async command<Request, Response>(
     method: Method<Request, Response>,
     request: Request,
-    options: { readonly title: string; readonly timeoutMs: number; readonly signal?: CallOptions["signal"] },
+    options: CommandOptions,
   ): Promise<Response> {
     const channel = this.channel;
     try {
@@ -81,7 +82,6 @@ export class ControlPlane {
     } catch (thrown) {
       const error = QuorumError.from(thrown);
       if (error.details.mayHaveRun === undefined) throw error;
-      this.turn(channel);
       if (!error.details.mayHaveRun) throw error.code === "unavailable" ? this.#unreachable(error) : error;
       throw new QuorumError({
         code: "unknown_outcome",
@@ -92,18 +92,48 @@ export class ControlPlane {
     }
   }
 
+  /** As {@link command}, but with several SuperNodes it is repeated under the next leader, which knows it by its id. */
+  async commandWithId<Request extends { requestId?: Uint8Array | undefined }, Response>(
+    method: Method<Request, Response>,
+    request: Request,
+    options: CommandOptions,
+  ): Promise<Response> {
+    const { clock, random } = this.#options;
+    if (!this.channel.isGroup) return this.command(method, request, options);
+    const identified = { ...request, requestId: random.bytes(16) };
+    const deadlineMs = clock.nowMs() + options.timeoutMs;
+    try {
+      return await this.command(method, identified, options);
+    } catch (unknown) {
+      const timeoutMs = deadlineMs - clock.nowMs();
+      if (QuorumError.from(unknown).code !== "unknown_outcome" || timeoutMs <= 0) throw unknown;
+      return this.ask(method, identified, { ...options, timeoutMs }).catch((thrown: unknown) => {
+        // Only a leader that has looked for the id knows that the first attempt had no effect.
+        throw ["precondition_failed", "not_found"].includes(QuorumError.from(thrown).code) ? thrown : unknown;
+      });
+    }
+  }
+
   #unreachable(cause: QuorumError): QuorumError {
-    return noSuperNode(this.#options.endpoints, cause);
+    if (cause.code === "unknown_outcome") return cause;
+    return noSuperNode(this.#channel.addresses, cause);
   }
 
   /** Idempotent. */
   close(): void {
     this.#closed = true;
-    for (const channel of this.#channels) channel.close();
+    this.#channel.close();
   }
 }
 
+/** Whether a call failed for want of a leader, and not because the leader refused it. */
+export function isUnanswered({ code, details }: QuorumError): boolean {
+  if (code === "unknown_outcome") return true;
+  return code === "unavailable" && (details.mayHaveRun !== undefined || details.notLeader === true);
+}
+
 export function noSuperNode(endpoints: readonly string[], cause: QuorumError | undefined): QuorumError {
+  if (cause?.details.notLeader) return cause;
   const reason = cause ? ` (${cause.message})` : "";
   return new QuorumError({
     code: "unavailable",

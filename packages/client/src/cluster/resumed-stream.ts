@@ -54,7 +54,6 @@ export async function* resumed<Message>(
     if (signal?.aborted === true) throw cancelled(failure);
     const isSilent = attempt.signal.aborted;
     if (failure && failure.code !== "unavailable" && !isSilent) throw failure;
-    control.turn(channel);
     if (clock.nowMs() - heardAtMs >= timeoutMs) throw noSuperNode([channel.address], failure);
     await pause(clock, backoffMs(Math.max(1, round), random), signal);
   }

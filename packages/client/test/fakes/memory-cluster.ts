@@ -209,6 +209,14 @@ export class MemoryCluster implements QuorumFs {
     throw new Error("not asked for");
   }
 
+  get superNodes(): QuorumFs["superNodes"] {
+    throw new Error("not asked for");
+  }
+
+  get workloadReports(): QuorumFs["workloadReports"] {
+    throw new Error("not asked for");
+  }
+
   get security(): QuorumFs["security"] {
     throw new Error("not asked for");
   }

@@ -14,6 +14,11 @@ export const eventKinds = {
     severity: "info",
     meaning: "The SuperNode has started; the message says how long it was down.",
   },
+  "supernode.elected": { severity: "info", meaning: "A SuperNode has become the leader." },
+  "supernode.joined": { severity: "info", meaning: "A SuperNode has joined the cluster." },
+  "supernode.removed": { severity: "info", meaning: "A SuperNode was removed or replaced." },
+  "supernode.down": { severity: "warning", meaning: "A SuperNode does not answer the leader." },
+  "supernode.back": { severity: "info", meaning: "A SuperNode that was down answers again." },
   "supernode.reseeded": {
     severity: "warning",
     meaning: "The SuperNode's store was rebuilt from what the DataNodes know.",

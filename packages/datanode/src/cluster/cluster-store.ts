@@ -27,6 +27,8 @@ export class ClusterStore {
   #view: ClusterView;
   /** Highest revision that is on its way to the disk or there. */
   #newest: number;
+  /** Of the SuperNodes that published it. */
+  #generation: number;
   /** Settles when that revision is followed. */
   #installing: Promise<void> = Promise.resolve();
 
@@ -38,6 +40,7 @@ export class ClusterStore {
     const stored = this.#table.get(clusterKey);
     this.#view = stored ? ClusterView.of(Cluster.decode(stored)) : ClusterView.empty;
     this.#newest = this.#view.revision;
+    this.#generation = this.#view.superNodes?.generation ?? 0;
     this.#companion?.resume(this.#view);
   }
 
@@ -64,6 +67,11 @@ export class ClusterStore {
         message: `this DataNode belongs to cluster ${before.clusterId}, not ${cluster.clusterId}`,
       });
     }
+    const generation = cluster.superNodes?.generation ?? 0;
+    if (generation < this.#generation && cluster.revision > this.#newest) {
+      const message = `this view comes from SuperNodes that generation ${this.#generation} has superseded`;
+      throw new QuorumError({ code: "unavailable", message });
+    }
     // Perhaps it is still on its way to the disk: whoever offers it again may rely on it all the same.
     if (cluster.revision <= this.#newest) return this.#installing;
     const view = ClusterView.of(cluster);
@@ -77,6 +85,7 @@ export class ClusterStore {
       });
     }
     this.#newest = view.revision;
+    this.#generation = generation;
     // One after the other, so that what goes with a view is made from what went with the one before.
     const settled = this.#installing.catch(() => undefined);
     this.#installing = settled.then(() => this.#store(cluster, view));

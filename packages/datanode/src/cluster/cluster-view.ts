@@ -76,6 +76,7 @@ export class ClusterView {
   readonly clusterId: string;
   /** Grows with every change; 0 is the view of a node that knows nothing yet. */
   readonly revision: number;
+  readonly superNodes: Cluster["superNodes"];
   /** Undefined while the cluster is forming. */
   readonly layout: Layout | undefined;
   /** N. */
@@ -95,6 +96,7 @@ export class ClusterView {
   private constructor(cluster: Cluster) {
     this.clusterId = cluster.clusterId;
     this.revision = cluster.revision;
+    this.superNodes = cluster.superNodes;
     this.layout = cluster.layout && layoutFrom(cluster.layout);
     this.replicas = cluster.replicas;
     this.nodes = new Map(cluster.nodes.map(nodeView).map((node) => [node.id, node]));

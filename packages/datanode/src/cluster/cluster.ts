@@ -63,7 +63,7 @@ export class Cluster {
     const { identity, self, store } = local;
     const { refresh } = this;
     this.#options = options;
-    this.#superNode = new SuperNode({ network, address: supernode, self });
+    this.#superNode = new SuperNode({ network, address: supernode, self, store, clock });
     const peers = (this.peers = new Peers({ self, store, network, clock, random, log, lanes }));
     const superNode = this.#superNode;
     this.#access = new NodeAccess({
@@ -82,6 +82,11 @@ export class Cluster {
     this.buckets = new Buckets({ store, refresh });
     this.routes = memoryRoutes({ storeId: identity.storeId, self, store });
     this.metrics = { lanes, peers, self, store };
+  }
+
+  /** host:port of all known SuperNodes. */
+  get superNodes(): readonly string[] {
+    return this.#superNode.addresses;
   }
 
   /** Asks the SuperNode for the newest view. @throws QuorumError `unavailable`: it does not answer */

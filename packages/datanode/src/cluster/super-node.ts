@@ -1,4 +1,4 @@
-import { type CancelSignal, type Channel, type Duplex, type Network, QuorumError } from "@quorumfs/core";
+import { type CancelSignal, type Clock, type Duplex, type Network, QuorumError } from "@quorumfs/core";
 import {
   AccessServiceService,
   AdminServiceService,
@@ -13,6 +13,8 @@ import {
   type WatchAccessKeysResponse,
   type WatchLayoutResponse,
 } from "@quorumfs/proto";
+import { LeaderChannel } from "@quorumfs/rpc";
+import type { ClusterStore } from "./cluster-store.js";
 import type { LocalNode } from "./local-node.js";
 
 // Longer than a SuperNode needs under load, and short enough that a caller with the default deadline hears of it.
@@ -33,15 +35,28 @@ export interface Joined {
 
 export type WatchUpdate = NonNullable<WatchLayoutResponse["update"]>;
 
-/** The SuperNode as a DataNode uses it. */
-export class SuperNode {
-  readonly #channelOf: () => Channel;
-  #channel: Channel | undefined;
+export interface SuperNodeOptions {
+  /** host:port of one SuperNode, or of several separated by commas. The cluster's view names the others. */
+  readonly address: string;
+  readonly self: LocalNode;
+  readonly store: Pick<ClusterStore, "view" | "onInstalled">;
+  readonly network: Network;
+  readonly clock: Clock;
+}
 
-  constructor(options: { readonly network: Network; readonly address: string; readonly self: LocalNode }) {
-    const { network, address, self } = options;
-    const server = self.certificateId === "" ? undefined : ({ role: "supernode" } as const);
-    this.#channelOf = () => network.connect({ address, purpose: "control", identity: self.identity, server });
+/** The SuperNode that leads, as a DataNode uses it. */
+export class SuperNode {
+  readonly #options: SuperNodeOptions;
+  #channel: LeaderChannel | undefined;
+
+  constructor(options: SuperNodeOptions) {
+    this.#options = options;
+    options.store.onInstalled((view) => this.#channel?.learn(view));
+  }
+
+  /** Of all known SuperNodes. */
+  get addresses(): readonly string[] {
+    return this.#open().addresses;
   }
 
   async join(
@@ -112,7 +127,16 @@ export class SuperNode {
     this.#channel?.close();
   }
 
-  #open(): Channel {
+  #channelOf(): LeaderChannel {
+    const { address, self, store, network, clock } = this.#options;
+    const server = self.certificateId === "" ? undefined : ({ role: "supernode" } as const);
+    const connection = { purpose: "control", identity: self.identity, server } as const;
+    const channel = new LeaderChannel({ addresses: address.split(","), connection, network, clock });
+    channel.learn(store.view);
+    return channel;
+  }
+
+  #open(): LeaderChannel {
     return (this.#channel ??= this.#channelOf());
   }
 }

@@ -6,7 +6,7 @@ import { volumeSpace } from "@quorumfs/platform";
 /** Room for the stores of an empty cluster, for logs, and for something to try it with. */
 const defaultFreeBytesMin = 256 * 2 ** 20;
 
-export const superNodeDirectory = "supernode";
+const superNodeDirectory = "supernode";
 export const gatewayDirectory = "s3";
 const dataNodeDirectory = /^datanode-(\d+)$/;
 const manifestFile = "cluster.json";

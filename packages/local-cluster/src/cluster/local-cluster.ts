@@ -5,7 +5,7 @@ import { invalidArgument, parseFileName, QuorumError } from "@quorumfs/core";
 import { copyDirectory, removeDirectory } from "../adapters/directories.js";
 import type { DelayOptions, DropOptions, Fault } from "../faults/fault-table.js";
 import { FaultyNetwork } from "../faults/faulty-network.js";
-import { type Party, partyName } from "../faults/party.js";
+import { type Party, partyName, type SuperNodeParty, superNodeParty } from "../faults/party.js";
 import { Power } from "../faults/power.js";
 import type { Member, Surroundings } from "./member.js";
 import type { ClusterConsoleOptions } from "./start-cluster.js";
@@ -26,6 +26,18 @@ export interface LocalNode {
   readonly running: boolean;
   /** Why it has ended by itself: its disk refused a write, or its cluster refused it. */
   readonly failure: QuorumError | undefined;
+}
+
+/** One of the cluster's SuperNodes. */
+export interface LocalSuperNode {
+  /** What `kill`, `restart` and `partition` take. */
+  readonly id: SuperNodeParty;
+  /** `host:port`, the same after a restart. */
+  readonly address: string;
+  readonly dataDir: string;
+  readonly running: boolean;
+  /** By its own account: one that is cut off takes a moment to notice that it leads no longer. */
+  readonly leader: boolean;
 }
 
 export interface PartitionOptions {
@@ -50,7 +62,7 @@ export type ReplacedDisk = "empty" | { readonly snapshot: DiskSnapshot };
 
 export interface ClusterParts {
   readonly surroundings: Surroundings;
-  readonly superNode: Member;
+  readonly superNodes: readonly Member[];
   readonly dataNodes: readonly Member[];
   /** Makes one more DataNode with this number, on a port of its own. */
   readonly makeNode: (id: number, options: AddNodeOptions) => Promise<Member>;
@@ -89,9 +101,29 @@ export class LocalCluster implements AsyncDisposable {
     }));
   }
 
-  /** `host:port` of the SuperNode, for `connect({ endpoints })` and for the command line. */
+  get superNodes(): readonly LocalSuperNode[] {
+    return this.#parts.superNodes.map(({ address, directory, running, isLeader }, index) => ({
+      id: superNodeParty(index),
+      address,
+      dataDir: directory,
+      running,
+      leader: isLeader,
+    }));
+  }
+
+  /** Waits until exactly one SuperNode leads, and names it: `await cluster.kill(await cluster.leader())`. */
+  async leader(): Promise<SuperNodeParty> {
+    let leaders: readonly LocalSuperNode[] = [];
+    await this.waitUntil("one SuperNode leads", () => {
+      leaders = this.superNodes.filter(({ leader }) => leader);
+      return leaders.length === 1;
+    });
+    return leaders[0]?.id ?? "supernode";
+  }
+
+  /** `host:port` of the SuperNodes, for `connect({ endpoints })` and for the command line. */
   get endpoints(): readonly string[] {
-    return [this.#parts.superNode.address];
+    return this.#parts.superNodes.map(({ address }) => address);
   }
 
   /** `http://127.0.0.1:PORT`, if the cluster was started with a console. */
@@ -124,17 +156,17 @@ export class LocalCluster implements AsyncDisposable {
   }
 
   /** Ends a member as kill -9 would: nothing is flushed or answered any more. Resolves when it is gone. */
-  kill(member: number | "supernode"): Promise<void> {
+  kill(member: number | SuperNodeParty): Promise<void> {
     return this.#member(member).kill();
   }
 
   /** Ends a member in order. */
-  stop(member: number | "supernode"): Promise<void> {
+  stop(member: number | SuperNodeParty): Promise<void> {
     return this.#member(member).stop();
   }
 
   /** Starts a member that was killed or stopped, on its address and its data; one that runs is stopped first. */
-  async restart(member: number | "supernode"): Promise<void> {
+  async restart(member: number | SuperNodeParty): Promise<void> {
     await this.#member(member).stop();
     await this.#member(member).start();
   }
@@ -181,7 +213,7 @@ export class LocalCluster implements AsyncDisposable {
 
   /**
    * Cuts the network between two groups: what is sent is lost, connections break, new ones fail, until `heal()`.
-   * "client" stands for all clients, "supernode" for the SuperNode, a number for a DataNode.
+   * "client" stands for all clients, "supernode", "supernode-2" and so on for a SuperNode, a number for a DataNode.
    */
   partition(groupA: readonly Party[], groupB: readonly Party[], options: PartitionOptions = {}): Fault {
     const { faults } = this.#parts.surroundings;
@@ -257,13 +289,15 @@ export class LocalCluster implements AsyncDisposable {
   }
 
   async #close(): Promise<void> {
-    const { superNode, removeData } = this.#parts;
+    const { superNodes, removeData } = this.#parts;
     this.heal();
     await this.#console?.close();
     await Promise.all(this.#clients.map((client) => client.close()));
     this.#clientPower.cut();
     await Promise.all(this.#dataNodes.map((node) => node.stop()));
-    await superNode.stop();
+    // The leader goes first, while the others can still store its last events.
+    await superNodes.find(({ isLeader }) => isLeader)?.stop();
+    await Promise.all(superNodes.map((superNode) => superNode.stop()));
     await removeData();
   }
 
@@ -275,9 +309,8 @@ export class LocalCluster implements AsyncDisposable {
     return this.#own;
   }
 
-  #member(which: number | "supernode"): Member {
-    const { superNode } = this.#parts;
-    const member = which === "supernode" ? superNode : this.#dataNodes.find(({ party }) => party === which);
+  #member(which: number | SuperNodeParty): Member {
+    const member = [...this.#parts.superNodes, ...this.#dataNodes].find(({ party }) => party === which);
     if (member) return member;
     throw invalidArgument(
       `${partyName(which)} does not exist; the cluster has DataNodes 1 to ${this.#dataNodes.length}`,

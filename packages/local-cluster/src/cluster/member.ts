@@ -61,6 +61,8 @@ export interface MemberOptions {
 interface Service {
   /** Of a DataNode: its number in the cluster. */
   readonly nodeId?: number;
+  /** Of a SuperNode. */
+  readonly isLeader?: boolean;
   close(): Promise<void>;
 }
 
@@ -102,6 +104,10 @@ export class Member {
   /** The number under which its cluster knows it; undefined while it does not run. */
   get nodeId(): number | undefined {
     return this.#running?.service.nodeId;
+  }
+
+  get isLeader(): boolean {
+    return this.#running?.service.isLeader ?? false;
   }
 
   /** Why it has ended by itself. */

@@ -9,8 +9,10 @@ import { type DataNodeConfig, dataNodeConfig, openAuditFiles, startDataNode } fr
 import { grpcNetwork } from "@quorumfs/rpc";
 import { startSuperNode, type SuperNodeConfig, superNodeConfig } from "@quorumfs/supernode";
 import { freePorts } from "../adapters/free-ports.js";
+import { checkSuperNodeCount, superNodePorts } from "../adapters/super-node-ports.js";
 import { temporaryDirectory } from "../adapters/temporary-directory.js";
 import { FaultTable } from "../faults/fault-table.js";
+import { type SuperNodeParty, superNodeParty } from "../faults/party.js";
 import { type AddNodeOptions, LocalCluster } from "./local-cluster.js";
 import { Member, type Surroundings } from "./member.js";
 import { seededRandom } from "./seeded-random.js";
@@ -18,6 +20,8 @@ import { seededRandom } from "./seeded-random.js";
 export interface StartClusterOptions {
   /** DataNodes, 1 to 50; default 3. */
   readonly nodes?: number;
+  /** SuperNodes: 1, 3 or 5; default 1. */
+  readonly superNodes?: number;
   /** N; default 3, or `nodes` if that is less. */
   readonly replicas?: number;
   /** Where the data is, and stays. Default: a temporary directory that is removed by `close()`. */
@@ -68,9 +72,10 @@ const nodesMax = 50;
  * @throws QuorumError `invalid_argument`; `unavailable` if it is not ready in time
  */
 export async function startCluster(options: StartClusterOptions = {}): Promise<LocalCluster> {
-  const { nodes = 3, initiallyStopped = [], timeoutMs = 20_000 } = options;
+  const { nodes = 3, superNodes: superNodeCount = 1, initiallyStopped = [], timeoutMs = 20_000 } = options;
   const replicas = options.replicas ?? Math.min(3, nodes);
   requireCount({ name: "nodes", value: nodes, max: nodesMax });
+  checkSuperNodeCount(superNodeCount, options.dataDir);
   requireCount({ name: "replicas", value: replicas, max: Math.min(nodes, replicasMax) });
 
   const random = systemRandom();
@@ -85,42 +90,54 @@ export async function startCluster(options: StartClusterOptions = {}): Promise<L
     faults: new FaultTable(seededRandom(seed)),
     parties: new Map(),
   };
-  const basePort = await freePorts({ host, count: nodes + 1, random });
-  const settings = options.superNode;
-  let metrics = new Metrics();
-  const newMetrics = (): Metrics => (metrics = new Metrics());
-  const superNode = superNodeMember({
-    newMetrics,
-    surroundings,
-    dataDir,
-    port: basePort,
-    replicas,
-    initialNodes: nodes,
-    settings,
-  });
+  const basePort = await freePorts({ host, count: nodes + superNodeCount, random });
+  const offered = Array.from({ length: superNodeCount }, (_, index) => basePort + (index === 0 ? 0 : nodes + index));
+  const ports = await superNodePorts(dataDir, offered);
+  const endpoints = ports.map((port) => `${host}:${port}`);
+  const metrics: Metrics[] = [];
+  const superNodes = ports.map((port, index) =>
+    superNodeMember({
+      party: superNodeParty(index),
+      newMetrics: () => (metrics[index] = new Metrics()),
+      surroundings,
+      dataDir,
+      port,
+      replicas,
+      initialNodes: nodes,
+      settings: { ...options.superNode, ...(index > 0 && { join: endpoints }) },
+    }),
+  );
   const makeNode = (id: number, port: number, own: AddNodeOptions = {}): Member => {
     const zone = options.zones?.[(id - 1) % options.zones.length];
     const placed = { ...options.dataNode, ...(zone !== undefined && { zone }), ...own };
     const { tracer } = options;
-    return dataNodeMember({ surroundings, dataDir, port, id, superNode: superNode.address, settings: placed, tracer });
+    return dataNodeMember({
+      surroundings,
+      dataDir,
+      port,
+      id,
+      superNode: endpoints.join(","),
+      settings: placed,
+      tracer,
+    });
   };
   const dataNodes = Array.from({ length: nodes }, (_, index) => makeNode(index + 1, basePort + index + 1));
   const wantedConsole = options.console === true ? {} : options.console;
   const cluster = new LocalCluster({
     surroundings,
-    superNode,
+    superNodes,
     dataNodes,
     makeNode: async (id, own) => makeNode(id, await freePorts({ host, count: 1, random }), own),
     startConsole: ({ token, pageDirectory } = {}) =>
       startConsole({
         config: { port: 0, token },
-        endpoints: [superNode.address],
+        endpoints,
         network: surroundings.network,
         clock: surroundings.clock,
         random,
         log: surroundings.log,
         version,
-        metrics: () => [metrics],
+        metrics: () => [metrics.find((_, index) => superNodes[index]?.isLeader) ?? metrics[0] ?? new Metrics()],
         ...(pageDirectory !== undefined && { pageDirectory }),
       }),
     dataDir,
@@ -128,7 +145,7 @@ export async function startCluster(options: StartClusterOptions = {}): Promise<L
     removeData: async () => temporary?.remove(),
   });
   try {
-    await superNode.start();
+    for (const superNode of superNodes) await superNode.start();
     const first = dataNodes.filter(({ party }) => !initiallyStopped.some((id) => id === party));
     await Promise.all(first.map((node) => node.start()));
     if (first.length === nodes) await cluster.ready(timeoutMs);
@@ -141,6 +158,7 @@ export async function startCluster(options: StartClusterOptions = {}): Promise<L
 }
 
 function superNodeMember(options: {
+  party: SuperNodeParty;
   /** Each life of the SuperNode counts from the beginning, as a process does. */
   newMetrics: () => Metrics;
   surroundings: Surroundings;
@@ -150,11 +168,11 @@ function superNodeMember(options: {
   initialNodes: number;
   settings: StartClusterOptions["superNode"];
 }): Member {
-  const { newMetrics, surroundings, dataDir, port, replicas, initialNodes, settings } = options;
+  const { party, newMetrics, surroundings, dataDir, port, replicas, initialNodes, settings } = options;
   return new Member({
-    party: "supernode",
+    party,
     address: `${host}:${port}`,
-    directory: join(dataDir, "supernode"),
+    directory: join(dataDir, party),
     store: "control",
     surroundings,
     start: (ports) =>

@@ -4,6 +4,7 @@ import type { LogLevel } from "@quorumfs/service/log";
 /** What `quorumfs-local` is told. */
 export interface LocalConfig {
   readonly nodes: number;
+  readonly superNodes: number;
   readonly replicas: number;
   readonly host: string;
   readonly port: number;
@@ -22,6 +23,7 @@ export interface LocalConfig {
 
 export interface LocalSettings {
   readonly nodes: number;
+  readonly supernodes?: number;
   readonly replicas: number | undefined;
   readonly host: string;
   readonly port: number;
@@ -48,9 +50,9 @@ export const defaultDataDir = "data";
 
 /** @throws QuorumError `invalid_argument` */
 export function checkLocalSettings(settings: LocalSettings): LocalConfig {
-  const { nodes, host, port, dataDir, ephemeral, logLevel } = settings;
+  const { nodes, supernodes: superNodes = 1, host, port, dataDir, ephemeral, logLevel } = settings;
   requireWhole({ flag: "--nodes", value: nodes, min: 1, max: nodesMax });
-  requireWhole({ flag: "--port", value: port, min: 1, max: portMax - nodes });
+  requireWhole({ flag: "--port", value: port, min: 1, max: portMax - (superNodes > 1 ? consolePortAbove : nodes) });
   const replicas = settings.replicas ?? Math.min(3, nodes);
   checkQuorum(completeQuorum({ replicas }));
   if (replicas > nodes) {
@@ -62,7 +64,17 @@ export function checkLocalSettings(settings: LocalSettings): LocalConfig {
   const consolePort = portOf("--console-port", settings.consolePort, port + consolePortAbove);
   const s3Port = portOf("--s3-port", settings.s3Port, port + s3PortAbove);
   const ports = { port, consolePort, s3Port };
-  return { nodes, replicas, host, ...ports, dataDir: dataDir ?? keptDir, zones: named, ephemeral, logLevel };
+  return {
+    nodes,
+    superNodes,
+    replicas,
+    host,
+    ...ports,
+    dataDir: dataDir ?? keptDir,
+    zones: named,
+    ephemeral,
+    logLevel,
+  };
 }
 
 function portOf(flag: string, text: string | undefined, byDefault: number): number | undefined {

@@ -15,17 +15,19 @@ export function overview(options: { cluster: ProcessCluster; config: LocalConfig
   for (const { party, address, pid, logFile } of cluster.members) {
     table.push([capitalised(partyName(party)), address, pid ?? "", shortened(logFile)]);
   }
-  const { consoleUrl } = cluster;
+  const consoleUrls = cluster.superNodes.flatMap(({ consoleUrl }) => consoleUrl ?? []);
   const kept = config.ephemeral ? "removed at the end" : "kept for the next start";
   const somebody = cluster.dataNodes.at(-1)?.pid;
   return [
     table.toString(),
-    ...(consoleUrl === undefined ? [] : [`console  ${consoleUrl}`]),
+    ...consoleUrls.map((url) => `console  ${url}`),
     `data  ${dataDir} (${kept})`,
     ...s3Lines(cluster),
     "",
     "Next, in another terminal:",
-    ...(config.port === defaultPort ? [] : [`  export QUORUMFS_ENDPOINT=${cluster.endpoints.join(",")}`]),
+    ...(config.port === defaultPort && cluster.endpoints.length === 1
+      ? []
+      : [`  export QUORUMFS_ENDPOINT=${cluster.endpoints.join(",")}`]),
     "  echo hello | npx quorumfs put - files/hello",
     "  npx quorumfs ls files",
     "  npx quorumfs-workload --mode balanced --ops 20000 --verify",

@@ -3,10 +3,11 @@ import { connect, type QuorumFs } from "@quorumfs/client";
 import { addressOf, type Clock, type ErrorCode, type KeyPair, QuorumError } from "@quorumfs/core";
 import { systemClock } from "@quorumfs/platform";
 import { describeExit, errorOfExit, type Exit } from "../adapters/child.js";
-import { gatewayDirectory, prepareDataDirectory, superNodeDirectory } from "../adapters/data-directory.js";
+import { gatewayDirectory, prepareDataDirectory } from "../adapters/data-directory.js";
 import { isPortFree } from "../adapters/free-ports.js";
+import { checkSuperNodeCount } from "../adapters/super-node-ports.js";
 import { waitUntil } from "../cluster/wait-until.js";
-import { type Party, partyName } from "../faults/party.js";
+import { type Party, partyName, type SuperNodeParty, superNodeParty } from "../faults/party.js";
 import { binaryScript } from "./binary-script.js";
 import type { ProcessEvent } from "./events.js";
 import { localAccessKey } from "./local-access-key.js";
@@ -15,6 +16,8 @@ import { ProcessMember } from "./process-member.js";
 export interface ProcessClusterOptions {
   /** DataNodes. */
   readonly nodes: number;
+  /** SuperNodes: 1, 3 or 5; default 1. The second one listens on `port` plus 61, the third on `port` plus 62, and so on. */
+  readonly superNodes?: number;
   /** N. */
   readonly replicas: number;
   readonly host: string;
@@ -42,6 +45,9 @@ const consoleHost = "127.0.0.1";
 /** More clusters than this on one machine take any port. */
 const portsTriedMax = 20;
 
+/** Above the ports of all DataNodes, so that adding some moves no SuperNode. */
+const superNodePortsAbove = 60;
+
 /** As DataNodes have theirs. */
 const metricsPortAbove = 100;
 
@@ -56,6 +62,7 @@ const restartDelayMs = { first: 1_000, most: 30_000, forgottenAfter: 60_000 } as
  */
 export async function startProcessCluster(options: ProcessClusterOptions): Promise<ProcessCluster> {
   const { timeoutMs = 30_000 } = options;
+  checkSuperNodeCount(options.superNodes ?? 1, options.dataDir);
   await requireFreePorts(options);
   prepareDataDirectory({ path: options.dataDir, nodes: options.nodes, replicas: options.replicas });
   const consolePort = await firstFreePort(consoleHost, options.consolePort);
@@ -70,14 +77,23 @@ export async function startProcessCluster(options: ProcessClusterOptions): Promi
   }
 }
 
-async function requireFreePorts({ host, port, nodes }: ProcessClusterOptions): Promise<void> {
-  for (let index = 0; index <= nodes; index += 1) {
-    if (await isPortFree(host, port + index)) continue;
-    const who = partyName(index === 0 ? "supernode" : index);
+/** The SuperNodes, and how far the port of each is above that of the first. */
+function superNodePlaces({ superNodes = 1 }: ProcessClusterOptions) {
+  return Array.from({ length: superNodes }, (_, index) => ({
+    party: superNodeParty(index),
+    offset: index === 0 ? 0 : superNodePortsAbove + index,
+  }));
+}
+
+async function requireFreePorts(options: ProcessClusterOptions): Promise<void> {
+  const { host, port, nodes } = options;
+  const dataNodes = Array.from({ length: nodes }, (_, index) => ({ party: index + 1, offset: index + 1 }));
+  for (const { party, offset } of [...superNodePlaces(options), ...dataNodes]) {
+    if (await isPortFree(host, port + offset)) continue;
     throw new QuorumError({
       code: "unavailable",
       message:
-        `port ${port + index} on ${host}, for ${who}, is already in use, perhaps by another cluster; ` +
+        `port ${port + offset} on ${host}, for ${partyName(party)}, is already in use, perhaps by another cluster; ` +
         `stop that or choose another base port, for example --port ${port + 1000}`,
     });
   }
@@ -99,7 +115,9 @@ interface RestartState {
 }
 
 export class ProcessCluster implements AsyncDisposable {
+  /** The first of {@link superNodes}. */
   readonly superNode: ProcessMember;
+  readonly superNodes: readonly ProcessMember[];
   readonly dataNodes: readonly ProcessMember[];
   readonly gateway: ProcessMember | undefined;
   readonly #options: ProcessClusterOptions;
@@ -113,18 +131,21 @@ export class ProcessCluster implements AsyncDisposable {
   constructor(options: ProcessClusterOptions, clock: Clock) {
     this.#options = options;
     this.#clock = clock;
-    this.superNode = this.#member("supernode");
-    this.dataNodes = Array.from({ length: options.nodes }, (_, index) => this.#member(index + 1));
+    this.superNode = this.#member("supernode", 0);
+    const further = superNodePlaces(options).slice(1);
+    this.superNodes = [this.superNode, ...further.map(({ party, offset }) => this.#member(party, offset))];
+    this.dataNodes = Array.from({ length: options.nodes }, (_, index) => this.#member(index + 1, index + 1));
     this.gateway = options.s3Port === undefined ? undefined : this.#gatewayOn(options.s3Port);
   }
 
   get members(): readonly ProcessMember[] {
-    return [this.superNode, ...this.dataNodes, ...(this.gateway ? [this.gateway] : [])];
+    return [...this.superNodes, ...this.dataNodes, ...(this.gateway ? [this.gateway] : [])];
   }
 
   /** For `connect({ endpoints })` and for the command line. */
   get endpoints(): readonly string[] {
-    return [this.superNode.address];
+    const { host, port } = this.#options;
+    return superNodePlaces(this.#options).map(({ offset }) => addressOf(host, port + offset));
   }
 
   /** `http://127.0.0.1:7080`; undefined if there is none. */
@@ -144,7 +165,7 @@ export class ProcessCluster implements AsyncDisposable {
     });
     const started = async (): Promise<void> => {
       await this.start(this.superNode);
-      await Promise.all(this.dataNodes.map((node) => this.start(node)));
+      await Promise.all([...this.superNodes.slice(1), ...this.dataNodes].map((node) => this.start(node)));
       this.#tell({ kind: "checking" });
       await this.ready(timeoutMs);
       if (!this.gateway) return;
@@ -214,34 +235,35 @@ export class ProcessCluster implements AsyncDisposable {
     this.#tell({ kind: "stopping" });
     await this.gateway?.stop();
     await Promise.all(this.dataNodes.map((node) => node.stop()));
-    await this.superNode.stop();
+    await Promise.all(this.superNodes.map((superNode) => superNode.stop()));
   }
 
-  #member(party: number | "supernode"): ProcessMember {
+  /** @param index how far its port is above the first SuperNode's */
+  #member(party: number | SuperNodeParty, index: number): ProcessMember {
     const { host, port, dataDir, nodes, replicas, zones = [], dataNodeArgs = [], logLevel = "info" } = this.#options;
     const { consolePort = "off" } = this.#options;
     const metricsArgs = this.#options.metrics === true ? [] : ["--metrics-port", "off"];
     const consoleArgs = ["--console-host", consoleHost, "--console-port", String(consolePort)];
-    const index = party === "supernode" ? 0 : party;
-    const component = party === "supernode" ? "supernode" : "datanode";
-    const name = party === "supernode" ? superNodeDirectory : `datanode-${party}`;
+    const isSuperNode = typeof party === "string";
+    const joinArgs = party === "supernode" ? [] : ["--join", this.endpoints.join(",")];
+    const component = isSuperNode ? "supernode" : "datanode";
+    const name = isSuperNode ? party : `datanode-${party}`;
     const directory = join(dataDir, name);
     const logDir = join(dataDir, "logs");
     const args = ["--host", host, "--port", String(port + index), "--data-dir", directory, "--log-dir", logDir];
     const zone = zones[(index - 1) % zones.length];
     const zoneArgs = zone === undefined ? [] : ["--zone", zone];
-    const own =
-      party === "supernode"
-        ? ["--insecure", "--replicas", String(replicas), "--initial-nodes", String(nodes), ...consoleArgs]
-        : [
-            "--node-id",
-            String(party),
-            "--supernode",
-            addressOf(host, port),
-            ...zoneArgs,
-            ...metricsArgs,
-            ...dataNodeArgs,
-          ];
+    const own = isSuperNode
+      ? ["--insecure", "--replicas", String(replicas), "--initial-nodes", String(nodes), ...consoleArgs, ...joinArgs]
+      : [
+          "--node-id",
+          String(party),
+          "--supernode",
+          this.endpoints.join(","),
+          ...zoneArgs,
+          ...metricsArgs,
+          ...dataNodeArgs,
+        ];
     return new ProcessMember({
       party,
       address: addressOf(host, port + index),
@@ -265,7 +287,7 @@ export class ProcessCluster implements AsyncDisposable {
       logFile: join(logDir, `s3-${port}.log`),
       script: binaryScript("s3"),
       args: [
-        ...["--endpoint", ...this.endpoints, "--host", host, "--port", String(port), "--data-dir", directory],
+        ...["--endpoint", this.endpoints.join(","), "--host", host, "--port", String(port), "--data-dir", directory],
         ...["--metrics-port", this.#options.metrics === true ? String(port + metricsPortAbove) : "off"],
         ...["--log-dir", logDir, "--log-level", logLevel, "--log-format", "none"],
       ],

@@ -97,7 +97,8 @@ export class Progress {
 /** Short, however many there are: it has to fit into one line. */
 function describeParties(parties: readonly Party[]): string {
   const [first] = parties;
-  return parties.length === 1 && first !== undefined ? partyName(first) : `${parties.length} DataNodes`;
+  const kind = parties.every((party) => typeof party === "number") ? "DataNodes" : "nodes";
+  return parties.length === 1 && first !== undefined ? partyName(first) : `${parties.length} ${kind}`;
 }
 
 function describeEnd({ member, how, next }: Extract<ProcessEvent, { kind: "ended" }>): string {

@@ -146,9 +146,9 @@ describe("every route of every service", () => {
     expect(answers.size).toBeGreaterThan(50);
   }, 60_000);
 
-  test("refuses whoever has no key", async () => {
+  test("tells whoever has no key only where the SuperNodes are", async () => {
     const answers = await walk({ ...login, key: undefined });
-    expect(letIn(answers)).toEqual([]);
+    expect(letIn(answers)).toEqual(["supernode ControlService/FindLeader"]);
     for (const route of forEverybody) expect(answers.get(route)).toContain("permission_denied");
   }, 60_000);
 
@@ -181,6 +181,8 @@ describe("every route of every service", () => {
       "supernode AdminService/ListBuckets",
       "supernode AdminService/ListNodes",
       "supernode ClusterService/WatchLayout",
+      "supernode ControlService/FindLeader",
+      "supernode SuperNodeService/ListSuperNodes",
     ]);
     for (const route of letIn(answers)) expect(answers.get(route)).not.toContain("secret");
   }, 60_000);
@@ -204,7 +206,7 @@ describe("every route of every service", () => {
       const identity = { "quorumfs-cluster": login.clusterId, "quorumfs-node": "2", "quorumfs-incarnation": "1" };
       const answers = await walk(await whoOf(), identity);
       const forNodes = [...answers].filter(([route]) =>
-        /(ReplicaService|SyncService|KeepChunks|Heartbeat|GetMemory|WatchAccessKeys)/.test(route),
+        /(ReplicaService|SyncService|KeepChunks|Heartbeat|GetMemory|WatchAccessKeys|ControlVote|JoinGroup)/.test(route),
       );
       expect(forNodes.length).toBeGreaterThan(10);
       for (const [route, answer] of forNodes) {

@@ -61,6 +61,7 @@ export function errorToDetail(error: QuorumError): ErrorDetail {
     currentVersion,
     requestId: requestId ?? "",
     storeFault: storeFault === undefined ? WireFault.STORE_FAULT_UNSPECIFIED : faultToWire[storeFault],
+    ...(error.details.notLeader && { notLeader: true }),
   };
 }
 
@@ -76,6 +77,7 @@ export function errorFromDetail(detail: ErrorDetail): QuorumError {
     ...(detail.currentVersion === undefined ? {} : { currentVersion: detail.currentVersion }),
     ...(detail.requestId === "" ? {} : { requestId: detail.requestId }),
     ...(storeFault === undefined ? {} : { storeFault }),
+    ...(detail.notLeader === true && { notLeader: true }),
   };
   return new QuorumError({ code, message: detail.message, details });
 }

@@ -22,6 +22,8 @@ export interface GatewayTls {
   readonly served: TlsSource | undefined;
   /** What it shows Prometheus, which believes the cluster's authority as at all other processes. */
   readonly scraped: TlsSource | undefined;
+  /** Says where its certificate is renewed from now on: the SuperNodes that it started with may be replaced. */
+  renewAt(superNodes: () => readonly string[]): void;
   /** Idempotent. */
   close(): Promise<void>;
 }
@@ -42,12 +44,13 @@ export async function openGatewayTls(
   const clock = systemClock();
   const domains = gateway.domains.flatMap((domain) => [domain, `*.${domain}`]);
   const listening = ["0.0.0.0", "::"].includes(gateway.host) ? [] : [gateway.host];
+  let superNodes = () => endpoints;
   const member = await nodeCertificate({
     files: certificateFiles(join(dataDirectory, "tls")),
     join: tls.join?.reveal(),
     kind: "gateway",
     hosts: [...new Set([hostname(), "localhost", "127.0.0.1", ...listening, ...domains, ...tls.names])],
-    supernode: endpoints[0] ?? "",
+    superNodes: () => superNodes(),
     networkFor: (source) => grpcNetwork({ log, tls: source }),
     clock,
     random: systemRandom(),
@@ -60,6 +63,7 @@ export async function openGatewayTls(
     connection: member ? connectionOf(member, { endpoints, log }) : { login: false },
     served: given ?? member,
     scraped: member ?? given,
+    renewAt: (known) => (superNodes = known),
     close: async () => {
       given?.close();
       await member?.close();

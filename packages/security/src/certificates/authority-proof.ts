@@ -8,7 +8,7 @@ import { type ProveAuthorityRequest, type ProveAuthorityResponse, TrustServiceSe
 import { fetchAuthorities } from "../adapters/fetch-authorities.js";
 import { checkSkew } from "../credentials/clock-skew.js";
 import { dayKeyOf, dayOf, signingKeyFor } from "../credentials/day-keys.js";
-import { knownAuthority, type NetworkFor } from "./enrol.js";
+import { knownAuthority, type NetworkFor, withSuperNode } from "./enrol.js";
 import { fingerprintOf } from "./key-pair.js";
 
 const timeoutMs = 10_000;
@@ -36,15 +36,12 @@ export async function proveAuthority(options: {
   const dayKey = dayKeyOf(pair.secretKey, dayOf(wallMs));
   const proof = proofOf(dayKey, "client", fingerprint, atSeconds);
   const network: Network = networkFor(knownAuthority(authority));
-  const channel = network.connect({ address, purpose: "control", identity: new Map(), server: { role: "supernode" } });
-  try {
-    const request = { accessKey: pair.accessKey, atSeconds, proof };
-    const answer = await channel.unary(TrustServiceService.proveAuthority, request, { timeoutMs });
-    if (isSame(answer.proof, proofOf(dayKey, "server", fingerprint, atSeconds))) {
-      return { authority, clusterId: answer.clusterId };
-    }
-  } finally {
-    channel.close();
+  const request = { accessKey: pair.accessKey, atSeconds, proof };
+  const answer = await withSuperNode({ address, network }, (channel) =>
+    channel.unary(TrustServiceService.proveAuthority, request, { timeoutMs }),
+  );
+  if (isSame(answer.proof, proofOf(dayKey, "server", fingerprint, atSeconds))) {
+    return { authority, clusterId: answer.clusterId };
   }
   throw denied(`${address} does not know this access key, so it may not be the cluster that it says it is`);
 }

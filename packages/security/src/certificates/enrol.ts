@@ -1,5 +1,7 @@
 import { type Log, type Network, type OwnCertificate, QuorumError, type TlsSource } from "@quorumfs/core";
-import { NodeKind, TrustServiceService } from "@quorumfs/proto";
+import { systemClock } from "@quorumfs/platform";
+import { NodeKind, type ShareAuthorityResponse, TrustServiceService } from "@quorumfs/proto";
+import { LeaderChannel } from "@quorumfs/rpc";
 import { fetchAuthorities } from "../adapters/fetch-authorities.js";
 import type { IssuedCertificate, StoredCertificate } from "./certificate-keeper.js";
 import { parseJoin, readJoinToken } from "./join-token.js";
@@ -27,16 +29,10 @@ export interface EnrolOptions {
  * @throws QuorumError `unavailable`; `permission_denied`: the token has expired, or this is another cluster
  */
 export async function enrol({ join, kind, hosts, networkFor, log }: EnrolOptions): Promise<StoredCertificate> {
-  const { token, address } = parseJoin(join);
-  const { fingerprint } = readJoinToken(token);
-  const authority = (await fetchAuthorities(address)).find((pem) => fingerprintOf(pem).equals(fingerprint));
-  if (authority === undefined) {
-    const message = `${address} does not belong to the cluster that the join token is for`;
-    throw new QuorumError({ code: "permission_denied", message });
-  }
+  const { token, address, network } = await trustByToken({ join, networkFor });
   const { privateKey, publicKey } = newCertificateKeys();
   const nodeKind = kind === "datanode" ? NodeKind.NODE_KIND_DATANODE : NodeKind.NODE_KIND_GATEWAY;
-  const issued = await withSuperNode({ address, network: networkFor(knownAuthority(authority)) }, (channel) =>
+  const issued = await withSuperNode({ address, network }, (channel) =>
     channel.unary(
       TrustServiceService.issueCertificate,
       { joinToken: token, publicKey, hosts: [...hosts], kind: nodeKind },
@@ -45,6 +41,28 @@ export async function enrol({ join, kind, hosts, networkFor, log }: EnrolOptions
   );
   log.info("tls.enrolled", { supernode: address, kind });
   return { ...issued, privateKey };
+}
+
+/** Gets the cluster's authority with its private key, for a new SuperNode. @throws QuorumError as {@link enrol} */
+export async function fetchSharedAuthority(options: TokenOptions): Promise<ShareAuthorityResponse> {
+  const { token, ...way } = await trustByToken(options);
+  return withSuperNode(way, (channel) =>
+    channel.unary(TrustServiceService.shareAuthority, { joinToken: token }, { timeoutMs }),
+  );
+}
+
+type TokenOptions = Pick<EnrolOptions, "join" | "networkFor">;
+
+/** Makes a network that believes only the authority which the token names. */
+async function trustByToken({ join, networkFor }: TokenOptions) {
+  const { token, address } = parseJoin(join);
+  const { fingerprint } = readJoinToken(token);
+  const authority = (await fetchAuthorities(address)).find((pem) => fingerprintOf(pem).equals(fingerprint));
+  if (authority === undefined) {
+    const message = `${address} does not belong to the cluster that the join token is for`;
+    throw new QuorumError({ code: "permission_denied", message });
+  }
+  return { token, address, network: networkFor(knownAuthority(authority)) };
 }
 
 /** Gets a certificate in the place of the one that the network shows. */
@@ -66,12 +84,17 @@ export function knownAuthority(authority: string, own?: OwnCertificate): TlsSour
   return { authority, own, onChange: () => () => undefined };
 }
 
-async function withSuperNode<Result>(
+/** Works with the leader. `address` may name several SuperNodes, separated by commas. */
+export async function withSuperNode<Result>(
   { address, network }: { readonly address: string; readonly network: Network },
   work: (channel: ReturnType<Network["connect"]>) => Promise<Result>,
 ): Promise<Result> {
-  const server = { role: "supernode" } as const;
-  const channel = network.connect({ address, purpose: "control", identity: new Map(), server });
+  const connection = {
+    purpose: "control",
+    identity: new Map<string, string>(),
+    server: { role: "supernode" },
+  } as const;
+  const channel = new LeaderChannel({ addresses: address.split(","), connection, network, clock: systemClock() });
   try {
     return await work(channel);
   } finally {

@@ -16,7 +16,12 @@ export interface JoinToken {
   readonly fingerprint: Uint8Array;
 }
 
+/** A SuperNode gets the private key of the authority, so a token for DataNodes and gateways does not let one in. */
+export type TokenKind = "node" | "supernode";
+
 export interface TokenAuthority {
+  /** Default: `node`. */
+  readonly kind?: TokenKind;
   /** Secret. */
   readonly privateKey: string;
   readonly fingerprint: Uint8Array;
@@ -40,12 +45,13 @@ export function readJoinToken(token: string): JoinToken {
 /** @throws QuorumError `permission_denied`; `invalid_argument` if it is no token at all */
 export function checkJoinToken(authority: TokenAuthority, token: string, wallMs: number): void {
   const bytes = decode(token);
+  const command = authority.kind === "supernode" ? "`quorumfs supernode token`" : "`quorumfs token`";
   const expected = codeOf(authority, bytes.subarray(0, at.code));
   if (!timingSafeEqual(expected, bytes.subarray(at.code, at.fingerprint))) {
-    throw denied("the join token is of another cluster; `quorumfs token` makes one for this");
+    throw denied(`the join token is of another cluster, or for another kind of node; ${command} makes the right one`);
   }
   if (wallMs >= bytes.readUInt32BE() * 1000) {
-    throw denied("the join token has expired; `quorumfs token` makes a new one");
+    throw denied(`the join token has expired; ${command} makes a new one`);
   }
 }
 
@@ -62,9 +68,9 @@ export function parseJoin(text: string): { readonly token: string; readonly addr
   return { token, address: parseEndpoint(text.slice(sign + 1)) };
 }
 
-function codeOf({ privateKey }: TokenAuthority, expiry: Uint8Array): Buffer {
+function codeOf({ privateKey, kind }: TokenAuthority, expiry: Uint8Array): Buffer {
   return createHmac("sha256", privateKey)
-    .update("quorumfs join token\n")
+    .update(kind === "supernode" ? "quorumfs supernode token\n" : "quorumfs join token\n")
     .update(expiry)
     .digest()
     .subarray(0, codeBytes);

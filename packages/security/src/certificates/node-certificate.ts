@@ -17,8 +17,8 @@ export interface NodeCertificateOptions extends Omit<EnrolOptions, "join"> {
   readonly files: CertificateFiles;
   /** `TOKEN@HOST:PORT`. Needed once; a token that was used before, as in a unit file, does no harm. */
   readonly join: string | undefined;
-  /** HOST:PORT, for renewals. */
-  readonly supernode: string;
+  /** HOST:PORT of the SuperNodes as of now, for renewals. */
+  readonly superNodes: () => readonly string[];
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
@@ -31,7 +31,7 @@ export interface NodeCertificateOptions extends Omit<EnrolOptions, "join"> {
  * @throws QuorumError as {@link enrol}; `permission_denied` if the certificate has expired
  */
 export async function nodeCertificate(options: NodeCertificateOptions): Promise<CertificateKeeper | undefined> {
-  const { files, join, supernode, hosts, networkFor, clock, random, log } = options;
+  const { files, join, superNodes, hosts, networkFor, clock, random, log } = options;
   const known = await files.read();
   const isUsable = known !== undefined && clock.wallMs() < validityOf(known.chain).toMs;
   let certificate = known;
@@ -45,7 +45,8 @@ export async function nodeCertificate(options: NodeCertificateOptions): Promise<
   if (!certificate) return undefined;
   const keeper: CertificateKeeper = new CertificateKeeper({
     certificate,
-    renew: (publicKey) => renewCertificate({ address: supernode, network: networkOf(keeper), hosts, publicKey }),
+    renew: (publicKey) =>
+      renewCertificate({ address: superNodes().join(","), network: networkOf(keeper), hosts, publicKey }),
     store: (renewed) => files.write(renewed),
     clock,
     random,

@@ -66,7 +66,7 @@ export class Callers {
   #withoutTls(): Principal {
     if (this.#options.tlsMode() !== "required") return trusted;
     throw denied(
-      "this cluster accepts only TLS; clients log in with `quorumfs login`, and DataNodes join with `--join`",
+      "this cluster accepts only TLS; clients log in with `quorumfs login`, and nodes join with `--join` and a token",
     );
   }
 

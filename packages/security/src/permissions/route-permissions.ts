@@ -9,12 +9,14 @@ import type {
   AuditServiceService,
   ChunkServiceService,
   ClusterServiceService,
+  ControlServiceService,
   FeedServiceService,
   FileRequest,
   FileServiceService,
   MaintenanceServiceService,
   ReplicaServiceService,
   StateFilter,
+  SuperNodeServiceService,
   SyncServiceService,
   TrustServiceService,
 } from "@quorumfs/proto";
@@ -27,10 +29,12 @@ type AnyMethod =
   | MethodIn<AuditServiceService>
   | MethodIn<ChunkServiceService>
   | MethodIn<ClusterServiceService>
+  | MethodIn<ControlServiceService>
   | MethodIn<FeedServiceService>
   | MethodIn<FileServiceService>
   | MethodIn<MaintenanceServiceService>
   | MethodIn<ReplicaServiceService>
+  | MethodIn<SuperNodeServiceService>
   | MethodIn<SyncServiceService>
   | MethodIn<TrustServiceService>;
 
@@ -62,6 +66,7 @@ export type RoutePermission<Request = unknown> =
 
 const dataNodes = { nodes: ["datanode"] } as const;
 const nodes = { nodes: ["datanode", "supernode"] } as const;
+const superNodes = { nodes: ["supernode"] } as const;
 const observe = { cluster: "observe" } as const;
 const operate = { cluster: "operate" } as const;
 
@@ -107,7 +112,9 @@ export const routePermissions = {
   "/quorumfs.v1.AdminService/ListEvents": observe,
   "/quorumfs.v1.AdminService/ListLayoutChanges": observe,
   "/quorumfs.v1.AdminService/ListNodes": "known",
+  "/quorumfs.v1.AdminService/ListWorkloadReports": observe,
   "/quorumfs.v1.AdminService/PlanLayout": observe,
+  "/quorumfs.v1.AdminService/SaveWorkloadReport": observe,
   // Not for who administers the bucket: nobody should stop the record of what he does.
   "/quorumfs.v1.AdminService/SetBucketAudit": operate,
   "/quorumfs.v1.AdminService/StopLayout": operate,
@@ -133,6 +140,9 @@ export const routePermissions = {
   "/quorumfs.v1.ClusterService/Locate": read,
   "/quorumfs.v1.ClusterService/WatchLayout": "known",
 
+  "/quorumfs.v1.ControlService/ControlVote": superNodes,
+  // Needed to log in and to join. It tells only the cluster's id and the addresses of its SuperNodes.
+  "/quorumfs.v1.ControlService/FindLeader": "anyone",
   "/quorumfs.v1.FeedService/AwaitChangeLog": dataNodes,
   "/quorumfs.v1.FeedService/ReadChangeLog": dataNodes,
   "/quorumfs.v1.FeedService/ReadChanges": list,
@@ -164,6 +174,10 @@ export const routePermissions = {
   "/quorumfs.v1.ReplicaService/RangeRead": dataNodes,
   "/quorumfs.v1.ReplicaService/ScanWindow": nodes,
 
+  "/quorumfs.v1.SuperNodeService/ChangeSuperNodes": operate,
+  "/quorumfs.v1.SuperNodeService/JoinGroup": superNodes,
+  "/quorumfs.v1.SuperNodeService/ListSuperNodes": "known",
+
   "/quorumfs.v1.SyncService/CompareDigests": dataNodes,
   "/quorumfs.v1.SyncService/PullChunks": dataNodes,
   "/quorumfs.v1.SyncService/PullRecords": dataNodes,
@@ -173,6 +187,8 @@ export const routePermissions = {
   "/quorumfs.v1.TrustService/IssueCertificate": "anyone",
   "/quorumfs.v1.TrustService/IssueClientCertificate": operate,
   "/quorumfs.v1.TrustService/ProveAuthority": "anyone",
+  // The caller shows a SuperNode token.
+  "/quorumfs.v1.TrustService/ShareAuthority": "anyone",
 } satisfies { readonly [Path in RoutePath]: RoutePermission<RequestOf<Path>> };
 
 /** For what a server offers beside our services there is none. */

@@ -1,9 +1,10 @@
 /**
- * The last quarter of an hour of the cluster, second by second, in memory: a SuperNode that starts anew begins with none. What the
+ * The last quarter of an hour of the cluster, second by second, kept across restarts and changes of leader. What the
  * DataNodes' beats say within a second is added up; at its end it becomes a sample, for all who watch the same one.
  */
-import type { CancelTimer, Clock, NodeId } from "@quorumfs/core";
+import type { CancelTimer, Clock, Disk, Log, NodeId } from "@quorumfs/core";
 import { type Activity, ActivitySample, type Load, type Node, type NodeSample } from "@quorumfs/proto";
+import { RowQueue } from "../cluster/row-queue.js";
 import { News } from "../news.js";
 import { addActivity } from "./add-activity.js";
 import { boundedActivity } from "./activity-bounds.js";
@@ -21,7 +22,9 @@ const historyBytesMax = 3 * 1024 * 1024;
 export interface ActivityHistoryOptions {
   /** All members with their loads as they are now. */
   readonly nodes: () => readonly Node[];
+  readonly disk: Disk;
   readonly clock: Clock;
+  readonly log: Log;
 }
 
 export class ActivityHistory {
@@ -31,8 +34,9 @@ export class ActivityHistory {
   /** What came since the last sample. */
   #heard = new Map<number, { readonly load: Load | undefined; readonly activity: Activity | undefined }>();
   /** Oldest first, encoded: as objects they take ten times the room. */
-  readonly #history: Uint8Array[] = [];
-  #historyBytes = 0;
+  readonly #history: RowQueue;
+  /** Samples on their way to the disk. */
+  #unwritten = 0;
   #latest: ActivitySample | undefined;
   #count = 0;
   #dueMs: number;
@@ -40,6 +44,12 @@ export class ActivityHistory {
 
   constructor(options: ActivityHistoryOptions) {
     this.#options = options;
+    this.#history = new RowQueue({
+      ...options,
+      table: "activity",
+      rowsMax: historySecondsMax,
+      bytesMax: historyBytesMax,
+    });
     this.#dueMs = options.clock.nowMs() + sampleMs;
     this.#arm();
   }
@@ -67,7 +77,10 @@ export class ActivityHistory {
   /** The last seconds, oldest first; without hot files, buckets, and the details of loads. */
   last(seconds: number): ActivitySample[] {
     if (seconds <= 0) return [];
-    return this.#history.slice(-seconds).map((bytes) => ActivitySample.decode(bytes));
+    const samples = this.#history.values.slice(-seconds).map((bytes) => ActivitySample.decode(bytes));
+    // Stored samples can be of any age.
+    const oldestMs = this.#options.clock.wallMs() - (historySecondsMax + 1) * sampleMs;
+    return samples.filter(({ atMs }) => atMs >= oldestMs);
   }
 
   /** Idempotent. */
@@ -104,11 +117,13 @@ export class ActivityHistory {
   }
 
   #keep(bytes: Uint8Array): void {
-    this.#history.push(bytes);
-    this.#historyBytes += bytes.length;
-    while (this.#history.length > historySecondsMax || this.#historyBytes > historyBytesMax) {
-      this.#historyBytes -= this.#history.shift()?.length ?? 0;
-    }
+    if (this.#unwritten >= historySecondsMax) return;
+    this.#unwritten += 1;
+    this.#history.push(bytes).then(
+      () => (this.#unwritten -= 1),
+      // A failed commit ends the term or the process, and is reported there.
+      () => undefined,
+    );
   }
 }
 

@@ -5,7 +5,13 @@ import {
   type OwnCertificate,
   type Random,
 } from "@quorumfs/core";
-import { checkJoinToken, fingerprintOf, type IssuedCertificate, makeJoinToken } from "@quorumfs/security";
+import {
+  checkJoinToken,
+  fingerprintOf,
+  type IssuedCertificate,
+  makeJoinToken,
+  type TokenKind,
+} from "@quorumfs/security";
 
 export interface AuthorityOptions {
   /** Signs the certificates of the cluster. */
@@ -53,14 +59,20 @@ export class Authority {
     return { chain, authority: own.chain };
   }
 
-  joinToken(validMs: number): { readonly joinToken: string; readonly expiresAtMs: number } {
+  joinToken(validMs: number, kind: TokenKind = "node"): { readonly joinToken: string; readonly expiresAtMs: number } {
     const expiresAtMs = this.#options.clock.wallMs() + validMs;
-    return { joinToken: makeJoinToken(this.#secrets, expiresAtMs), expiresAtMs };
+    return { joinToken: makeJoinToken({ ...this.#secrets, kind }, expiresAtMs), expiresAtMs };
   }
 
   /** @throws QuorumError `permission_denied`, `invalid_argument` */
   checkJoinToken(token: string): void {
     checkJoinToken(this.#secrets, token, this.#options.clock.wallMs());
+  }
+
+  /** Its certificate and private key, for a new SuperNode. @throws QuorumError `permission_denied`, `invalid_argument` */
+  share(token: string): OwnCertificate {
+    checkJoinToken({ ...this.#secrets, kind: "supernode" }, token, this.#options.clock.wallMs());
+    return this.#options.own;
   }
 
   get #secrets() {

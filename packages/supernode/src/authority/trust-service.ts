@@ -23,10 +23,13 @@ import {
   NodeKind,
   type ProveAuthorityRequest,
   type ProveAuthorityResponse,
+  type ShareAuthorityRequest,
+  type ShareAuthorityResponse,
   TrustServiceService,
 } from "@quorumfs/proto";
 import { answerProof, gatewayKeyName } from "@quorumfs/security";
 import type { KnownKeys } from "../access/known-keys.js";
+import type { TlsSetting } from "../cluster/cluster-state.js";
 import type { Authority } from "./authority.js";
 
 const hourMs = 60 * 60 * 1000;
@@ -43,6 +46,7 @@ type NodeName = Pick<CertificateName, "role" | "id">;
 export interface TrustServiceOptions {
   /** Undefined: the cluster has no TLS. */
   readonly authority: Authority | undefined;
+  readonly tlsMode: TlsSetting;
   readonly clusterId: string;
   readonly keys: KnownKeys;
   readonly clock: Clock;
@@ -52,12 +56,14 @@ export interface TrustServiceOptions {
 /** TrustService. */
 export function trustRoutes(options: TrustServiceOptions): readonly Route[] {
   const service = new TrustService(options);
-  const { issueCertificate, createJoinToken, issueClientCertificate, proveAuthority } = TrustServiceService;
+  const { issueCertificate, createJoinToken, issueClientCertificate, proveAuthority, shareAuthority } =
+    TrustServiceService;
   return [
     unaryRoute(issueCertificate, (request, call) => service.issueCertificate(request, call)),
     unaryRoute(createJoinToken, (request) => service.createJoinToken(request)),
     unaryRoute(issueClientCertificate, (request) => service.issueClientCertificate(request)),
     unaryRoute(proveAuthority, (request) => service.proveAuthority(request)),
+    unaryRoute(shareAuthority, (request, call) => service.shareAuthority(request, call)),
   ];
 }
 
@@ -84,9 +90,19 @@ class TrustService {
     return { role: roleOf(kind), id: Buffer.from(random.bytes(idBytes)).toString("hex") };
   }
 
-  async createJoinToken({ validMs }: CreateJoinTokenRequest): Promise<CreateJoinTokenResponse> {
+  async createJoinToken({ validMs, superNode }: CreateJoinTokenRequest): Promise<CreateJoinTokenResponse> {
     if (validMs > tokenMsMax) throw invalidArgument("a join token can be valid for at most 7 days");
-    return this.#authority().joinToken(validMs === 0 ? hourMs : validMs);
+    return this.#authority().joinToken(validMs === 0 ? hourMs : validMs, superNode ? "supernode" : "node");
+  }
+
+  async shareAuthority(
+    { joinToken }: ShareAuthorityRequest,
+    { proved, principal }: CallContext,
+  ): Promise<ShareAuthorityResponse> {
+    if (joinToken === "") throw notAllowed(principal, "to join as a SuperNode without a token");
+    const { clusterId, tlsMode } = this.#options;
+    if (!proved) throw invalidArgument("a join token must only be sent over TLS");
+    return { ...this.#authority().share(joinToken), clusterId, tlsMode };
   }
 
   async issueClientCertificate(request: IssueClientCertificateRequest): Promise<IssueClientCertificateResponse> {

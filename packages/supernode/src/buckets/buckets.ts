@@ -13,6 +13,8 @@ import {
 import { AuditMode, type Bucket, type CreateBucketRequest, Durability } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { requireLayout } from "../cluster/forming.js";
+import { earlierNodes } from "../cluster/member.js";
+import type { RequestLog } from "../cluster/request-log.js";
 import type { Notice } from "../events/event-log.js";
 import { auditModeText, checkAuditMode } from "./audit-mode.js";
 
@@ -26,6 +28,7 @@ export interface BucketsOptions {
   readonly state: ClusterState;
   /** Shared by all who change the cluster. */
   readonly changes: Semaphore;
+  readonly requests: RequestLog;
   readonly initialNodes: number;
   readonly notice: Notice;
   readonly clock: Clock;
@@ -89,9 +92,10 @@ export class Buckets {
     });
   }
 
-  async #create({ name, readQuorum, writeQuorum, durability, audit }: CreateBucketRequest): Promise<Bucket> {
-    const { state, initialNodes, notice, clock, log } = this.#options;
+  async #create({ name, readQuorum, writeQuorum, durability, audit, requestId }: CreateBucketRequest): Promise<Bucket> {
+    const { state, requests, initialNodes, notice, clock, log } = this.#options;
     checkBucketName(name);
+    if (requests.isDone(requestId)) return state.requireBucket(name);
     const quorum = completeQuorum({
       replicas: state.replicas,
       ...(readQuorum !== 0 && { read: readQuorum }),
@@ -121,7 +125,7 @@ export class Buckets {
       deleting: false,
       audit: auditMode,
     };
-    await state.apply({ buckets: [bucket] });
+    await requests.apply({ buckets: [bucket] }, requestId);
     log.info("bucket.created", { bucket: name, bucketId: bucket.id, read: quorum.read, write: quorum.write });
     notice("bucket.created", `bucket ${name} was created, with R=${quorum.read} and W=${quorum.write}`, {
       fields: { bucket: name, read: quorum.read, write: quorum.write },
@@ -139,20 +143,15 @@ function requireChangeable(state: ClusterState, name: string): Bucket {
 
 /** Else some DataNodes would serve the bucket without recording anything. @throws QuorumError `precondition_failed` */
 function requireSupport(state: ClusterState, feature: "audit log" | "change log"): void {
-  const earlier = earlierNodes(state);
+  const earlier = earlierNodes(state.members);
   if (earlier.length === 0) return;
   const message = `DataNodes ${earlier.join(", ")} run an earlier release, which keeps no ${feature}; upgrade them first`;
   throw new QuorumError({ code: "precondition_failed", message });
 }
 
-/** Those of release 0.1.0. */
-function earlierNodes({ members }: ClusterState): readonly number[] {
-  return members.filter(({ fileRules, role }) => fileRules === 0 && role !== "lost").map(({ id }) => id);
-}
-
 /** Else some DataNodes would serve the bucket, and others would refuse its name. @throws QuorumError `invalid_argument` */
 function requireUpgraded(state: ClusterState, name: string): void {
-  const earlier = earlierNodes(state);
+  const earlier = earlierNodes(state.members);
   if (earlier.length === 0) return;
   throw invalidArgument(
     `bucket ${name} cannot be created yet: DataNodes ${earlier.join(", ")} run an earlier release, which does not accept dots in names; upgrade them first`,

@@ -7,6 +7,8 @@ import { type Clock, type Log, type NodeFailure, QuorumError, type Semaphore } f
 import type { Bucket } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import type { Member } from "../cluster/member.js";
+import type { RequestLog } from "../cluster/request-log.js";
+import { hex } from "../cluster/stored-row.js";
 import type { Notice } from "../events/event-log.js";
 import type { StateQueries } from "../state/state-queries.js";
 
@@ -14,6 +16,7 @@ export interface DeletionOptions {
   readonly state: ClusterState;
   /** Shared by all who change the cluster. */
   readonly changes: Semaphore;
+  readonly requests: RequestLog;
   readonly queries: StateQueries;
   readonly timeoutMs: number;
   readonly notice: Notice;
@@ -21,26 +24,29 @@ export interface DeletionOptions {
   readonly log: Log;
 }
 
+/** Takes back the deletions that a crash has left half done. To be called before anything is served. */
+export async function recoverDeletions(state: ClusterState): Promise<void> {
+  const buckets = state.buckets.filter(({ deleting }) => deleting).map((bucket) => ({ ...bucket, deleting: false }));
+  if (buckets.length > 0) await state.apply({ buckets });
+}
+
 export class Deletion {
   readonly #options: DeletionOptions;
-  readonly #underWay = new Set<string>();
+  /** By bucket: the id of the request, if it has one. */
+  readonly #underWay = new Map<string, string | undefined>();
   readonly #stop = new AbortController();
 
   constructor(options: DeletionOptions) {
     this.#options = options;
   }
 
-  /** Takes back what a crash has left half done. */
-  async recover(): Promise<void> {
-    for (const bucket of this.#options.state.buckets.filter(({ deleting }) => deleting)) await this.#undo(bucket);
-  }
-
   /**
    * @throws QuorumError `not_found`; `precondition_failed` if it has files; `unavailable` unless all DataNodes take part
    */
-  async delete(name: string): Promise<void> {
-    const { notice, log, clock } = this.#options;
-    const bucket = await this.#mark(name);
+  async delete(name: string, requestId?: Uint8Array): Promise<void> {
+    const { requests, notice, log, clock } = this.#options;
+    const bucket = await this.#mark(name, requestId);
+    if (!bucket) return;
     const deadline = new AbortController();
     const cancel = clock.after(this.#options.timeoutMs, () => deadline.abort());
     const abort = (): void => deadline.abort();
@@ -48,7 +54,7 @@ export class Deletion {
     try {
       await this.#awaitFollowers(this.#options.state.revision, deadline.signal);
       await this.#requireEmpty(bucket, deadline.signal);
-      await this.#options.changes.run(() => this.#options.state.apply({ removedBuckets: [bucket] }));
+      await this.#options.changes.run(() => requests.apply({ removedBuckets: [bucket] }, requestId));
       log.info("bucket.deleted", { bucket: name, bucketId: bucket.id });
       notice("bucket.deleted", `bucket ${name} was deleted`, { fields: { bucket: name } });
     } catch (thrown) {
@@ -67,10 +73,15 @@ export class Deletion {
     this.#stop.abort();
   }
 
-  #mark(name: string): Promise<Bucket> {
-    const { state, changes } = this.#options;
+  /** @returns undefined if this request has already deleted the bucket */
+  #mark(name: string, requestId: Uint8Array | undefined): Promise<Bucket | undefined> {
+    const { state, changes, requests } = this.#options;
     return changes.run(async () => {
+      if (requests.isDone(requestId)) return undefined;
       const bucket = state.requireBucket(name);
+      if (requestId && this.#underWay.get(name) === hex(requestId)) {
+        throw new QuorumError({ code: "unknown_outcome", message: `bucket ${name} is still being deleted` });
+      }
       if (this.#underWay.has(name)) {
         throw new QuorumError({ code: "precondition_failed", message: `bucket ${name} is already being deleted` });
       }
@@ -80,7 +91,7 @@ export class Deletion {
         throw notAll(`bucket ${name} can only be deleted while all DataNodes are up`, nodes);
       }
       const marked = { ...bucket, deleting: true };
-      this.#underWay.add(name);
+      this.#underWay.set(name, requestId && hex(requestId));
       try {
         await state.apply({ buckets: [marked] });
       } catch (error) {

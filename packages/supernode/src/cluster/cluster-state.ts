@@ -4,7 +4,15 @@
  * Revisions. A node's health is published too, and is not worth a fsync. So revisions are not stored: a revision is made
  * of the count of stored changes and starts, and of a count since the last of these. It never goes back.
  */
-import { assignmentsOf, isMoving, type Layout, type NodeId, QuorumError, type Targets } from "@quorumfs/core";
+import {
+  assignmentsOf,
+  isMoving,
+  type Layout,
+  type NodeId,
+  QuorumError,
+  type TableWrite,
+  type Targets,
+} from "@quorumfs/core";
 import {
   type Bucket,
   type Cluster,
@@ -12,6 +20,7 @@ import {
   type Load,
   type Node,
   NodeState,
+  type SuperNodeAddresses,
   TlsMode,
 } from "@quorumfs/proto";
 import { type Change, isUnderWay } from "../layout/change.js";
@@ -70,6 +79,7 @@ export class ClusterState {
   #targets: Targets | undefined;
   #layout: Layout | undefined;
   #layoutMessage: Cluster["layout"];
+  #superNodes: SuperNodeAddresses | undefined;
   #revision: number;
   #cluster: Cluster | undefined;
 
@@ -176,9 +186,9 @@ export class ClusterState {
     return this.#observations.get(id)?.synced.get(partition) === layout;
   }
 
-  /** Stores a change, then publishes it. */
-  async apply(change: ControlChange): Promise<void> {
-    await this.#store.commit(change);
+  /** Stores a change, then publishes it. @param along further writes of the same commit */
+  async apply(change: ControlChange, along?: readonly TableWrite[]): Promise<void> {
+    await this.#store.commit(change, along);
     for (const member of change.members ?? []) this.#members.set(member.id, member);
     for (const former of change.retired ?? []) {
       this.#members.delete(former.id);
@@ -204,6 +214,11 @@ export class ClusterState {
     const members = [...this.#unrecorded].flatMap((id) => this.#members.get(id) ?? []);
     this.#unrecorded.clear();
     if (members.length > 0) await this.#store.record(members);
+  }
+
+  setSuperNodes(superNodes: SuperNodeAddresses): void {
+    this.#superNodes = superNodes;
+    this.#publish();
   }
 
   setHealth(id: NodeId, health: Health, wallMs: number): void {
@@ -243,6 +258,7 @@ export class ClusterState {
       replicas: this.replicas,
       formerNodes: this.formers.map(({ id }) => id),
       tls: tlsModeToWire[this.tlsMode],
+      superNodes: this.#superNodes,
     });
   }
 

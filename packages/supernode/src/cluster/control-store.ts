@@ -7,7 +7,7 @@ import { Bucket, Layout } from "@quorumfs/proto";
 import { SealedTable } from "@quorumfs/storage";
 import { replicasDefault } from "../config.js";
 import { type Change, decodeChange, decodeTargets, encodeChange, encodeTargets } from "../layout/change.js";
-import { type Identity, decodeIdentity, encodeIdentity, identityFormat } from "./identity.js";
+import { type Identity, decodeIdentity, encodeIdentity, identityFormat, replicatedFormat } from "./identity.js";
 import { decodeFormer, decodeMember, encodeFormer, encodeMember, type FormerNode, type Member } from "./member.js";
 
 /** What was in the store when it was opened. */
@@ -34,6 +34,8 @@ export interface ControlChange {
   readonly droppedChange?: number;
   readonly buckets?: readonly Bucket[];
   readonly removedBuckets?: readonly Bucket[];
+  /** From now on, other SuperNodes share this store. */
+  readonly isReplicated?: boolean;
 }
 
 const identityKey = Buffer.from("identity");
@@ -75,11 +77,7 @@ export class ControlStore {
       changes: 0,
       bucketsMade: 0,
     };
-    if (replicas !== 0 && replicas !== known.replicas) {
-      throw invalidArgument(
-        `this cluster keeps ${known.replicas} replicas of each file, which cannot be changed to ${replicas}`,
-      );
-    }
+    checkReplicas(known, replicas);
     const store = new ControlStore(disk, { ...known, starts: known.starts + 1, changes: known.changes + 1 });
     await disk.commit([store.#identityWrite()]);
     return store;
@@ -98,6 +96,11 @@ export class ControlStore {
   static identityOn(disk: Disk): Identity | undefined {
     const bytes = new SealedTable(disk.table("meta")).get(identityKey);
     return bytes && decodeIdentity(bytes);
+  }
+
+  /** Whether no DataNode has joined the cluster in this store. */
+  static isUnused(disk: Disk): boolean {
+    return disk.table("members").count() === 0;
   }
 
   get identity(): Identity {
@@ -127,10 +130,11 @@ export class ControlStore {
     await this.#disk.commit(members.map((member) => this.#members.write(idKey(member.id), encodeMember(member))));
   }
 
-  /** Resolves when the change is durable. */
-  async commit(change: ControlChange): Promise<void> {
+  /** Resolves when the change is durable. @param along further writes of the same commit */
+  async commit(change: ControlChange, along: readonly TableWrite[] = []): Promise<void> {
     this.#identity = { ...this.#identity, changes: this.#identity.changes + 2 };
-    const writes: TableWrite[] = [];
+    if (change.isReplicated) this.#identity = { ...this.#identity, format: replicatedFormat };
+    const writes = [...along];
     for (const member of change.members ?? []) {
       writes.push(this.#members.write(idKey(member.id), encodeMember(member)));
     }
@@ -154,6 +158,15 @@ export class ControlStore {
 
   #identityWrite(): TableWrite {
     return this.#meta.write(identityKey, encodeIdentity(this.#identity));
+  }
+}
+
+/** @param replicas 0: any @throws QuorumError `invalid_argument` */
+export function checkReplicas(known: Identity, replicas: number): void {
+  if (replicas !== 0 && replicas !== known.replicas) {
+    throw invalidArgument(
+      `this cluster keeps ${known.replicas} replicas of each file, which cannot be changed to ${replicas}`,
+    );
   }
 }
 

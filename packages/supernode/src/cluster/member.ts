@@ -117,3 +117,8 @@ export const roleToWire: Readonly<Record<Role, NodeRole>> = {
 export function roleFromWire(wire: NodeRole): Role | undefined {
   return roles.find((role) => roleToWire[role] === wire);
 }
+
+/** The DataNodes that run release 0.1.0. */
+export function earlierNodes(members: readonly Member[]): readonly number[] {
+  return members.filter(({ fileRules, role }) => fileRules === 0 && role !== "lost").map(({ id }) => id);
+}

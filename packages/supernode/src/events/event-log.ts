@@ -201,6 +201,12 @@ export class EventLog {
     return { events, through };
   }
 
+  /** Resolves when what has been noticed so far is durable, or never will be. */
+  async settled(): Promise<void> {
+    const newestId = this.#nextId - 1;
+    while (this.#writing && this.newestId < newestId) await Promise.race([this.#writing, this.appended.next()]);
+  }
+
   /** Writes what was noticed. Idempotent. */
   async close(): Promise<void> {
     if (!this.#isClosed) this.#flush(true);
@@ -280,10 +286,11 @@ export class EventLog {
       try {
         await this.#store.commit({ events, dropped, trails, droppedTrails, aliveAtMs: clock.wallMs() });
       } catch (thrown) {
-        // The disk takes nothing any more, and whoever watches it ends this SuperNode.
+        // The disk has failed or the term is over, and either ends these services.
         this.#isClosed = true;
         this.#writing = undefined;
-        log.error("events.lost", { events: events.length, reason: QuorumError.from(thrown).message });
+        if (events.length > 0)
+          log.error("events.lost", { events: events.length, reason: QuorumError.from(thrown).message });
         return;
       }
       this.#events.splice(0, excess);

@@ -36,6 +36,9 @@ export class Heartbeats {
   readonly #news: HealthNews;
   /** The stream that speaks for a node: the newest. */
   readonly #streams = new Map<NodeId, BeatStream>();
+  /** Up by the word of the previous leader, and not heard from since. */
+  readonly #presumed = new Set<NodeId>();
+  #isClosed = false;
   #received = 0;
   #timer: { readonly dueMs: number; readonly cancel: CancelTimer } | undefined;
 
@@ -53,8 +56,23 @@ export class Heartbeats {
     return this.#received;
   }
 
+  /** After a takeover, nodes keep the health that the previous leader reported, until they have had time to reconnect. */
+  inherit(): void {
+    const { state, events } = this.#options;
+    for (const { id, role } of state.members) {
+      if (role === "lost" || events.toldHealth(id) !== "up") continue;
+      this.joined(id, "again");
+      this.#presumed.add(id);
+    }
+  }
+
+  isPresumed(node: NodeId): boolean {
+    return this.#presumed.has(node);
+  }
+
   /** The node has joined just now: for the first time, at a new start, or again in the run that is known. */
   joined(node: NodeId, how: "new" | "restarted" | "again"): void {
+    this.#presumed.delete(node);
     if (how !== "again") this.#news.started(node, how);
     this.#tell(this.#membership.heard(node, this.#options.clock.nowMs()));
     this.#arm();
@@ -71,6 +89,7 @@ export class Heartbeats {
       if (isFree) isFree = stream.write({ revision: state.revision, eventsThrough: events.through(node, incarnation) });
     };
     stream.onMessage((beat) => {
+      if (this.#isClosed) return stream.end();
       const node = this.#memberOf(beat);
       if (node === undefined || (from !== undefined && node !== from)) {
         log.warn("heartbeat.refused", { node: beat.nodeId, incarnation: beat.incarnation, peer: call.peer });
@@ -94,6 +113,7 @@ export class Heartbeats {
   }
 
   close(): void {
+    this.#isClosed = true;
     this.#timer?.cancel();
     this.#timer = undefined;
     const streams = [...this.#streams.values()];
@@ -113,6 +133,7 @@ export class Heartbeats {
   #beat(node: NodeId, beat: HeartbeatRequest): void {
     const { state, history, clock } = this.#options;
     this.#received += 1;
+    this.#presumed.delete(node);
     state.setBeat(node, beat);
     history.heard(node, beat);
     this.#tell(this.#membership.heard(node, clock.nowMs()));
@@ -123,7 +144,7 @@ export class Heartbeats {
   /** Beats only put the next tick off, so a timer that is set may fire early, but never late. */
   #arm(): void {
     const dueMs = this.#membership.nextTickMs();
-    if (dueMs === undefined || (this.#timer && this.#timer.dueMs <= dueMs)) return;
+    if (this.#isClosed || dueMs === undefined || (this.#timer && this.#timer.dueMs <= dueMs)) return;
     this.#timer?.cancel();
     const delayMs = Math.max(1, dueMs - this.#options.clock.nowMs());
     const cancel = this.#options.clock.after(delayMs, () => this.#tick(dueMs));

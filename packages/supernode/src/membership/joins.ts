@@ -1,5 +1,5 @@
 /** Lets DataNodes in, one after the other, and spreads the files over the first of them. */
-import { type Clock, type Log, QuorumError, type Semaphore } from "@quorumfs/core";
+import { type Clock, type Log, type NodeId, QuorumError, type Semaphore } from "@quorumfs/core";
 import type { JoinRequest, JoinResponse } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { defaultBucket, layoutIfDue } from "../cluster/forming.js";
@@ -40,7 +40,7 @@ export class Joins {
     const { clusterId, members, formers, revision } = state;
     const layout = state.layout?.number ?? 0;
     const { address, incarnation } = request;
-    const healthOf = state.healthOf.bind(state);
+    const healthOf = (id: NodeId) => (heartbeats.isPresumed(id) ? "suspect" : state.healthOf(id));
     try {
       const { member, displaced } = admit(
         { clusterId, layout, revision, members, formers, healthOf },

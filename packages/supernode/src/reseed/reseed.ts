@@ -1,20 +1,34 @@
 /** Makes a SuperNode's store anew from what DataNodes remember, when it was lost or an old copy came back. */
-import { destinations, type Clock, type Disk, type Log, type Network } from "@quorumfs/core";
+import {
+  destinations,
+  type Clock,
+  type Disk,
+  type Log,
+  type Network,
+  type Random,
+  type TableWrite,
+} from "@quorumfs/core";
 import { ControlStore } from "../cluster/control-store.js";
 import { layoutFromWire } from "../cluster/layout-wire.js";
+import { groupOfOne } from "../group/group.js";
+import { founderState, newMemberId, readVoter, voterWrite } from "../group/voter-record.js";
 import type { Change } from "../layout/change.js";
 import { remainingIn } from "../layout/next-step.js";
+import { checkGeneration } from "./generation.js";
 import { askMemories } from "./memory.js";
-import { type Seed, seedFrom } from "./seed.js";
+import { type Seed, seedFrom, seedFromStore } from "./seed.js";
 
 export interface ReseedOptions {
   /** host:port of DataNodes. */
   readonly addresses: readonly string[];
+  /** Of the new group, if the cluster has had several SuperNodes; 0: not given. */
+  readonly generation: number;
   readonly disk: Disk;
   readonly network: Network;
   /** The network has the cluster's authority, and the DataNodes their certificates. */
   readonly hasTls: boolean;
   readonly clock: Clock;
+  readonly random: Random;
   readonly log: Log;
   readonly version: string;
 }
@@ -26,20 +40,22 @@ export interface ReseedOptions {
  * @returns whether it was made anew
  * @throws QuorumError `unavailable` if a DataNode does not answer, `precondition_failed` if they contradict each other or the store
  */
-export async function reseed({
-  addresses,
-  disk,
-  network,
-  hasTls,
-  clock,
-  log,
-  version,
-}: ReseedOptions): Promise<boolean> {
+export async function reseed(options: ReseedOptions): Promise<boolean> {
+  const { addresses, generation, disk, network, hasTls, clock, random, log, version } = options;
+  const { group } = readVoter(disk);
+  if (group && generation <= group.generation) {
+    const reason = `this SuperNode is in a group; if its majority is lost for good, add --generation ${group.generation + 1}`;
+    log.warn("reseed.ignored", { reason });
+    return false;
+  }
   const memories = await askMemories(network, addresses, { version, hasTls });
+  const isNewGroup = await checkGeneration({ ...options, memories, group });
   const identity = ControlStore.identityOn(disk);
   const stored = identity && ControlStore.peek(disk, identity).read();
   const { members = [], formers = [] } = stored ?? {};
-  const seed = seedFrom(memories, { identity, members, formers, leftAtMs: clock.wallMs() });
+  const seed =
+    seedFrom(memories, { identity, members, formers, leftAtMs: clock.wallMs() }) ??
+    (isNewGroup && identity && stored ? seedFromStore(memories, identity, stored) : undefined);
   if (!seed) {
     log.info("reseed.not-needed", { cluster: identity?.clusterId, asked: addresses });
     return false;
@@ -47,14 +63,25 @@ export async function reseed({
   const changes = [...(stored?.changes ?? [])];
   const change = changeFor(seed, (changes.at(-1)?.id ?? 0) + 1, clock.wallMs());
   const kept = new Set(seed.buckets.map(({ id }) => id));
-  await ControlStore.peek(disk, seed.identity).commit({
-    members: seed.members,
-    retired: seed.formers,
-    ...(seed.layout && { layout: seed.layout, targets: destinations(layoutFromWire(seed.layout)) }),
-    changes: change ? [change] : [],
-    buckets: seed.buckets,
-    removedBuckets: stored?.buckets.filter(({ id }) => !kept.has(id)) ?? [],
-  });
+  const along: TableWrite[] = [];
+  if (isNewGroup) {
+    const id = newMemberId(random);
+    // Its address follows with its first write as the leader.
+    const founded = groupOfOne({ clusterId: seed.identity.clusterId, generation, id, address: "" });
+    along.push(voterWrite(disk, founderState(id, founded)));
+  }
+  await ControlStore.peek(disk, seed.identity).commit(
+    {
+      members: seed.members,
+      retired: seed.formers,
+      ...(seed.layout && { layout: seed.layout, targets: destinations(layoutFromWire(seed.layout)) }),
+      changes: change ? [change] : [],
+      buckets: seed.buckets,
+      removedBuckets: stored?.buckets.filter(({ id }) => !kept.has(id)) ?? [],
+      isReplicated: isNewGroup,
+    },
+    along,
+  );
   log.warn("reseed.done", {
     cluster: seed.identity.clusterId,
     layout: seed.layout?.number,

@@ -7,8 +7,9 @@
  * was known to a majority of its nodes, so it cannot be missed.
  */
 import { assignmentsOf, type NodeId, nodeId, QuorumError } from "@quorumfs/core";
-import type { Cluster, Layout, Node } from "@quorumfs/proto";
+import type { Bucket, Cluster, Layout, Node } from "@quorumfs/proto";
 import { revisionsPerChange } from "../cluster/cluster-state.js";
+import type { StoredCluster } from "../cluster/control-store.js";
 import { type Identity, identityFormat } from "../cluster/identity.js";
 import { type FormerNode, type Member, roleFromWire } from "../cluster/member.js";
 import type { Memory } from "./memory.js";
@@ -21,7 +22,7 @@ export interface Seed {
   readonly members: readonly Member[];
   readonly formers: readonly FormerNode[];
   readonly layout: Layout | undefined;
-  readonly buckets: Cluster["buckets"];
+  readonly buckets: readonly Bucket[];
 }
 
 /** What the store has so far. */
@@ -39,7 +40,7 @@ export interface Remains {
 export function seedFrom(memories: readonly Memory[], remains: Remains): Seed | undefined {
   const { identity } = remains;
   checkOneCluster(memories, identity);
-  const newest = memories.reduce((best, memory) => (isNewer(memory, best) ? memory : best)).cluster;
+  const newest = newestOf(memories);
   const changes = Math.floor(newest.revision / revisionsPerChange);
   if (identity && identity.changes >= changes) return undefined;
   checkEnough(newest, memories);
@@ -60,8 +61,23 @@ export function seedFrom(memories: readonly Memory[], remains: Remains): Seed | 
   };
 }
 
-function isNewer(a: Memory, b: Memory): boolean {
-  return a.cluster.revision > b.cluster.revision;
+/**
+ * For a survivor of a lost majority that knows all that the DataNodes know. It keeps its state, but skips numbers all the same:
+ * the others may have gone further without it.
+ *
+ * @throws QuorumError `precondition_failed` if too few DataNodes were asked
+ */
+export function seedFromStore(memories: readonly Memory[], identity: Identity, stored: StoredCluster): Seed {
+  checkEnough(newestOf(memories), memories);
+  return {
+    ...stored,
+    identity: { ...identity, changes: identity.changes + gap, bucketsMade: identity.bucketsMade + gap },
+    layout: stored.layout && renumbered(stored.layout),
+  };
+}
+
+function newestOf(memories: readonly Memory[]): Cluster {
+  return memories.map(({ cluster }) => cluster).reduce((best, one) => (one.revision > best.revision ? one : best));
 }
 
 function checkOneCluster(memories: readonly Memory[], identity: Identity | undefined): void {

@@ -8,7 +8,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   core: [],
   platform: ["core"],
   rpc: ["core", "platform", "proto"],
-  security: ["core", "platform", "proto"],
+  security: ["core", "platform", "proto", "rpc"],
   storage: ["core", "platform"],
   service: ["core", "platform"],
   client: ["core", "platform", "proto", "rpc", "security"],

@@ -1,8 +1,9 @@
 import { hostname } from "node:os";
 import { join } from "node:path";
-import { addressOf, type Clock, type Log, type Random } from "@quorumfs/core";
+import { addressOf, type Clock, invalidArgument, type Log, type Random } from "@quorumfs/core";
 import { privateFile } from "@quorumfs/platform";
-import { formatLogin } from "@quorumfs/security";
+import { grpcNetwork } from "@quorumfs/rpc";
+import { fetchSharedAuthority, formatLogin } from "@quorumfs/security";
 import { isLoopback } from "@quorumfs/service/http";
 import type { SuperNode } from "../../supernode.js";
 import { SuperNodeTls } from "../supernode-tls.js";
@@ -17,6 +18,8 @@ export interface TlsSettings {
   readonly directory: string;
   /** Further names and addresses under which clients know this machine. */
   readonly names: readonly string[];
+  /** `TOKEN@HOST:PORT` with which a new SuperNode gets the authority from the others. */
+  readonly join?: string | undefined;
 }
 
 export interface OpenTls {
@@ -38,6 +41,8 @@ export async function openTls(options: {
   readonly settings: TlsSettings;
   readonly host: string;
   readonly isNewCluster: boolean;
+  /** It joins other SuperNodes, or has joined them: it must use their authority, and cannot create one. */
+  readonly hasPeers?: boolean;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
@@ -45,6 +50,12 @@ export async function openTls(options: {
   const { settings, host, isNewCluster, clock, random, log } = options;
   const { flag, insecure, directory, names } = settings;
   const mode = privateFile(join(directory, "tls-mode"));
+  const files = authorityFiles(directory);
+  if (settings.join !== undefined && (await mode.read()) === undefined) {
+    const shared = await fetchSharedAuthority({ join: settings.join, networkFor: (tls) => grpcNetwork({ log, tls }) });
+    await files.write({ own: shared, clusterId: shared.clusterId });
+    await mode.write(`${shared.tlsMode}\n`);
+  }
   const known = (await mode.read())?.trim();
   const remembered = (["off", "optional", "required"] as const).find((one) => one === known);
   const tlsMode = tlsSettingFor({ flag, insecure, isLoopback: isLoopback(host), isNewCluster, remembered });
@@ -55,11 +66,17 @@ export async function openTls(options: {
     // Nodes and clients that have moved to TLS go on using it.
     if (remembered === undefined) return undefined;
   }
+  if (options.hasPeers && (await files.read())?.clusterId === undefined) {
+    throw invalidArgument(
+      "all SuperNodes must share one authority: turn TLS on while the cluster has a single SuperNode, " +
+        "then add the others with a token from `quorumfs supernode token`",
+    );
+  }
   if (remembered !== tlsMode) await mode.write(`${tlsMode}\n`);
   const hosts = [
     ...new Set([...(isWildcard(host) ? [] : [host]), hostname(), "localhost", "127.0.0.1", "::1", ...names]),
   ];
-  return { tlsMode, tls: new SuperNodeTls({ files: authorityFiles(directory), hosts, clock, random, log }) };
+  return { tlsMode, tls: new SuperNodeTls({ files, hosts, clock, random, log }) };
 }
 
 /** What to type next, for whoever has given a cluster TLS. The key goes to a file that only its owner can read. */

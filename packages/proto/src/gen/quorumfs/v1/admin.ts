@@ -55,7 +55,11 @@ export interface CreateBucketRequest {
   writeQuorum: number;
   durability: Durability;
   /** Absent: nothing is recorded. */
-  audit?: AuditMode | undefined;
+  audit?:
+    | AuditMode
+    | undefined;
+  /** 16 random bytes. A request that is repeated with the same id takes effect once. */
+  requestId?: Uint8Array | undefined;
 }
 
 export interface CreateBucketResponse {
@@ -84,6 +88,8 @@ export interface ListBucketsResponse {
 
 export interface DeleteBucketRequest {
   name: string;
+  /** As in CreateBucketRequest. */
+  requestId?: Uint8Array | undefined;
 }
 
 export interface DeleteBucketResponse {
@@ -249,7 +255,7 @@ export interface ListLayoutChangesResponse {
 }
 
 export interface WatchActivityRequest {
-  /** How many of the last seconds come first, at most 900; the SuperNode keeps no more, and none over its restarts. */
+  /** How many of the last seconds come first, at most 900; the SuperNode keeps no more. */
   historySeconds: number;
 }
 
@@ -312,8 +318,29 @@ export interface WatchEventsResponse {
   events: Event[];
 }
 
+export interface SaveWorkloadReportRequest {
+  /** Any text of up to 256 KiB. */
+  report: string;
+}
+
+export interface SaveWorkloadReportResponse {
+}
+
+export interface ListWorkloadReportsRequest {
+}
+
+export interface ListWorkloadReportsResponse {
+  reports: string[];
+}
+
+export interface StoredWorkloadReport {
+  /** Who saved it. */
+  owner: string;
+  report: string;
+}
+
 function createBaseCreateBucketRequest(): CreateBucketRequest {
-  return { name: "", readQuorum: 0, writeQuorum: 0, durability: 0, audit: undefined };
+  return { name: "", readQuorum: 0, writeQuorum: 0, durability: 0, audit: undefined, requestId: undefined };
 }
 
 export const CreateBucketRequest: MessageFns<CreateBucketRequest> = {
@@ -332,6 +359,9 @@ export const CreateBucketRequest: MessageFns<CreateBucketRequest> = {
     }
     if (message.audit !== undefined) {
       writer.uint32(40).int32(message.audit);
+    }
+    if (message.requestId !== undefined) {
+      writer.uint32(122).bytes(message.requestId);
     }
     return writer;
   },
@@ -389,6 +419,14 @@ export const CreateBucketRequest: MessageFns<CreateBucketRequest> = {
             message.audit = reader.int32() as any;
             continue;
           }
+          case 15: {
+            if (tag !== 122) {
+              break;
+            }
+
+            message.requestId = reader.bytes();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -411,6 +449,7 @@ export const CreateBucketRequest: MessageFns<CreateBucketRequest> = {
     message.writeQuorum = object.writeQuorum ?? 0;
     message.durability = object.durability ?? 0;
     message.audit = object.audit ?? undefined;
+    message.requestId = object.requestId ?? undefined;
     return message;
   },
 };
@@ -707,13 +746,16 @@ export const ListBucketsResponse: MessageFns<ListBucketsResponse> = {
 };
 
 function createBaseDeleteBucketRequest(): DeleteBucketRequest {
-  return { name: "" };
+  return { name: "", requestId: undefined };
 }
 
 export const DeleteBucketRequest: MessageFns<DeleteBucketRequest> = {
   encode(message: DeleteBucketRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
     if (message.name !== "") {
       writer.uint32(10).string(message.name);
+    }
+    if (message.requestId !== undefined) {
+      writer.uint32(122).bytes(message.requestId);
     }
     return writer;
   },
@@ -739,6 +781,14 @@ export const DeleteBucketRequest: MessageFns<DeleteBucketRequest> = {
             message.name = reader.string();
             continue;
           }
+          case 15: {
+            if (tag !== 122) {
+              break;
+            }
+
+            message.requestId = reader.bytes();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -757,6 +807,7 @@ export const DeleteBucketRequest: MessageFns<DeleteBucketRequest> = {
   fromPartial<I extends Exact<DeepPartial<DeleteBucketRequest>, I>>(object: I): DeleteBucketRequest {
     const message = createBaseDeleteBucketRequest();
     message.name = object.name ?? "";
+    message.requestId = object.requestId ?? undefined;
     return message;
   },
 };
@@ -3230,6 +3281,269 @@ export const WatchEventsResponse: MessageFns<WatchEventsResponse> = {
   },
 };
 
+function createBaseSaveWorkloadReportRequest(): SaveWorkloadReportRequest {
+  return { report: "" };
+}
+
+export const SaveWorkloadReportRequest: MessageFns<SaveWorkloadReportRequest> = {
+  encode(message: SaveWorkloadReportRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.report !== "") {
+      writer.uint32(10).string(message.report);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SaveWorkloadReportRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSaveWorkloadReportRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.report = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<SaveWorkloadReportRequest>, I>>(base?: I): SaveWorkloadReportRequest {
+    return SaveWorkloadReportRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SaveWorkloadReportRequest>, I>>(object: I): SaveWorkloadReportRequest {
+    const message = createBaseSaveWorkloadReportRequest();
+    message.report = object.report ?? "";
+    return message;
+  },
+};
+
+function createBaseSaveWorkloadReportResponse(): SaveWorkloadReportResponse {
+  return {};
+}
+
+export const SaveWorkloadReportResponse: MessageFns<SaveWorkloadReportResponse> = {
+  encode(_: SaveWorkloadReportResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SaveWorkloadReportResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSaveWorkloadReportResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<SaveWorkloadReportResponse>, I>>(base?: I): SaveWorkloadReportResponse {
+    return SaveWorkloadReportResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SaveWorkloadReportResponse>, I>>(_: I): SaveWorkloadReportResponse {
+    const message = createBaseSaveWorkloadReportResponse();
+    return message;
+  },
+};
+
+function createBaseListWorkloadReportsRequest(): ListWorkloadReportsRequest {
+  return {};
+}
+
+export const ListWorkloadReportsRequest: MessageFns<ListWorkloadReportsRequest> = {
+  encode(_: ListWorkloadReportsRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListWorkloadReportsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListWorkloadReportsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ListWorkloadReportsRequest>, I>>(base?: I): ListWorkloadReportsRequest {
+    return ListWorkloadReportsRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListWorkloadReportsRequest>, I>>(_: I): ListWorkloadReportsRequest {
+    const message = createBaseListWorkloadReportsRequest();
+    return message;
+  },
+};
+
+function createBaseListWorkloadReportsResponse(): ListWorkloadReportsResponse {
+  return { reports: [] };
+}
+
+export const ListWorkloadReportsResponse: MessageFns<ListWorkloadReportsResponse> = {
+  encode(message: ListWorkloadReportsResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    for (const v of message.reports) {
+      writer.uint32(10).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListWorkloadReportsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListWorkloadReportsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.reports.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ListWorkloadReportsResponse>, I>>(base?: I): ListWorkloadReportsResponse {
+    return ListWorkloadReportsResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListWorkloadReportsResponse>, I>>(object: I): ListWorkloadReportsResponse {
+    const message = createBaseListWorkloadReportsResponse();
+    message.reports = object.reports?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseStoredWorkloadReport(): StoredWorkloadReport {
+  return { owner: "", report: "" };
+}
+
+export const StoredWorkloadReport: MessageFns<StoredWorkloadReport> = {
+  encode(message: StoredWorkloadReport, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.owner !== "") {
+      writer.uint32(10).string(message.owner);
+    }
+    if (message.report !== "") {
+      writer.uint32(18).string(message.report);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StoredWorkloadReport {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStoredWorkloadReport();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.owner = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.report = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<StoredWorkloadReport>, I>>(base?: I): StoredWorkloadReport {
+    return StoredWorkloadReport.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<StoredWorkloadReport>, I>>(object: I): StoredWorkloadReport {
+    const message = createBaseStoredWorkloadReport();
+    message.owner = object.owner ?? "";
+    message.report = object.report ?? "";
+    return message;
+  },
+};
+
 /** Buckets and nodes, for people and their tools. */
 export type AdminServiceService = typeof AdminServiceService;
 export const AdminServiceService = {
@@ -3397,6 +3711,30 @@ export const AdminServiceService = {
     responseSerialize: (value: WatchEventsResponse): Buffer => asBuffer(WatchEventsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): WatchEventsResponse => WatchEventsResponse.decode(value),
   },
+  /** Keeps the result of a workload; the oldest ones are dropped. */
+  saveWorkloadReport: {
+    path: "/quorumfs.v1.AdminService/SaveWorkloadReport" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: SaveWorkloadReportRequest): Buffer =>
+      asBuffer(SaveWorkloadReportRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): SaveWorkloadReportRequest => SaveWorkloadReportRequest.decode(value),
+    responseSerialize: (value: SaveWorkloadReportResponse): Buffer =>
+      asBuffer(SaveWorkloadReportResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): SaveWorkloadReportResponse => SaveWorkloadReportResponse.decode(value),
+  },
+  /** The results that the caller has saved, newest first. */
+  listWorkloadReports: {
+    path: "/quorumfs.v1.AdminService/ListWorkloadReports" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ListWorkloadReportsRequest): Buffer =>
+      asBuffer(ListWorkloadReportsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListWorkloadReportsRequest => ListWorkloadReportsRequest.decode(value),
+    responseSerialize: (value: ListWorkloadReportsResponse): Buffer =>
+      asBuffer(ListWorkloadReportsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListWorkloadReportsResponse => ListWorkloadReportsResponse.decode(value),
+  },
 } as const;
 
 export interface AdminServiceServer extends UntypedServiceImplementation {
@@ -3427,6 +3765,10 @@ export interface AdminServiceServer extends UntypedServiceImplementation {
   listEvents: handleUnaryCall<ListEventsRequest, ListEventsResponse>;
   /** What happened since, and what happens from now on. */
   watchEvents: handleServerStreamingCall<WatchEventsRequest, WatchEventsResponse>;
+  /** Keeps the result of a workload; the oldest ones are dropped. */
+  saveWorkloadReport: handleUnaryCall<SaveWorkloadReportRequest, SaveWorkloadReportResponse>;
+  /** The results that the caller has saved, newest first. */
+  listWorkloadReports: handleUnaryCall<ListWorkloadReportsRequest, ListWorkloadReportsResponse>;
 }
 
 export interface AdminServiceClient extends Client {
@@ -3660,6 +4002,38 @@ export interface AdminServiceClient extends Client {
     metadata?: Metadata,
     options?: Partial<CallOptions>,
   ): ClientReadableStream<WatchEventsResponse>;
+  /** Keeps the result of a workload; the oldest ones are dropped. */
+  saveWorkloadReport(
+    request: SaveWorkloadReportRequest,
+    callback: (error: ServiceError | null, response: SaveWorkloadReportResponse) => void,
+  ): ClientUnaryCall;
+  saveWorkloadReport(
+    request: SaveWorkloadReportRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: SaveWorkloadReportResponse) => void,
+  ): ClientUnaryCall;
+  saveWorkloadReport(
+    request: SaveWorkloadReportRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: SaveWorkloadReportResponse) => void,
+  ): ClientUnaryCall;
+  /** The results that the caller has saved, newest first. */
+  listWorkloadReports(
+    request: ListWorkloadReportsRequest,
+    callback: (error: ServiceError | null, response: ListWorkloadReportsResponse) => void,
+  ): ClientUnaryCall;
+  listWorkloadReports(
+    request: ListWorkloadReportsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ListWorkloadReportsResponse) => void,
+  ): ClientUnaryCall;
+  listWorkloadReports(
+    request: ListWorkloadReportsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ListWorkloadReportsResponse) => void,
+  ): ClientUnaryCall;
 }
 
 export const AdminServiceClient = makeGenericClientConstructor(

@@ -312,6 +312,14 @@ export interface Cluster {
   /** Numbers of DataNodes that have left: they are not given again, and ballots of theirs stay in records. */
   formerNodes: number[];
   tls: TlsMode;
+  /** Absent while the cluster has only ever had one SuperNode. */
+  superNodes?: SuperNodeAddresses | undefined;
+}
+
+export interface SuperNodeAddresses {
+  /** Grows with each recovery from a lost majority. SuperNodes of a lower generation are ignored. */
+  generation: number;
+  addresses: string[];
 }
 
 export interface WatchLayoutRequest {
@@ -1988,6 +1996,7 @@ function createBaseCluster(): Cluster {
     replicas: 0,
     formerNodes: [],
     tls: 0,
+    superNodes: undefined,
   };
 }
 
@@ -2020,6 +2029,9 @@ export const Cluster: MessageFns<Cluster> = {
     }
     if (message.tls !== 0) {
       writer.uint32(64).int32(message.tls);
+    }
+    if (message.superNodes !== undefined) {
+      SuperNodeAddresses.encode(message.superNodes, writer.uint32(74).fork()).join();
     }
     return writer;
   },
@@ -2111,6 +2123,14 @@ export const Cluster: MessageFns<Cluster> = {
             message.tls = reader.int32() as any;
             continue;
           }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.superNodes = SuperNodeAddresses.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2138,6 +2158,76 @@ export const Cluster: MessageFns<Cluster> = {
     message.replicas = object.replicas ?? 0;
     message.formerNodes = object.formerNodes?.map((e) => e) || [];
     message.tls = object.tls ?? 0;
+    message.superNodes = (object.superNodes !== undefined && object.superNodes !== null)
+      ? SuperNodeAddresses.fromPartial(object.superNodes)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseSuperNodeAddresses(): SuperNodeAddresses {
+  return { generation: 0, addresses: [] };
+}
+
+export const SuperNodeAddresses: MessageFns<SuperNodeAddresses> = {
+  encode(message: SuperNodeAddresses, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.generation !== 0) {
+      writer.uint32(8).uint32(message.generation);
+    }
+    for (const v of message.addresses) {
+      writer.uint32(18).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SuperNodeAddresses {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSuperNodeAddresses();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.generation = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.addresses.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<SuperNodeAddresses>, I>>(base?: I): SuperNodeAddresses {
+    return SuperNodeAddresses.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SuperNodeAddresses>, I>>(object: I): SuperNodeAddresses {
+    const message = createBaseSuperNodeAddresses();
+    message.generation = object.generation ?? 0;
+    message.addresses = object.addresses?.map((e) => e) || [];
     return message;
   },
 };

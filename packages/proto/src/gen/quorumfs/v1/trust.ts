@@ -55,6 +55,8 @@ export interface IssueCertificateResponse {
 export interface CreateJoinTokenRequest {
   /** 0: an hour. */
   validMs: number;
+  /** The token lets SuperNodes in, instead of DataNodes and gateways. */
+  superNode?: boolean | undefined;
 }
 
 export interface CreateJoinTokenResponse {
@@ -87,6 +89,19 @@ export interface ProveAuthorityRequest {
 export interface ProveAuthorityResponse {
   proof: Uint8Array;
   clusterId: string;
+}
+
+export interface ShareAuthorityRequest {
+  joinToken: string;
+}
+
+export interface ShareAuthorityResponse {
+  clusterId: string;
+  /** PEM. */
+  chain: string;
+  privateKey: string;
+  /** The leader's --tls: off, optional or required. */
+  tlsMode: string;
 }
 
 function createBaseIssueCertificateRequest(): IssueCertificateRequest {
@@ -248,13 +263,16 @@ export const IssueCertificateResponse: MessageFns<IssueCertificateResponse> = {
 };
 
 function createBaseCreateJoinTokenRequest(): CreateJoinTokenRequest {
-  return { validMs: 0 };
+  return { validMs: 0, superNode: undefined };
 }
 
 export const CreateJoinTokenRequest: MessageFns<CreateJoinTokenRequest> = {
   encode(message: CreateJoinTokenRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
     if (message.validMs !== 0) {
       writer.uint32(8).uint64(message.validMs);
+    }
+    if (message.superNode !== undefined) {
+      writer.uint32(16).bool(message.superNode);
     }
     return writer;
   },
@@ -280,6 +298,14 @@ export const CreateJoinTokenRequest: MessageFns<CreateJoinTokenRequest> = {
             message.validMs = reader.safeUint64();
             continue;
           }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.superNode = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -298,6 +324,7 @@ export const CreateJoinTokenRequest: MessageFns<CreateJoinTokenRequest> = {
   fromPartial<I extends Exact<DeepPartial<CreateJoinTokenRequest>, I>>(object: I): CreateJoinTokenRequest {
     const message = createBaseCreateJoinTokenRequest();
     message.validMs = object.validMs ?? 0;
+    message.superNode = object.superNode ?? undefined;
     return message;
   },
 };
@@ -677,6 +704,152 @@ export const ProveAuthorityResponse: MessageFns<ProveAuthorityResponse> = {
   },
 };
 
+function createBaseShareAuthorityRequest(): ShareAuthorityRequest {
+  return { joinToken: "" };
+}
+
+export const ShareAuthorityRequest: MessageFns<ShareAuthorityRequest> = {
+  encode(message: ShareAuthorityRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.joinToken !== "") {
+      writer.uint32(10).string(message.joinToken);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ShareAuthorityRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseShareAuthorityRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.joinToken = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ShareAuthorityRequest>, I>>(base?: I): ShareAuthorityRequest {
+    return ShareAuthorityRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ShareAuthorityRequest>, I>>(object: I): ShareAuthorityRequest {
+    const message = createBaseShareAuthorityRequest();
+    message.joinToken = object.joinToken ?? "";
+    return message;
+  },
+};
+
+function createBaseShareAuthorityResponse(): ShareAuthorityResponse {
+  return { clusterId: "", chain: "", privateKey: "", tlsMode: "" };
+}
+
+export const ShareAuthorityResponse: MessageFns<ShareAuthorityResponse> = {
+  encode(message: ShareAuthorityResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.clusterId !== "") {
+      writer.uint32(10).string(message.clusterId);
+    }
+    if (message.chain !== "") {
+      writer.uint32(18).string(message.chain);
+    }
+    if (message.privateKey !== "") {
+      writer.uint32(26).string(message.privateKey);
+    }
+    if (message.tlsMode !== "") {
+      writer.uint32(34).string(message.tlsMode);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ShareAuthorityResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseShareAuthorityResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.clusterId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.chain = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.privateKey = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.tlsMode = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ShareAuthorityResponse>, I>>(base?: I): ShareAuthorityResponse {
+    return ShareAuthorityResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ShareAuthorityResponse>, I>>(object: I): ShareAuthorityResponse {
+    const message = createBaseShareAuthorityResponse();
+    message.clusterId = object.clusterId ?? "";
+    message.chain = object.chain ?? "";
+    message.privateKey = object.privateKey ?? "";
+    message.tlsMode = object.tlsMode ?? "";
+    return message;
+  },
+};
+
 /** Certificates: how the processes of a cluster come to trust each other. The SuperNode's. */
 export type TrustServiceService = typeof TrustServiceService;
 export const TrustServiceService = {
@@ -732,6 +905,18 @@ export const TrustServiceService = {
       asBuffer(ProveAuthorityResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ProveAuthorityResponse => ProveAuthorityResponse.decode(value),
   },
+  /** Gives a new SuperNode the authority with its private key, in return for a SuperNode token. */
+  shareAuthority: {
+    path: "/quorumfs.v1.TrustService/ShareAuthority" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ShareAuthorityRequest): Buffer =>
+      asBuffer(ShareAuthorityRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ShareAuthorityRequest => ShareAuthorityRequest.decode(value),
+    responseSerialize: (value: ShareAuthorityResponse): Buffer =>
+      asBuffer(ShareAuthorityResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ShareAuthorityResponse => ShareAuthorityResponse.decode(value),
+  },
 } as const;
 
 export interface TrustServiceServer extends UntypedServiceImplementation {
@@ -746,6 +931,8 @@ export interface TrustServiceServer extends UntypedServiceImplementation {
    * the caller knows no authority yet.
    */
   proveAuthority: handleUnaryCall<ProveAuthorityRequest, ProveAuthorityResponse>;
+  /** Gives a new SuperNode the authority with its private key, in return for a SuperNode token. */
+  shareAuthority: handleUnaryCall<ShareAuthorityRequest, ShareAuthorityResponse>;
 }
 
 export interface TrustServiceClient extends Client {
@@ -815,6 +1002,22 @@ export interface TrustServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ProveAuthorityResponse) => void,
+  ): ClientUnaryCall;
+  /** Gives a new SuperNode the authority with its private key, in return for a SuperNode token. */
+  shareAuthority(
+    request: ShareAuthorityRequest,
+    callback: (error: ServiceError | null, response: ShareAuthorityResponse) => void,
+  ): ClientUnaryCall;
+  shareAuthority(
+    request: ShareAuthorityRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ShareAuthorityResponse) => void,
+  ): ClientUnaryCall;
+  shareAuthority(
+    request: ShareAuthorityRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ShareAuthorityResponse) => void,
   ): ClientUnaryCall;
 }
 

@@ -241,6 +241,8 @@ export interface ErrorDetail {
   requestId: string;
   /** Set when a DataNode may not join with the store that it has. */
   storeFault: StoreFault;
+  /** Set with UNAVAILABLE by a SuperNode that does not lead. ControlService.FindLeader finds the one that does. */
+  notLeader?: boolean | undefined;
 }
 
 function createBaseBallot(): Ballot {
@@ -1240,6 +1242,7 @@ function createBaseErrorDetail(): ErrorDetail {
     currentVersion: undefined,
     requestId: "",
     storeFault: 0,
+    notLeader: undefined,
   };
 }
 
@@ -1271,6 +1274,9 @@ export const ErrorDetail: MessageFns<ErrorDetail> = {
     }
     if (message.storeFault !== 0) {
       writer.uint32(72).int32(message.storeFault);
+    }
+    if (message.notLeader !== undefined) {
+      writer.uint32(80).bool(message.notLeader);
     }
     return writer;
   },
@@ -1360,6 +1366,14 @@ export const ErrorDetail: MessageFns<ErrorDetail> = {
             message.storeFault = reader.int32() as any;
             continue;
           }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.notLeader = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1386,6 +1400,7 @@ export const ErrorDetail: MessageFns<ErrorDetail> = {
     message.currentVersion = object.currentVersion ?? undefined;
     message.requestId = object.requestId ?? "";
     message.storeFault = object.storeFault ?? 0;
+    message.notLeader = object.notLeader ?? undefined;
     return message;
   },
 };

@@ -1,0 +1,67 @@
+import { parseEndpoint } from "@quorumfs/core";
+import { SuperNodeServiceService, type SuperNodeStatus, TrustServiceService } from "@quorumfs/proto";
+import { wallDate } from "../adapters/wall-date.js";
+import type { ControlPlane } from "../cluster/control-plane.js";
+import { callWith } from "../operation/call-options.js";
+import type { OperationOptions } from "../options.js";
+import type { JoinToken, ValidityOptions } from "./security.js";
+
+export interface SuperNodeInfo {
+  /** `host:port`. */
+  readonly address: string;
+  readonly leader: boolean;
+  /**
+   * All keep a copy of the control state, but only a `voter` counts towards a majority and can lead. A `standby` gets its vote as
+   * soon as that makes three or more voters; a `spare` only by `add` or `replace`.
+   */
+  readonly role: "voter" | "standby" | "spare";
+  /** As the leader sees it. */
+  readonly state: "up" | "down";
+}
+
+/**
+ * The SuperNodes of the cluster. A new one is started with `quorumfs-supernode --join`.
+ *
+ * Changes throw QuorumError `not_found` for an unknown address, `precondition_failed` if they would leave no working majority, and
+ * `unknown_outcome` if the leader fails meanwhile. With TLS they need the right `operate`.
+ */
+export interface SuperNodes {
+  list(options?: OperationOptions): Promise<readonly SuperNodeInfo[]>;
+  /** The addresses that this client knows, without asking: those that it was given and those that it has learned. */
+  known(): readonly string[];
+  /** Gives a spare its vote. Does nothing for a SuperNode that is not a spare. */
+  add(address: string, options?: OperationOptions): Promise<void>;
+  /** Removes `old` and gives `by` its vote, in one step. */
+  replace(addresses: { readonly old: string; readonly by: string }, options?: OperationOptions): Promise<void>;
+  /** The SuperNode exits if it is running, and its data directory cannot be used again. It may be the leader. */
+  remove(address: string, options?: OperationOptions): Promise<void>;
+  /** Lets SuperNodes into a cluster with TLS, which gives them the key of its authority. Valid for an hour by default. */
+  createJoinToken(options?: ValidityOptions): Promise<JoinToken>;
+}
+
+export function superNodesOf(control: ControlPlane): SuperNodes {
+  const change = async (request: { add: string; remove: string }, options: OperationOptions = {}): Promise<void> => {
+    const title = "the change of SuperNodes";
+    await control.command(SuperNodeServiceService.changeSuperNodes, request, { title, ...callWith(options) });
+  };
+  return {
+    async list(options = {}) {
+      const { superNodes } = await control.ask(SuperNodeServiceService.listSuperNodes, {}, callWith(options));
+      return superNodes.map(toSuperNodeInfo);
+    },
+    known: () => control.channel.addresses,
+    add: async (address, options) => change({ add: parseEndpoint(address), remove: "" }, options),
+    replace: async ({ old, by }, options) => change({ add: parseEndpoint(by), remove: parseEndpoint(old) }, options),
+    remove: async (address, options) => change({ add: "", remove: parseEndpoint(address) }, options),
+    async createJoinToken(options = {}) {
+      const request = { validMs: options.validMs ?? 0, superNode: true };
+      const answer = await control.ask(TrustServiceService.createJoinToken, request, callWith(options));
+      return { token: answer.joinToken, expiresAt: wallDate(answer.expiresAtMs) };
+    },
+  };
+}
+
+function toSuperNodeInfo({ address, leader, voter, spare, up }: SuperNodeStatus): SuperNodeInfo {
+  const waiting = spare ? "spare" : "standby";
+  return { address, leader, role: voter ? "voter" : waiting, state: up ? "up" : "down" };
+}

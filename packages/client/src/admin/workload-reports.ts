@@ -1,0 +1,26 @@
+import { AdminServiceService } from "@quorumfs/proto";
+import type { ControlPlane } from "../cluster/control-plane.js";
+import { callWith } from "../operation/call-options.js";
+import type { OperationOptions } from "../options.js";
+
+/**
+ * Results of workloads, which the console keeps in the control state: the newest 100, up to 2 MiB in all. With TLS this needs the
+ * right `observe`, and each access key sees only its own.
+ */
+export interface WorkloadReports {
+  /** @param report any text of up to 256 KiB */
+  save(report: string, options?: OperationOptions): Promise<void>;
+  /** Newest first. */
+  list(options?: OperationOptions): Promise<readonly string[]>;
+}
+
+export function workloadReportsOf(control: ControlPlane): WorkloadReports {
+  return {
+    async save(report, options = {}) {
+      await control.ask(AdminServiceService.saveWorkloadReport, { report }, callWith(options));
+    },
+    async list(options = {}) {
+      return (await control.ask(AdminServiceService.listWorkloadReports, {}, callWith(options))).reports;
+    },
+  };
+}

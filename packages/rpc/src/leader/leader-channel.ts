@@ -1,0 +1,259 @@
+/**
+ * A channel to whichever SuperNode leads. While it knows only one SuperNode, it is a plain channel to that one.
+ *
+ * With several, it asks who leads before each call, so that a request is rarely sent to a leader that has just died. It keeps
+ * asking while calls are open, and breaks them off once there is a new leader: a SuperNode that hangs closes no connection.
+ */
+import {
+  type CallOptions,
+  type CancelTimer,
+  type Channel,
+  type Clock,
+  type ConnectOptions,
+  type Duplex,
+  type Method,
+  type Network,
+  pause,
+  QuorumError,
+} from "@quorumfs/core";
+import { type Cluster, ControlServiceService, type FindLeaderResponse } from "@quorumfs/proto";
+import { type FoundLeader, searchLeader } from "./leader-search.js";
+
+/** About as long as the SuperNodes take to give up on their leader. */
+const checkEveryMs = 600;
+/** Each is a change of leader during one call. */
+const redirectsMax = 5;
+const learnedMax = 20;
+
+export interface LeaderChannelOptions {
+  /** `host:port` of at least one SuperNode. These are never forgotten. */
+  readonly addresses: readonly string[];
+  readonly connection: Omit<ConnectOptions, "address">;
+  readonly network: Network;
+  readonly clock: Clock;
+}
+
+/** A call under way. Its signal is aborted by the caller, or by a change of leader. */
+interface OpenCall {
+  readonly options: CallOptions;
+  /** Turns the cancellation by a change of leader into `unavailable`. */
+  explain(thrown: unknown): QuorumError;
+  end(): void;
+}
+
+export class LeaderChannel implements Channel {
+  readonly #options: LeaderChannelOptions;
+  readonly #channels = new Map<string, Channel>();
+  readonly #calls = new Set<AbortController>();
+  readonly #closed = new AbortController();
+  #learned: readonly string[] = [];
+  #clusterId = "";
+  #generation = 0;
+  #leader: FoundLeader;
+  #searching: Promise<void> | undefined;
+  #cancelCheck: CancelTimer | undefined;
+
+  constructor(options: LeaderChannelOptions) {
+    this.#options = options;
+    this.#leader = { address: options.addresses[0] ?? "", term: "" };
+  }
+
+  /** Of the last known leader. */
+  get address(): string {
+    return this.#leader.address;
+  }
+
+  /** Of all known SuperNodes. */
+  get addresses(): readonly string[] {
+    return [...new Set([...this.#options.addresses, ...this.#learned])];
+  }
+
+  /** Whether the cluster has, or has had, several SuperNodes. */
+  get isGroup(): boolean {
+    return this.#learned.length > 0;
+  }
+
+  /** Takes in what a view of the cluster says. SuperNodes of other clusters and of lower generations are ignored from then on. */
+  learn({ clusterId = "", superNodes }: Partial<Pick<Cluster, "clusterId" | "superNodes">>): void {
+    this.#clusterId = clusterId;
+    if (!superNodes || superNodes.generation < this.#generation) return;
+    if (clusterId !== "") this.#generation = superNodes.generation;
+    this.#learned = superNodes.addresses;
+    this.#armCheck();
+  }
+
+  async unary<Request, Response>(
+    method: Method<Request, Response>,
+    request: Request,
+    options: CallOptions,
+  ): Promise<Response> {
+    const startedAtMs = this.#options.clock.nowMs();
+    for (let redirects = 0; ; redirects += 1) {
+      const call = this.#open(this.#mustSearch(redirects) ? await this.#awaitLeader(options, startedAtMs) : options);
+      try {
+        return await this.#channelTo(this.address).unary(method, request, call.options);
+      } catch (thrown) {
+        const error = call.explain(thrown);
+        if (!error.details.notLeader || redirects === redirectsMax) throw error;
+      } finally {
+        call.end();
+      }
+    }
+  }
+
+  async *serverStream<Request, Response>(
+    method: Method<Request, Response>,
+    request: Request,
+    options: CallOptions,
+  ): AsyncGenerator<Response, void, undefined> {
+    const startedAtMs = this.#options.clock.nowMs();
+    let hasBegun = false;
+    for (let redirects = 0; ; redirects += 1) {
+      const call = this.#open(this.#mustSearch(redirects) ? await this.#awaitLeader(options, startedAtMs) : options);
+      try {
+        for await (const message of this.#channelTo(this.address).serverStream(method, request, call.options)) {
+          hasBegun = true;
+          yield message;
+        }
+        return;
+      } catch (thrown) {
+        const error = call.explain(thrown);
+        if (hasBegun || !error.details.notLeader || redirects === redirectsMax) throw error;
+      } finally {
+        call.end();
+      }
+    }
+  }
+
+  /** Goes to the leader that the last call has found. */
+  duplex<Request, Response>(method: Method<Request, Response>, options: CallOptions): Duplex<Request, Response> {
+    const channel = this.#channelTo(this.address);
+    const call = this.#open(options);
+    const stream = channel.duplex(method, call.options);
+    return {
+      write: (message) => stream.write(message),
+      end: () => stream.end(),
+      cancel: () => stream.cancel(),
+      pause: () => stream.pause(),
+      resume: () => stream.resume(),
+      onMessage: (listener) => stream.onMessage(listener),
+      onDrain: (listener) => stream.onDrain(listener),
+      onEnd: (listener) =>
+        stream.onEnd((error) => {
+          call.end();
+          listener(error && call.explain(error));
+        }),
+    };
+  }
+
+  close(): void {
+    this.#closed.abort();
+    this.#cancelCheck?.();
+    for (const channel of this.#channels.values()) channel.close();
+  }
+
+  #mustSearch(redirects = 0): boolean {
+    return redirects > 0 || this.addresses.some((address) => address !== this.address);
+  }
+
+  /** @returns the options with the time that is left */
+  async #awaitLeader(options: CallOptions, startedAtMs: number): Promise<CallOptions> {
+    const { clock } = this.#options;
+    const { timeoutMs, signal } = options;
+    const leftMs = () => Math.max(1, Math.ceil(startedAtMs + (timeoutMs ?? 2 ** 30) - clock.nowMs()));
+    const wait = new AbortController();
+    const endWait = (): void => wait.abort();
+    signal?.addEventListener("abort", endWait, { once: true });
+    if (signal?.aborted) endWait();
+    try {
+      const isFound = await Promise.race([this.#search().then(() => true), pause(clock, leftMs(), wait.signal)]);
+      if (signal?.aborted) throw unsent("cancelled", "the call was cancelled");
+      if (!isFound) throw unsent("unavailable", `found no leading SuperNode within ${Math.round(timeoutMs ?? 0)} ms`);
+      return timeoutMs === undefined ? options : { ...options, timeoutMs: leftMs() };
+    } finally {
+      endWait();
+      signal?.removeEventListener("abort", endWait);
+    }
+  }
+
+  #search(): Promise<void> {
+    return (this.#searching ??= searchLeader({
+      likely: this.address,
+      addresses: () => this.addresses,
+      ask: (address, signal) => this.#ask(address, signal),
+      signal: this.#closed.signal,
+      clock: this.#options.clock,
+    })
+      .then((leader) => this.#turnTo(leader))
+      .finally(() => (this.#searching = undefined)));
+  }
+
+  async #ask(address: string, signal: AbortSignal): Promise<FindLeaderResponse> {
+    const answer = await this.#channelTo(address).unary(ControlServiceService.findLeader, {}, { signal });
+    const { generation = 0, addresses = [] } = answer.superNodes ?? {};
+    if (this.#clusterId !== "" && answer.clusterId !== this.#clusterId) {
+      throw unsent("unavailable", `the SuperNode at ${address} does not belong to cluster ${this.#clusterId}`);
+    }
+    if (generation < this.#generation) throw unsent("unavailable", `the SuperNode at ${address} has been superseded`);
+    this.#learned = [...new Set([...addresses, ...this.#learned])].slice(0, learnedMax);
+    return answer;
+  }
+
+  #turnTo(leader: FoundLeader): void {
+    const isNew = leader.address !== this.address && leader.term !== this.#leader.term;
+    this.#leader = leader;
+    if (!isNew) return;
+    for (const call of [...this.#calls]) call.abort();
+    for (const [address, channel] of this.#channels) {
+      if (address === leader.address) continue;
+      // The next search connects afresh, instead of waiting out a back-off or a connection that has silently died.
+      channel.close();
+      this.#channels.delete(address);
+    }
+  }
+
+  #open(options: CallOptions): OpenCall {
+    const { signal } = options;
+    const { address } = this;
+    const call = new AbortController();
+    const cancel = (): void => call.abort();
+    signal?.addEventListener("abort", cancel, { once: true });
+    if (signal?.aborted) cancel();
+    this.#calls.add(call);
+    this.#armCheck();
+    return {
+      options: { ...options, signal: call.signal },
+      explain: (thrown) => {
+        const cause = QuorumError.from(thrown);
+        if (cause.code !== "cancelled" || !call.signal.aborted || signal?.aborted) return cause;
+        const message = `the SuperNode at ${address} is no longer the leader`;
+        return new QuorumError({ code: "unavailable", message, details: { mayHaveRun: true }, cause });
+      },
+      end: () => {
+        this.#calls.delete(call);
+        signal?.removeEventListener("abort", cancel);
+      },
+    };
+  }
+
+  #armCheck(): void {
+    if (this.#cancelCheck || this.#calls.size === 0 || !this.#mustSearch() || this.#closed.signal.aborted) return;
+    const again = (): void => {
+      this.#cancelCheck = undefined;
+      this.#armCheck();
+    };
+    this.#cancelCheck = this.#options.clock.after(checkEveryMs, () => void this.#search().then(again, again));
+  }
+
+  #channelTo(address: string): Channel {
+    const { network, connection } = this.#options;
+    if (this.#closed.signal.aborted) throw unsent("cancelled", "the channel to the SuperNodes was closed");
+    const channel = this.#channels.get(address) ?? network.connect({ ...connection, address });
+    this.#channels.set(address, channel);
+    return channel;
+  }
+}
+
+function unsent(code: "cancelled" | "unavailable", message: string): QuorumError {
+  return new QuorumError({ code, message, details: { mayHaveRun: false } });
+}

@@ -1,0 +1,85 @@
+import { setMaxListeners } from "node:events";
+import { type Clock, pause, QuorumError } from "@quorumfs/core";
+import type { FindLeaderResponse } from "@quorumfs/proto";
+
+/** The likely leader is asked this much earlier than the others. It is all that a hanging SuperNode costs. */
+const headStartMs = 100;
+const askEveryMs = 100;
+/** Several times as long as a takeover. */
+const searchTimeoutMs = 4000;
+
+export interface FoundLeader {
+  readonly address: string;
+  /** The same under every address of one leader, and different for the next one. */
+  readonly term: string;
+}
+
+export interface LeaderSearchOptions {
+  readonly likely: string;
+  /** May grow with each answer. */
+  readonly addresses: () => readonly string[];
+  readonly ask: (address: string, signal: AbortSignal) => Promise<FindLeaderResponse>;
+  readonly signal: AbortSignal;
+  readonly clock: Clock;
+}
+
+/**
+ * Asks all SuperNodes, again and again, until one says that it leads.
+ *
+ * @throws QuorumError `unavailable` at once if none can be reached, and after some seconds if none leads; `permission_denied`
+ */
+export async function searchLeader(options: LeaderSearchOptions): Promise<FoundLeader> {
+  const { likely, addresses, ask, clock } = options;
+  const over = new AbortController();
+  const { signal } = over;
+  setMaxListeners(0, signal);
+  const outcomes = new Map<string, QuorumError | "silent" | "follows">();
+  const end = (): void => over.abort();
+  let leader: FoundLeader | undefined;
+
+  const askOthers = (): void => {
+    for (const address of addresses()) if (!outcomes.has(address)) void keepAsking(address);
+  };
+  const keepAsking = async (address: string): Promise<void> => {
+    outcomes.set(address, "silent");
+    while (!signal.aborted) {
+      const answer = await ask(address, signal).catch((thrown: unknown) => QuorumError.from(thrown));
+      if (signal.aborted) return;
+      leader = leaderIn(answer, address);
+      if (leader) return end();
+      outcomes.set(address, answer instanceof QuorumError ? answer : "follows");
+      askOthers();
+      if ([...outcomes.values()].every((outcome) => outcome instanceof QuorumError)) return end();
+      await pause(clock, askEveryMs, signal);
+    }
+  };
+
+  options.signal.addEventListener("abort", end);
+  const cancelHeadStart = clock.after(headStartMs, askOthers);
+  void keepAsking(likely);
+  await pause(clock, searchTimeoutMs, signal);
+  end();
+  cancelHeadStart();
+  options.signal.removeEventListener("abort", end);
+  if (leader) return leader;
+  const errors = [...outcomes.values()].filter((outcome) => outcome instanceof QuorumError);
+  const followers = [...outcomes.keys()].filter((address) => outcomes.get(address) === "follows");
+  throw errors.find(({ code }) => code === "permission_denied") ?? noLeader(followers, errors[0]);
+}
+
+function leaderIn(answer: FindLeaderResponse | QuorumError, address: string): FoundLeader | undefined {
+  // Release 0.1.0 does not know the question, and is always alone.
+  if (answer instanceof QuorumError) return answer.code === "internal" ? { address, term: address } : undefined;
+  return answer.leads ? { address, term: `${answer.superNodes?.generation}.${answer.term}` } : undefined;
+}
+
+function noLeader(followers: readonly string[], cause: QuorumError | undefined): QuorumError {
+  if (followers.length === 0) {
+    const message = cause?.message ?? "no SuperNode has answered in time";
+    return new QuorumError({ code: "unavailable", message, details: { mayHaveRun: false }, cause });
+  }
+  const message =
+    `the SuperNodes have no leader (reached ${followers.join(", ")}); ` +
+    "a majority of them must be running and able to reach each other";
+  return new QuorumError({ code: "unavailable", message, details: { mayHaveRun: false, notLeader: true }, cause });
+}

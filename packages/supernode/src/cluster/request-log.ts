@@ -1,0 +1,37 @@
+import { type Disk, invalidArgument, type Log } from "@quorumfs/core";
+import type { ClusterState } from "./cluster-state.js";
+import type { ControlChange } from "./control-store.js";
+import { RowQueue } from "./row-queue.js";
+import { hex } from "./stored-row.js";
+
+const idBytes = 16;
+/** More changes than a group can store in the seconds for which a client repeats a request. */
+const rowsMax = 10_000;
+
+/** Remembers which requests have taken effect, so that a client can repeat one under the next leader. */
+export class RequestLog {
+  readonly #state: ClusterState;
+  readonly #rows: RowQueue;
+  /** Only what is durable. Oldest first. */
+  readonly #done: Set<string>;
+
+  constructor(options: { readonly state: ClusterState; readonly disk: Disk; readonly log: Log }) {
+    this.#state = options.state;
+    this.#rows = new RowQueue({ ...options, table: "requests", rowsMax, bytesMax: rowsMax * idBytes });
+    this.#done = new Set(this.#rows.values.map(hex));
+  }
+
+  /** @throws QuorumError `invalid_argument` */
+  isDone(requestId: Uint8Array | undefined): boolean {
+    if (requestId && requestId.length !== idBytes) throw invalidArgument(`a request id must be ${idBytes} bytes long`);
+    return requestId !== undefined && this.#done.has(hex(requestId));
+  }
+
+  /** Stores the change and the id of its request in one commit. */
+  async apply(change: ControlChange, requestId: Uint8Array | undefined): Promise<void> {
+    await this.#state.apply(change, requestId && this.#rows.add(Buffer.from(requestId)));
+    if (requestId) this.#done.add(hex(requestId));
+    const [oldest = ""] = this.#done;
+    if (this.#done.size > rowsMax) this.#done.delete(oldest);
+  }
+}

@@ -1,0 +1,71 @@
+import { type Disk, type Log, QuorumError, type TableWrite } from "@quorumfs/core";
+import { SealedTable } from "@quorumfs/storage";
+
+const firstKey = new Uint8Array(1);
+const keyBytes = 6;
+
+export interface RowQueueOptions {
+  readonly disk: Disk;
+  readonly table: string;
+  readonly rowsMax: number;
+  readonly bytesMax: number;
+  readonly log: Log;
+}
+
+/** The newest rows of a series, in memory and in a table. Damaged rows are dropped: the cluster does not depend on them. */
+export class RowQueue {
+  readonly #options: RowQueueOptions;
+  readonly #table: SealedTable;
+  readonly #rows: { readonly key: Buffer; readonly value: Uint8Array }[] = [];
+  /** Keys to delete with the next commit. */
+  readonly #dropped: Buffer[] = [];
+  #bytes = 0;
+  #next = 0;
+
+  constructor(options: RowQueueOptions) {
+    const { disk, table, log } = options;
+    this.#options = options;
+    this.#table = new SealedTable(disk.table(table));
+    for (const key of Array.from(disk.table(table).range({ start: firstKey }), (row) => Buffer.from(row.key))) {
+      try {
+        const value = this.#table.get(key);
+        if (value) this.#keep(key, value);
+      } catch (thrown) {
+        log.warn("supernode.row-damaged", { table, reason: QuorumError.from(thrown).message });
+        this.#dropped.push(key);
+      }
+    }
+  }
+
+  /** Oldest first, including those that are not durable yet. */
+  get values(): Uint8Array[] {
+    return this.#rows.map(({ value }) => value);
+  }
+
+  /** Resolves when the row is durable. */
+  push(value: Uint8Array): Promise<void> {
+    return this.#options.disk.commit(this.add(value));
+  }
+
+  /** @returns the writes for the caller to commit */
+  add(value: Uint8Array): TableWrite[] {
+    const key = Buffer.alloc(keyBytes);
+    key.writeUIntBE(this.#next, 0, keyBytes);
+    this.#keep(key, value);
+    const deletions = this.#dropped.splice(0).map((old) => this.#table.write(old, undefined));
+    return [...deletions, this.#table.write(key, value)];
+  }
+
+  #keep(key: Buffer, value: Uint8Array): void {
+    const { rowsMax, bytesMax } = this.#options;
+    this.#next = key.readUIntBE(0, keyBytes) + 1;
+    this.#bytes += value.length;
+    while (this.#rows.length >= rowsMax || this.#bytes > bytesMax) {
+      const oldest = this.#rows.shift();
+      if (!oldest) break;
+      this.#bytes -= oldest.value.length;
+      this.#dropped.push(oldest.key);
+    }
+    this.#rows.push({ key, value });
+  }
+}

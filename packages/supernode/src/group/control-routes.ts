@@ -1,0 +1,51 @@
+import { type CallContext, type Clock, notAllowed, type Route, unaryRoute } from "@quorumfs/core";
+import { ControlServiceService, type FindLeaderResponse } from "@quorumfs/proto";
+import { Callers, type KeyLookup } from "@quorumfs/security";
+import type { TlsSetting } from "../cluster/cluster-state.js";
+import { addressesOf } from "./group.js";
+import type { LeaderGate } from "./leader-gate.js";
+import type { Participant } from "./participant.js";
+import type { Voter } from "./voter.js";
+
+export interface ControlRoutesOptions {
+  readonly voter: Voter;
+  readonly participant: Participant;
+  readonly gate: LeaderGate;
+  /** Undefined: the cluster has never had TLS. */
+  readonly tlsMode: TlsSetting | undefined;
+  readonly clock: Clock;
+}
+
+const noKeys: KeyLookup = { isKnown: true, find: () => undefined, named: () => undefined, anonymousRules: [] };
+
+/** ControlService. The guard needs the access keys, which only the leader has in memory, so these routes check callers themselves. */
+export function controlRoutes({ voter, participant, gate, tlsMode, clock }: ControlRoutesOptions): readonly Route[] {
+  const callers = new Callers({
+    clusterId: () => voter.clusterId || undefined,
+    tlsMode: () => tlsMode ?? "off",
+    server: () => "supernode",
+    nodeOf: () => undefined,
+    keys: noKeys,
+    clock,
+  });
+  const identify = ({ peer, proved, signal }: CallContext) =>
+    callers.identify({ peer, proved, signal, identity: new Map() })();
+  return [
+    unaryRoute(ControlServiceService.findLeader, async (_request, call): Promise<FindLeaderResponse> => {
+      // Open to callers that have yet to log in or join, but not to plaintext where TLS is required.
+      if (!call.proved || call.proved.fault !== undefined) identify(call);
+      const { group } = voter.state;
+      return {
+        clusterId: voter.clusterId,
+        superNodes: { generation: group?.generation ?? 0, addresses: addressesOf(group) },
+        leads: gate.term?.isFollowed ?? false,
+        term: gate.term?.number ?? 0,
+      };
+    }),
+    unaryRoute(ControlServiceService.controlVote, async (request, call) => {
+      const principal = identify(call);
+      if (tlsMode !== undefined && principal.kind !== "supernode") throw notAllowed(principal, "to do what nodes do");
+      return participant.vote(request);
+    }),
+  ];
+}

@@ -1,0 +1,114 @@
+import { type Ballot, type Clock, compareBallots, maxBallot, pause, sameBallot, zeroBallot } from "@quorumfs/core";
+import type { GroupMember } from "@quorumfs/proto";
+import { withHeld } from "./group.js";
+import type { Peers } from "./peers.js";
+import { pagesOf } from "./rows.js";
+import { beatMs, silenceMs, voteTimeoutMs } from "./timing.js";
+import type { Voter } from "./voter.js";
+
+export interface FollowerOptions {
+  readonly member: GroupMember;
+  readonly voter: Voter;
+  readonly peers: Peers;
+  readonly clock: Clock;
+  /** Whether a ballot belongs to this leader's term. */
+  readonly isOwn: (ballot: Ballot) => boolean;
+  /** Counts the requests to confirm the leadership. */
+  readonly round: () => number;
+  readonly onProgress: () => void;
+  readonly onDeposed: () => void;
+}
+
+/** Another SuperNode as the leader sees it. Keeps it up to date, with one message under way at a time. */
+export class Follower {
+  readonly #options: FollowerOptions;
+  /** The ballot of its value, by its last answer. */
+  #position: Ballot | undefined;
+  #held: Ballot;
+  #confirmedRound = 0;
+  #heardAtMs: number;
+  #votedAtMs = -Infinity;
+  #idle: AbortController | undefined;
+  #isClosed = false;
+
+  constructor(options: FollowerOptions) {
+    this.#options = options;
+    this.#held = options.member.held ?? zeroBallot;
+    this.#heardAtMs = options.clock.nowMs();
+  }
+
+  /** The highest ballot that it is known to have voted for. */
+  get held(): Ballot {
+    return this.#held;
+  }
+
+  /** It had promised nothing to a later leader when this round began. */
+  get confirmedRound(): number {
+    return this.#confirmedRound;
+  }
+
+  get silentMs(): number {
+    return this.#options.clock.nowMs() - this.#heardAtMs;
+  }
+
+  /** It answers, and keeps up. */
+  get isUp(): boolean {
+    return this.#options.clock.nowMs() - this.#votedAtMs < voteTimeoutMs + silenceMs;
+  }
+
+  /** Runs until {@link close}. */
+  async run(): Promise<void> {
+    const { voter, round, clock } = this.#options;
+    while (!this.#isClosed) {
+      const isMoving = await this.#send();
+      const hasNews = !sameBallot(this.#held, voter.state.accepted) || this.#confirmedRound < round();
+      if (this.#isClosed || (isMoving && hasNews)) continue;
+      this.#idle = new AbortController();
+      await pause(clock, beatMs, this.#idle.signal);
+    }
+  }
+
+  /** Sends the next message ahead of its time. */
+  wake(): void {
+    this.#idle?.abort();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.wake();
+  }
+
+  /** @returns whether it makes sense to send more at once */
+  async #send(): Promise<boolean> {
+    const { member, voter, peers, clock, isOwn, onProgress, onDeposed } = this.#options;
+    const isProbe = this.#position === undefined;
+    const { state, base, rows } = await voter.updateFrom(this.#position ?? voter.state.accepted);
+    const ballot = state.accepted;
+    if (!state.group || !isOwn(ballot)) return false;
+    const group = withHeld(state.group, (id) => (id === member.id ? this.#held : undefined));
+    const pages = pagesOf(rows);
+    for (const [page, pageRows] of pages.entries()) {
+      const round = this.#options.round();
+      const value = { base, rows: pageRows, page, more: page < pages.length - 1 };
+      const reply = await peers.ask(member, { ballot, group, step: { $case: "accept", value } }, voteTimeoutMs);
+      this.#position = reply?.accepted;
+      if (!reply || this.#isClosed) {
+        this.#votedAtMs = -Infinity;
+        return false;
+      }
+      if (compareBallots(reply.promised, ballot) > 0) {
+        onDeposed();
+        return false;
+      }
+      this.#heardAtMs = clock.nowMs();
+      this.#confirmedRound = round;
+      if (sameBallot(reply.accepted, ballot)) {
+        this.#held = maxBallot(this.#held, ballot);
+        this.#votedAtMs = clock.nowMs();
+      }
+      onProgress();
+      if (!reply.granted) return isProbe;
+    }
+    return true;
+  }
+}

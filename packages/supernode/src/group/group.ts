@@ -1,0 +1,129 @@
+/**
+ * Which SuperNodes vote, and how that changes. Pure.
+ *
+ * The voters change in two writes, as the replicas of a partition do: the first names both the previous and the new voters and
+ * needs a majority of each, the second drops the previous ones.
+ */
+import { type Ballot, QuorumError } from "@quorumfs/core";
+import { Group, type GroupMember } from "@quorumfs/proto";
+
+/** Five voters and their replacements. */
+const membersMax = 10;
+/** A member that was removed longer ago still cannot win a vote; it just is not told why. */
+const removedMax = 32;
+/** Two voters stop when either fails, which is worse than one. The second SuperNode therefore waits for a third. */
+const usefulVotersMin = 3;
+
+export type MemberTest = (id: number) => boolean;
+export type Newcomer = Pick<GroupMember, "id" | "address" | "spare">;
+
+export function groupOfOne(founder: Pick<Group, "clusterId" | "generation"> & Omit<Newcomer, "spare">): Group {
+  const { clusterId, generation, id, address } = founder;
+  return Group.fromPartial({ clusterId, generation, members: [{ id, address }], voters: [id] });
+}
+
+export function memberOf(group: Group | undefined, id: number): GroupMember | undefined {
+  return group?.members.find((member) => member.id === id);
+}
+
+export function addressesOf(group: Group | undefined): string[] {
+  return [...new Set(group?.members.map(({ address }) => address))];
+}
+
+export function votersOf(group: Group): number[] {
+  return [...new Set([...group.voters, ...group.previousVoters])];
+}
+
+export function hasQuorum({ voters, previousVoters }: Group, agrees: MemberTest): boolean {
+  const isMajority = (ids: readonly number[]) => ids.filter(agrees).length * 2 > ids.length;
+  return isMajority(voters) && (previousVoters.length === 0 || isMajority(previousVoters));
+}
+
+/** Records how far each member is known to have come. */
+export function withHeld(group: Group, heldBy: (id: number) => Ballot | undefined): Group {
+  return { ...group, members: group.members.map((member) => ({ ...member, held: heldBy(member.id) ?? member.held })) };
+}
+
+/** Adds a member without a vote. @throws QuorumError `precondition_failed`, `resource_exhausted` */
+export function withMember(group: Group, newcomer: Newcomer): Group {
+  if (group.removed.includes(newcomer.id)) {
+    throw refused("this SuperNode was removed from the cluster; to join again, start it with an empty data directory");
+  }
+  if (memberOf(group, newcomer.id)) return group;
+  const kept = group.members.filter(({ id, address }) => address !== newcomer.address || group.voters.includes(id));
+  if (kept.length >= membersMax) {
+    const message = `a cluster can have at most ${membersMax} SuperNodes; remove one first`;
+    throw new QuorumError({ code: "resource_exhausted", message });
+  }
+  return { ...group, members: [...kept, { ...newcomer, leaving: false, held: undefined }] };
+}
+
+/** The step that the leader takes by itself: ending a change, or giving newcomers their vote. Undefined if none is due. */
+export function nextGroup(group: Group, isUp: MemberTest): Group | undefined {
+  if (group.previousVoters.length > 0) return endChange(group);
+  const newcomers = newcomersOf(group, isUp);
+  if (newcomers.length === 0) return undefined;
+  const next = beginChange(group, { joining: newcomers, leaving: [] });
+  return next.voters.length >= usefulVotersMin ? next : undefined;
+}
+
+/**
+ * Begins the change that an operator has asked for.
+ *
+ * @throws QuorumError `not_found`; `precondition_failed` if the group would be left without a majority
+ */
+export function changedGroup(
+  group: Group,
+  { add, remove }: { readonly add: string; readonly remove: string },
+  isUp: MemberTest,
+): Group {
+  const added = add === "" ? undefined : membersAt(group, add).at(-1);
+  if (added && !isUp(added.id)) throw refused(`the SuperNode at ${add} is down; start it first`);
+  const members = group.members.map((member) => (member === added ? { ...member, spare: false } : member));
+  const wanted = { ...group, members };
+  if (remove === "") return wanted;
+  const leaving = membersAt(wanted, remove);
+  const losesVoter = leaving.some(({ id }) => group.voters.includes(id));
+  const joining = losesVoter ? newcomersOf(wanted, isUp).filter((member) => !leaving.includes(member)) : [];
+  const next = beginChange(wanted, { joining, leaving });
+  if (next.voters.length === 0) throw refused(`${remove} is the only SuperNode that votes; add another one first`);
+  if (!hasQuorum(next, isUp)) {
+    throw refused(`without ${remove}, no majority of the SuperNodes would be up; remove those that are down first`);
+  }
+  return next;
+}
+
+function newcomersOf({ members, voters }: Group, isUp: MemberTest): readonly GroupMember[] {
+  return members.filter(({ id, spare }) => !spare && !voters.includes(id) && isUp(id));
+}
+
+function beginChange(group: Group, { joining, leaving }: Record<"joining" | "leaving", readonly GroupMember[]>): Group {
+  // A newcomer at a voter's address is that machine with a new store, and takes its place.
+  const isReplaced = ({ id, address }: GroupMember) => joining.some((one) => one.address === address && one.id !== id);
+  const members = group.members.map((one) => ({ ...one, leaving: leaving.includes(one) || isReplaced(one) }));
+  const staying = members.filter((member) => !member.leaving && group.voters.includes(member.id));
+  return { ...group, members, voters: [...staying, ...joining].map(({ id }) => id), previousVoters: group.voters };
+}
+
+function endChange(group: Group): Group {
+  const left = group.members.filter(({ leaving }) => leaving).map(({ id }) => id);
+  return {
+    ...group,
+    members: group.members.filter(({ leaving }) => !leaving),
+    previousVoters: [],
+    removed: [...group.removed, ...left].slice(-removedMax),
+  };
+}
+
+function membersAt(group: Group, address: string): readonly GroupMember[] {
+  const found = group.members.filter((member) => member.address === address);
+  if (found.length > 0) return found;
+  const message =
+    `this cluster has no SuperNode at ${address.slice(0, 300)}, only at ${addressesOf(group).join(", ")}; ` +
+    "a new one must first be started with --join";
+  throw new QuorumError({ code: "not_found", message });
+}
+
+function refused(message: string): QuorumError {
+  return new QuorumError({ code: "precondition_failed", message });
+}

@@ -1,0 +1,115 @@
+import { type Clock, type Disk, isZeroBallot, type Log, pause, QuorumError, type Random } from "@quorumfs/core";
+import type { ControlVoteRequest, ControlVoteResponse, Group } from "@quorumfs/proto";
+import { campaign } from "./election.js";
+import { votersOf } from "./group.js";
+import { type Peers, removedReason } from "./peers.js";
+import { Term } from "./term.js";
+import { beatMs, loyaltyMs, silenceMs, staggerMs } from "./timing.js";
+import type { Voter } from "./voter.js";
+
+export interface ParticipantOptions {
+  readonly voter: Voter;
+  readonly peers: Peers;
+  readonly disk: Disk;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Log;
+  /** Runs the leader's services, and resolves when they have been closed after the end of the term. */
+  readonly serve: (term: Term) => Promise<void>;
+  /** Asks the leader to take this SuperNode in as a new member. */
+  readonly rejoin: () => Promise<void>;
+}
+
+/** A SuperNode's life in its group: it follows a leader, takes over when that falls silent, and follows again when deposed. */
+export class Participant {
+  readonly #options: ParticipantOptions;
+  readonly #stop = new AbortController();
+  #term: Term | undefined;
+  /** When a leader was last heard from, or a candidate was given a promise. */
+  #heardAtMs: number;
+  /** Campaigns since then. */
+  #attempts = 0;
+
+  constructor(options: ParticipantOptions) {
+    this.#options = options;
+    this.#heardAtMs = options.clock.nowMs();
+  }
+
+  /** The term of a SuperNode that has no group. */
+  leadAlone(): Term {
+    return (this.#term = new Term({ ...this.#options, ballot: undefined }));
+  }
+
+  /** Runs until {@link close}. @param address under which the others reach this SuperNode */
+  async run(address: string): Promise<void> {
+    const { voter, clock, random, log, rejoin } = this.#options;
+    const { signal } = this.#stop;
+    while (!signal.aborted && voter.state.retired === "") {
+      const waitMs = this.#heardAtMs + this.#patienceMs() - clock.nowMs();
+      if (waitMs > 0) {
+        await pause(clock, Math.ceil(waitMs), signal);
+        continue;
+      }
+      try {
+        if (isZeroBallot(voter.state.accepted)) await rejoin();
+        else await this.#tryToLead(address);
+      } catch (thrown) {
+        if (!signal.aborted) log.warn("supernode.no-leader", { reason: QuorumError.from(thrown).message });
+      }
+      await pause(clock, beatMs * (0.5 + random.fraction()), signal);
+    }
+  }
+
+  /** Answers another SuperNode. */
+  async vote(request: ControlVoteRequest): Promise<ControlVoteResponse> {
+    const { voter, clock } = this.#options;
+    const isDryRun = request.step?.$case === "prepare" && request.step.value.dryRun;
+    const isGranted = await voter.vote(request);
+    if (isGranted && !isDryRun) {
+      this.#heardAtMs = clock.nowMs();
+      this.#attempts = 0;
+    }
+    this.#term?.checkVoter();
+    const hasLeader = this.#term?.isOver === false || clock.nowMs() - this.#heardAtMs < loyaltyMs;
+    return {
+      granted: isGranted && !(isDryRun && hasLeader),
+      voter: voter.state,
+      senderRemoved: this.#term?.group?.removed.includes(request.ballot?.node ?? 0) ?? false,
+    };
+  }
+
+  /** Idempotent. */
+  close(): void {
+    this.#stop.abort();
+    this.#term?.end("it is stopping");
+    this.#options.peers.close();
+  }
+
+  #patienceMs(): number {
+    const { id, promised, group } = this.#options.voter.state;
+    const voters = group ? votersOf(group) : [];
+    if (voters.length === 1 && voters[0] === id) return 0;
+    const line = voters.filter((voter) => voter !== promised.node);
+    return silenceMs + staggerMs * (line.includes(id) ? line.indexOf(id) : line.length);
+  }
+
+  async #tryToLead(address: string): Promise<void> {
+    const { voter, peers, serve } = this.#options;
+    const { id, group } = voter.state;
+    const ballot = await campaign(voter, peers, (this.#attempts += 1));
+    if (!ballot || !group || this.#stop.signal.aborted) return;
+    const term = (this.#term = new Term({ ...this.#options, ballot }));
+    try {
+      await term.setGroup(withAddress(group, id, address));
+      if (group.removed.includes(id)) await voter.retire(removedReason);
+      else await serve(term);
+    } finally {
+      term.end("it could not take over");
+    }
+  }
+}
+
+/** The only member of a group may come back under another address. */
+function withAddress(group: Group, id: number, address: string): Group {
+  return { ...group, members: group.members.map((member) => (member.id === id ? { ...member, address } : member)) };
+}

@@ -1,0 +1,81 @@
+import { setMaxListeners } from "node:events";
+import type { Channel, ConnectOptions, Network } from "@quorumfs/core";
+import { ControlServiceService, type ControlVoteRequest, type GroupMember } from "@quorumfs/proto";
+import { addressesOf } from "./group.js";
+import type { Voter } from "./voter.js";
+import { type VoterState, voterState } from "./voter-record.js";
+
+export const removedReason = "this SuperNode was removed from its cluster";
+
+export interface PeersOptions {
+  readonly voter: Voter;
+  readonly network: Network;
+  readonly hasTls: boolean;
+}
+
+export interface PeerReply extends VoterState {
+  readonly granted: boolean;
+}
+
+/** How one SuperNode connects to another. */
+export function peerConnection(hasTls: boolean): Omit<ConnectOptions, "address"> {
+  return { purpose: "control", identity: new Map(), server: hasTls ? { role: "supernode" } : undefined };
+}
+
+/** Sends the messages of the vote to the other SuperNodes. */
+export class Peers {
+  readonly #options: PeersOptions;
+  readonly #channels = new Map<string, Channel>();
+  readonly #stop = new AbortController();
+
+  constructor(options: PeersOptions) {
+    this.#options = options;
+    // One listener per call under way.
+    setMaxListeners(0, this.#stop.signal);
+  }
+
+  /** @returns undefined unless that very member has answered, and this store is still valid by what it says */
+  async ask(
+    member: GroupMember,
+    request: Omit<ControlVoteRequest, "to">,
+    timeoutMs: number,
+  ): Promise<PeerReply | undefined> {
+    const { voter } = this.#options;
+    const { signal } = this.#stop;
+    if (signal.aborted) return undefined;
+    const response = await this.#channelTo(member.address)
+      .unary(ControlServiceService.controlVote, { ...request, to: member.id }, { timeoutMs, signal })
+      .catch(() => undefined);
+    if (!response || signal.aborted) return undefined;
+    const theirs = voterState(response.voter);
+    const isSender = () => voter.state.id === request.ballot?.node && voter.state.retired === "";
+    if (response.senderRemoved && isSender()) await voter.retire(removedReason);
+    if (theirs.group) await voter.checkAgainst(theirs.group);
+    const isValid = theirs.id === member.id && theirs.retired === "" && isSender();
+    return isValid ? { ...theirs, granted: response.granted } : undefined;
+  }
+
+  /** Idempotent. */
+  close(): void {
+    this.#stop.abort();
+    this.#keepOnly([]);
+  }
+
+  #channelTo(address: string): Channel {
+    const { voter, network, hasTls } = this.#options;
+    const known = this.#channels.get(address);
+    if (known) return known;
+    this.#keepOnly(addressesOf(voter.state.group));
+    const channel = network.connect({ ...peerConnection(hasTls), address });
+    this.#channels.set(address, channel);
+    return channel;
+  }
+
+  #keepOnly(addresses: readonly string[]): void {
+    for (const [address, channel] of this.#channels) {
+      if (addresses.includes(address)) continue;
+      channel.close();
+      this.#channels.delete(address);
+    }
+  }
+}

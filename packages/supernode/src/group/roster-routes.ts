@@ -1,0 +1,72 @@
+import {
+  type CallContext,
+  invalidArgument,
+  type Network,
+  parseEndpoint,
+  QuorumError,
+  type Route,
+  unaryRoute,
+} from "@quorumfs/core";
+import { type JoinGroupRequest, SuperNodeServiceService } from "@quorumfs/proto";
+import { isLoopback } from "@quorumfs/service/http";
+import type { ClusterState } from "../cluster/cluster-state.js";
+import { earlierNodes } from "../cluster/member.js";
+import { probe } from "./joining.js";
+import type { Roster } from "./roster.js";
+
+export interface RosterRoutesOptions {
+  readonly roster: Roster;
+  readonly state: ClusterState;
+  /** Under which the others reach this SuperNode. */
+  readonly address: () => string;
+  readonly network: Network;
+  readonly hasTls: boolean;
+}
+
+/** SuperNodeService. */
+export function rosterRoutes(options: RosterRoutesOptions): readonly Route[] {
+  const { roster } = options;
+  const { joinGroup, listSuperNodes, changeSuperNodes } = SuperNodeServiceService;
+  return [
+    unaryRoute(joinGroup, async (request, call) => {
+      await checkNewcomer(request, call, options);
+      await roster.admit(request);
+      return {};
+    }),
+    unaryRoute(listSuperNodes, async () => ({ superNodes: roster.list() })),
+    unaryRoute(changeSuperNodes, async (request) => {
+      if (request.add === request.remove) throw invalidArgument("a SuperNode cannot be replaced by itself");
+      await roster.change(request);
+      return {};
+    }),
+  ];
+}
+
+/** Comes before anything is stored, so that a mistake leaves the cluster as it was. */
+async function checkNewcomer(newcomer: JoinGroupRequest, call: CallContext, options: RosterRoutesOptions) {
+  const own = options.address();
+  const address = parseEndpoint(newcomer.address);
+  if (newcomer.id === 0) throw invalidArgument("the id of the new SuperNode is missing");
+  if (options.hasTls && call.principal?.kind !== "supernode") {
+    const message = "this cluster has TLS; join it with a token from `quorumfs supernode token`";
+    throw new QuorumError({ code: "permission_denied", message });
+  }
+  if (address === own || isLocal(address) !== isLocal(own)) {
+    throw invalidArgument(
+      `SuperNodes at ${own} and ${address} cannot form a group; use --host or --advertise to give each an address ` +
+        "of its own that all machines can reach",
+    );
+  }
+  const earlier = earlierNodes(options.state.members);
+  if (earlier.length > 0) {
+    const message = `DataNodes ${earlier.join(", ")} run an earlier release, which knows only one SuperNode; upgrade them first`;
+    throw new QuorumError({ code: "precondition_failed", message });
+  }
+  if (await probe(address, options)) return;
+  const message = `the leader cannot reach the new SuperNode at ${address}; check its --host and --advertise`;
+  throw new QuorumError({ code: "unavailable", message });
+}
+
+function isLocal(address: string): boolean {
+  return isLoopback(address.slice(0, address.lastIndexOf(":")));
+}

@@ -1,0 +1,165 @@
+/** The leader's management of the group: it lets SuperNodes in, removes them, and reports which of them are up. */
+import { type Clock, type EventKind, type Log, pause, QuorumError, type Random, type Semaphore } from "@quorumfs/core";
+import type { ChangeSuperNodesRequest, Group, SuperNodeStatus } from "@quorumfs/proto";
+import type { ClusterState } from "../cluster/cluster-state.js";
+import type { EventLog } from "../events/event-log.js";
+import { addressesOf, changedGroup, groupOfOne, memberOf, type Newcomer, nextGroup, withMember } from "./group.js";
+import type { Term } from "./term.js";
+import { beatMs, isolationMs } from "./timing.js";
+import { newMemberId } from "./voter-record.js";
+
+/** A newcomer that needs longer for its copy asks again. */
+const copyTimeoutMs = 3000;
+
+export interface RosterOptions {
+  readonly term: Term;
+  readonly state: ClusterState;
+  /** Shared by all who change the cluster. */
+  readonly changes: Semaphore;
+  /** Under which the others reach this SuperNode. */
+  readonly address: () => string;
+  /** This SuperNode has removed itself. */
+  readonly onRemoved: () => Promise<void>;
+  readonly stopping: AbortSignal;
+  readonly events: Pick<EventLog, "notice" | "settled">;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Log;
+}
+
+export class Roster {
+  readonly #options: RosterOptions;
+  /** By member that is not up: since when, and whether an event says so. */
+  readonly #absent = new Map<number, { readonly sinceMs: number; isReported: boolean }>();
+
+  constructor(options: RosterOptions) {
+    this.#options = options;
+  }
+
+  start(): void {
+    if (!this.#options.term.group) return;
+    this.#publish();
+    void this.#watch();
+  }
+
+  list(): SuperNodeStatus[] {
+    const { term } = this.#options;
+    const { members, voters } = this.#group;
+    return members.map(({ id, address, spare }) => ({
+      address,
+      leader: id === term.leaderId,
+      voter: voters.includes(id),
+      spare,
+      up: term.isUp(id),
+    }));
+  }
+
+  /** Resolves once the newcomer has a copy, and its vote if that is due. @throws QuorumError `unavailable`: not yet */
+  async admit(newcomer: Newcomer): Promise<void> {
+    const { term, changes, clock } = this.#options;
+    await this.#change(async () => {
+      if (!term.group) await this.#found();
+      await this.#write(withMember(this.#group, newcomer));
+    });
+    const deadline = new AbortController();
+    const cancel = clock.after(copyTimeoutMs, () => deadline.abort());
+    while (!term.isUp(newcomer.id) && !term.isOver && !deadline.signal.aborted) {
+      await term.progress.next(deadline.signal);
+    }
+    cancel();
+    if (!term.isUp(newcomer.id)) {
+      const message = `the SuperNode at ${newcomer.address} has no copy of the control state yet`;
+      throw new QuorumError({ code: "unavailable", message });
+    }
+    await changes.run(() => this.#settle());
+  }
+
+  /** @throws QuorumError as {@link changedGroup} */
+  change(request: ChangeSuperNodesRequest): Promise<void> {
+    const { term } = this.#options;
+    return this.#change(async () => {
+      const group = changedGroup(this.#group, request, term.isUp);
+      if (term.group) await this.#write(group);
+    });
+  }
+
+  /** A SuperNode that has always been alone counts as a group of one. */
+  get #group(): Group {
+    const { term, state, address } = this.#options;
+    return term.group ?? groupOfOne({ clusterId: state.clusterId, generation: 0, id: 0, address: address() });
+  }
+
+  /** One change of the voters at a time: an earlier leader may have left one half done. */
+  #change(begin: () => Promise<void>): Promise<void> {
+    return this.#options.changes.run(async () => {
+      await this.#settle();
+      await begin();
+      await this.#settle();
+    });
+  }
+
+  async #found(): Promise<void> {
+    const { term, state, address, random } = this.#options;
+    await state.apply({ isReplicated: true });
+    const id = newMemberId(random);
+    await term.found(id, groupOfOne({ clusterId: state.clusterId, generation: 1, id, address: address() }));
+    this.start();
+  }
+
+  async #settle(): Promise<void> {
+    const { term } = this.#options;
+    for (let next = nextGroup(this.#group, term.isUp); next; next = nextGroup(this.#group, term.isUp)) {
+      await this.#write(next);
+    }
+  }
+
+  async #write(group: Group): Promise<void> {
+    const { term, events, onRemoved } = this.#options;
+    const before = this.#group;
+    await term.setGroup(group);
+    this.#publish();
+    for (const { id, address, leaving } of group.members) {
+      if (!memberOf(before, id)) this.#report("supernode.joined", address, "has joined the cluster");
+      if (leaving) this.#report("supernode.removed", address, "was removed from the cluster");
+    }
+    // A leader that removes itself could not store them later.
+    await events.settled();
+    if (!memberOf(group, term.leaderId)) await onRemoved();
+  }
+
+  #publish(): void {
+    this.#options.state.setSuperNodes({ generation: this.#group.generation, addresses: addressesOf(this.#group) });
+  }
+
+  async #watch(): Promise<void> {
+    const { term, changes, stopping, clock, log } = this.#options;
+    while (!stopping.aborted && !term.isOver) {
+      this.#reportHealth();
+      await changes
+        .run(() => this.#settle())
+        .catch((thrown: unknown) => log.warn("supernode.change-failed", { reason: QuorumError.from(thrown).message }));
+      await pause(clock, 2 * beatMs, stopping);
+    }
+  }
+
+  #reportHealth(): void {
+    const { term, clock } = this.#options;
+    for (const { id, address } of this.#group.members) {
+      const absence = this.#absent.get(id);
+      if (term.isUp(id)) {
+        if (absence?.isReported) this.#report("supernode.back", address, "is back");
+        this.#absent.delete(id);
+      } else if (!absence) {
+        this.#absent.set(id, { sinceMs: clock.nowMs(), isReported: false });
+      } else if (!absence.isReported && clock.nowMs() - absence.sinceMs >= isolationMs) {
+        absence.isReported = true;
+        this.#report("supernode.down", address, "is down");
+      }
+    }
+  }
+
+  #report(kind: EventKind, address: string, what: string): void {
+    this.#options.log.info(kind, { address });
+    this.#options.events.notice(kind, `the SuperNode at ${address} ${what}`, { fields: { address } });
+  }
+}

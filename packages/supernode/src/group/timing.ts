@@ -1,0 +1,18 @@
+/** When SuperNodes give up on each other. These times decide how fast a takeover is; no safety rests on them. */
+
+/** Between two heartbeats of the leader. */
+export const beatMs = 150;
+/** A SuperNode that has heard from its leader this recently supports no candidate. */
+export const loyaltyMs = 450;
+/** After this much silence, the first SuperNode in line tries to take over. */
+export const silenceMs = 650;
+/** Each further one waits this much longer, so that they rarely compete. */
+export const staggerMs = 120;
+/** For a message that writes nothing. */
+export const pollTimeoutMs = 400;
+/** For a message that the receiver must store. */
+export const voteTimeoutMs = 1500;
+/** A leader that has not heard from a majority for this long steps down. */
+export const isolationMs = 2000;
+/** So does one whose write takes this long, because its own disk may hang. */
+export const writeTimeoutMs = 10_000;

@@ -1,0 +1,41 @@
+import { type Ballot, type Disk, type Random, type TableWrite, zeroBallot } from "@quorumfs/core";
+import { type Group, VoterRecord } from "@quorumfs/proto";
+import { SealedTable } from "@quorumfs/storage";
+
+/** What a SuperNode stores about its part in the vote. One that has always been alone stores none, and has id 0. */
+export interface VoterState extends Readonly<VoterRecord> {
+  readonly promised: Ballot;
+  readonly accepted: Ballot;
+}
+
+const recordKey = Buffer.from("record");
+
+export function voterState(record: Partial<VoterRecord> = {}): VoterState {
+  const { id = 0, promised = zeroBallot, accepted = zeroBallot, group, retired = "" } = record;
+  return { id, promised, accepted, group, retired };
+}
+
+/** The first member of a group: its tables are the first value. */
+export function founderState(id: number, group: Group): VoterState {
+  const ballot = { counter: 1, node: id, incarnation: 0 };
+  return voterState({ id, promised: ballot, accepted: ballot, group });
+}
+
+/** Never 0. */
+export function newMemberId(random: Random): number {
+  return Buffer.from(random.bytes(4)).readUInt32BE() || 1;
+}
+
+/** @throws QuorumError `corrupt` */
+export function readVoter(disk: Disk): VoterState {
+  const bytes = tableOn(disk).get(recordKey);
+  return voterState(bytes && VoterRecord.decode(bytes));
+}
+
+export function voterWrite(disk: Disk, state: VoterState): TableWrite {
+  return tableOn(disk).write(recordKey, VoterRecord.encode(state).finish());
+}
+
+function tableOn(disk: Disk): SealedTable {
+  return new SealedTable(disk.table("voter"));
+}

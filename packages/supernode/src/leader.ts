@@ -1,0 +1,234 @@
+/** The services of the SuperNode that leads. They start from the stored control state and last for one term. */
+import { setMaxListeners } from "node:events";
+import {
+  type CallContext,
+  type Clock,
+  type Log,
+  type Network,
+  type Random,
+  type Route,
+  Semaphore,
+} from "@quorumfs/core";
+import type { Metrics } from "@quorumfs/service/metrics";
+import type { ProcessFacts } from "@quorumfs/service/process";
+import { AccessKeys } from "./access/access-keys.js";
+import { accessRoutes } from "./access/access-routes.js";
+import { guardSuperNode } from "./access/guard.js";
+import { KnownKeys } from "./access/known-keys.js";
+import { ActivityHistory } from "./activity/activity-history.js";
+import { activityRoutes } from "./activity/activity-routes.js";
+import { workloadRoutes } from "./activity/workload-routes.js";
+import { adminRoutes } from "./admin-service.js";
+import { AuditHeads } from "./audit/audit-heads.js";
+import { auditRoutes } from "./audit/audit-routes.js";
+import type { Authority } from "./authority/authority.js";
+import { trustRoutes } from "./authority/trust-service.js";
+import { Buckets } from "./buckets/buckets.js";
+import { Deletion, recoverDeletions } from "./buckets/deletion.js";
+import { clusterRoutes } from "./cluster-service.js";
+import { ClusterState, type TlsSetting } from "./cluster/cluster-state.js";
+import { conditionOf } from "./cluster/condition.js";
+import { ControlStore } from "./cluster/control-store.js";
+import { RequestLog } from "./cluster/request-log.js";
+import type { SuperNodeConfig } from "./config.js";
+import { EventLog, type Notice } from "./events/event-log.js";
+import { eventRoutes } from "./events/event-routes.js";
+import { Roster } from "./group/roster.js";
+import { rosterRoutes } from "./group/roster-routes.js";
+import type { Term } from "./group/term.js";
+import { LayoutChanges } from "./layout/layout-changes.js";
+import { LayoutDriver } from "./layout/layout-driver.js";
+import { layoutRoutes } from "./layout/layout-routes.js";
+import { CommitRecords } from "./membership/commit-records.js";
+import { Heartbeats } from "./membership/heartbeats.js";
+import { Joins } from "./membership/joins.js";
+import { declareReadings, type SuperNodeInstruments } from "./metrics.js";
+import { DataNodes } from "./state/data-nodes.js";
+import { StateQueries } from "./state/state-queries.js";
+import { Watchers } from "./watchers.js";
+
+/** Changes to the cluster are rare and take a fsync each: whoever found more ahead would wait for a second. */
+const waitingChangesMax = 1000;
+
+const nothingKnown: ProcessFacts = { runtimeVersion: "", filesOpen: 0, filesMax: 0 };
+
+export interface LeaderOptions {
+  readonly term: Term;
+  readonly config: SuperNodeConfig;
+  /** Under which others reach this SuperNode; known once it listens. */
+  readonly address: () => string;
+  readonly tlsMode: TlsSetting;
+  /** Undefined: the cluster has no TLS. */
+  readonly openAuthority: ((clusterId: string) => Promise<Authority>) | undefined;
+  /** This SuperNode has removed itself from its group. */
+  readonly onRemoved: () => Promise<void>;
+  readonly version: string;
+  readonly gauges: Pick<Metrics, "gauge">;
+  readonly instruments: SuperNodeInstruments;
+  readonly processFacts?: () => ProcessFacts;
+  readonly network: Network;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Log;
+}
+
+export interface Leader {
+  readonly term: Term;
+  readonly routes: readonly Route[];
+  readonly keys: AccessKeys;
+  readonly roster: Roster;
+  /** Begins its own work, once the SuperNode listens. */
+  start(how: { readonly isReseeded: boolean }): void;
+  /** Ends its own work and all streams. Idempotent. */
+  stop(): void;
+  /** Stops, and waits for what is being stored. Idempotent. */
+  close(): Promise<void>;
+}
+
+/** @throws QuorumError `invalid_argument` if the store's cluster has another N; `corrupt`; `unknown_outcome` if the term ends */
+export async function openLeader(options: LeaderOptions): Promise<Leader> {
+  const { term, config, address, tlsMode, version, gauges, instruments, network, clock, random, log } = options;
+  const { disk } = term;
+  const { initialNodes, partitions } = config;
+  const store = await ControlStore.open({ disk, random, replicas: config.replicas });
+  const state = new ClusterState({ store, wallMs: clock.wallMs(), tlsMode });
+  const { clusterId } = state;
+  await recoverDeletions(state);
+  const authority = await options.openAuthority?.(clusterId);
+  const stopping = new AbortController();
+  // Every watch listens to it; Node would take more than ten for a leak, and say so on stderr.
+  setMaxListeners(0, stopping.signal);
+  // One at a time, so that each finds what the one before has stored.
+  const changes = new Semaphore({
+    unitsMax: 1,
+    waitingMax: waitingChangesMax,
+    refusal: { message: `${waitingChangesMax} changes are already waiting to be stored; try again later` },
+  });
+  const events = new EventLog({ disk, clock, log });
+  const notice: Notice = (kind, message, details) => events.notice(kind, message, details);
+  const history = new ActivityHistory({ nodes: () => state.nodes, disk, clock, log });
+  const heartbeats = new Heartbeats({ state, history, events, clock, log, times: config });
+  const commitRecords = new CommitRecords({ state, changes, clock, log });
+  const layoutChanges = new LayoutChanges({ state, changes, initialNodes, notice, instruments, clock, log });
+  const { deadAfterMs } = config;
+  const driver = new LayoutDriver({ state, layoutChanges, changes, deadAfterMs, notice, clock, log });
+  const joins = new Joins({ state, heartbeats, changes, initialNodes, partitions, notice, instruments, clock, log });
+  const requests = new RequestLog({ state, disk, log });
+  const buckets = new Buckets({ state, changes, requests, initialNodes, notice, clock, log });
+  const dataNodes = new DataNodes({ network, state, clock, version });
+  const queries = new StateQueries({ state, dataNodes, initialNodes, instruments, clock });
+  const keys = new AccessKeys({ disk, changes, notice, clock, random, log });
+  const deletion = new Deletion({
+    state,
+    changes,
+    requests,
+    queries,
+    timeoutMs: config.deletionTimeoutMs,
+    notice,
+    clock,
+    log,
+  });
+  const { loadsEveryMs } = config;
+  const watchers = new Watchers();
+  declareReadings(gauges, { state, heartbeats, events, watchers, driver });
+  const roster = new Roster({ ...options, state, changes, events, stopping: stopping.signal });
+  const knownKeys = new KnownKeys({ keys, clusterId, clock });
+  const routes = [
+    ...clusterRoutes({
+      state,
+      joins,
+      heartbeats,
+      queries,
+      initialNodes,
+      loadsEveryMs,
+      clock,
+      stopping: stopping.signal,
+    }),
+    ...layoutRoutes({ state, layoutChanges, driver, clock, stopping: stopping.signal }),
+    ...adminRoutes({
+      state,
+      buckets,
+      deletion,
+      driver,
+      initialNodes,
+      version,
+      startedAtMs: clock.wallMs(),
+      process: () => ({ wallMs: clock.wallMs(), ...(options.processFacts?.() ?? nothingKnown) }),
+    }),
+    ...accessRoutes({ keys, clusterId, clock, stopping: stopping.signal }),
+    ...auditRoutes({ heads: new AuditHeads({ disk, clock, log }), clusterId }),
+    ...trustRoutes({ authority, tlsMode, clusterId, keys: knownKeys, clock, random }),
+    ...activityRoutes({ history, clusterId, watchers, stopping: stopping.signal }),
+    ...workloadRoutes({ disk, log }),
+    ...rosterRoutes({ roster, state, address, network, hasTls: authority !== undefined }),
+    ...eventRoutes({ events, clusterId, watchers, stopping: stopping.signal }),
+  ];
+  const stop = (): void => {
+    stopping.abort();
+    driver.close();
+    commitRecords.close();
+    heartbeats.close();
+    deletion.close();
+    history.close();
+  };
+  return {
+    term,
+    keys,
+    roster,
+    routes: guardSuperNode(
+      routes.map((route) => afterEvents(route, term, events)),
+      { state, keys: knownKeys, clock },
+    ),
+    start: ({ isReseeded }) => {
+      const isTakeover = (term.group?.members.length ?? 1) > 1;
+      const fields = { address: address(), term: term.number };
+      if (isTakeover) {
+        heartbeats.inherit();
+        notice("supernode.elected", `the SuperNode at ${address()} is now the leader`, { fields });
+      } else {
+        tellStart({ events, isReseeded, address: address(), nowMs: clock.wallMs() });
+      }
+      roster.start();
+      driver.start();
+      const { text: condition } = conditionOf(state, initialNodes);
+      log.info(isTakeover ? "supernode.elected" : "supernode.started", { ...fields, cluster: clusterId, condition });
+    },
+    stop,
+    close: async () => {
+      stop();
+      await changes.settled();
+      await events.close();
+      dataNodes.close();
+    },
+  };
+}
+
+/** In a group, holds an answer back until the events of its change are stored, so that they outlive this leader. */
+function afterEvents(route: Route, term: Term, events: EventLog): Route {
+  if (route.kind !== "unary") return route;
+  const handle = async (request: unknown, call: CallContext): Promise<unknown> => {
+    const response = await route.handle(request, call);
+    if (term.group) await events.settled();
+    return response;
+  };
+  return { ...route, handle };
+}
+
+function tellStart(start: {
+  readonly events: EventLog;
+  readonly isReseeded: boolean;
+  readonly address: string;
+  readonly nowMs: number;
+}): void {
+  const { events, isReseeded, address, nowMs } = start;
+  const { lastAliveAtMs } = events;
+  const fields = { address };
+  if (isReseeded) {
+    events.notice("supernode.reseeded", "the SuperNode's store was rebuilt from what the DataNodes know", { fields });
+  }
+  // The wall clock may have been set back.
+  const awayMs = Math.max(0, nowMs - lastAliveAtMs);
+  const away = lastAliveAtMs === 0 ? "for the first time" : `after being down for about ${Math.ceil(awayMs / 1000)} s`;
+  const known = lastAliveAtMs === 0 ? fields : { ...fields, away_ms: awayMs };
+  events.notice("supernode.started", `the SuperNode has started at ${address} ${away}`, { fields: known });
+}

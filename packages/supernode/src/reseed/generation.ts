@@ -1,0 +1,47 @@
+/**
+ * Rebuilding the store of a cluster that has had several SuperNodes founds a new group, and must not happen while the old one can
+ * still work. The operator names the new generation. That makes the flags good for one recovery, so they are harmless when left set.
+ */
+import { type Network, QuorumError } from "@quorumfs/core";
+import type { Group } from "@quorumfs/proto";
+import { addressesOf } from "../group/group.js";
+import { probe } from "../group/joining.js";
+import type { Memory } from "./memory.js";
+
+export interface GenerationFacts {
+  /** As the operator gave it; 0: none. */
+  readonly generation: number;
+  readonly memories: readonly Memory[];
+  /** In this SuperNode's store. */
+  readonly group: Group | undefined;
+  readonly network: Network;
+  readonly hasTls: boolean;
+}
+
+/** @returns whether a new group is to be founded @throws QuorumError `precondition_failed` */
+export async function checkGeneration(facts: GenerationFacts): Promise<boolean> {
+  const { generation, memories, group } = facts;
+  const published = memories.flatMap(({ cluster }) => cluster.superNodes ?? []);
+  const current = Math.max(group?.generation ?? 0, ...published.map((one) => one.generation));
+  if (current === 0) return false;
+  const addresses = [...new Set([...addressesOf(group), ...published.flatMap((one) => one.addresses)])];
+  const answers = await Promise.all(addresses.map((address) => probe(address, facts)));
+  const running = addresses.filter((_, index) => answers[index]?.clusterId === memories[0]?.cluster.clusterId);
+  if (running.length > 0) {
+    throw refused(
+      `this cluster still has SuperNodes running at ${running.join(", ")}; use --join to add this one to them, ` +
+        "or stop them first if their majority is lost for good",
+    );
+  }
+  if (generation !== current + 1) {
+    throw refused(
+      `the SuperNodes of this cluster are at generation ${current}; if a majority of them is lost for good, ` +
+        `start exactly one with --reseed-from and --generation ${current + 1}`,
+    );
+  }
+  return true;
+}
+
+function refused(message: string): QuorumError {
+  return new QuorumError({ code: "precondition_failed", message });
+}
