@@ -3,6 +3,7 @@ import { Connection, type ConnectionOptions } from "./connection.js";
 import { NodeTrends } from "./health/node-trends.js";
 import { Hub } from "./live/hub.js";
 import { Upstream } from "./live/upstream.js";
+import { WorkloadArchive } from "./workload/workload-archive.js";
 import { type WorkloadPlace, WorkloadRunner } from "./workload/workload-runner.js";
 
 export interface ViewerOptions extends ConnectionOptions {
@@ -30,7 +31,10 @@ export class Viewer {
     this.connection = new Connection(options);
     this.hub = new Hub({
       clock,
-      onWatched: () => this.#upstream.start(),
+      onWatched: () => {
+        this.#upstream.start();
+        void this.workload.refresh();
+      },
       onUnwatched: () => void this.#upstream.stop(),
     });
     this.#upstream = new Upstream({
@@ -46,6 +50,7 @@ export class Viewer {
       endpoints,
       login,
       place: workloadPlace,
+      archive: new WorkloadArchive(this.connection, log),
       clock,
       random,
       log,

@@ -4,9 +4,13 @@ import { workloadRequest } from "../workload/workload-request.js";
 import type { Routes } from "./route.js";
 
 export const workloadRoutes: Routes = {
-  "GET /api/workload": async ({ viewer }): Promise<WorkloadView> => viewer().workload.view,
+  "GET /api/workload": async ({ viewer }): Promise<WorkloadView> => {
+    await viewer().workload.refresh();
+    return viewer().workload.view;
+  },
   "POST /api/workload": async ({ request, response, clock, viewer }): Promise<WorkloadRun> => {
     const wanted = workloadRequest(await readJson(request, clock));
+    await viewer().workload.refresh();
     const run = viewer().workload.start(wanted);
     if (!run)
       throw new Refusal(409, "precondition_failed", "a workload is already running; stop it or wait until it ends");

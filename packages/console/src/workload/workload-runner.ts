@@ -6,6 +6,7 @@ import type { Connection } from "../connection.js";
 import { deleteLeftovers } from "./leftovers.js";
 import { progressView, readProgress, readResult, readRunId } from "./workload-output.js";
 import { workloadArguments } from "./workload-request.js";
+import type { WorkloadArchive } from "./workload-archive.js";
 
 const finishedMax = 10;
 /** A run that is stopped still checks what it has seen. */
@@ -26,6 +27,7 @@ export interface WorkloadRunnerOptions {
   /** What the generator logs in with. */
   readonly login: Login | false;
   readonly place: WorkloadPlace;
+  readonly archive: WorkloadArchive;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
@@ -57,6 +59,17 @@ export class WorkloadRunner {
 
   get view(): WorkloadView {
     return { current: this.#current?.run ?? null, finished: this.#finished };
+  }
+
+  /** Adds the runs from before a restart, and those of other SuperNodes' consoles. */
+  async refresh(): Promise<void> {
+    const stored = await this.#options.archive.load();
+    const isKnown = (run: WorkloadRun) => this.#finished.some(({ startedAtMs }) => startedAtMs === run.startedAtMs);
+    const others = stored.slice(0, finishedMax).filter((run) => !isKnown(run));
+    if (others.length === 0) return;
+    this.#count = Math.max(this.#count, ...stored.map(({ id }) => id));
+    this.#finished = [...this.#finished, ...others].sort((a, b) => b.startedAtMs - a.startedAtMs).slice(0, finishedMax);
+    this.#tell();
   }
 
   /** @returns undefined if one runs already */
@@ -130,6 +143,7 @@ export class WorkloadRunner {
     };
     this.#current = undefined;
     this.#options.place.isTaken = false;
+    void this.#options.archive.save(run);
     this.#finished = [run, ...this.#finished].slice(0, finishedMax);
     log.info("console.workload-ended", { run: run.id, state, error });
     this.#tell();

@@ -66,6 +66,17 @@ describe("workload", () => {
     expect(run?.error).toContain("nowhere");
   });
 
+  test("another console shows the results after a restart of the SuperNode", async () => {
+    const { finished } = await view();
+    const { workloadReports } = await cluster.client();
+    await until("all are stored", async () => (await workloadReports.list()).length === finished.length);
+    await cluster.restart("supernode");
+    await cluster.ready();
+    await using page = await consoleFor(cluster);
+    expect(finished).not.toEqual([]);
+    expect((await ask(page.url, "/api/workload")).json).toEqual({ current: null, finished });
+  });
+
   test("ends with the console", async () => {
     const page = await consoleFor(cluster);
     await askJson(page.url, "/api/workload", "POST", { mode: "balanced", durationSeconds: 600 });

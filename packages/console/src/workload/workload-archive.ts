@@ -1,0 +1,51 @@
+import { type Log, QuorumError } from "@quorumfs/core";
+import type { WorkloadRun } from "../api.js";
+import type { Connection } from "../connection.js";
+
+/** Outlasts a change of leader. */
+const timeoutMs = 3_000;
+const format = "console-run-1";
+
+/** Keeps finished runs in the cluster's control state, where the console of every SuperNode finds them. Never throws. */
+export class WorkloadArchive {
+  readonly #connection: Connection;
+  readonly #log: Log;
+
+  constructor(connection: Connection, log: Log) {
+    this.#connection = connection;
+    this.#log = log;
+  }
+
+  async save(run: WorkloadRun): Promise<void> {
+    const endUse = this.#connection.use();
+    try {
+      const client = await this.#connection.client();
+      await client.workloadReports.save(JSON.stringify({ format, run }), { timeoutMs });
+    } catch (thrown) {
+      this.#log.warn("console.workload-not-saved", { run: run.id, reason: QuorumError.from(thrown).message });
+    } finally {
+      endUse();
+    }
+  }
+
+  /** Empty if the cluster does not answer, or if the login may not observe it. */
+  async load(): Promise<readonly WorkloadRun[]> {
+    try {
+      const client = await this.#connection.client();
+      return (await client.workloadReports.list({ timeoutMs })).flatMap((report) => decodeRun(report) ?? []);
+    } catch (thrown) {
+      this.#log.debug("console.workloads-not-loaded", { reason: QuorumError.from(thrown).message });
+      return [];
+    }
+  }
+}
+
+/** Undefined for the reports of other programs. */
+function decodeRun(report: string): WorkloadRun | undefined {
+  try {
+    const stored = JSON.parse(report) as { format?: unknown; run?: WorkloadRun };
+    return stored.format === format && Number.isSafeInteger(stored.run?.id) ? stored.run : undefined;
+  } catch {
+    return undefined;
+  }
+}
