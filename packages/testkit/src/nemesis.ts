@@ -18,7 +18,8 @@ await runBinary({
     "that was deleted comes back, all histories are linearizable, all replicas are equal and in sync in the end.\n\n" +
     "Faults: kill (kill -9 of DataNodes and clients), pause (SIGSTOP), partition, one-way (one direction of a link), slow (delay,\n" +
     "bandwidth), disk-full (a small volume, where mounting is allowed), bit-flip (in files at rest), lose-disk (emptied, or rolled\n" +
-    "back to an older copy), join and drain (DataNodes come and go), supernode (kill -9 and SIGSTOP of it).\n\n" +
+    "back to an older copy), join and drain (DataNodes come and go), supernode (kill -9 and SIGSTOP of it; of several,\n" +
+    "the leader is hit, and also cut off).\n\n" +
     "Exit code 1 if a promise was broken; logs and data are left then, and the seed that is printed chooses the same faults\n" +
     "again (when exactly they hit is the machine's). Ctrl-C ends early, with a report of what there is.",
   version,
@@ -31,6 +32,7 @@ await runBinary({
       "only the network, on three DataNodes, again with seed 7",
     ],
     ["$0 --faults bit-flip,lose-disk,disk-full --ops-rate 30", "disks, with little load"],
+    ["$0 --supernodes 3 --faults supernode,join,drain --leader-kills 200", "time the takeovers of 200 leaders"],
     ["$0 --minutes 30 --markdown docs/RELIABILITY.md", "the table of docs/RELIABILITY.md"],
   ],
   configOf: (values) => nemesisConfig(values, Math.floor(systemRandom().fraction() * 2 ** 32)),
@@ -78,6 +80,8 @@ function commandOf({
   seed,
   nodes,
   replicas,
+  superNodes,
+  leaderKills,
   zones,
   clients,
   operationsPerSecond,
@@ -86,5 +90,6 @@ function commandOf({
     ...["npm run nemesis --", `--minutes ${minutes}`, `--faults ${faults.join(",")}`, `--seed ${seed}`],
     ...[`--nodes ${nodes}`, `--replicas ${replicas}`, `--zones ${zones.join(",")}`, `--clients ${clients}`],
     `--ops-rate ${operationsPerSecond}`,
+    ...(superNodes > 1 ? [`--supernodes ${superNodes} --leader-kills ${leaderKills}`] : []),
   ].join(" ");
 }

@@ -5,7 +5,9 @@
 import { availableParallelism } from "node:os";
 import yargs from "yargs";
 import { hideBin } from "yargs/helpers";
+import { playControl } from "./control-command.js";
 import { parseQuorum, playRegister } from "./register-command.js";
+import { scenarioNames } from "./system/control/run-control.js";
 import { playSystem, traceSystem } from "./system-command.js";
 
 const seedOption = { type: "number", default: 1, describe: "the first seed; the next ones follow on" } as const;
@@ -67,6 +69,21 @@ await yargs(hideBin(process.argv))
         .check(({ quorum }) => quorum.map(parseQuorum).length > 0),
     ({ quorum, ...options }) => {
       for (const one of quorum.map(parseQuorum)) if (!playRegister(one, options)) process.exitCode = 1;
+    },
+  )
+  .command(
+    "control",
+    "Play clusters with 1, 3 and 5 SuperNodes that fail, lose disks and are replaced.",
+    (command) =>
+      command
+        .option("seed", seedOption)
+        .option("seeds", { type: "number", default: 30, describe: "how many, for each scenario" })
+        .option("scenario", { choices: scenarioNames, describe: "only this one" })
+        .option("trace", { type: "boolean", default: false, describe: "print all that happens" })
+        .example("$0 control --scenario chaos --seeds 1000", "look for trouble")
+        .check(areCounts("seed", "seeds")),
+    async (options) => {
+      if (!(await playControl(options))) process.exitCode = 1;
     },
   )
   .strict()

@@ -72,19 +72,25 @@ export class Driver {
     return [...this.#active].some(({ fault }) => fault.mayEnd.includes(party));
   }
 
+  get #isTimeUp(): boolean {
+    const { clock, tools } = this.#options;
+    if (tools.leaderKills === 0) return clock.nowMs() >= this.#untilMs;
+    return (tools.control?.report.takeoversMs.length ?? 0) >= tools.leaderKills;
+  }
+
   get #isOver(): boolean {
-    const { clock, kinds, signal } = this.#options;
-    return signal.aborted || (clock.nowMs() >= this.#untilMs && kinds.every(({ name }) => this.#done.has(name)));
+    const { kinds, signal } = this.#options;
+    return signal.aborted || (this.#isTimeUp && kinds.every(({ name }) => this.#done.has(name)));
   }
 
   async #runLane(bag: Bag): Promise<void> {
-    const { tools, clock } = this.#options;
+    const { tools } = this.#options;
     const lane = {};
     while (!this.#isOver) {
-      const timeIsUp = clock.nowMs() >= this.#untilMs;
       const kind = bag.draw();
-      const isWanted = !timeIsUp || !this.#done.has(kind.name);
-      if (isWanted && tools.dice.chance(soloShare)) await this.#getStage(lane);
+      const isWanted = !this.#isTimeUp || !this.#done.has(kind.name);
+      // Kills of leaders are meant to hit joins and drains, so they never wait for those.
+      if (isWanted && tools.leaderKills === 0 && tools.dice.chance(soloShare)) await this.#getStage(lane);
       const planned = isWanted && (this.#solo === undefined || this.#solo === lane) ? this.#plan(kind) : undefined;
       if (!planned) {
         if (!this.#done.has(kind.name)) bag.giveBack(kind);

@@ -21,6 +21,9 @@ export interface NemesisConfig {
   readonly seed: number;
   /** DataNodes at first. */
   readonly nodes: number;
+  readonly superNodes: number;
+  /** Instead of `minutes`; 0: not given. */
+  readonly leaderKills: number;
   /** N. */
   readonly replicas: number;
   readonly zones: readonly string[];
@@ -44,6 +47,13 @@ export const settings = {
   },
   seed: { type: "number", describe: "Chooses faults and operations", defaultDescription: "random; printed" },
   nodes: { type: "number", default: 5, describe: "DataNodes at first; join and drain change that" },
+  supernodes: { type: "number", default: 1, describe: "1, 3 or 5; with several, the fault supernode hits the leader" },
+  "leader-kills": {
+    type: "number",
+    default: 0,
+    defaultDescription: "none",
+    describe: "Only kill leaders, instead of also pausing them and cutting them off, and end after so many",
+  },
   replicas: { type: "number", default: 3, describe: "N, DataNodes that hold a file" },
   zones: { type: "string", default: "a,b,c", describe: "Zones that the DataNodes are put into in turn" },
   clients: { type: "number", default: 3, describe: "Client processes" },
@@ -64,6 +74,8 @@ export interface SettingValues {
   readonly seed?: number | undefined;
   readonly nodes: number;
   readonly replicas: number;
+  readonly supernodes: number;
+  readonly "leader-kills": number;
   readonly zones: string;
   readonly clients: number;
   readonly "ops-rate": number;
@@ -83,9 +95,17 @@ export function nemesisConfig(values: SettingValues, randomSeed: number): Nemesi
   if (!(values["ops-rate"] > 0 && values["ops-rate"] <= 5_000)) {
     throw invalidArgument("--ops-rate must be above 0 and at most 5000: the load is to meet faults, not to be one");
   }
+  const faults = faultsOf(values.faults);
+  const leaderKills = whole("--leader-kills", values["leader-kills"], { min: 0, max: 10_000 });
+  if (![1, 3, 5].includes(values.supernodes)) throw invalidArgument("--supernodes must be 1, 3 or 5");
+  if (leaderKills > 0 && (values.supernodes === 1 || !faults.includes("supernode"))) {
+    throw invalidArgument("--leader-kills needs --supernodes 3 or 5, and the fault supernode");
+  }
   return {
     minutes,
-    faults: faultsOf(values.faults),
+    faults,
+    superNodes: values.supernodes,
+    leaderKills,
     seed: values.seed === undefined ? randomSeed : whole("--seed", values.seed, { min: 0, max: 2 ** 32 - 1 }),
     // One may be away at any time, and what it holds must find another place.
     nodes: whole("--nodes", nodes, { min: replicas, max: 12 }),

@@ -11,6 +11,7 @@ import { TestBed } from "./bed/test-bed.js";
 import { Driver } from "./driver.js";
 import { Dice } from "./faults/dice.js";
 import { kindsOf } from "./faults/kinds.js";
+import { ControlLoad } from "./load/control-load.js";
 import { Crew } from "./load/crew.js";
 import type { FileSet } from "./load/messages.js";
 import { Samples } from "./load/samples.js";
@@ -125,6 +126,7 @@ class Run {
   #admin: QuorumFs | undefined;
   #health: ClusterHealth | undefined;
   #crew: Crew | undefined;
+  #control: ControlLoad | undefined;
   #driver: Driver | undefined;
   #startedAt = 0;
   #healedAt = Infinity;
@@ -144,11 +146,14 @@ class Run {
   async start(): Promise<void> {
     const { config, machine, dataDir, volumes, say } = this.#options;
     const { watchdog } = machine;
-    say(`seed ${config.seed}: starting a SuperNode and ${config.nodes} DataNodes in ${dataDir}`);
+    const { superNodes } = config;
+    const controllers = superNodes === 1 ? "a SuperNode" : `${superNodes} SuperNodes`;
+    say(`seed ${config.seed}: starting ${controllers} and ${config.nodes} DataNodes in ${dataDir}`);
     const bed = await TestBed.start({
       ...{ nodes: config.nodes, replicas: config.replicas, zones: config.zones, dataDir, volumes, watchdog },
       clock: this.#clock,
       random: this.#random,
+      superNodes,
       uploadLease: config.minutes < briefMinutes ? "12s" : "40s",
       clientPids: () => this.#crew?.pids ?? [],
       onExit: (party, how) => this.#onExit(party, how),
@@ -174,6 +179,7 @@ class Run {
     this.#crew = crew;
     this.#startedAt = this.#clock.nowMs();
     crew.start();
+    if (superNodes > 1) this.#control = new ControlLoad({ admin, endpoints: bed.endpoints, clock: this.#clock });
     await health.until("clients are served", async () => this.#samples.all.length > config.operationsPerSecond / 2);
   }
 
@@ -191,6 +197,8 @@ class Run {
       tools: {
         ...{ bed, crew, admin, health, dice, pace, clients: config.clients, clock: this.#clock, disks: machine.disks },
         ...{ nodesAtFirst: config.nodes, replicas: config.replicas },
+        control: this.#control,
+        leaderKills: config.leaderKills,
       },
       served: () => this.#served(),
       onInjected: ({ what }) => say(`${this.#elapsed()}  ${what}`),
@@ -208,7 +216,10 @@ class Run {
     say(`${this.#elapsed()}  faults are over; the load ends`);
     await (stopped.aborted ? crew.killAll() : crew.stop());
     this.#endedAt = this.#clock.nowMs();
+    await this.#control?.stop();
     if (stopped.aborted) return;
+    await this.#must("not-recovered", async () => this.#control?.ledger.verify(admin));
+    for (const what of new Set(this.#control?.ledger.violations)) this.#violate("lost", what, undefined);
     const addresses = () => bed.dataNodes.map((party) => bed.node(party).address);
     await this.#must("not-recovered", () => health.until("all DataNodes are up", () => health.allUp(addresses())));
     await this.#must("not-recovered", () => health.until("all files are on all replicas", () => health.inSync()));
@@ -256,6 +267,7 @@ class Run {
       notes: this.#notes,
       answered: this.#samples.all.filter(({ failure }) => !failure).length,
       failures: Object.fromEntries(this.#samples.failures),
+      control: this.#control?.report,
       evidence: undefined,
     };
     return { report, plots: this.#samples.plots(this.#startedAt, this.#endedAt) };
@@ -264,6 +276,7 @@ class Run {
   async close(keepData: boolean): Promise<void> {
     this.#stop.abort();
     await this.#crew?.killAll();
+    await this.#control?.stop();
     await this.#admin?.close();
     await this.#bed?.close({ keepData });
   }

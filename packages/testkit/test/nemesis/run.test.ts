@@ -69,6 +69,22 @@ describe("nemesis", () => {
     expect([...injected, ...skipped]).toEqual(expect.arrayContaining(kinds.split(",")));
   }, 240_000);
 
+  test("three SuperNodes: leaders are killed, paused and cut off, and no change is lost", async () => {
+    const cluster = ["--supernodes", "3", "--nodes", "3", "--clients", "1", "--ops-rate", "20"];
+    const ended = await run([
+      ...cluster,
+      "--minutes",
+      "0.15",
+      "--faults",
+      "supernode",
+      "--seed",
+      String(seed),
+      "--json",
+    ]);
+    expect([ended.code, ended.stderr]).toEqual([0, expect.stringContaining("kill -9 of the leader")]);
+    expect(reportIn(ended)).toMatchObject({ complete: true, violations: [] });
+  }, 240_000);
+
   test("Ctrl-C: ends in order, with a report of what there is, and leaves nothing", async () => {
     const before = workspaces();
     const args = ["--minutes", "5", "--faults", "pause", "--nodes", "3", "--ops-rate", "20", "--json"];

@@ -1,4 +1,4 @@
-/** The cluster under test: a SuperNode and DataNodes as processes of their own, each behind a proxy that is its network. */
+/** The cluster under test: SuperNodes and DataNodes as processes of their own, each behind a proxy that is its network. */
 import { join } from "node:path";
 import { connect, type QuorumFs } from "@quorumfs/client";
 import { type Clock, QuorumError, type Random } from "@quorumfs/core";
@@ -12,6 +12,8 @@ import {
   partyName,
   ProcessMember,
   removeDirectory,
+  type SuperNodeParty,
+  superNodeParty,
 } from "@quorumfs/local-cluster";
 import { type Connection, ConnectingProcesses } from "../adapters/connecting-process.js";
 import { LinkProxy } from "../adapters/link-proxy.js";
@@ -31,6 +33,7 @@ const restartDelayMs = 500;
 export interface TestBedOptions {
   /** DataNodes at first. */
   readonly nodes: number;
+  readonly superNodes: number;
   /** N. */
   readonly replicas: number;
   readonly zones: readonly string[];
@@ -64,8 +67,10 @@ export class TestBed {
   static async start(options: TestBedOptions): Promise<TestBed> {
     const bed = new TestBed(options);
     try {
-      await bed.#make("supernode");
-      await bed.start("supernode");
+      for (const party of bed.superNodes) {
+        await bed.#make(party);
+        await bed.start(party);
+      }
       for (let id = 1; id <= options.nodes; id += 1) await bed.#make(id);
       await Promise.all(bed.dataNodes.map((party) => bed.start(party)));
       return bed;
@@ -76,7 +81,11 @@ export class TestBed {
   }
 
   get endpoints(): readonly string[] {
-    return [this.node("supernode").address];
+    return this.superNodes.map((party) => this.node(party).address);
+  }
+
+  get superNodes(): readonly SuperNodeParty[] {
+    return Array.from({ length: this.#options.superNodes }, (_, index) => superNodeParty(index));
   }
 
   /** DataNodes, by the numbers that we gave them. */
@@ -187,12 +196,12 @@ export class TestBed {
     this.#options.watchdog.remove("mount", path);
   }
 
-  async #make(party: number | "supernode"): Promise<void> {
+  async #make(party: number | SuperNodeParty): Promise<void> {
     const { dataDir, zones, volumes, watchdog, clock, random, replicas, nodes, uploadLease } = this.#options;
     const port = await freePorts({ host, count: 2, random });
     const address = `${host}:${port + 1}`;
-    const component = party === "supernode" ? "supernode" : "datanode";
-    const directory = join(dataDir, party === "supernode" ? "supernode" : `datanode-${party}`);
+    const component = typeof party === "string" ? "supernode" : "datanode";
+    const directory = join(dataDir, typeof party === "string" ? party : `datanode-${party}`);
     const logDir = join(dataDir, "logs");
     const zone = typeof party === "number" ? zones[(party - 1) % zones.length] : undefined;
     const hasVolume = volumes && typeof party === "number";
@@ -203,14 +212,17 @@ export class TestBed {
     const own =
       typeof party === "number"
         ? [
-            ...["--supernode", this.node("supernode").address, "--advertise", address],
+            ...["--supernode", this.endpoints.join(","), "--advertise", address],
             ...["--node-id", String(party <= nodes ? party : 0), ...(zone === undefined ? [] : ["--zone", zone])],
             // Short, so that what is to go is gone before the end of the run.
             ...["--upload-lease", uploadLease, "--retire-after", "3s", "--scrub-period", "0"],
             // A port beside its own may be that of another member, which is down just now.
             ...["--metrics-port", "off"],
           ]
-        : ["--replicas", String(replicas), "--initial-nodes", String(nodes), "--console-port", "off"];
+        : [
+            ...["--replicas", String(replicas), "--initial-nodes", String(nodes), "--console-port", "off"],
+            ...["--advertise", address, ...(party === "supernode" ? [] : ["--join", this.node("supernode").address])],
+          ];
     const member = new ProcessMember({
       party,
       address: `${host}:${port}`,

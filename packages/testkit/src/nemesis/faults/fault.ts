@@ -4,6 +4,7 @@ import type { Party } from "@quorumfs/local-cluster";
 import type { Disks } from "../adapters/flip-bits.js";
 import type { ClusterHealth } from "../bed/health.js";
 import type { TestBed } from "../bed/test-bed.js";
+import type { ControlLoad } from "../load/control-load.js";
 import type { Crew } from "../load/crew.js";
 import type { FaultName } from "../options.js";
 import type { Dice } from "./dice.js";
@@ -30,6 +31,10 @@ export interface Fault {
 export interface FaultTools {
   readonly bed: TestBed;
   readonly crew: Crew;
+  /** Undefined: there is only one SuperNode. */
+  readonly control: ControlLoad | undefined;
+  /** The run goes on until so many leaders have been killed. */
+  readonly leaderKills: number;
   readonly clients: number;
   /** Administration, and questions about the cluster. */
   readonly admin: QuorumFs;

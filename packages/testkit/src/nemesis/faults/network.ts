@@ -16,9 +16,9 @@ export const partition: FaultKind = {
     // From the other DataNodes only, from everybody, or from one kind of partner.
     const from = dice.pick<readonly Party[]>([
       others,
-      [...others, "supernode", "client"],
-      [...others, "supernode", "client"],
-      ["supernode"],
+      [...others, ...bed.superNodes, "client"],
+      [...others, ...bed.superNodes, "client"],
+      bed.superNodes,
       ["client"],
     ]);
     if (!from) return undefined;
@@ -47,9 +47,9 @@ export const oneWay: FaultKind = {
     const others = bed.dataNodes.filter((party) => party !== node);
     const partners = dice.pick<readonly Party[]>([
       others,
-      [...others, "supernode", "client"],
+      [...others, ...bed.superNodes, "client"],
       ["client"],
-      ["supernode"],
+      bed.superNodes,
     ]);
     if (!partners) return undefined;
     const [from, to] = dice.chance(0.5) ? [[node], partners] : [partners, [node]];
@@ -72,7 +72,7 @@ export const slow: FaultKind = {
     // Slow is not away: it does not count as impaired, but who is impaired already would not show it.
     const node = dice.pick(moment.sound);
     if (node === undefined) return undefined;
-    const all: readonly Party[] = [...bed.dataNodes.filter((party) => party !== node), "supernode", "client"];
+    const all: readonly Party[] = [...bed.dataNodes.filter((party) => party !== node), ...bed.superNodes, "client"];
     const how = dice.chance(0.6)
       ? { delayMs: dice.between(20, 400) }
       : { bytesPerSecond: Math.round(dice.between(50_000, 1_000_000)) };

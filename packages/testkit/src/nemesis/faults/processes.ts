@@ -1,6 +1,7 @@
 /** Processes that die or stand still. */
 import { type Party, partyName } from "@quorumfs/local-cluster";
 import type { Fault, FaultKind, FaultTools, Moment } from "./fault.js";
+import { leaderFault } from "./leader.js";
 
 /** Of kills, how many hit a client instead of a DataNode. */
 const clientShare = 0.2;
@@ -43,7 +44,8 @@ export const superNode: FaultKind = {
   lane: "passing",
   weight: 4,
   plan: (tools) => {
-    const { dice, pace, bed } = tools;
+    const { dice, pace, bed, control } = tools;
+    if (control) return leaderFault(tools, control);
     const { member } = bed.node("supernode");
     if (!member.running || member.paused) return undefined;
     const holdMs = pace * dice.between(200, 5_000);

@@ -1,5 +1,6 @@
 /** Everything that a run has to say; the table, the page and the file of RELIABILITY.md are made of this. */
 import { type Violation, type ViolationKind } from "../audit/violations.js";
+import type { ControlReport } from "../load/control-load.js";
 import type { Experience, Failures, Samples, Window } from "../load/samples.js";
 import { faultNames, type FaultName, type NemesisConfig } from "../options.js";
 import type { FaultRecord, Note } from "../timeline.js";
@@ -45,6 +46,8 @@ export interface NemesisReport {
   readonly notes: readonly Note[];
   readonly answered: number;
   readonly failures: Readonly<Record<string, Failures>>;
+  /** Undefined: there was only one SuperNode. */
+  readonly control: ControlReport | undefined;
   readonly verification: Verification;
   readonly violations: readonly Violation[];
   /** What remains to be looked at after a violation. */

@@ -20,6 +20,7 @@ export function reportAsTable(report: NemesisReport): string {
     ),
     `linearizable: ${verification.linearizable ? "yes" : "NO"} (${count.format(verification.operations)} operations on ` +
       `${verification.files} files, ${count.format(verification.unknown)} of unknown outcome, checked in ${seconds(verification.tookMs)})`,
+    ...controlLines(report),
     ...skipped.map(({ name, why }) => `left out: ${name}: ${why}`),
     ...troubles(report),
     violations.length === 0 ? "violations: 0" : `violations: ${violations.length}`,
@@ -72,6 +73,18 @@ function faultCells(rows: readonly FaultRow[]): readonly (readonly string[])[] {
       syncMs === undefined ? "" : seconds(syncMs),
     ];
   });
+}
+
+function controlLines({ control }: NemesisReport): readonly string[] {
+  if (!control) return [];
+  const { takeoversMs, acknowledged, failed, layouts } = control;
+  const at = (fraction: number) => `${Math.round(takeoversMs[Math.ceil(fraction * takeoversMs.length) - 1] ?? 0)} ms`;
+  const slow = takeoversMs.filter((ms) => ms > 2_000).length;
+  return [
+    `takeovers: ${takeoversMs.length}; median ${at(0.5)}, 99th percentile ${at(0.99)}, longest ${at(1)}; ${slow} above 2 s`,
+    `control: ${count.format(acknowledged)} bucket changes acknowledged, ${count.format(layouts)} layouts published`,
+    ...Object.entries(failed).map(([failure, times]) => `  ${count.format(times)} failed to ${failure}`),
+  ];
 }
 
 function troubles({ records }: NemesisReport): readonly string[] {

@@ -21,12 +21,20 @@ export interface ClusterOptions {
   readonly dataNode: Partial<DataNodeConfig>;
 }
 
+export function superNodeAddress({ machine }: { readonly machine: Machine }): string {
+  return `${machine.name}:${superNodePort}`;
+}
+
 /** A whole cluster on virtual time: the production SuperNode and DataNodes, each on a machine of its own, and clients. */
 export class SimulatedCluster {
   readonly world: World;
   readonly network: SimulatedNetwork;
   readonly logs = new LogBook();
+  /** The first of {@link superNodes}. */
   readonly superNode: SimulatedServer<SuperNode>;
+  readonly superNodes: SimulatedServer<SuperNode>[] = [];
+  /** What a SuperNode is told at its next start, besides what all are told. */
+  readonly flags = new Map<Machine, Partial<SuperNodeConfig>>();
   readonly dataNodes: SimulatedServer<DataNode>[] = [];
   readonly #options: ClusterOptions;
   readonly #random: Prng;
@@ -37,12 +45,16 @@ export class SimulatedCluster {
     this.world = options.world;
     this.#random = options.world.random.fork();
     this.network = new SimulatedNetwork(options.world);
-    this.superNode = this.#addSuperNode();
+    this.superNode = this.addSuperNode();
     for (let index = 0; index < options.nodes; index += 1) this.addDataNode();
   }
 
   get machines(): readonly Machine[] {
-    return [this.superNode.machine, ...this.dataNodes.map(({ machine }) => machine)];
+    return [...this.superNodes, ...this.dataNodes].map(({ machine }) => machine);
+  }
+
+  get endpoints(): readonly string[] {
+    return this.superNodes.map(superNodeAddress);
   }
 
   /** Starts all servers; resolves when all serve. */
@@ -55,6 +67,7 @@ export class SimulatedCluster {
   addDataNode(): SimulatedServer<DataNode> {
     const { world, network, logs } = this;
     const machine = this.#machine(`node${this.dataNodes.length + 1}`);
+    const supernode = this.endpoints.join(",");
     const server = new SimulatedServer<DataNode>({
       surroundings: { world, network, logs },
       machine,
@@ -64,7 +77,7 @@ export class SimulatedCluster {
           config: dataNodeConfig({
             host: machine.name,
             port: dataNodePort,
-            supernode: `${this.superNode.machine.name}:${superNodePort}`,
+            supernode,
             capacityBytes: 2 ** 30,
             ...this.#options.dataNode,
           }),
@@ -94,7 +107,7 @@ export class SimulatedCluster {
     const process = new SimulatedProcess({ name: machine.name, machine, world: this.world });
     onProcess(process);
     const client = await connect({
-      endpoints: [`${this.superNode.machine.name}:${superNodePort}`],
+      endpoints: this.endpoints,
       network: this.network.of(process),
       clock: process.clock,
       random: process.random,
@@ -104,15 +117,21 @@ export class SimulatedCluster {
     return { client, process };
   }
 
-  #addSuperNode(): SimulatedServer<SuperNode> {
+  /** One more machine with an empty disk; not started yet. */
+  addSuperNode(): SimulatedServer<SuperNode> {
     const { world, network, logs } = this;
-    const machine = this.#machine("super");
-    return new SimulatedServer<SuperNode>({
+    const machine = this.#machine(this.superNodes.length === 0 ? "super" : `super${this.superNodes.length + 1}`);
+    const server = new SimulatedServer<SuperNode>({
       surroundings: { world, network, logs },
       machine,
-      program: ({ process, volume, onFatal }) =>
+      program: ({ process, volume, onFatal, onLeft }) =>
         startSuperNode({
-          config: superNodeConfig({ host: machine.name, port: superNodePort, ...this.#options.superNode }),
+          config: superNodeConfig({
+            host: machine.name,
+            port: superNodePort,
+            ...this.#options.superNode,
+            ...this.flags.get(machine),
+          }),
           network: network.of(process),
           disk: new SimulatedDisk({ volume, process }),
           clock: process.clock,
@@ -120,8 +139,11 @@ export class SimulatedCluster {
           log: logs.of(process),
           version: "simulated",
           onFatal,
+          onLeft,
         }),
     });
+    this.superNodes.push(server);
+    return server;
   }
 
   #machine(name: string): Machine {

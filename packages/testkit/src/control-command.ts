@@ -1,0 +1,32 @@
+import { Coverage } from "./simulation/coverage.js";
+import { runControl, type ScenarioName, scenarioNames } from "./system/control/run-control.js";
+
+export interface ControlOptions {
+  readonly seed: number;
+  readonly seeds: number;
+  /** Undefined: all. */
+  readonly scenario: ScenarioName | undefined;
+  readonly trace: boolean;
+}
+
+/** Plays scenarios with several SuperNodes, and prints what they covered. False if one went wrong. */
+export async function playControl({ seed: first, seeds, scenario, trace }: ControlOptions): Promise<boolean> {
+  const coverage = new Coverage();
+  let longestTakeoverMs = 0;
+  for (let seed = first; seed < first + seeds; seed += 1) {
+    for (const name of scenario ? [scenario] : scenarioNames) {
+      const result = await runControl(name, { seed, traced: trace });
+      for (const line of result.trace) console.log(line);
+      coverage.add(result.coverage);
+      coverage.count(result.violation === undefined ? "runs that passed" : "runs that failed");
+      longestTakeoverMs = Math.max(longestTakeoverMs, result.longestTakeoverMs);
+      if (result.violation === undefined) continue;
+      console.log(
+        `${result.violation}\nagain: npm run sim -- control --scenario ${name} --seed ${seed} --seeds 1 --trace\n`,
+      );
+    }
+  }
+  coverage.count("ms for the longest takeover", Math.ceil(longestTakeoverMs));
+  for (const [what, count] of coverage.entries()) console.log(`${String(count).padStart(12)}  ${what}`);
+  return coverage.get("runs that failed") === 0;
+}

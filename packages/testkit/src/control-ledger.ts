@@ -1,0 +1,79 @@
+import type { QuorumFs } from "@quorumfs/client";
+import { QuorumError } from "@quorumfs/core";
+import type { Cluster } from "@quorumfs/proto";
+
+/** What the SuperNodes have acknowledged and published, and whether they have kept to it. For simulated and real clusters. */
+export class ControlLedger {
+  readonly violations: string[] = [];
+  /** Whether each bucket must exist. One whose last change has an unknown outcome is left out. */
+  readonly #buckets = new Map<string, boolean>();
+  readonly #meanings = new Map<string, string>();
+  readonly #layouts = new Set<number>();
+  #named = 0;
+  #acknowledged = 0;
+
+  get acknowledged(): number {
+    return this.#acknowledged;
+  }
+
+  get layouts(): number {
+    return this.#layouts.size;
+  }
+
+  /** Those that must exist, oldest first. */
+  get buckets(): readonly string[] {
+    return [...this.#buckets].flatMap(([name, exists]) => (exists ? name : []));
+  }
+
+  /** Creates a bucket under a new name. @throws what `create` throws */
+  async create(create: (name: string) => Promise<unknown>): Promise<string> {
+    const name = `change-${(this.#named += 1)}`;
+    await create(name).catch((thrown: unknown) => {
+      const { code, message } = QuorumError.from(thrown);
+      if (code === "precondition_failed") this.violations.push(`a request ran twice: ${message}`);
+      throw thrown;
+    });
+    this.#buckets.set(name, true);
+    this.#acknowledged += 1;
+    return name;
+  }
+
+  /** Deletes the oldest bucket. @throws QuorumError */
+  async deleteOldest(client: QuorumFs): Promise<void> {
+    const [name] = this.buckets;
+    if (name === undefined) return;
+    this.#buckets.delete(name);
+    await client.buckets.delete(name).catch((thrown: unknown) => {
+      if (QuorumError.from(thrown).code === "not_found") this.violations.push(`bucket ${name} was lost`);
+      throw thrown;
+    });
+    this.#buckets.set(name, false);
+    this.#acknowledged += 1;
+  }
+
+  /** Checks a view that a SuperNode has published against all earlier ones. */
+  see({ clusterId, revision, layout, buckets, nodes }: Cluster): void {
+    if (layout) {
+      this.#layouts.add(layout.number);
+      this.means(`layout ${layout.number}`, layout.partitions);
+    }
+    for (const { id, name } of buckets) this.means(`bucket id ${id}`, name);
+    const members = nodes.map(({ id, state, role }) => [id, state, role]);
+    this.means(`revision ${revision} of ${clusterId}`, [layout?.number, buckets.map(({ id }) => id), members]);
+  }
+
+  /** A number must stand for the same content forever. */
+  means(number: string, content: unknown): void {
+    const text = JSON.stringify(content);
+    if ((this.#meanings.get(number) ?? text) !== text) this.violations.push(`${number} was given out twice`);
+    this.#meanings.set(number, text);
+  }
+
+  /** Checks that every acknowledged change is still in force. */
+  async verify(client: QuorumFs): Promise<void> {
+    const present = new Set((await client.buckets.list()).map(({ name }) => name));
+    for (const [name, exists] of this.#buckets) {
+      if (exists !== present.has(name)) this.violations.push(`bucket ${name} ${exists ? "was lost" : "came back"}`);
+    }
+  }
+}

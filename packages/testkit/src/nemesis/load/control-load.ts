@@ -1,0 +1,105 @@
+import type { QuorumFs } from "@quorumfs/client";
+import { type Clock, pause, QuorumError, silentLog } from "@quorumfs/core";
+import { ClusterServiceService } from "@quorumfs/proto";
+import { grpcNetwork } from "@quorumfs/rpc";
+import { ControlLedger } from "../../control-ledger.js";
+
+const changeEveryMs = 250;
+const reconnectMs = 100;
+/** So many buckets stay, so that each lives through several leaders. */
+const bucketsKept = 50;
+
+export interface ControlReport {
+  /** For each fault of a leader: the time from the fault until a bucket had been created. In ascending order. */
+  readonly takeoversMs: readonly number[];
+  /** Creations and deletions of buckets. */
+  readonly acknowledged: number;
+  /** By operation and error code. A deletion is refused while any DataNode is not up. */
+  readonly failed: Readonly<Record<string, number>>;
+  /** Different layout numbers that were published. */
+  readonly layouts: number;
+}
+
+export interface ControlLoadOptions {
+  readonly admin: QuorumFs;
+  readonly endpoints: readonly string[];
+  readonly clock: Clock;
+}
+
+/** The load on several SuperNodes: it creates and deletes buckets, and watches what each of them publishes. */
+export class ControlLoad {
+  readonly ledger = new ControlLedger();
+  /** Whether a leader is being harmed. One at a time leaves a majority. */
+  isLeaderFaulty = false;
+  readonly #options: ControlLoadOptions;
+  readonly #stop = new AbortController();
+  readonly #takeoversMs: number[] = [];
+  readonly #failed: Record<string, number> = {};
+  readonly #loops: readonly Promise<void>[];
+
+  constructor(options: ControlLoadOptions) {
+    const { admin, endpoints } = options;
+    const { ledger } = this;
+    this.#options = options;
+    this.#loops = [
+      this.#repeat("create", async () => ledger.buckets.length < 2 * bucketsKept && this.#create()),
+      this.#repeat("delete", async () => ledger.buckets.length > bucketsKept && ledger.deleteOldest(admin)),
+      ...endpoints.map((address) => this.#watch(address)),
+    ];
+  }
+
+  get report(): ControlReport {
+    const { acknowledged, layouts } = this.ledger;
+    return { takeoversMs: this.#takeoversMs.toSorted((a, b) => a - b), acknowledged, failed: this.#failed, layouts };
+  }
+
+  /** Injects a fault of the leader, and resolves when the next one has made a change. */
+  async timeTakeover(inject: () => unknown): Promise<void> {
+    const { clock } = this.#options;
+    const startedAtMs = clock.nowMs();
+    await inject();
+    await this.#create().finally(() => this.#takeoversMs.push(clock.nowMs() - startedAtMs));
+  }
+
+  /** Idempotent. */
+  async stop(): Promise<void> {
+    this.#stop.abort();
+    await Promise.all(this.#loops);
+  }
+
+  #create(): Promise<string> {
+    return this.ledger.create((name) => this.#options.admin.buckets.create(name));
+  }
+
+  async #repeat(name: string, operation: () => Promise<unknown>): Promise<void> {
+    const { signal } = this.#stop;
+    while (!signal.aborted) {
+      await operation().catch((thrown: unknown) => {
+        const failure = `${name}: ${QuorumError.from(thrown).code}`;
+        this.#failed[failure] = (this.#failed[failure] ?? 0) + 1;
+      });
+      await pause(this.#options.clock, changeEveryMs, signal);
+    }
+  }
+
+  /** Each SuperNode is watched by itself, so that a deposed leader is heard, too. */
+  async #watch(address: string): Promise<void> {
+    const { signal } = this.#stop;
+    const channel = grpcNetwork({ log: silentLog }).connect({ address, purpose: "control", identity: new Map() });
+    while (!signal.aborted) {
+      try {
+        for await (const { update } of channel.serverStream(
+          ClusterServiceService.watchLayout,
+          { revision: 0 },
+          { signal },
+        )) {
+          if (update?.$case === "cluster") this.ledger.see(update.value);
+        }
+      } catch {
+        // It is down, or does not lead.
+      }
+      await pause(this.#options.clock, reconnectMs, signal);
+    }
+    channel.close();
+  }
+}

@@ -1,0 +1,221 @@
+import type { QuorumFs } from "@quorumfs/client";
+import { assert, type Method, QuorumError } from "@quorumfs/core";
+import {
+  AdminServiceService,
+  ClusterServiceService,
+  CreateBucketRequest,
+  type WatchLayoutResponse,
+} from "@quorumfs/proto";
+import type { SuperNode, SuperNodeConfig } from "@quorumfs/supernode";
+import { ControlLedger } from "../../control-ledger.js";
+import { Coverage } from "../../simulation/coverage.js";
+import type { Prng } from "../../simulation/prng.js";
+import { SimulatedCluster, superNodeAddress } from "../cluster/simulated-cluster.js";
+import type { SimulatedServer } from "../cluster/simulated-server.js";
+import type { Machine } from "../world/machine.js";
+import type { SimulatedProcess } from "../world/simulated-process.js";
+import type { World } from "../world/world.js";
+
+export type Server = SimulatedServer<SuperNode>;
+
+interface OnMachine {
+  readonly machine: Machine;
+}
+
+const healingMs = 60_000;
+
+/** A simulated cluster with several SuperNodes: what scenarios do to it, and what must hold whatever they do. */
+export class ControlBed {
+  readonly world: World;
+  readonly random: Prng;
+  readonly cluster: SimulatedCluster;
+  readonly ledger = new ControlLedger();
+  readonly coverage = new Coverage();
+  longestTakeoverMs = 0;
+  /** Told of every message that arrives. */
+  onMessage: (path: string, message: unknown) => void = () => undefined;
+  #admin: { readonly client: QuorumFs; readonly process: SimulatedProcess } | undefined;
+
+  constructor(world: World) {
+    this.world = world;
+    this.random = world.random.fork();
+    this.cluster = new SimulatedCluster({
+      world,
+      nodes: 4,
+      superNode: { partitions: 8, initialNodes: 4 },
+      dataNode: {},
+    });
+    this.cluster.network.observe = (path, message) => {
+      const update = path === ClusterServiceService.watchLayout.path && (message as WatchLayoutResponse).update;
+      if (update && update.$case === "cluster") this.ledger.see(update.value);
+      this.onMessage(path, message);
+    };
+  }
+
+  /** Was given only the first SuperNode's address, as the DataNodes were. */
+  get client(): QuorumFs {
+    return this.#connected.client;
+  }
+
+  get everybody(): readonly OnMachine[] {
+    return [...this.cluster.superNodes, ...this.cluster.dataNodes, this.#connected.process];
+  }
+
+  /** Those that have not been removed. */
+  get superNodes(): readonly Server[] {
+    return this.cluster.superNodes.filter(({ hasLeft }) => !hasLeft);
+  }
+
+  /** Starts a cluster with one SuperNode, uses it, and then adds the others. */
+  async start(superNodes: number): Promise<Server> {
+    const { cluster } = this;
+    await cluster.start();
+    for (const server of [cluster.superNode, ...cluster.dataNodes]) void server.supervise();
+    this.#admin = await cluster.connect();
+    await this.change();
+    await Promise.all(Array.from({ length: superNodes - 1 }, () => this.join()));
+    return cluster.superNode;
+  }
+
+  /** @returns the leader, then the others in the order in which they would take over */
+  async startThree(): Promise<readonly [Server, Server, Server]> {
+    return [await this.start(1), await this.join(), await this.join()];
+  }
+
+  async join(flags: Partial<SuperNodeConfig> = {}): Promise<Server> {
+    const join = this.cluster.endpoints;
+    const server = this.cluster.addSuperNode();
+    this.cluster.flags.set(server.machine, { join, ...flags });
+    void server.supervise();
+    await this.until(`${server.machine.name} has joined`, () => server.latest !== undefined);
+    return server;
+  }
+
+  leader(): Promise<Server> {
+    return this.until("one SuperNode leads", () => {
+      const leaders = this.superNodes.filter(({ running, isPaused }) => running?.isLeader && !isPaused);
+      return leaders.length === 1 && leaders[0];
+    });
+  }
+
+  /** Creates a bucket. */
+  change(): Promise<string> {
+    return this.ledger.create((name) => this.client.buckets.create(name));
+  }
+
+  /** The same at one SuperNode, whether it leads or not. */
+  changeAt(server: Server): Promise<string> {
+    const { createBucket } = AdminServiceService;
+    return this.ledger.create((name) => this.ask(server, createBucket, CreateBucketRequest.fromPartial({ name })));
+  }
+
+  ask<Request, Response>(server: Server, method: Method<Request, Response>, request: Request): Promise<Response> {
+    const network = this.cluster.network.of(this.#connected.process);
+    const channel = network.connect({ address: superNodeAddress(server), purpose: "control", identity: new Map() });
+    return channel.unary(method, request, { timeoutMs: 3000 }).finally(() => channel.close());
+  }
+
+  /** Awaits an operation that is allowed to fail, and counts its outcome. */
+  async attempt<Result>(what: string, operation: Promise<Result>): Promise<Result | undefined> {
+    try {
+      const result = await operation;
+      this.coverage.count(`${what}: done`);
+      return result;
+    } catch (thrown) {
+      const { code } = QuorumError.from(thrown);
+      if (code === "internal") throw thrown;
+      this.coverage.count(`${what}: ${code}`);
+      return undefined;
+    }
+  }
+
+  /** It stays down until it is released. */
+  kill(server: Server, how: "killed" | "power" = "power"): void {
+    server.hold(Infinity);
+    server.kill(how);
+  }
+
+  /** Blocks one direction. */
+  block(from: readonly OnMachine[], to: readonly OnMachine[]): void {
+    const names = (some: readonly OnMachine[]) => some.map(({ machine }) => machine.name).join();
+    this.world.say(() => `blocked: ${names(from)} to ${names(to)}`);
+    for (const one of from) {
+      for (const other of to) if (one !== other) this.cluster.network.links.block(one.machine, other.machine);
+    }
+  }
+
+  cut(some: readonly OnMachine[], others = this.everybody.filter((one) => !some.includes(one))): void {
+    this.block(some, others);
+    this.block(others, some);
+  }
+
+  healNetwork(): void {
+    this.world.say(() => "the network is healed");
+    for (const from of this.everybody) {
+      for (const to of this.everybody) this.cluster.network.links.heal(from.machine, to.machine);
+    }
+  }
+
+  /** Ends all faults, and waits until every member is up. */
+  async heal(): Promise<void> {
+    this.healNetwork();
+    for (const server of this.superNodes) {
+      server.release();
+      server.resume();
+      server.volume.syncMs = { min: 0.05, max: 2 };
+      server.volume.failsNext = false;
+    }
+    await this.world.sleep(1000);
+    await this.until("all nodes are up", async () => {
+      const nodes = [...(await this.client.superNodes.list()), ...(await this.client.status()).nodes];
+      return nodes.every(({ state }) => state === "up");
+    });
+  }
+
+  /** Reads the newest events, none of which may ever change. @returns their messages */
+  async readEvents(): Promise<readonly string[]> {
+    const { events } = await this.client.events({ limit: 1000 });
+    for (const { id, message } of events) this.ledger.means(`event id ${id}`, message);
+    return events.map(({ message }) => message);
+  }
+
+  /** Heals the cluster, which must then work, have lost nothing, and have the same state on all SuperNodes. */
+  async finish(): Promise<void> {
+    if (this.ledger.violations.length > 0) return;
+    await this.heal();
+    await this.change();
+    await this.ledger.verify(this.client);
+    await this.readEvents();
+    const members = (await this.client.superNodes.list()).map(({ address }) => address);
+    const servers = this.superNodes.filter((server) => members.includes(superNodeAddress(server)));
+    await this.until(
+      "all SuperNodes hold the same state",
+      () => new Set(servers.map(controlStateOf)).size === 1,
+      10_000,
+    );
+  }
+
+  /** A condition that throws does not hold yet. */
+  async until<T>(what: string, condition: () => T | false | undefined | Promise<T | false>, withinMs = healingMs) {
+    for (const endMs = this.world.nowMs + withinMs; this.world.nowMs < endMs; await this.world.sleep(110)) {
+      const result = await Promise.resolve(condition()).catch(() => undefined);
+      if (result) return result;
+    }
+    throw new Error(`timed out waiting until ${what}`);
+  }
+
+  get #connected() {
+    assert(this.#admin !== undefined, "the cluster has been started");
+    return this.#admin;
+  }
+}
+
+function controlStateOf({ volume }: Server): string {
+  const rows = [...volume.tables].flatMap(([name, table]) =>
+    Array.from({ length: name === "voter" ? 0 : table.size }, (_, index) => {
+      const key = table.keyAt(index) ?? "";
+      return `${name}/${key}=${table.get(Buffer.from(key, "latin1"))?.toString("latin1")}`;
+    }),
+  );
+  return rows.sort().join();
+}

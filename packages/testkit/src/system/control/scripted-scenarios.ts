@@ -1,0 +1,154 @@
+/** Scenarios that each steer into one rare situation, in which one rule of the protocol is all that protects the cluster. */
+import { assert } from "@quorumfs/core";
+import { AdminServiceService, ControlServiceService, type ControlVoteRequest } from "@quorumfs/proto";
+import { superNodeAddress } from "../cluster/simulated-cluster.js";
+import type { ControlBed, Server } from "./control-bed.js";
+
+/** The SuperNode that is first in line has missed a change when the leader dies. */
+export async function laggard(bed: ControlBed): Promise<void> {
+  const [leader, behind, other] = await bed.startThree();
+  bed.kill(behind);
+  await bed.change();
+  bed.kill(leader);
+  await behind.start();
+  // Both begin to wait for a leader at the same time.
+  other.kill("killed");
+  await other.start();
+  await bed.change();
+}
+
+/** All lose power right after an acknowledgement, and the leader stays away. */
+export async function blackout(bed: ControlBed): Promise<void> {
+  const [leader, ...others] = await bed.startThree();
+  for (const { volume } of others) volume.syncMs = { min: 100, max: 100 };
+  const name = await bed.changeAt(leader);
+  for (const server of [leader, ...others]) bed.kill(server);
+  for (const server of others) server.release();
+  await bed.leader();
+  await bed.ledger.verify(bed.client);
+  assert((await bed.readEvents()).join().includes(`${name} was created`), "the event of a change was lost");
+}
+
+/** A leader wakes up from a pause, and is asked before it hears of its successor. */
+export async function sleeper(bed: ControlBed): Promise<void> {
+  const [leader, ...others] = await bed.startThree();
+  leader.pause();
+  bed.cut([leader], others);
+  const name = await bed.change();
+  leader.resume();
+  const answer = await bed.attempt("ask the deposed leader", bed.ask(leader, AdminServiceService.listBuckets, {}));
+  assert(!answer || answer.buckets.some((bucket) => bucket.name === name), "a deposed leader gave an outdated answer");
+}
+
+/** A leader has published many revisions that it never stored, because they only told of the DataNodes' health. */
+export async function fence(bed: ControlBed): Promise<void> {
+  const [leader] = await bed.startThree();
+  const revisionAt = async (server: Server) =>
+    (await bed.ask(server, AdminServiceService.getStatus, {})).cluster?.revision ?? 0;
+  for (const node of bed.cluster.dataNodes) node.pause();
+  await bed.world.sleep(3000);
+  const before = await revisionAt(leader);
+  bed.kill(leader);
+  assert((await revisionAt(await bed.leader())) > before, "the revision went back");
+  for (const node of bed.cluster.dataNodes) node.resume();
+}
+
+/** One follower cannot hear the leader, which is otherwise well. */
+export async function outsider(bed: ControlBed): Promise<void> {
+  const [leader, follower] = await bed.startThree();
+  // Idle, so that the follower stays up to date: only its peer's loyalty stands in its way.
+  for (let round = 0; round < 8; round += 1) {
+    bed.cut([leader], [follower]);
+    await bed.world.sleep(900);
+    bed.healNetwork();
+    await bed.world.sleep(1230);
+  }
+  assert(!bed.cluster.logs.counts.has("supernode.stepped-down"), "a working leader was deposed");
+}
+
+/** A change is on two disks. One of them is restored from a backup while the other is away. */
+export async function backup(bed: ControlBed): Promise<void> {
+  const [leader, restored, other] = await bed.startThree();
+  const copy = restored.volume.snapshot();
+  await bed.world.sleep(3000);
+  bed.kill(other);
+  await bed.change();
+  bed.kill(leader);
+  restored.kill("power");
+  restored.volume.restore(copy);
+  other.release();
+  await bed.world.sleep(4000);
+  await bed.attempt("list buckets", bed.ledger.verify(bed.client));
+}
+
+/** During a replacement, the network splits into a majority of the old voters and a majority of the new ones. */
+export async function split(bed: ControlBed): Promise<void> {
+  const [leader, staying, old] = await bed.startThree();
+  const spare = await bed.join({ spare: true });
+  await bed.world.sleep(300);
+  leader.volume.syncMs = { min: 100, max: 100 };
+  const addresses = { old: superNodeAddress(old), by: superNodeAddress(spare) };
+  const replacing = bed.attempt("replacement", bed.client.superNodes.replace(addresses));
+  await bed.world.sleep(50);
+  bed.cut([leader, spare], [staying, old]);
+  await bed.world.sleep(1500);
+  for (const server of [leader, staying, old]) await bed.attempt("create bucket", bed.changeAt(server));
+  await replacing;
+}
+
+/** The leader dies when a change has reached a follower, and the client repeats it. */
+export async function retry(bed: ControlBed): Promise<void> {
+  const [leader] = await bed.startThree();
+  bed.onMessage = (path, message) => {
+    const step = path === ControlServiceService.controlVote.path && (message as ControlVoteRequest).step;
+    if (step && step.$case === "accept" && step.value.rows.some(({ table }) => table === "buckets")) bed.kill(leader);
+  };
+  await bed.change();
+  bed.onMessage = () => undefined;
+  assert(!leader.isAlive, "the leader was to die");
+}
+
+/** The first SuperNode loses its disk, and is started as it was the first time: without --join. */
+export async function founder(bed: ControlBed): Promise<void> {
+  const [first] = await bed.startThree();
+  await bed.world.sleep(500);
+  first.kill("power");
+  first.volume.lose();
+  await bed.until("its empty cluster has ended", () => first.hasLeft, 5000);
+  await bed.client.superNodes.remove(superNodeAddress(first));
+}
+
+/** An operator reseeds: too early, then rightly, and leaves the flags set. The old majority turns out to be alive. */
+export async function recovery(bed: ControlBed): Promise<void> {
+  const { cluster, world } = bed;
+  const [first, second, survivor] = await bed.startThree();
+  const reseedFrom = cluster.dataNodes.flatMap(({ running }) => running?.address ?? []);
+  const reseed = async (server: Server): Promise<boolean> => {
+    bed.kill(server);
+    cluster.flags.set(server.machine, { reseedFrom, generation: 2 });
+    await server.start();
+    return server.running?.isLeader ?? false;
+  };
+  assert(!(await reseed(survivor)), "a second group was founded beside a working one");
+  // The survivor is behind the DataNodes, or level with them.
+  if (bed.random.chance(0.5)) await bed.change();
+  await world.sleep(100);
+  bed.cut([first, second]);
+  assert(await reseed(survivor), "the recovery failed");
+  await bed.change();
+  await world.sleep(3000);
+
+  bed.kill(survivor);
+  const rival = cluster.addSuperNode();
+  bed.cut([first, second]);
+  assert(!(await reseed(rival)), "one generation was founded twice");
+  bed.healNetwork();
+  await world.sleep(1000);
+  await bed.attempt("change with only the old group", bed.change());
+  await survivor.start();
+  await bed.until("the old leader has left", () => first.hasLeft, 10_000);
+
+  await bed.join({ join: [superNodeAddress(survivor)] });
+  await bed.join({ join: [superNodeAddress(survivor)] });
+  assert(!(await reseed(survivor)) && survivor.running !== undefined, "flags that were left set have done harm");
+}

@@ -1,0 +1,139 @@
+import { expect, test } from "@jest/globals";
+import { runControl, type ScenarioName } from "../../src/system/control/run-control.js";
+import { loadPatched, type SourcePatch } from "../patched-sources.js";
+
+const timeoutMs = 300_000;
+const seedsMax = 10;
+
+const patch = (file: string, find: string, replace: string): SourcePatch => ({
+  file: `supernode/src/${file}`,
+  find,
+  replace,
+});
+
+/** A rule of the control register, how to take it away, and what must then go wrong in which scenario. */
+const mutants: readonly (readonly [string, SourcePatch, ScenarioName, RegExp])[] = [
+  [
+    "a candidate must hold the newest value",
+    patch("group/voter.ts", "compareBallots(accepted, this.#state.accepted) < 0", "false"),
+    "laggard",
+    /lost|twice/,
+  ],
+  [
+    "a difference applies only to its base",
+    patch("group/voter.ts", "accept.base && !sameBallot(accept.base, accepted)", "false"),
+    "laggard",
+    /still forming|same state/,
+  ],
+  [
+    "a write waits for a majority",
+    patch("group/term.ts", "compareBallots(held, ballot) >= 0", "true"),
+    "blackout",
+    /lost|twice/,
+  ],
+  [
+    "an answer waits for its events",
+    patch("leader.ts", "if (term.group) await events.settled();", ""),
+    "blackout",
+    /event of a change was lost/,
+  ],
+  [
+    "a majority confirms the leader before each call",
+    patch("group/leader-gate.ts", "await term.confirm();\n    return", "return"),
+    "sleeper",
+    /outdated answer/,
+  ],
+  [
+    "a takeover raises the revision",
+    patch("cluster/control-store.ts", "changes: known.changes + 1", "changes: known.changes"),
+    "fence",
+    /revision went back|twice/,
+  ],
+  [
+    "a follower supports no candidate while it has a leader",
+    patch("group/participant.ts", "isGranted && !(isDryRun && hasLeader)", "isGranted"),
+    "outsider",
+    /working leader was deposed/,
+  ],
+  [
+    "an old disk does not vote",
+    patch("group/voter.ts", "memberOf(theirs, id)?.held ?? zeroBallot", "zeroBallot"),
+    "backup",
+    /lost|twice/,
+  ],
+  [
+    "a change of voters needs a majority of the previous ones",
+    patch("group/group.ts", "isMajority(previousVoters)", "true"),
+    "split",
+    /lost|twice/,
+  ],
+  [
+    "a repeated request takes effect once",
+    patch("buckets/buckets.ts", "requests.isDone(requestId)", "false"),
+    "retry",
+    /ran twice/,
+  ],
+  [
+    "no new cluster lives at a member's address",
+    patch("group/voter.ts", "id === 0 && ControlStore", "false && ControlStore"),
+    "founder",
+    /empty cluster/,
+  ],
+  [
+    "no reseeding while other SuperNodes run",
+    patch("reseed/generation.ts", "running.length > 0", "false"),
+    "recovery",
+    /beside a working one/,
+  ],
+  [
+    "a generation is founded once",
+    patch("reseed/generation.ts", "generation !== current + 1", "false"),
+    "recovery",
+    /founded twice/,
+  ],
+  [
+    "a member ignores the flags of a past recovery",
+    patch("reseed/reseed.ts", "group && generation <= group.generation", "false"),
+    "recovery",
+    /old leader has left|left set/,
+  ],
+  [
+    "a superseded SuperNode retires",
+    patch("group/voter.ts", "theirs.generation > (group?.generation ?? 0)", "false"),
+    "recovery",
+    /old leader has left/,
+  ],
+  [
+    "callers ignore a lower generation",
+    { file: "rpc/src/leader/leader-channel.ts", find: "if (generation < this.#generation)", replace: "if (false)" },
+    "recovery",
+    /lost|twice/,
+  ],
+];
+
+test.each(mutants)(
+  "the rule is needed: %s",
+  async (_rule, mutation, scenario, harm) => {
+    const mutant = (await loadPatched("testkit/src/system/control/run-control.ts", [mutation])) as {
+      runControl: typeof runControl;
+    };
+    const violations: unknown[] = [];
+    for (let seed = 1; seed <= seedsMax && !harm.test(violations.join()); seed += 1) {
+      violations.push((await mutant.runControl(scenario, { seed })).violation?.split("\n")[0]);
+    }
+    expect(violations.join()).toMatch(harm);
+  },
+  timeoutMs,
+);
+
+test.each([
+  ["five SuperNodes", "takeovers", 2],
+  ["five SuperNodes", "chaos", 2],
+  ["one SuperNode", "chaos", 3],
+] as const)(
+  "with all rules, %s: %s",
+  async (_size, scenario, seed) => {
+    expect((await runControl(scenario, { seed })).violation).toBeUndefined();
+  },
+  timeoutMs,
+);
