@@ -7,6 +7,16 @@ import { build } from "esbuild";
 // lmdb is native, and prom-client has to find its own copy of @opentelemetry/api.
 const serverLibraries = ["lmdb", "prom-client"];
 
+// yargs lays out help with cliui, whose ES module breaks lines in the middle of words. Its CommonJS build does not.
+const wrapAtWords = {
+  name: "wrap-at-words",
+  setup({ onResolve, resolve }) {
+    onResolve({ filter: /^cliui$/ }, ({ path, kind, resolveDir }) =>
+      kind === "require-call" ? undefined : resolve(path, { kind: "require-call", resolveDir }),
+    );
+  },
+};
+
 const commands = [
   { name: "quorumfs", home: "packages/cli", external: [] },
   { name: "quorumfs-datanode", home: "packages/datanode", external: serverLibraries },
@@ -47,6 +57,7 @@ async function bundleCommand(root, { name, home, external }) {
     minifyWhitespace: true,
     minifySyntax: true,
     lineLimit: 200,
+    plugins: [wrapAtWords],
     legalComments: "none",
     logLevel: "warning",
     metafile: true,

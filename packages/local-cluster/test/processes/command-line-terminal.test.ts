@@ -45,6 +45,12 @@ import { canRun, Shell } from "./shell.js";
     });
   });
 
+  test("wraps help between words", async () => {
+    const words = new Set((await output("quorumfs | cat")).split(/\s+/));
+    const wrapped = await output("stty cols 80; quorumfs; stty cols 500");
+    expect(wrapped.split(/\s+/).filter((word) => !words.has(word))).toEqual([]);
+  });
+
   test("uses the current context, and says so with --verbose", async () => {
     expect(await output("quorumfs context")).toMatch(/\n\* +test +127\.0\.0\.1:/);
     expect(await output("quorumfs -v ls")).toMatch(/connecting to \S+ \(context test\)\n[^]*\nfiles /);
