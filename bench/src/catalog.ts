@@ -22,7 +22,6 @@ it drops afterwards. Then it measures the change feed. Needs psql.
 
 const run = promisify(execFile);
 const rounds = 4;
-const writesPerRound = 10_000;
 const delaySamples = 51;
 
 export async function benchCatalog(args: readonly string[]): Promise<void> {
@@ -47,7 +46,7 @@ export async function benchCatalog(args: readonly string[]): Promise<void> {
   await fill(client, { files, deadline: Infinity });
   const load = await measureLoad(cluster, values.postgres, files);
   console.table(load);
-  const feed = await measureFeed(cluster, client);
+  const feed = await measureFeed(cluster, client, Math.ceil(files / 100));
   console.table(feed);
   await writeResults(values.name, { ...about, load, feed });
 }
@@ -67,37 +66,42 @@ async function measureLoad(cluster: BenchCluster, postgres: string, files: numbe
   ];
   const startedMs = performance.now();
   const loading = run(process.execPath, [commandScript("quorumfs-catalog"), ...flags, "--once"]);
-  let peakBytes = 0;
-  const sampler = setInterval(
-    () => (peakBytes = Math.max(peakBytes, peakMemoryBytes(loading.child.pid ?? 0) || 0)),
-    50,
-  );
+  const pid = loading.child.pid ?? 0;
+  const nodesBefore = dataNodesCpu(cluster);
+  let [peakBytes, catalogCpu] = [0, 0];
+  const sampler = setInterval(() => {
+    peakBytes = peakMemoryBytes(pid) || peakBytes;
+    catalogCpu = cpuMicroseconds([pid]) ?? catalogCpu;
+  }, 50);
   try {
     await loading;
     const seconds = (performance.now() - startedMs) / 1000;
+    const cpu = {
+      catalogCpuSeconds: catalogCpu / 1e6,
+      dataNodesCpuSeconds: (dataNodesCpu(cluster) - nodesBefore) / 1e6,
+    };
     const rows = Number(await sql(`SELECT count(*) FROM ${schema}.file`));
     if (rows !== files) throw new Error(`the catalog has ${rows} of ${files} files`);
     const tableBytes = Number(await sql(`SELECT pg_total_relation_size('${schema}.file')`));
-    return { files, seconds, peakMemoryMiB: peakBytes / 2 ** 20, tableMiB: tableBytes / 2 ** 20 };
+    return { files, seconds, ...cpu, peakMemoryMiB: peakBytes / 2 ** 20, tableMiB: tableBytes / 2 ** 20 };
   } finally {
     clearInterval(sampler);
     await sql(`DROP SCHEMA IF EXISTS ${schema} CASCADE`);
   }
 }
 
-async function measureFeed(cluster: BenchCluster, client: QuorumFs): Promise<object> {
+async function measureFeed(cluster: BenchCluster, client: QuorumFs, writesPerRound: number): Promise<object> {
   const buckets = ["plain", "watched"] as const;
   for (const bucket of buckets) await client.buckets.create(bucket);
   const since = await client.watchCursor("watched");
-  const cpu = () => cpuMicroseconds(cluster.dataNodes.map(({ pid }) => pid)) ?? NaN;
   const cost = { plain: 0, watched: 0 };
   for (let round = 0; round < rounds; round += 1) {
     for (const bucket of buckets) {
-      const before = cpu();
+      const before = dataNodesCpu(cluster);
       await fill(client, { files: writesPerRound, deadline: Infinity, under: `${bucket}/${round}` });
       // Stores apply their journals within a second.
       await sleep(1200);
-      cost[bucket] += (cpu() - before) / (rounds * writesPerRound);
+      cost[bucket] += (dataNodesCpu(cluster) - before) / (rounds * writesPerRound);
     }
   }
   const startedMs = performance.now();
@@ -122,4 +126,8 @@ async function measureDelay(client: QuorumFs): Promise<number | undefined> {
   }
   await changes.return?.();
   return delaysMs.sort((a, b) => a - b)[delaySamples >> 1];
+}
+
+function dataNodesCpu({ dataNodes }: BenchCluster): number {
+  return cpuMicroseconds(dataNodes.map(({ pid }) => pid)) ?? NaN;
 }

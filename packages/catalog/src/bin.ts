@@ -1,4 +1,5 @@
 import { resolve } from "node:path";
+import { setFlagsFromString } from "node:v8";
 import { connect } from "@quorumfs/client";
 import { invalidArgument, parseDuration } from "@quorumfs/core";
 import { installedVersion, systemClock, systemRandom } from "@quorumfs/platform";
@@ -8,6 +9,9 @@ import { Secret } from "@quorumfs/service/settings";
 import { connectPostgres } from "./adapters/postgres.js";
 import { runCatalog } from "./catalog.js";
 import { checkConfig } from "./config.js";
+
+// On a machine with much memory, V8 would let the garbage of a scan grow to several times what is in use.
+setFlagsFromString("--heap-growing-percent=50");
 
 await runBinary({
   name: "quorumfs-catalog",
