@@ -1,4 +1,4 @@
-import { type CallContext, describePrincipal, type Principal, type Route, unaryRoute } from "@quorumfs/core";
+import { type CallContext, describePrincipal, maySee, type Principal, type Route, unaryRoute } from "@quorumfs/core";
 import {
   AdminServiceService,
   type CreateBucketRequest,
@@ -121,7 +121,7 @@ class AdminService {
   async getStatus(principal: Principal | undefined): Promise<GetStatusResponse> {
     const { state, driver, initialNodes, version, startedAtMs, process } = this.#options;
     const { change } = state;
-    const { ready, text } = conditionOf(state, initialNodes);
+    const { ready, text } = conditionOf(state, initialNodes, (bucket) => maySee(principal, bucket));
     return {
       clusterId: state.clusterId,
       version,

@@ -1,3 +1,4 @@
+import { setTimeout } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { Login, QuorumFs } from "@quorumfs/client";
 import { type Channel, type ConnectOptions, type Method, QuorumError, silentLog } from "@quorumfs/core";
@@ -238,4 +239,14 @@ test("a reader can watch its own prefix, and sees no other names", async () => {
   expect((await changesSince(client, "files", { since, prefix: "public/" })).lines).toEqual(["put public/news"]);
   await expect(changesSince(client, "files", { since })).rejects.toMatchObject({ code: "permission_denied" });
   await expect(client.buckets.setFeed("files", 0)).rejects.toMatchObject({ code: "permission_denied" });
+});
+
+// Last, because it stops a DataNode.
+test("the status names a bucket without a quorum only to those who may know of it", async () => {
+  await admin.buckets.create("hidden", { readQuorum: 1, writeQuorum: 3 });
+  const client = await cluster.client(reader);
+  await cluster.stop(3);
+  while ((await admin.status()).ready) await setTimeout(100);
+  expect((await admin.status()).condition).toContain("of bucket hidden have no quorum");
+  expect((await client.status()).condition).toContain("of a bucket have no quorum");
 });

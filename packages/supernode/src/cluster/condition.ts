@@ -14,8 +14,16 @@ export interface ClusterCondition {
 
 type Roster = Pick<ClusterState, "members" | "healthOf">;
 
-/** Ready means that every file of every bucket can be read and written with the DataNodes that are not down. */
-export function conditionOf(state: ClusterState, initialNodes: number): ClusterCondition {
+/**
+ * Ready means that every file of every bucket can be read and written with the DataNodes that are not down.
+ *
+ * @param mayName whether the reader may know of a bucket; default: of all
+ */
+export function conditionOf(
+  state: ClusterState,
+  initialNodes: number,
+  mayName: (bucket: string) => boolean = () => true,
+): ClusterCondition {
   const forming = formingMessage(state, initialNodes);
   if (forming !== undefined) return { ready: false, text: forming };
   const holders = presentAndFuture(state);
@@ -34,10 +42,8 @@ export function conditionOf(state: ClusterState, initialNodes: number): ClusterC
     .map((note) => `; ${note}`)
     .join("");
   if (lost === 0) return { ready: true, text: `${missing === "" ? "ready" : `ready, but ${missing}`}${notes}` };
-  return {
-    ready: false,
-    text: `${lost} of ${total} partitions of bucket ${bucket} have no quorum: ${missing}${notes}`,
-  };
+  const which = mayName(bucket) ? `bucket ${bucket}` : "a bucket";
+  return { ready: false, text: `${lost} of ${total} partitions of ${which} have no quorum: ${missing}${notes}` };
 }
 
 /** What moves just now. */
