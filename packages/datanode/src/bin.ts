@@ -373,6 +373,7 @@ async function startRun(
   const config = address === undefined ? given : onPortOf(address, given);
   const storeMeter = new StoreMeter();
   const disk = openLmdbDisk({
+    mayBlock: true,
     directory: join(config.dataDirectory, store),
     log,
     onCommit: storeMeter.committed.bind(storeMeter),

@@ -31,11 +31,12 @@ const blockingBytesMax = 256 * 1024;
  */
 export class JournalFile {
   readonly #files: readonly [number, number];
-  readonly #blocking = new BlockingWrites();
+  readonly #blocking: BlockingWrites | undefined;
   #current: 0 | 1 = 0;
   #offset = 0;
 
-  constructor(directory: string) {
+  constructor(directory: string, { mayBlock = false }: { readonly mayBlock?: boolean } = {}) {
+    this.#blocking = mayBlock && writesThrough ? new BlockingWrites() : undefined;
     const flags = constants.O_RDWR | constants.O_CREAT | (writesThrough ? constants.O_DSYNC : 0);
     this.#files = [openSync(pathOf(directory, 0), flags, 0o644), openSync(pathOf(directory, 1), flags, 0o644)];
   }
@@ -50,7 +51,7 @@ export class JournalFile {
     const offset = this.#offset;
     this.#offset += frame.length;
     const fromMs = performance.now();
-    if (writesThrough && frame.length <= blockingBytesMax && this.#blocking.isAllowed(fromMs)) {
+    if (frame.length <= blockingBytesMax && this.#blocking?.isAllowed(fromMs)) {
       writeAllSync(this.#files[this.#current], frame, offset);
       this.#blocking.record({ fromMs, untilMs: performance.now() });
       return;

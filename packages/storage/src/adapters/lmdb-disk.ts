@@ -51,6 +51,8 @@ export interface LmdbDiskOptions {
   readonly directory: string;
   /** How long a write may be in the journal alone, unless that is full before; 1 s if left out, 5 s with `keys`. */
   readonly settleMs?: number;
+  /** Whether the main thread may wait for a fast disk. For a store that has the process to itself; default false. */
+  readonly mayBlock?: boolean;
   /** Hears of a damaged store that was put right. */
   readonly log?: Log;
   /** Told of each group of commits when it is durable. */
@@ -83,7 +85,7 @@ export function openLmdbDisk(options: LmdbDiskOptions): Disk & Rewritable {
     const { keys, log } = options;
     tables = openTables({ directory, keys, log });
     const start = replay(tables, directory, keys);
-    const journal = new JournalFile(directory);
+    const journal = new JournalFile(directory, options);
     // The files' names have to survive a crash just as their content does.
     syncDirectory(directory);
     syncDirectory(dirname(directory));
