@@ -20,6 +20,9 @@ async function entries(query: AuditQuery = {}): Promise<readonly AuditEntry[]> {
   return found;
 }
 
+/** After a restart, the client may take up to a second to connect again. */
+const untilAllAnswer = () => cluster.waitUntil("all nodes answer", async () => (await entries()).length > 0);
+
 const briefly = ({ operation, path, outcome }: AuditEntry): string => `${operation} ${path} ${outcome}`;
 const operations = async (bucket: string, more: AuditQuery = {}) =>
   (await entries({ bucket, ...more })).filter(({ operation }) => operation !== "note").map(briefly);
@@ -57,6 +60,7 @@ test("the log goes on over restarts, and an entry that was edited on a disk is f
     await cluster.stop(node);
     await cluster.restart(node);
   }
+  await untilAllAnswer();
   const before = await client.audit.verify();
   const vouched = expect.objectContaining({ findings: [], provedUntil: expect.anything() });
   expect(before).toEqual([vouched, vouched, vouched]);
@@ -81,6 +85,7 @@ test("while a node is away, its entries are said to be missing", async () => {
   const checks = await client.audit.verify({ timeoutMs: 3000 });
   expect(checks[2]).toMatchObject({ node: 3, error: { code: "unavailable" } });
   await cluster.restart(3);
+  await untilAllAnswer();
 });
 
 test("a program that serves others says for whom it acts", async () => {

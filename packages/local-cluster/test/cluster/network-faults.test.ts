@@ -8,8 +8,7 @@ let cluster: LocalCluster;
 let client: QuorumFs;
 
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 3 });
-  console.log(`faults from seed ${cluster.seed}`);
+  cluster = await startCluster({ nodes: 3, seed: Number(process.env["SEED"] ?? 1) });
   client = await cluster.client();
 });
 

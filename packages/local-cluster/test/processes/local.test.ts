@@ -107,7 +107,8 @@ describe("quorumfs-local", () => {
     await program.said(/DataNode 2 exited \(SIGKILL\); restarting it/);
     await program.said(/DataNode 2 is back/);
     await withClient(async (client) => {
-      await until("it votes", async () => (await client.put("files/a", "x")).acknowledged.includes(2));
+      let file = 0;
+      await until("it votes", async () => (await client.put(`files/a-${file++}`, "x")).acknowledged.includes(2));
     });
     process.kill(pids[0] ?? 0, "SIGKILL");
     await program.said(/the SuperNode exited \(SIGKILL\); restarting it/);

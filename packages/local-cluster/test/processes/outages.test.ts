@@ -54,7 +54,7 @@ describe("kill -9 amid a verified workload", () => {
       await cluster.start(member);
       if (typeof victim === "number") {
         await until("it votes again", async () =>
-          (await client.put("files/votes-again", "x")).acknowledged.includes(victim),
+          (await client.put(`files/votes-again-${performance.now()}`, "x")).acknowledged.includes(victim),
         );
       }
       const { code } = await workload.ended;
