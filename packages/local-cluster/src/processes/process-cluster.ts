@@ -35,6 +35,8 @@ export interface ProcessClusterOptions {
   readonly metrics?: boolean;
   /** Of an S3 gateway, which starts once the cluster takes writes. Default: there is none. */
   readonly s3Port?: number | undefined;
+  /** Of the gateway's metrics, or the next free one. Default: `s3Port` plus 100. */
+  readonly s3MetricsPort?: number | undefined;
   readonly onEvent?: (event: ProcessEvent) => void;
   /** For the start in all; default 30,000. */
   readonly timeoutMs?: number;
@@ -67,7 +69,11 @@ export async function startProcessCluster(options: ProcessClusterOptions): Promi
   prepareDataDirectory({ path: options.dataDir, nodes: options.nodes, replicas: options.replicas });
   const consolePort = await firstFreePort(consoleHost, options.consolePort);
   const s3Port = await firstFreePort(options.host, options.s3Port);
-  const cluster = new ProcessCluster({ ...options, consolePort, s3Port }, systemClock());
+  const s3MetricsPort = await firstFreePort(
+    consoleHost,
+    options.s3MetricsPort ?? (s3Port && s3Port + metricsPortAbove),
+  );
+  const cluster = new ProcessCluster({ ...options, consolePort, s3Port, s3MetricsPort }, systemClock());
   try {
     await cluster.startAll(timeoutMs);
     return cluster;
@@ -288,7 +294,7 @@ export class ProcessCluster implements AsyncDisposable {
       script: binaryScript("s3"),
       args: [
         ...["--endpoint", this.endpoints.join(","), "--host", host, "--port", String(port), "--data-dir", directory],
-        ...["--metrics-port", this.#options.metrics === true ? String(port + metricsPortAbove) : "off"],
+        ...["--metrics-port", this.#options.metrics === true ? String(this.#options.s3MetricsPort ?? 0) : "off"],
         ...["--log-dir", logDir, "--log-level", logLevel, "--log-format", "none"],
       ],
       clock: this.#clock,

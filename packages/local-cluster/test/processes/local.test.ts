@@ -88,6 +88,20 @@ describe("quorumfs-local", () => {
     await portsAreFree();
   });
 
+  test("starts although another program has the port of the gateway's metrics", async () => {
+    const s3Port = await freePorts({ host, count: 101, random: systemRandom() });
+    const server = createServer();
+    await new Promise<void>((resolve) => server.listen(s3Port + 100, host, resolve));
+    try {
+      await using program = local("--ephemeral", "--s3-port", String(s3Port));
+      await program.said(/^ready /m);
+      program.signal("SIGTERM");
+      expect(await program.ended).toEqual({ code: 0, signal: null });
+    } finally {
+      server.close();
+    }
+  });
+
   test("a second start takes seconds and finds the data of the first", async () => {
     await using program = local("--data-dir", join(directory.path, "main"));
     const startedMs = performance.now();
