@@ -31,6 +31,8 @@ const soloShare = 0.35;
 /** Between two faults of a lane. */
 const gapMs = { least: 200, most: 1_800 } as const;
 const retryMs = 100;
+/** A fault that did not go as planned has tested nothing, so its kind gets another turn: this often in a run. */
+const extraTurnsMax = 5;
 /** A change that takes longer than that is not waited for. */
 const stagePatienceMs = 4_000;
 
@@ -47,6 +49,7 @@ export class Driver {
   /** The lane whose fault is to be the only one. */
   #solo: object | undefined;
   #untilMs = 0;
+  #extraTurnsLeft = extraTurnsMax;
 
   constructor(options: DriverOptions) {
     this.#options = options;
@@ -167,6 +170,10 @@ export class Driver {
       if (!isHealing) await fault.heal().catch(() => undefined);
     } finally {
       this.#active.delete(entry);
+    }
+    if (trouble !== undefined && this.#extraTurnsLeft > 0) {
+      this.#extraTurnsLeft -= 1;
+      this.#done.delete(kind.name);
     }
     const { name, what, count = () => 1 } = fault;
     const { alone } = entry;
