@@ -9,19 +9,24 @@ import { countOver, timedLoad } from "./timed-load.js";
 
 const files = 60;
 const inFlight = 8;
-const delayMs = 3_000;
+// After a slow answer, a client is patient with that node for about 3 s. This must be clearly longer.
+const delayMs = 5_000;
 
 let cluster: LocalCluster;
 let client: QuorumFs;
 
 beforeAll(async () => {
   cluster = await startCluster({ nodes: 3 });
-  // One that knows the files: only it can tell, whatever happens, whether a write of its own has taken effect.
-  client = await cluster.client();
-  await timedLoad({ client, operations: files, files, inFlight, writeEvery: 1 });
+  await useNewClient();
 });
 
-/** What was late has arrived, and the client knows again how quick everybody is. */
+/** One that knows the files: only it can tell, whatever happens, whether a write of its own has taken effect. */
+async function useNewClient(): Promise<void> {
+  client = await cluster.client();
+  await timedLoad({ client, operations: files, files, inFlight, writeEvery: 1 });
+}
+
+/** What was late has arrived, and the client has no memory of slow answers in earlier tests. */
 beforeEach(async () => {
   await cluster.waitUntil(
     "everybody votes in time",
@@ -33,8 +38,10 @@ beforeEach(async () => {
       }
       return voted.size === 3 && countOver([...readsMs, ...writesMs], delayMs / 2) === 0;
     },
-    10_000,
+    30_000,
   );
+  await client.close();
+  await useNewClient();
 });
 
 afterEach(() => cluster.heal());
