@@ -1,0 +1,62 @@
+/**
+ * The first formats of encrypted data, the audit log, access keys and files in parts must stay readable. The sample is a cluster
+ * of one DataNode, which was killed while its last write was only in the journal. Never write it anew; add another.
+ */
+import { execFileSync } from "node:child_process";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { afterAll, beforeAll, expect, test } from "@jest/globals";
+import { connect, type QuorumFs } from "@quorumfs/client";
+import { systemRandom } from "@quorumfs/platform";
+import { freePorts } from "../../src/adapters/free-ports.js";
+import { temporaryDirectory, type TemporaryDirectory } from "../../src/adapters/temporary-directory.js";
+import { type ProcessCluster, startProcessCluster } from "../../src/processes/process-cluster.js";
+import { buildOnce, buildTimeoutMs } from "../processes/built.js";
+
+const host = "127.0.0.1";
+let directory: TemporaryDirectory;
+let cluster: ProcessCluster;
+let client: QuorumFs;
+
+beforeAll(async () => {
+  buildOnce();
+  directory = await temporaryDirectory("quorumfs-test-");
+  execFileSync("tar", ["xzf", fileURLToPath(new URL("encrypted-store.tar.gz", import.meta.url)), "-C", directory.path]);
+  cluster = await startProcessCluster({
+    nodes: 1,
+    replicas: 1,
+    host,
+    port: await freePorts({ host, count: 2, random: systemRandom() }),
+    dataDir: join(directory.path, "cluster"),
+    dataNodeArgs: ["--encrypt-with", join(directory.path, "key"), "--audit-keep", "3650d"],
+  });
+  client = await connect({ endpoints: cluster.endpoints });
+}, buildTimeoutMs);
+
+afterAll(async () => {
+  await client.close();
+  await cluster.close();
+  await directory.remove();
+});
+
+test.each([
+  ["kept/dir//small", "small"],
+  ["kept/medium", "m".repeat(5000)],
+  ["kept/parts", "a".repeat(70_000) + "b".repeat(70_000)],
+  ["files/in-journal", "last"],
+])("%s has its content", async (name, content) => {
+  expect(Buffer.from((await client.get(name)).content).toString()).toBe(content);
+});
+
+test("the access key is there", async () => {
+  expect(await client.keys.list()).toMatchObject([{ name: "reader" }]);
+});
+
+test("the audit log can be read and verified", async () => {
+  const paths = [];
+  for await (const { operation, path } of client.audit.entries({ bucket: "kept" })) {
+    if (operation === "put") paths.push(path);
+  }
+  expect(paths).toEqual(["dir//small", "medium", "parts"]);
+  expect(await client.audit.verify()).toMatchObject([{ findings: [] }]);
+});
