@@ -4,7 +4,7 @@
  */
 import { createServer, type Server, type Socket, connect } from "node:net";
 import { type Party } from "@quorumfs/local-cluster";
-import type { Links } from "../bed/links.js";
+import type { Links, LinkState } from "../bed/links.js";
 import type { Connection } from "./connecting-process.js";
 
 export interface LinkProxyOptions {
@@ -38,7 +38,7 @@ export class LinkProxy {
   static async start(options: LinkProxyOptions): Promise<LinkProxy> {
     const server = createServer({ pauseOnConnect: true, noDelay: true });
     const proxy = new LinkProxy(options, server);
-    server.on("connection", (socket) => void proxy.#onConnection(socket));
+    server.on("connection", (socket) => proxy.#onConnection(socket));
     await new Promise<void>((resolve, reject) => {
       server.once("error", reject);
       server.listen({ host: options.host, port: options.port, exclusive: true }, resolve);
@@ -52,42 +52,42 @@ export class LinkProxy {
     await new Promise<void>((resolve) => this.#server.close(() => resolve()));
   }
 
-  async #onConnection(near: Socket): Promise<void> {
-    near.on("error", () => undefined);
-    const { remotePort, localPort } = near;
+  #onConnection(near: Socket): void {
+    const { remotePort = 0, localPort = 0 } = near;
     const { host, targetPort, to, links, whoConnects } = this.#options;
-    const from =
-      remotePort === undefined || localPort === undefined ? undefined : await whoConnects({ remotePort, localPort });
-    if (from === undefined || near.destroyed || !this.#server.listening) {
-      near.destroy();
-      return;
-    }
-    const far = connect({ host, port: targetPort, noDelay: true });
-    const crossing = new Crossing({ near, far, from, to, links, onEnd: () => this.#crossings.delete(crossing) });
+    const crossing = new Crossing({
+      near,
+      far: connect({ host, port: targetPort, noDelay: true }),
+      identify: () => whoConnects({ remotePort, localPort }),
+      to,
+      links,
+      onEnd: () => this.#crossings.delete(crossing),
+    });
     this.#crossings.add(crossing);
     crossing.onLinksChanged();
   }
 }
 
+interface CrossingOptions extends Pick<LinkProxyOptions, "to" | "links"> {
+  readonly near: Socket;
+  readonly far: Socket;
+  readonly identify: () => Promise<Party | undefined>;
+  readonly onEnd: () => void;
+}
+
 /** One connection through a proxy. */
 class Crossing {
-  readonly #near: Socket;
-  readonly #far: Socket;
+  readonly #options: CrossingOptions;
   readonly #there: OneWay;
   readonly #back: OneWay;
-  readonly #isBroken: () => boolean;
-  readonly #onEnd: () => void;
+  #from: Party | undefined;
+  #identifying: Promise<void> | undefined;
 
-  constructor(options: { near: Socket; far: Socket; from: Party; to: Party; links: Links; onEnd: () => void }) {
-    const { near, far, from, to, links, onEnd } = options;
-    this.#near = near;
-    this.#far = far;
-    this.#onEnd = onEnd;
-    const there = () => links.state(from, to);
-    const back = () => links.state(to, from);
-    this.#isBroken = () => there().passage === "broken" || back().passage === "broken";
-    this.#there = new OneWay({ source: near, sink: far, state: there });
-    this.#back = new OneWay({ source: far, sink: near, state: back });
+  constructor(options: CrossingOptions) {
+    const { near, far } = options;
+    this.#options = options;
+    this.#there = new OneWay({ source: near, sink: far, state: () => this.#state("there") });
+    this.#back = new OneWay({ source: far, sink: near, state: () => this.#state("back") });
     for (const socket of [near, far]) {
       socket.on("error", () => undefined);
       socket.once("close", () => this.#onSocketClosed());
@@ -96,7 +96,10 @@ class Crossing {
   }
 
   onLinksChanged(): void {
-    if (this.#isBroken()) this.end();
+    const { links, to } = this.#options;
+    // Only when a fault depends on it: a lookup stops the traffic of all proxies for tens of milliseconds.
+    if (links.affects(to)) this.#identifying ??= this.#identify();
+    if (this.#state("there").passage === "broken" || this.#state("back").passage === "broken") this.end();
     else {
       this.#there.pump();
       this.#back.pump();
@@ -104,14 +107,27 @@ class Crossing {
   }
 
   end(): void {
-    this.#near.destroy();
-    this.#far.destroy();
-    this.#onEnd();
+    this.#options.near.destroy();
+    this.#options.far.destroy();
+    this.#options.onEnd();
+  }
+
+  async #identify(): Promise<void> {
+    this.#from = await this.#options.identify();
+    if (this.#from === undefined) this.end();
+    else this.onLinksChanged();
+  }
+
+  #state(direction: "there" | "back"): LinkState {
+    const { links, to } = this.#options;
+    const from = this.#from;
+    if (from !== undefined) return direction === "there" ? links.state(from, to) : links.state(to, from);
+    return { passage: links.affects(to) ? "held" : "open", delayMs: 0, bytesPerSecond: Infinity };
   }
 
   /** The other side hears of it when what is on its way has arrived; while the link is held, it does not. */
   #onSocketClosed(): void {
-    if (this.#near.destroyed && this.#far.destroyed) this.end();
+    if (this.#options.near.destroyed && this.#options.far.destroyed) this.end();
   }
 }
 
@@ -125,14 +141,14 @@ interface Held {
 class OneWay {
   readonly #source: Socket;
   readonly #sink: Socket;
-  readonly #state: () => ReturnType<Links["state"]>;
+  readonly #state: () => LinkState;
   readonly #held: Held[] = [];
   #heldBytes = 0;
   #busyUntilMs = 0;
   #timer: NodeJS.Timeout | undefined;
   #isFull = false;
 
-  constructor(options: { source: Socket; sink: Socket; state: () => ReturnType<Links["state"]> }) {
+  constructor(options: { source: Socket; sink: Socket; state: () => LinkState }) {
     const { source, sink, state } = options;
     this.#source = source;
     this.#sink = sink;

@@ -33,6 +33,11 @@ export class Links {
     };
   }
 
+  /** Whether any link to or from this party has a rule. */
+  affects(party: Party): boolean {
+    return [...this.#rules].some(({ from, to }) => from.includes(party) || to.includes(party));
+  }
+
   /** All rules of this direction together. */
   state(from: Party, to: Party): LinkState {
     const rules = [...this.#rules].filter((rule) => rule.from.includes(from) && rule.to.includes(to));
