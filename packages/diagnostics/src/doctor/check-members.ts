@@ -3,13 +3,18 @@ import { countText, durationText, formatBytes } from "@quorumfs/core";
 import { activeNodes, type Facts, nodeName } from "./facts.js";
 import { error, type Judgement, judged, ok, warning } from "./finding.js";
 
-export function checkSuperNode({ endpoint, status, superNode, nowMs }: Facts): readonly Judgement[] {
+export function checkSuperNode({ endpoint, status, superNode, superNodes = [], nowMs }: Facts): readonly Judgement[] {
   const { version, startedAt, ready, condition } = status;
   const upSeconds = Math.max(0, nowMs + superNode.clockAheadMs - startedAt.getTime()) / 1000;
   const answer = `${endpoint} answers in ${superNode.roundTripMs.toFixed(1)} ms; version ${version}, up for ${durationText(upSeconds)}`;
-  if (ready) return [ok(answer)];
+  const advice = "start it again, or replace it with quorumfs supernode replace; a majority of them must stay up";
+  const absent = superNodes
+    .filter(({ state }) => state === "down")
+    .map(({ address }) => warning(`the SuperNode at ${address} is down`, advice));
+  if (ready) return [ok(answer), ...absent];
   return [
     ok(answer),
+    ...absent,
     error(
       `the cluster is not ready: ${condition}`,
       "start the missing DataNodes; quorumfs status lists those that have joined",

@@ -9,6 +9,7 @@ import type {
   PlaintextCallerInfo,
   ProcessInfo,
   QuorumFs,
+  SuperNodeInfo,
 } from "@quorumfs/client";
 
 /** What the checks judge. */
@@ -21,6 +22,7 @@ export interface Facts {
   readonly status: ClusterStatus;
   readonly layout: LayoutInfo;
   readonly superNode: ProcessInfo;
+  readonly superNodes?: readonly SuperNodeInfo[];
   readonly processes: readonly NodeProcess[];
   /** Undefined: they were not to be measured. */
   readonly disks: readonly NodeDisk[] | undefined;
@@ -73,10 +75,11 @@ export async function gatherFacts(options: GatherOptions): Promise<Facts> {
       onWaiting([...waiting]);
     }
   };
-  const [status, layout, superNode, processes, disks, errors] = await Promise.all([
+  const [status, layout, superNode, superNodes, processes, disks, errors] = await Promise.all([
     ask("SuperNode", () => cluster.status(call)),
     ask("layout", () => layoutOf(cluster, call)),
     ask("clock of the SuperNode", () => cluster.checkup.superNode(call)),
+    ask("other SuperNodes", () => superNodesOf(cluster, call)),
     ask("DataNodes", () => cluster.checkup.processes(call)),
     withDisks ? ask("disks", () => cluster.checkup.disks(call)) : undefined,
     ask("events", () => cluster.events({ ...call, severity: "error", limit: errorsMax })),
@@ -84,7 +87,17 @@ export async function gatherFacts(options: GatherOptions): Promise<Facts> {
   const recent = errors.events.filter(({ at }) => at.getTime() >= here.nowMs - errorsSinceMs);
   const callers = status.tls === "optional" ? await cluster.security.plaintextCallers(call) : [];
   const plaintextCallers = callers.filter(({ lastAt }) => lastAt.getTime() >= here.nowMs - plaintextSinceMs);
-  return { ...here, status, layout, superNode, processes, disks, plaintextCallers, errors: recent };
+  return { ...here, status, layout, superNode, superNodes, processes, disks, plaintextCallers, errors: recent };
+}
+
+async function superNodesOf(cluster: QuorumFs, call: GatherOptions["call"]): Promise<readonly SuperNodeInfo[]> {
+  try {
+    return await cluster.superNodes.list(call);
+  } catch (thrown) {
+    // Release 0.1.0 does not know the question, and is always alone.
+    if (QuorumError.from(thrown).code === "internal") return [];
+    throw thrown;
+  }
 }
 
 /** While the cluster is forming there is none. */

@@ -32,14 +32,27 @@ export class S3Cluster implements AsyncDisposable {
     this.#directory = parts.directory;
   }
 
-  static async start(): Promise<S3Cluster> {
+  static async start({ superNodes = 1 } = {}): Promise<S3Cluster> {
     buildOnce();
     const directory = await temporaryDirectory("quorumfs-test-");
-    const port = await freePorts({ host, count: nodes + 2, random: systemRandom() });
+    const port = await freePorts({
+      host,
+      count: superNodes === 1 ? nodes + 2 : 60 + superNodes,
+      random: systemRandom(),
+    });
     const dataDir = join(directory.path, "data");
     const s3Port = port + nodes + 1;
     const timeoutMs = 60_000;
-    const processes = await startProcessCluster({ nodes, replicas: nodes, host, port, dataDir, s3Port, timeoutMs });
+    const processes = await startProcessCluster({
+      nodes,
+      superNodes,
+      replicas: nodes,
+      host,
+      port,
+      dataDir,
+      s3Port,
+      timeoutMs,
+    });
     return new S3Cluster({ processes, fs: await connect({ endpoints: processes.endpoints }), directory });
   }
 
