@@ -1,12 +1,20 @@
 /**
- * Unary calls without grpc-js, for the methods that every large write calls on several nodes. On the wire a unary call is
- * a duplex stream with one message each way, so the other side may be any gRPC implementation.
+ * Unary calls without grpc-js. They take less CPU, and reach a restarted peer without waiting out a back-off. On the wire a
+ * unary call is a duplex stream with one message each way, so the other side may be any gRPC implementation.
  */
 import { type CancelSignal, type Duplex, duplexRoute, invalidArgument, QuorumError, type Route } from "@quorumfs/core";
-import { ChunkServiceService } from "@quorumfs/proto";
+import { ChunkServiceService, ControlServiceService } from "@quorumfs/proto";
+
+const directPaths: ReadonlySet<string> = new Set([
+  // Every large write calls these on several nodes.
+  ChunkServiceService.statChunks.path,
+  ChunkServiceService.keepChunks.path,
+  // An election waits for this one.
+  ControlServiceService.controlVote.path,
+]);
 
 export function isDirect({ path }: { readonly path: string }): boolean {
-  return path === ChunkServiceService.statChunks.path || path === ChunkServiceService.keepChunks.path;
+  return directPaths.has(path);
 }
 
 /**

@@ -84,6 +84,8 @@ export function channelOptionsFor({ purpose, server }: Pick<ConnectOptions, "pur
   return {
     ...channelOptions,
     "grpc.keepalive_timeout_ms": keepAliveTimeoutMsOf(purpose),
+    // A SuperNode may become the leader right after its restart.
+    ...(purpose === "control" && { "grpc.max_reconnect_backoff_ms": 250 }),
     // Certificates name nodes, not hosts. grpc-js would send the host, also if it is an IP address, which TLS forbids.
     ...(server && { "grpc.ssl_target_name_override": "quorumfs" }),
   };

@@ -236,6 +236,11 @@ export class ClusterState {
     const { load = before.load, revision, commits } = beat;
     const synced = new Map(beat.synced.map(({ partition, layout }) => [partition, layout]));
     this.#observations.set(id, { ...before, load, revision, synced });
+    this.noteCommits(id, commits);
+  }
+
+  /** Becomes durable with the next {@link recordCommits}. */
+  noteCommits(id: NodeId, commits: number): void {
     const member = this.#members.get(id);
     if (!member || commits <= member.commits) return;
     this.#members.set(id, { ...member, commits });

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import { type NodeId, nodeId } from "@quorumfs/core";
 import { type JoinRequest, NodeRole } from "@quorumfs/proto";
 import { hex, StoredRow } from "./stored-row.js";
@@ -104,6 +105,12 @@ export function memberOf(join: JoinRequest, { role, certificateId }: Pick<Member
     fileRules,
     certificateId,
   };
+}
+
+/** Apart from the count of commits, which grows all the time. */
+export function isUnchanged(before: Member, now: Member): boolean {
+  const stored = (member: Member): unknown => decodeMember(encodeMember({ ...member, commits: 0 }));
+  return isDeepStrictEqual(stored(before), stored(now));
 }
 
 export const roleToWire: Readonly<Record<Role, NodeRole>> = {

@@ -1,10 +1,10 @@
 import { type Clock, type Disk, isZeroBallot, type Log, pause, QuorumError, type Random } from "@quorumfs/core";
 import type { ControlVoteRequest, ControlVoteResponse, Group } from "@quorumfs/proto";
 import { campaign } from "./election.js";
-import { votersOf } from "./group.js";
+import { LeaderWatch } from "./leader-watch.js";
 import { type Peers, removedReason } from "./peers.js";
 import { Term } from "./term.js";
-import { beatMs, loyaltyMs, silenceMs, staggerMs } from "./timing.js";
+import { beatMs } from "./timing.js";
 import type { Voter } from "./voter.js";
 
 export interface ParticipantOptions {
@@ -24,15 +24,14 @@ export interface ParticipantOptions {
 export class Participant {
   readonly #options: ParticipantOptions;
   readonly #stop = new AbortController();
+  readonly #watch: LeaderWatch;
   #term: Term | undefined;
-  /** When a leader was last heard from, or a candidate was given a promise. */
-  #heardAtMs: number;
-  /** Campaigns since then. */
+  /** Campaigns since a leader was last heard from. */
   #attempts = 0;
 
   constructor(options: ParticipantOptions) {
     this.#options = options;
-    this.#heardAtMs = options.clock.nowMs();
+    this.#watch = new LeaderWatch(options);
   }
 
   /** The term of a SuperNode that has no group. */
@@ -44,12 +43,7 @@ export class Participant {
   async run(address: string): Promise<void> {
     const { voter, clock, random, log, rejoin } = this.#options;
     const { signal } = this.#stop;
-    while (!signal.aborted && voter.state.retired === "") {
-      const waitMs = this.#heardAtMs + this.#patienceMs() - clock.nowMs();
-      if (waitMs > 0) {
-        await pause(clock, Math.ceil(waitMs), signal);
-        continue;
-      }
+    while ((await this.#watch.awaitTurn(signal)) && voter.state.retired === "") {
       try {
         if (isZeroBallot(voter.state.accepted)) await rejoin();
         else await this.#tryToLead(address);
@@ -62,15 +56,15 @@ export class Participant {
 
   /** Answers another SuperNode. */
   async vote(request: ControlVoteRequest): Promise<ControlVoteResponse> {
-    const { voter, clock } = this.#options;
+    const { voter } = this.#options;
     const isDryRun = request.step?.$case === "prepare" && request.step.value.dryRun;
     const isGranted = await voter.vote(request);
     if (isGranted && !isDryRun) {
-      this.#heardAtMs = clock.nowMs();
+      this.#watch.heard();
       this.#attempts = 0;
     }
     this.#term?.checkVoter();
-    const hasLeader = this.#term?.isOver === false || clock.nowMs() - this.#heardAtMs < loyaltyMs;
+    const hasLeader = this.#term?.isOver === false || this.#watch.hasLeader;
     return {
       granted: isGranted && !(isDryRun && hasLeader),
       voter: voter.state,
@@ -83,14 +77,6 @@ export class Participant {
     this.#stop.abort();
     this.#term?.end("it is stopping");
     this.#options.peers.close();
-  }
-
-  #patienceMs(): number {
-    const { id, promised, group } = this.#options.voter.state;
-    const voters = group ? votersOf(group) : [];
-    if (voters.length === 1 && voters[0] === id) return 0;
-    const line = voters.filter((voter) => voter !== promised.node);
-    return silenceMs + staggerMs * (line.includes(id) ? line.indexOf(id) : line.length);
   }
 
   async #tryToLead(address: string): Promise<void> {

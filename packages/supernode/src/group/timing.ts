@@ -2,6 +2,8 @@
 
 /** Between two heartbeats of the leader. */
 export const beatMs = 150;
+/** After this much silence, a follower checks whether its leader is still running. */
+export const overdueMs = 200;
 /** A SuperNode that has heard from its leader this recently supports no candidate. */
 export const loyaltyMs = 450;
 /** After this much silence, the first SuperNode in line tries to take over. */

@@ -5,6 +5,7 @@ import type { ClusterState } from "../cluster/cluster-state.js";
 import { defaultBucket, layoutIfDue } from "../cluster/forming.js";
 import { admit } from "../cluster/joining.js";
 import { layoutToWire } from "../cluster/layout-wire.js";
+import { isUnchanged } from "../cluster/member.js";
 import type { Notice } from "../events/event-log.js";
 import type { SuperNodeInstruments } from "../metrics.js";
 import type { Heartbeats } from "./heartbeats.js";
@@ -47,9 +48,11 @@ export class Joins {
         request,
         certificateId,
       );
-      await state.apply({ members: [member, ...displaced] });
-      state.strangers.admitted(address);
       const before = members.find(({ id }) => id === member.id);
+      // All DataNodes join a new leader at once. A commit for each would hold up every other change.
+      if (before && displaced.length === 0 && isUnchanged(before, member)) state.noteCommits(member.id, member.commits);
+      else await state.apply({ members: [member, ...displaced] });
+      state.strangers.admitted(address);
       const isSameRun = before?.incarnation === member.incarnation;
       const outcome = before ? (isSameRun ? "again" : "restarted") : "new";
       instruments.joins.of({ outcome }).add();

@@ -56,6 +56,18 @@ const mutants: readonly (readonly [string, SourcePatch, ScenarioName, RegExp])[]
     /working leader was deposed/,
   ],
   [
+    "a follower probes a silent leader",
+    patch("group/leader-watch.ts", "if (!reply)", "if (false)"),
+    "crash",
+    /waited for a leader/,
+  ],
+  [
+    "joining a new leader takes no commit",
+    patch("membership/joins.ts", "isUnchanged(before, member)", "false"),
+    "crash",
+    /stored again/,
+  ],
+  [
     "an old disk does not vote",
     patch("group/voter.ts", "memberOf(theirs, id)?.held ?? zeroBallot", "zeroBallot"),
     "backup",

@@ -5,6 +5,7 @@ import { chaos, takeovers } from "./random-scenarios.js";
 import {
   backup,
   blackout,
+  crash,
   fence,
   founder,
   laggard,
@@ -20,6 +21,7 @@ const scenarios = {
   chaos,
   backup,
   blackout,
+  crash,
   fence,
   founder,
   laggard,

@@ -66,6 +66,26 @@ export async function outsider(bed: ControlBed): Promise<void> {
   assert(!bed.cluster.logs.counts.has("supernode.stepped-down"), "a working leader was deposed");
 }
 
+/** The leader's process dies. The takeover waits neither for a timeout nor for a commit per DataNode. */
+export async function crash(bed: ControlBed): Promise<void> {
+  const { world } = bed;
+  const [leader, ...others] = await bed.startThree();
+  await bed.change();
+  const rows: string[] = [];
+  bed.onMessage = (path, message) => {
+    const step = path === ControlServiceService.controlVote.path && (message as ControlVoteRequest).step;
+    if (step && step.$case === "accept") rows.push(...step.value.rows.map(({ table }) => table));
+  };
+  bed.kill(leader, "killed");
+  await world.sleep(600);
+  assert(
+    others.some(({ running }) => running?.isLeader),
+    "the followers waited for a leader that was dead",
+  );
+  await world.sleep(1000);
+  assert(!rows.includes("members"), "DataNodes that had not changed were stored again");
+}
+
 /** A change is on two disks. One of them is restored from a backup while the other is away. */
 export async function backup(bed: ControlBed): Promise<void> {
   const [leader, restored, other] = await bed.startThree();

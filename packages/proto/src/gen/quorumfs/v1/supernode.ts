@@ -107,7 +107,10 @@ export interface ControlVoteRequest {
     | Ballot
     | undefined;
   /** As the sender has it. */
-  group: Group | undefined;
+  group:
+    | Group
+    | undefined;
+  /** Neither: the sender only wants to know whether the receiver is running. */
   step: { $case: "prepare"; value: ControlPrepare } | { $case: "accept"; value: ControlAccept } | undefined;
 }
 

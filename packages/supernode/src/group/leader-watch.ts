@@ -1,0 +1,79 @@
+import { type Clock, pause, zeroBallot } from "@quorumfs/core";
+import { memberOf, votersOf } from "./group.js";
+import type { Peers } from "./peers.js";
+import { loyaltyMs, overdueMs, silenceMs, staggerMs } from "./timing.js";
+import type { Voter } from "./voter.js";
+
+export interface LeaderWatchOptions {
+  readonly voter: Voter;
+  readonly peers: Peers;
+  readonly clock: Clock;
+}
+
+interface Silence {
+  readonly sinceMs: number;
+  /** When this SuperNode gives up on the leader. */
+  endsAtMs: number;
+  isProbed: boolean;
+}
+
+/**
+ * A follower's failure detector. When a heartbeat is overdue, it calls the leader. If the leader's process has died, that call
+ * fails at once, and the rest of the timeout need not pass.
+ */
+export class LeaderWatch {
+  readonly #options: LeaderWatchOptions;
+  #silence: Silence;
+
+  constructor(options: LeaderWatchOptions) {
+    this.#options = options;
+    this.#silence = silenceSince(options.clock.nowMs());
+  }
+
+  get hasLeader(): boolean {
+    const { sinceMs, endsAtMs } = this.#silence;
+    return this.#options.clock.nowMs() < Math.min(sinceMs + loyaltyMs, endsAtMs);
+  }
+
+  /** A leader has been heard from, or a candidate was given a promise. */
+  heard(): void {
+    this.#silence = silenceSince(this.#options.clock.nowMs());
+  }
+
+  /** Waits until it is this SuperNode's turn to take over. @returns false if aborted */
+  async awaitTurn(signal: AbortSignal): Promise<boolean> {
+    const { clock } = this.#options;
+    while (!signal.aborted) {
+      const silence = this.#silence;
+      const turnInMs = this.#turnAtMs() - clock.nowMs();
+      if (turnInMs <= 0) return true;
+      const probeInMs = silence.isProbed ? Infinity : silence.sinceMs + overdueMs - clock.nowMs();
+      if (probeInMs <= 0) await this.#probe(silence);
+      else await pause(clock, Math.ceil(Math.min(turnInMs, probeInMs, overdueMs)), signal);
+    }
+    return false;
+  }
+
+  #turnAtMs(): number {
+    const { id, promised, group } = this.#options.voter.state;
+    const voters = group ? votersOf(group) : [];
+    if (voters.length === 1 && voters[0] === id) return this.#silence.sinceMs;
+    const line = voters.filter((voter) => voter !== promised.node);
+    return this.#silence.endsAtMs + staggerMs * (line.includes(id) ? line.indexOf(id) : line.length);
+  }
+
+  async #probe(silence: Silence): Promise<void> {
+    const { voter, peers, clock } = this.#options;
+    const { id, promised, group } = voter.state;
+    const leader = memberOf(group, promised.node);
+    const timeoutMs = Math.floor(silence.endsAtMs - clock.nowMs());
+    silence.isProbed = true;
+    if (!leader || leader.id === id || timeoutMs <= 0) return;
+    const reply = await peers.ask(leader, { ballot: { ...zeroBallot, node: id }, group, step: undefined }, timeoutMs);
+    if (!reply) silence.endsAtMs = Math.min(silence.endsAtMs, clock.nowMs());
+  }
+}
+
+function silenceSince(sinceMs: number): Silence {
+  return { sinceMs, endsAtMs: sinceMs + silenceMs, isProbed: false };
+}
