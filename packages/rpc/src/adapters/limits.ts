@@ -80,12 +80,17 @@ const channelOptions: ChannelOptions = {
   "grpc-node.flow_control_window": connectionWindowBytes,
 };
 
+/** A SuperNode may become the leader right after its restart. */
+const controlOptions: ChannelOptions = {
+  "grpc.max_reconnect_backoff_ms": 250,
+  "grpc.dns_min_time_between_resolutions_ms": 250,
+};
+
 export function channelOptionsFor({ purpose, server }: Pick<ConnectOptions, "purpose" | "server">): ChannelOptions {
   return {
     ...channelOptions,
     "grpc.keepalive_timeout_ms": keepAliveTimeoutMsOf(purpose),
-    // A SuperNode may become the leader right after its restart.
-    ...(purpose === "control" && { "grpc.max_reconnect_backoff_ms": 250 }),
+    ...(purpose === "control" && controlOptions),
     // Certificates name nodes, not hosts. grpc-js would send the host, also if it is an IP address, which TLS forbids.
     ...(server && { "grpc.ssl_target_name_override": "quorumfs" }),
   };
