@@ -51,13 +51,13 @@ export class OpenSessions {
  *   the streams of `handlers` are served straight from the HTTP/2 stream. Everything else stays with grpc-js.
  *
  * @param handlers by path, `/package.Service/Method`
- * @param loadReflection awaited before grpc-js gets a call of `/grpc.reflection.*`; never rejects
+ * @param loadFor awaited before grpc-js gets a call; never rejects
  * @throws AssertionError if this grpc-js is not built the way that the pinned version is
  */
 export function adaptHttp2Server(
   server: object,
   handlers: ReadonlyMap<string, StreamHandler>,
-  loadReflection: () => Promise<unknown>,
+  loadFor: (path: string) => Promise<unknown> | undefined,
 ): OpenSessions {
   if (!isAsWeKnowIt(server)) throw new AssertionError("this version of @grpc/grpc-js is not supported");
   const options = server.commonServerOptions;
@@ -74,7 +74,7 @@ export function adaptHttp2Server(
       session.setLocalWindowSize(connectionWindowBytes);
       sessions.add(session);
     });
-    takeStreams(http2Server, handlers, loadReflection);
+    takeStreams(http2Server, handlers, loadFor);
     return http2Server;
   };
   return sessions;
@@ -83,7 +83,7 @@ export function adaptHttp2Server(
 function takeStreams(
   http2Server: Http2Server,
   handlers: ReadonlyMap<string, StreamHandler>,
-  loadReflection: () => Promise<unknown>,
+  loadFor: (path: string) => Promise<unknown> | undefined,
 ): void {
   const others = http2Server.listeners("stream");
   http2Server.removeAllListeners("stream");
@@ -94,10 +94,11 @@ function takeStreams(
     const passOn = (): void => {
       for (const other of others) Reflect.apply(other, http2Server, [stream, headers, flags]);
     };
-    if (!path.startsWith("/grpc.reflection.")) return passOn();
+    const loading = loadFor(path);
+    if (!loading) return passOn();
     // The caller may reset the stream while it waits.
     stream.on("error", () => undefined);
-    void loadReflection().then(() => {
+    void loading.then(() => {
       if (!stream.closed && !stream.destroyed) passOn();
     });
   });

@@ -2,13 +2,13 @@ import { createServer, type Server as NetServer, type Socket } from "node:net";
 import { Server, ServerCredentials } from "@grpc/grpc-js";
 import { addressOf, type Listener, type ListenOptions, type Log, type TlsSource } from "@quorumfs/core";
 import { TlsPort } from "@quorumfs/platform";
-import { HealthImplementation } from "grpc-health-check";
 import { bindError } from "./bind-error.js";
 import { asDuplexRoute, isDirect } from "./direct-call.js";
 import { duplexHandler } from "./duplex-route.js";
 import { adaptHttp2Server, type OpenSessions, type StreamHandler } from "./http2-server.js";
 import { connectionsMax, serverOptions } from "./limits.js";
 import { registerRoute } from "./routes.js";
+import { StandardServices } from "./standard-services.js";
 
 /** Opens a gRPC server at an address. With a certificate it speaks TLS there, too. */
 export async function openListener(
@@ -18,31 +18,21 @@ export async function openListener(
   const server = new Server(serverOptions);
   const duplexHandlers = new Map<string, StreamHandler>();
   const services = [...new Set(options.routes.map(({ method }) => serviceOf(method.path)))];
-  // Only tools such as grpcurl use reflection, and it takes several MiB.
-  let reflection: Promise<void> | undefined;
-  const loadReflection = () =>
-    (reflection ??= import("./reflection.js")
-      .then(({ addReflection }) => addReflection(server, services))
-      .catch((error: unknown) => log.error("rpc.reflection-failed", { error })));
-  const sessions = adaptHttp2Server(server, duplexHandlers, loadReflection);
+  const standard = new StandardServices({ server, services, log });
+  const sessions = adaptHttp2Server(server, duplexHandlers, standard.loadFor);
   for (const given of options.routes) {
     const route = given.kind === "unary" && isDirect(given.method) ? asDuplexRoute(given) : given;
     if (route.kind === "duplex") duplexHandlers.set(route.method.path, duplexHandler(route, log));
     else registerRoute(server, route, { log, sessions });
   }
   const acceptor = new Acceptor({ server, sessions, log, tls: tls?.own && tls });
-  // The empty name stands for the server as a whole.
-  const healthOf = ["", ...services];
-  const health = new HealthImplementation();
-  for (const service of healthOf) health.setStatus(service, "SERVING");
-  health.addToServer(server);
   const address = await acceptor.listen(options);
   let closing: Promise<void> | undefined;
   return {
     address,
     close: (graceMs) => {
       closing ??= (async () => {
-        for (const service of healthOf) health.setStatus(service, "NOT_SERVING");
+        standard.stopServing();
         await acceptor.close(graceMs);
       })();
       return closing;
