@@ -2,6 +2,10 @@
 const meanMaxMs = 2;
 // Weight of a new write in the mean: one stall of 64 ms is enough, or ten writes to a hard disk.
 const gain = 1 / 32;
+// On busy cores, a write also waits for its turn at a core, which the pool would only make worse. Writes that are quick in
+// between tell that apart from a slow disk, so each of them counts for several.
+const quickMs = 1;
+const quickGain = 1 / 4;
 // A slow disk gets another chance after this many times the time that it has blocked, so it blocks 1 % of the time.
 const pauseFactor = 100;
 const pauseMaxMs = 600_000;
@@ -22,7 +26,8 @@ export class BlockingWrites {
 
   /** A write has blocked the main thread for this time. */
   record({ fromMs, untilMs }: { readonly fromMs: number; readonly untilMs: number }): void {
-    this.#meanMs += (untilMs - fromMs - this.#meanMs) * gain;
+    const tookMs = untilMs - fromMs;
+    this.#meanMs += (tookMs - this.#meanMs) * (tookMs < quickMs ? quickGain : gain);
     if (this.#meanMs <= meanMaxMs) return;
     const blockedMs = this.#meanMs / gain;
     this.#pausedUntilMs = untilMs + Math.min(pauseMaxMs, blockedMs * pauseFactor);

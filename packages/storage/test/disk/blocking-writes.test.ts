@@ -23,6 +23,12 @@ describe("journal writes on the main thread", () => {
     expect(blockedShare(writeMs)).toBeLessThan(0.02);
   });
 
+  test("a fast disk keeps them on busy cores, where every other write waits for its turn", () => {
+    const writes = new BlockingWrites();
+    for (let index = 0; index < 1000; index += 1) writes.record({ fromMs: 0, untilMs: index % 2 === 0 ? 0.2 : 6 });
+    expect(writes.isAllowed(7)).toBe(true);
+  });
+
   test("one stall moves them to the thread pool, but not for good", () => {
     const writes = new BlockingWrites();
     writes.record({ fromMs: 0, untilMs: 100 });
