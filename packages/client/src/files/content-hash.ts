@@ -3,7 +3,8 @@ import { QuorumError } from "@quorumfs/core";
 import type { FileInfo } from "../model/file.js";
 
 export function sha256(bytes: Uint8Array): Uint8Array {
-  return hash("sha256", bytes, "buffer");
+  // A buffer of its own would cost as much as hashing a small file; this one comes from Node's pool.
+  return Buffer.from(hash("sha256", bytes, "binary"), "latin1");
 }
 
 /** The caller's own copy of what was received. @throws QuorumError `corrupt` if it is not what its hash says */

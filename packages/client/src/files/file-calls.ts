@@ -72,14 +72,14 @@ export class FileCalls {
     const { body, attributes, mutation, timeoutMs, signal, repair, tracer } = call;
     const { bucket, path } = parseFileName(name);
     const { bucketId, replicas } = this.#place(bucket, path);
-    const value =
+    const { content, etag, manifest, size } =
       body.kind === "inline"
         ? { content: body.bytes, etag: body.etag ?? sha256(body.bytes), manifest: noBytes, size: 0 }
         : { content: noBytes, etag: body.etag, manifest: body.bytes, size: body.size };
     return this.#run({
       verb: "put",
       name,
-      request: { $case: "put", value: { bucket, path, attributes, mutation, ...value } },
+      request: { $case: "put", value: { bucket, path, attributes, mutation, content, etag, manifest, size } },
       replicas,
       requestId: toHex(mutation.requestId),
       prepare: () => this.#tellSeen(name, bucketId, mutation),

@@ -8,7 +8,7 @@ export interface LateWatchOptions {
   readonly clock: Clock;
   readonly kind: Waiting["kind"];
   /** In the order in which they came. */
-  readonly waiting: ReadonlySet<Waiting>;
+  readonly waiting: Iterable<Waiting>;
   /** Who waits for longer is late. */
   readonly lateMs: () => number;
   /** Called of each that is late, and again while it waits. */

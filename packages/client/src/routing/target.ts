@@ -6,6 +6,7 @@ import { Latency } from "./latency.js";
 import type { TimedKind } from "./outlier-detector.js";
 import { OutlierEjection } from "./outlier-ejection.js";
 import type { Session } from "./session.js";
+import { WaitingList } from "./waiting-list.js";
 
 // A node that hangs answers the probe when it comes to life; should the probe be lost, another follows after this.
 const probeTimeoutMs = 5000;
@@ -56,7 +57,7 @@ export class Target {
   readonly bulk: BulkPeer;
   readonly latency = { read: new Latency(), write: new Latency(), list: new Latency(listSilenceMinMs) };
   readonly #clock: Clock;
-  readonly #waiting = new Set<Waiting>();
+  readonly #waiting = new WaitingList();
   #waitingLists = 0;
   /** Since when there has been someone waiting and no answer. */
   #silentSinceMs = 0;
