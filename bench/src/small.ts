@@ -12,6 +12,7 @@ const usage = `npm run bench -- small [options]
 Starts a SuperNode and three DataNodes as processes, drives them from this one process, and compares with the aims.
 
   --seconds N          measured time of each line (default 5)
+  --warm-up N          seconds of load before each scenario (default 8; 0 measures a cluster that has just started)
   --in-flight A,B,...  operations under way at once (default 1,64,256)
   --only TEXT          only the scenarios whose name contains this
   --million            also store 1,000,000 files and look at memory; takes minutes
@@ -21,6 +22,8 @@ Starts a SuperNode and three DataNodes as processes, drives them from this one p
 `;
 
 const warmUpMs = 2_000;
+/** V8 needs some 50,000 operations to compile their code. A server spends nearly all of its life after that. */
+const compileInFlight = 64;
 
 /** What the smallest real cluster does with small files. */
 export async function benchSmall(args: readonly string[]): Promise<void> {
@@ -28,6 +31,7 @@ export async function benchSmall(args: readonly string[]): Promise<void> {
     args: [...args],
     options: {
       seconds: { type: "string", default: "5" },
+      "warm-up": { type: "string", default: "8" },
       "in-flight": { type: "string", default: "1,64,256" },
       only: { type: "string", default: "" },
       million: { type: "boolean", default: false },
@@ -39,13 +43,14 @@ export async function benchSmall(args: readonly string[]): Promise<void> {
   });
   const { only, million, directory, profile, name, help } = values;
   const measureMs = Number(values.seconds) * 1000;
+  const compileMs = Number(values["warm-up"]) * 1000;
   const inFlights = values["in-flight"].split(",").map(Number);
-  if (help || !(measureMs > 0) || !inFlights.every(isWhole)) {
+  if (help || !(measureMs > 0) || !(compileMs >= 0) || !inFlights.every(isWhole)) {
     process.stderr.write(usage);
     process.exitCode = help ? 0 : 2;
     return;
   }
-  const results = await run({ measureMs, inFlights, only, million, directory, profile });
+  const results = await run({ measureMs, compileMs, inFlights, only, million, directory, profile });
   process.stdout.write(`\n${aimLines(results).join("\n")}\n`);
   await writeResults(name, results);
 }
@@ -56,6 +61,7 @@ function isWhole(value: number): boolean {
 
 interface RunOptions {
   readonly measureMs: number;
+  readonly compileMs: number;
   readonly inFlights: readonly number[];
   readonly only: string;
   readonly million: boolean;
@@ -90,7 +96,7 @@ async function run(options: RunOptions): Promise<Results> {
 
 async function runScenarios(
   cluster: BenchCluster,
-  { measureMs, inFlights, only }: RunOptions,
+  { measureMs, compileMs, inFlights, only }: RunOptions,
 ): Promise<readonly ScenarioResult[]> {
   await using client = await cluster.connect();
   const scenarios = (await prepareScenarios(client)).filter(({ name }) => name.includes(only));
@@ -98,6 +104,7 @@ async function runScenarios(
   process.stdout.write(`\n${scenarioHead()}\n`);
   const done: ScenarioResult[] = [];
   for (const { name, unit, aim, operation } of scenarios) {
+    await measureLoad({ inFlight: compileInFlight, operation, warmUpMs: compileMs, measureMs: 0, pids });
     const loads = [];
     for (const inFlight of inFlights) {
       const load = await measureLoad({ inFlight, operation, warmUpMs, measureMs, pids });
