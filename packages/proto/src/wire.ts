@@ -38,7 +38,7 @@ export class BinaryWriter extends Writer {
     let length = 0;
     let rest = value;
     while (rest >= 0x80) {
-      scratch[length] = (rest % 0x80) | 0x80;
+      scratch[length] = (rest & 0x7f) | 0x80;
       rest = Math.floor(rest / 0x80);
       length += 1;
     }
@@ -74,6 +74,18 @@ export class BinaryReader extends Reader {
 
   /** An unsigned 64-bit varint below 2^53. */
   safeUint64(): number {
+    // Most take four bytes at most. Integer arithmetic keeps them from being allocated, here and in the message.
+    for (let value = 0, length = 0; length < 4; length += 1) {
+      const byte = this.#bytes[this.pos + length] ?? 0x80;
+      value |= (byte & 0x7f) << (7 * length);
+      if (byte >= 0x80) continue;
+      this.pos += length + 1;
+      return value;
+    }
+    return this.#largeUint64();
+  }
+
+  #largeUint64(): number {
     let value = 0;
     for (let scale = 1; ; scale *= 0x80) {
       const byte = this.#bytes[this.pos];

@@ -66,6 +66,7 @@ export function checkPrefix(prefix: string): string {
 
 /** Byte order of UTF-8, which is the order of code points and not that of JavaScript's `<`. */
 export function comparePaths(a: string, b: string): number {
+  if (a === b) return 0;
   const length = Math.min(a.length, b.length);
   for (let index = 0; index < length; index += 1) {
     const x = a.charCodeAt(index);

@@ -46,8 +46,13 @@ const omitted: Content = Object.freeze({ kind: "omitted" });
 /** The value as it goes into a reply that was not asked for content. */
 export function withoutContent(value: Value): Value {
   if (value.content.kind !== "inline" && value.content.kind !== "manifest") return value;
+  return withContent(value, omitted);
+}
+
+/** Not a spread: its copies have another shape in V8, which slows down all code that handles values. */
+export function withContent(value: Value, content: Content): Value {
   const { kind, version, size, etag, modifiedAtMs, attributes, ring } = value;
-  return { kind, version, size, etag, modifiedAtMs, content: omitted, attributes, ring };
+  return { kind, version, size, etag, modifiedAtMs, content, attributes, ring };
 }
 
 export function hasContent(value: Value): boolean {

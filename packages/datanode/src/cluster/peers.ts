@@ -32,6 +32,8 @@ export class Peer {
   readonly latency = new PeerLatency();
   /** Bytes of content in calls to this peer that are not answered yet. */
   contentBytes = 0;
+  /** Whether it has said on the present stream that it understands `AcceptVote.record`. */
+  takesRecords = false;
   readonly #connect: (purpose: "votes" | "bulk") => Channel;
   readonly #votesChannel: Channel;
   #bulkChannel: Channel | undefined;
@@ -60,7 +62,10 @@ export class Peer {
       peer: `DataNode ${id} at ${address}`,
       open: () => channel.duplex(ReplicaServiceService.exchange, {}),
       pack: (requests) => ({ requests }),
-      unpack: (frame) => frame.responses,
+      unpack: (frame) => {
+        this.takesRecords = frame.takesRecords ?? false;
+        return frame.responses;
+      },
       bytesOf: sizeOf,
       clock,
       random,
@@ -97,8 +102,8 @@ const envelopeBytes = 400;
 
 function sizeOf(request: ReplicaRequest): number {
   if (request.vote?.$case !== "accept") return envelopeBytes;
-  const { value } = request.vote.value;
-  if (!value) return envelopeBytes;
+  const { value, record } = request.vote.value;
+  if (!value) return envelopeBytes + (record?.length ?? 0);
   return envelopeBytes + (value.content?.value.byteLength ?? 0) + attributesMessageBytesMax(value.attributes);
 }
 

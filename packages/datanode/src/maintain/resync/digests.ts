@@ -161,11 +161,13 @@ export class Digests implements RecordChanges {
       high: (before ? recordHashHigh(hash, before) : 0) ^ (after ? recordHashHigh(hash, after) : 0),
     };
     const counted = this.#count && isUpTo(this.#count.position, key.bytes) ? this.#count : undefined;
-    for (const digests of [this.#digests, counted?.digests]) digests?.apply(change);
-    for (const totals of [this.#totals, counted?.totals]) {
-      totals?.count({ bucket, partition, hash }, recordBefore, -1);
-      totals?.count({ bucket, partition, hash }, record, 1);
-    }
+    const place = { bucket, partition, hash };
+    this.#digests?.apply(change);
+    this.#totals?.count(place, recordBefore, -1);
+    this.#totals?.count(place, record, 1);
+    counted?.digests.apply(change);
+    counted?.totals.count(place, recordBefore, -1);
+    counted?.totals.count(place, record, 1);
     this.#kept.changed(key.bytes, change);
     this.recent.changed(file, change);
   }

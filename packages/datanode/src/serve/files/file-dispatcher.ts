@@ -80,22 +80,36 @@ export class FileDispatcher {
   }
 
   #put(request: PutRequest, call: Call, done: Done<FileResult>): CancelOperation {
-    const { path, content, manifest } = request;
+    const { path, content } = request;
     const { deadlineMs, tracer } = call;
     checkFile(request);
-    call.contentBytes = content.byteLength + manifest.byteLength;
+    call.contentBytes = content.byteLength + request.manifest.byteLength;
     const subject = { kind: "put", bucket: request.bucket, path, mayHaveRun: request.mutation?.mayHaveRun } as const;
     return this.#calls.run(subject, call, done, (bucket, settle) => {
       const terms = putTerms(request, this.#options.random);
       checkFileRules(this.#options.store.view, { path, attributes: terms.intent.attributes });
       call.requestId = terms.requestId;
-      return this.#options.changes.change({ bucket, path, deadlineMs, tracer, ...terms }, (error, result) => {
+      const { intent, manifest, condition, requestId, mayHaveRun, mayBeRepeated, seenVersion } = terms;
+      const change = {
+        bucket,
+        path,
+        deadlineMs,
+        tracer,
+        intent,
+        manifest,
+        condition,
+        requestId,
+        mayHaveRun,
+        mayBeRepeated,
+        seenVersion,
+      };
+      return this.#options.changes.change(change, (error, result) => {
         if (!result) {
-          settle(named(error, terms.requestId), undefined);
+          settle(named(error, requestId), undefined);
           return;
         }
         const { value, version, acknowledged, place } = result;
-        const { size, etag, attributes } = terms.intent;
+        const { size, etag, attributes } = intent;
         // Others may have written since an earlier attempt of this request: it is told of its own version.
         const own = version === value.version.counter ? value : { ...value, size, etag, attributes };
         const file = fileInfo(path, own);

@@ -6,7 +6,7 @@ import type { KeepNotices } from "./keep-notices.js";
 import type { LargePuts } from "./large-puts.js";
 
 /** A put or a delete; `manifest`: what the content of a large file says. */
-export type ChangeRequest = MutateRequest & { readonly manifest?: Manifest };
+export type ChangeRequest = MutateRequest & { readonly manifest?: Manifest | undefined };
 
 /** What was changed, and all chunks that the new version names, if that is known. */
 type Changed = Mutated & { readonly ranges?: readonly ChunkRange[] | undefined };

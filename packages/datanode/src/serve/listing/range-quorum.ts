@@ -2,13 +2,15 @@
  * Asks DataNodes for a range of a bucket until every partition is answered by a read quorum.
  *
  * At first as many are asked as it takes for R answers and, where all is well, for W: W equal votes make an entry known
- * without another question. When one of them fails or dawdles, all the others are asked too.
+ * without another question. When one of them fails or dawdles, all the others are asked too. The first ones leave out the values
+ * that this node reads from its own store.
  */
 import {
   assignmentsOf,
   type Clock,
   type Electorate,
   hasQuorum,
+  LatencyEstimate,
   type Log,
   type NodeFailure,
   type NodeId,
@@ -52,9 +54,13 @@ export interface RangeQuorumOptions {
 // A page of a thousand entries takes a node about 10 ms; who needs ten times that is busy, paused or gone.
 const patienceBaseMs = 100;
 const patiencePerEntryMs = 0.02;
+// Unless all are busy: asking the others too would then only add to their load.
+const patienceFactor = 3;
+const patienceMaxMs = 1000;
 
 export class RangeQuorum {
   readonly #options: RangeQuorumOptions;
+  readonly #latency = new LatencyEstimate({ meanGain: 0.2, p95FirstMs: patienceBaseMs, forgetHalfMs: 2000 });
 
   constructor(options: RangeQuorumOptions) {
     this.#options = options;
@@ -66,7 +72,7 @@ export class RangeQuorum {
    */
   ask(question: RangeQuestion): Promise<ReadonlyMap<NodeId, RangePage>> {
     return new Promise((resolve, reject) => {
-      const round = new RangeRound(this.#options, question, (error, pages) => {
+      const round = new RangeRound({ ...this.#options, latency: this.#latency }, question, (error, pages) => {
         if (pages) resolve(pages);
         else reject(QuorumError.from(error));
       });
@@ -75,9 +81,14 @@ export class RangeQuorum {
   }
 }
 
+interface RoundOptions extends RangeQuorumOptions {
+  /** Of the peers' pages that came in time to be used. */
+  readonly latency: LatencyEstimate;
+}
+
 /** One question on its way. */
 class RangeRound {
-  readonly #options: RangeQuorumOptions;
+  readonly #options: RoundOptions;
   readonly #question: RangeQuestion;
   readonly #end: (error: QuorumError | undefined, pages: ReadonlyMap<NodeId, RangePage> | undefined) => void;
   readonly #electorates: readonly Electorate[];
@@ -85,6 +96,9 @@ class RangeRound {
   readonly #failures: NodeFailure[] = [];
   readonly #asked = new Set<NodeId>();
   readonly #abort = new AbortController();
+  /** This node's page; undefined if it fails or is late, so that the values have to come from the others after all. */
+  readonly #own: Promise<RangePage | undefined>;
+  #setOwn: (page: RangePage | undefined) => void = () => undefined;
   #impatient = false;
   /** Somebody follows a newer layout. */
   #isOutdated = false;
@@ -95,13 +109,14 @@ class RangeRound {
   };
 
   constructor(
-    options: RangeQuorumOptions,
+    options: RoundOptions,
     question: RangeQuestion,
     end: (error: QuorumError | undefined, pages: ReadonlyMap<NodeId, RangePage> | undefined) => void,
   ) {
     this.#options = options;
     this.#question = question;
     this.#end = end;
+    this.#own = new Promise((resolve) => (this.#setOwn = resolve));
     this.#electorates = electoratesOf(question.view, question.bucket);
   }
 
@@ -109,12 +124,17 @@ class RangeRound {
     const { signal, limit } = this.#question;
     if (signal.aborted) return this.#giveUp();
     signal.addEventListener("abort", this.#giveUp, { once: true });
-    this.#cancelPatience = this.#options.clock.after(patienceBaseMs + limit * patiencePerEntryMs, () => {
+    const { clock, latency, isLocal } = this.#options;
+    const busyMs = Math.min(patienceMaxMs, patienceFactor * latency.expectedMs(clock.nowMs()));
+    this.#cancelPatience = clock.after(Math.max(busyMs, patienceBaseMs + limit * patiencePerEntryMs), () => {
       this.#impatient = true;
+      this.#setOwn(undefined);
       this.#askRest();
       this.#settle();
     });
-    for (const node of this.#firstChoice()) this.#ask(node);
+    const first = this.#firstChoice();
+    const omitSharedValues = first.some(isLocal);
+    for (const node of first) this.#ask(node, omitSharedValues);
   }
 
   /** Nearest first, until every electorate would have a read and a write quorum. */
@@ -143,9 +163,9 @@ class RangeRound {
     for (const node of this.#byNearness()) if (!this.#asked.has(node)) this.#ask(node);
   }
 
-  #ask(node: NodeId): void {
+  #ask(node: NodeId, omitSharedValues = false): void {
     this.#asked.add(node);
-    this.#pageOf(node).then(
+    this.#pageOf(node, omitSharedValues).then(
       (page) => {
         this.#pages.set(node, page);
         this.#settle();
@@ -153,6 +173,7 @@ class RangeRound {
       (thrown: unknown) => {
         const { code, message } = QuorumError.from(thrown);
         if (code === "precondition_failed") this.#isOutdated = true;
+        if (this.#options.isLocal(node)) this.#setOwn(undefined);
         this.#failures.push({ node, reason: message });
         if (!this.#ended) this.#askRest();
         this.#settle();
@@ -160,24 +181,29 @@ class RangeRound {
     );
   }
 
-  async #pageOf(node: NodeId): Promise<RangePage> {
+  async #pageOf(node: NodeId, omitSharedValues: boolean): Promise<RangePage> {
     const { bucket, prefix, after, delimiter, limit, view, deadlineMs } = this.#question;
-    const { replica, context, isLocal, peers, clock } = this.#options;
+    const { replica, context, isLocal, peers, latency, clock } = this.#options;
     if (isLocal(node)) {
       await checkRangeLayout(context, view.layoutNumber);
       const page = await replica.rangeRead({ bucket: bucket.id, prefix, after, delimiter, limit });
       await checkRangeLayout(context, view.layoutNumber);
+      this.#setOwn(page);
       return page;
     }
     const peer = peers.find(node);
     if (!peer) throw new QuorumError({ code: "unavailable", message: "its address is unknown" });
-    const timeoutMs = Math.max(1, Math.ceil(deadlineMs - clock.nowMs()));
-    const request = { bucket: bucket.id, prefix, after, delimiter, limit, layout: view.layoutNumber };
+    const sinceMs = clock.nowMs();
+    const timeoutMs = Math.max(1, Math.ceil(deadlineMs - sinceMs));
+    const request = { bucket: bucket.id, prefix, after, delimiter, limit, layout: view.layoutNumber, omitSharedValues };
     const response = await peer.bulk.unary(ReplicaServiceService.rangeRead, request, {
       timeoutMs,
       signal: this.#abort.signal,
     });
-    return rangePageFromWire(response);
+    latency.measured(clock.nowMs() - sinceMs, clock.nowMs());
+    if (!omitSharedValues) return rangePageFromWire(response);
+    const own = await this.#own;
+    return own ? rangePageFromWire(response, own.entries) : this.#pageOf(node, false);
   }
 
   #settle(): void {

@@ -6,10 +6,16 @@ export const ballotBytes = 16;
 
 export function ballotAt(bytes: Buffer, offset: number): Ballot {
   return {
-    counter: bytes.readDoubleLE(offset),
-    node: bytes.readUInt32LE(offset + 8),
-    incarnation: bytes.readUInt32LE(offset + 12),
+    counter: unboxed(bytes.readDoubleLE(offset)),
+    node: unboxed(bytes.readUInt32LE(offset + 8)),
+    incarnation: unboxed(bytes.readUInt32LE(offset + 12)),
   };
+}
+
+/** The same number. If a field ever gets a whole number in floating point, V8 allocates that field separately in all objects. */
+export function unboxed(value: number): number {
+  const small = value | 0;
+  return small === value ? small : value;
 }
 
 export function writeBallot(bytes: Buffer, offset: number, ballot: Ballot): void {

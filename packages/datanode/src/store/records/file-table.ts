@@ -22,6 +22,7 @@ import { encodePromise, openPromise } from "./promise-row.js";
 import { nobodyListens, type RecordChanges } from "./record-changes.js";
 import { keySeed, type RecordKey, recordKey } from "./record-key.js";
 import { encodeRecord, openRecord, type ValuedRegister } from "./record.js";
+import { RecordedValue } from "./recorded-value.js";
 
 /** A file of which this replica has lost something. */
 export interface DamagedFile {
@@ -275,7 +276,7 @@ export class FileTable {
 
   #storeRecord(file: FileState, register: ValuedRegister): readonly TableWrite[] {
     const { key, record: before } = file;
-    const { record, tableContent } = encodeRecord(key, register);
+    const { record, tableContent } = recordOf(key, register);
     const writes: TableWrite[] = [{ table: this.records, key: key.bytes, value: record.bytes }];
     // Of a record that is forgotten nobody knows where its content is.
     if (tableContent || before?.contentInTable === true || file.forgotten) {
@@ -326,6 +327,13 @@ export class FileTable {
     this.keep(file);
     this.#onDamage(file);
   }
+}
+
+function recordOf(key: RecordKey, register: ValuedRegister): ReturnType<typeof encodeRecord> {
+  const { promised, accepted, value } = register;
+  const record = value instanceof RecordedValue ? value.record : undefined;
+  const isReady = record && sameBallot(record.promised, promised) && sameBallot(record.accepted, accepted);
+  return isReady ? { record, tableContent: undefined } : encodeRecord(key, register);
 }
 
 function isRecordOf(key: RecordKey, row: Buffer): boolean {

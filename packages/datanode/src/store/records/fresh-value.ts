@@ -23,10 +23,11 @@ export function refusalOfFresh(request: ReplicaRequest, context: AcceptContext):
   const { isFull, wallMs, manifestAgeMaxMs } = context;
   if (request.kind !== "accept" || !request.next || request.value.kind !== "live") return undefined;
   const { value, ballot } = request;
+  if (!isFull && value.content.kind !== "manifest") return undefined;
   if (!sameBallot(value.version, ballot)) return undefined;
   if (isFull) return { kind: "refused", code: "resource_exhausted", reason: "its disk is nearly full" };
   const ageMs = wallMs - value.modifiedAtMs;
-  if (value.content.kind !== "manifest" || ageMs <= manifestAgeMaxMs) return undefined;
+  if (ageMs <= manifestAgeMaxMs) return undefined;
   return {
     kind: "refused",
     code: "unavailable",

@@ -19,7 +19,7 @@
 import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
 import { assert, type Ballot, type Content, type Register, type RequestMark, type Value } from "@quorumfs/core";
-import { ballotAt, writeBallot } from "./ballot-codec.js";
+import { ballotAt, unboxed, writeBallot } from "./ballot-codec.js";
 import type { RecordKey } from "./record-key.js";
 
 /**
@@ -71,6 +71,8 @@ export interface ValuedRegister extends Register {
 export class StoredRecord {
   readonly bytes: Buffer;
   #register: ValuedRegister | undefined;
+  #promised: Ballot | undefined;
+  #accepted: Ballot | undefined;
 
   /** Takes bytes that {@link encodeRecord} made or {@link openRecord} has checked; they belong to the record. */
   constructor(bytes: Buffer) {
@@ -80,18 +82,18 @@ export class StoredRecord {
   /** Its value is without content: `omitted`, or `none` for a tombstone. */
   get register(): ValuedRegister {
     return (this.#register ??= {
-      promised: ballotAt(this.bytes, at.promised),
-      accepted: ballotAt(this.bytes, at.accepted),
-      value: valueIn(this.bytes, this.bytes.subarray(at.etag, at.etag + etagBytes), ringIn(this.bytes)),
+      promised: this.promised,
+      accepted: this.accepted,
+      value: valueIn(this.bytes, this.etag, ringIn(this.bytes)),
     });
   }
 
   get promised(): Ballot {
-    return ballotAt(this.bytes, at.promised);
+    return (this.#promised ??= ballotAt(this.bytes, at.promised));
   }
 
   get accepted(): Ballot {
-    return ballotAt(this.bytes, at.accepted);
+    return (this.#accepted ??= ballotAt(this.bytes, at.accepted));
   }
 
   get version(): Ballot {
@@ -114,6 +116,33 @@ export class StoredRecord {
   /** The wall clock of the value's coordinator. */
   get modifiedAtMs(): number {
     return this.bytes.readDoubleLE(at.modifiedAt);
+  }
+
+  get etag(): Uint8Array {
+    return this.isTombstone ? noBytes : this.bytes.subarray(at.etag, at.etag + etagBytes);
+  }
+
+  get attributes(): ReadonlyMap<string, string> {
+    return attributesIn(this.bytes);
+  }
+
+  get ringSize(): number {
+    return this.bytes[at.marks] ?? 0;
+  }
+
+  /** For a record from another node: whether the parts of its header add up, and its counts could be sent in a message. */
+  get isWellFormed(): boolean {
+    const { bytes } = this;
+    const headerBytes = bytes.readUInt16LE(at.headerBytes);
+    let offset: number = at.rest;
+    for (let left = this.ringSize; left > 0; left -= 1, offset += markBytes) {
+      if (offset + markBytes > headerBytes || !isCount(bytes.readDoubleLE(offset + markIdBytes))) return false;
+    }
+    for (let left = bytes.readUInt16LE(at.attributes); left > 0; left -= 1) {
+      if (offset + 4 > headerBytes) return false;
+      offset += 4 + bytes.readUInt16LE(offset) + bytes.readUInt16LE(offset + 2);
+    }
+    return offset === headerBytes && isCount(this.modifiedAtMs);
   }
 
   /** The SHA-256 of the file, zeros for a tombstone, into `target` from `offset` on. */
@@ -203,6 +232,10 @@ function contentChecksum({ seed }: Pick<RecordKey, "seed">, content: Uint8Array)
   return content.length === 0 ? seed : crc32(content, seed);
 }
 
+function isCount(value: number): boolean {
+  return Number.isSafeInteger(value) && value >= 0;
+}
+
 function bytesOf(content: Content): Uint8Array {
   assert(content.kind !== "omitted", "a value must be stored with its content");
   return content.kind === "none" ? noBytes : content.bytes;
@@ -210,16 +243,14 @@ function bytesOf(content: Content): Uint8Array {
 
 function valueIn(bytes: Buffer, etag: Uint8Array, ring: readonly RequestMark[]): Value {
   const tombstone = ((bytes[at.flags] ?? 0) & tombstoneFlag) !== 0;
-  const marks = bytes[at.marks] ?? 0;
-  const attributes = bytes.readUInt16LE(at.attributes);
   return {
     kind: tombstone ? "tombstone" : "live",
     version: ballotAt(bytes, at.version),
-    size: bytes.readDoubleLE(at.size),
+    size: unboxed(bytes.readDoubleLE(at.size)),
     etag: tombstone ? noBytes : etag,
     modifiedAtMs: bytes.readDoubleLE(at.modifiedAt),
     content: tombstone ? none : omitted,
-    attributes: attributes === 0 ? noAttributes : attributesAt(bytes, at.rest + marks * markBytes, attributes),
+    attributes: attributesIn(bytes),
     ring,
   };
 }
@@ -229,7 +260,7 @@ function ringIn(bytes: Buffer): readonly RequestMark[] {
   const ring: RequestMark[] = [];
   for (let mark = 0, offset: number = at.rest; mark < marks; mark += 1, offset += markBytes) {
     const requestId = bytes.subarray(offset, offset + markIdBytes);
-    ring.push({ requestId, counter: bytes.readDoubleLE(offset + markIdBytes) });
+    ring.push({ requestId, counter: unboxed(bytes.readDoubleLE(offset + markIdBytes)) });
   }
   return ring;
 }
@@ -251,9 +282,11 @@ function attributesBytes(attributes: ReadonlyMap<string, string>): number {
   return length;
 }
 
-function attributesAt(bytes: Buffer, start: number, count: number): ReadonlyMap<string, string> {
+function attributesIn(bytes: Buffer): ReadonlyMap<string, string> {
+  const count = bytes.readUInt16LE(at.attributes);
+  if (count === 0) return noAttributes;
   const attributes = new Map<string, string>();
-  let offset = start;
+  let offset = at.rest + (bytes[at.marks] ?? 0) * markBytes;
   for (let index = 0; index < count; index += 1) {
     const nameEnd = offset + 4 + bytes.readUInt16LE(offset);
     const valueEnd = nameEnd + bytes.readUInt16LE(offset + 2);

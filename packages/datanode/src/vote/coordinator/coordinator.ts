@@ -19,6 +19,7 @@ import {
 } from "@quorumfs/core";
 import type { BucketView, FilePlace } from "../../cluster/cluster-view.js";
 import type { LocalNode } from "../../cluster/local-node.js";
+import { nameOf } from "../../store/records/file-name.js";
 import type { LocalReplica } from "../replica/local-replica.js";
 import { Deadlines } from "./deadlines.js";
 import { FileOperation, type OperationContext, type OperationEnd } from "./file-operation.js";
@@ -99,7 +100,7 @@ export class Coordinator {
 
   #change(request: ChangeRequest, onEnd: (end: OperationEnd<MutationOutcome>) => void): CancelOperation {
     const { bucket, path, deadlineMs, requestId, tracer, mayHaveRun } = request;
-    const file = `${bucket.id}/${path}`;
+    const file = nameOf(bucket.id, path);
     let started = false;
     const operation = new FileOperation<MutationOutcome>(this.#options, {
       operation: request.intent.kind === "identity" ? "settle" : "write",

@@ -95,6 +95,7 @@ export class FileOperation<Outcome extends ReadingOutcome | MutationOutcome | Co
       pauses,
       hedges,
       voters: place.voters,
+      isThrifty: operation === "write",
       tracer,
       counts: votes.of(operation),
       onDone: (outcome) => this.#onDone(outcome, place, layoutNumber),

@@ -19,8 +19,6 @@ export interface Vote {
   have?: ReplicaState | undefined;
   /** On behalf of which it is asked, if anybody follows. */
   readonly span?: Span | undefined;
-  /** The message, once one of them needed it. */
-  message?: RequestMessage;
 }
 
 /** The replica's reply, or undefined and the reason why there is none. */
@@ -52,8 +50,15 @@ export class VoteLinks {
     if (first === undefined || second === undefined) return nodes;
     const nowMs = this.#options.clock.nowMs();
     if (nodes.length === 2) return this.#cost(first, nowMs) <= this.#cost(second, nowMs) ? nodes : [second, first];
-    const costs = new Map(nodes.map((node) => [node, this.#cost(node, nowMs)]));
-    return [...nodes].sort((a, b) => difference(costs.get(a), costs.get(b)));
+    // An insertion sort: for so few, `sort` spends more on setting up than on sorting.
+    const sorted: NodeId[] = [];
+    for (const node of nodes) {
+      const cost = this.#cost(node, nowMs);
+      const index = sorted.findIndex((other) => cost < this.#cost(other, nowMs));
+      if (index < 0) sorted.push(node);
+      else sorted.splice(index, 0, node);
+    }
+    return sorted;
   }
 
   #cost(node: NodeId, nowMs: number): number {
@@ -96,7 +101,7 @@ export class VoteLinks {
 
   #call(peer: Peer, vote: Vote, contentBytes: number, onAnswer: OnAnswer): void {
     const { clock, voteTimeoutMs } = this.#options;
-    const message = messageOf(vote);
+    const message = messageOf(vote, peer);
     const timedSince = peer.latency.begin(clock);
     peer.contentBytes += contentBytes;
     peer.votes.call(message, { timeoutMs: voteTimeoutMs }, (error, response) => {
@@ -125,8 +130,9 @@ export class VoteLinks {
 
   /** Sends a hint that nobody waits for. */
   post(node: NodeId, vote: Vote): void {
-    if (this.isLocal(node)) this.#options.replica.handle(vote.target, vote.request, ignore);
-    else this.#options.peers.find(node)?.votes.post(messageOf(vote));
+    if (this.isLocal(node)) return this.#options.replica.handle(vote.target, vote.request, ignore);
+    const peer = this.#options.peers.find(node);
+    peer?.votes.post(messageOf(vote, peer));
   }
 
   /** A node sent content that does not match its checksum. */
@@ -147,11 +153,6 @@ export interface VoteLinksOptions {
 
 function ignore(): void {}
 
-// Infinite costs are equal, and not NaN.
-function difference(a = Infinity, b = Infinity): number {
-  return a === b ? 0 : a - b;
-}
-
 function isForLackOfRoom(reply: ReplicaReply, request: ReplicaRequest): boolean {
   return request.kind === "accept" && reply.kind === "refused" && reply.code === "resource_exhausted";
 }
@@ -169,17 +170,8 @@ function contentBytesOf(request: ReplicaRequest): number {
   return content.kind === "inline" || content.kind === "manifest" ? content.bytes.byteLength : 0;
 }
 
-/** The message is made once for all nodes; each lane writes its own id into its copy of the envelope. */
-function messageOf(vote: Vote): RequestMessage {
-  vote.message ??= requestToWire(
-    {
-      id: 0,
-      target: vote.target,
-      request: vote.request,
-      requestId: vote.requestId,
-      traceparent: vote.span?.traceparent ?? "",
-    },
-    vote.have?.accepted,
-  );
-  return { ...vote.message };
+/** Each peer gets a message of its own, into which its lane writes an id. */
+function messageOf({ target, request, requestId, span, have }: Vote, peer: Peer): RequestMessage {
+  const traceparent = span?.traceparent ?? "";
+  return requestToWire({ id: 0, target, request, requestId, traceparent, asRecord: peer.takesRecords }, have?.accepted);
 }

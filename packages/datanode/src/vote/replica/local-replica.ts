@@ -30,6 +30,7 @@ import {
   type ReplicaStep,
   type Span,
   type TableWrite,
+  withContent,
   zeroBallot,
 } from "@quorumfs/core";
 import type { ChangeLog } from "../../store/feed/change-log.js";
@@ -37,6 +38,7 @@ import { Ceiling } from "../../store/records/ceiling.js";
 import { EarlyVotes } from "./early-votes.js";
 import { Erasures } from "./erasures.js";
 import { RecentMarks } from "./recent-marks.js";
+import { nameOf } from "../../store/records/file-name.js";
 import type { FileState } from "../../store/records/file-state.js";
 import { type DamagedFile, FileTable } from "../../store/records/file-table.js";
 import { Floors } from "../../store/records/floors.js";
@@ -487,12 +489,19 @@ export class LocalReplica {
         ? this.#files.ballotsOf(file)
         : this.#files.registerOf(file, { withPromise: request.kind !== "read" });
     if (floor === undefined) return { reply: corrupt };
+    const { forgotten } = file;
+    // The reply to an ACCEPT carries no state, so hints need not be looked up.
+    if (request.kind === "accept")
+      return answer({ register, forgotten, floor, erased: 0, committed: zeroBallot }, request);
     if (request.kind === "read" && request.withContent && register?.value?.kind === "live") {
       const content = this.#files.contentOf(file);
       if (!content) return { reply: corrupt };
-      register = { ...register, value: { ...register.value, content } };
+      register = {
+        promised: register.promised,
+        accepted: register.accepted,
+        value: withContent(register.value, content),
+      };
     }
-    const { forgotten } = file;
     const erased = floor === 0 ? 0 : this.#erasures.highestOf(file);
     return answer({ register, forgotten, floor, erased, committed: this.#committedOf(file.name) }, request);
   }
@@ -577,8 +586,4 @@ export class LocalReplica {
     this.#options.log.error("replica.record-damaged", { bucket: file.bucket, path: file.path });
     this.#options.onDamage?.(file);
   }
-}
-
-function nameOf(bucket: BucketId, path: string): string {
-  return `${bucket}/${path}`;
 }

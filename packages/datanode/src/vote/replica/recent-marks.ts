@@ -1,5 +1,6 @@
 import { type KnownMarks, MarkHistory, ringSizeMax, type Value } from "@quorumfs/core";
 import { GenerationCache } from "../../store/records/generation-cache.js";
+import { ringSizeOf } from "../../store/records/recorded-value.js";
 
 // Files that are written again before so many others are. Their histories take up to 30 MB, if all of them are long.
 const filesMax = 256;
@@ -17,15 +18,16 @@ export class RecentMarks {
   readonly #files = new GenerationCache<string, Seen>({ entriesMax: filesMax });
 
   /** This node has voted for a value that follows a chosen one. */
-  note(file: string, { ring }: Value): void {
+  note(file: string, value: Value): void {
+    const ringSize = ringSizeOf(value);
     // As long as the ring has room, it has everything; the last moment to learn how the file began.
-    if (ring.length < ringSizeMax - 1) return;
-    const fromStart = ring.length < ringSizeMax;
+    if (ringSize < ringSizeMax - 1) return;
+    const fromStart = ringSize < ringSizeMax;
     let seen = this.#files.get(file);
     if (!seen) this.#files.set(file, (seen = { writes: 0, history: undefined }));
     seen.writes += 1;
     if (seen.writes < writesMin && !fromStart && !seen.history) return;
-    (seen.history ??= new MarkHistory()).note({ marks: ring.slice(0, -1), fromStart });
+    (seen.history ??= new MarkHistory()).note({ marks: value.ring.slice(0, -1), fromStart });
   }
 
   /** Undefined if there is nothing that the ring has not. */

@@ -1,9 +1,11 @@
 import {
+  assignmentAt,
   attributesMessageBytesMax,
   type CallContext,
   type Clock,
   type Duplex,
   duplexRoute,
+  filePartition,
   type Log,
   type Route,
   type Tracer,
@@ -77,7 +79,7 @@ class ReplicaService {
     const log = this.#options.log.child({ from });
     const lane = serveLane(stream, {
       unpack: (frame: ExchangeRequest) => frame.requests,
-      pack: (responses): ExchangeResponse => ({ responses }),
+      pack: (responses): ExchangeResponse => ({ responses, takesRecords: true }),
       bytesOf: responseBytes,
       dispatch: (message, reply) => dispatchVote({ replica, from, operations, tracer, clock, log, message, reply }),
       refuse: refuseVote,
@@ -91,13 +93,17 @@ class ReplicaService {
 
   async rangeRead(message: RangeReadRequest, call: CallContext): Promise<RangeReadResponse> {
     const { replica, context } = this.#options;
-    votingCaller(call, context);
+    const from = votingCaller(call, context);
     const request = rangeRequestFromWire(message);
     await checkRangeLayout(context, message.layout);
     const page = await replica.rangeRead(request);
     // What the page is made of may have been given up on the way.
     await checkRangeLayout(context, message.layout);
-    return rangePageToWire(page);
+    if (!message.omitSharedValues) return rangePageToWire(page);
+    const layout = context.layout();
+    const holdersOf = (path: string): readonly number[] =>
+      assignmentAt(layout, filePartition(layout, request.bucket, path))?.nodes ?? [];
+    return rangePageToWire(page, (path) => holdersOf(path).includes(from));
   }
 
   async scanWindow(message: ScanWindowRequest, call: CallContext): Promise<ScanWindowResponse> {

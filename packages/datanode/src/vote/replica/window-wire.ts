@@ -37,6 +37,6 @@ export function windowToWire({ lastPath, tallies, rows, copies }: Window): ScanW
     lastPath: lastPath ?? "",
     tallies,
     rows,
-    copies: copies.map(rangeEntryToWire),
+    copies: copies.map((copy) => rangeEntryToWire(copy)),
   };
 }

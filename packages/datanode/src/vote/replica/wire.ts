@@ -21,6 +21,7 @@ import type {
 } from "@quorumfs/proto";
 import { errorFromDetail, errorToDetail } from "@quorumfs/rpc";
 import type { ReplicaTarget } from "../../store/records/messages.js";
+import { recordFromWire, recordToWire } from "./record-wire.js";
 import {
   checkBallot,
   checkProposal,
@@ -40,6 +41,8 @@ export interface VoteEnvelope {
   readonly requestId: Uint8Array;
   /** W3C Trace Context of who asks; default: none. */
   readonly traceparent?: string;
+  /** Whether an ACCEPT that has a record is sent as that; default: no. */
+  readonly asRecord?: boolean;
 }
 
 /** What most values have; whoever encodes a message only reads it. */
@@ -52,7 +55,8 @@ const corruptReply: ReplicaReply = Object.freeze({ kind: "corrupt" });
 /** @param have for a read: the ballot of a value that the asker holds, so that it need not be repeated */
 export function requestToWire(envelope: VoteEnvelope, have?: Ballot): RequestMessage {
   const { id, target, request, requestId, traceparent = "" } = envelope;
-  const vote = voteToWire(request, have);
+  const recorded = envelope.asRecord && recordToWire(request);
+  const vote = recorded ? ({ $case: "accept", value: recorded } as const) : voteToWire(request, have);
   return { id, bucket: target.bucket, path: target.path, layout: target.layout, vote, requestId, traceparent };
 }
 
@@ -60,8 +64,8 @@ export function requestToWire(envelope: VoteEnvelope, have?: Ballot): RequestMes
 export function requestFromWire(message: RequestMessage): VoteEnvelope {
   const { id, layout } = message;
   const { bucket, path } = checkTarget(message.bucket, message.path);
-  const request = voteFromWire(message.vote);
-  return { id, target: { bucket, path, layout }, request, requestId: checkRequestId(message.requestId) };
+  const target = { bucket, path, layout };
+  return { id, target, request: voteFromWire(target, message.vote), requestId: checkRequestId(message.requestId) };
 }
 
 /** @param have the ballot of a value that the asker holds */
@@ -124,14 +128,14 @@ function voteToWire(request: ReplicaRequest, have: Ballot | undefined): RequestM
   }
 }
 
-function voteFromWire(vote: RequestMessage["vote"]): ReplicaRequest {
+function voteFromWire(target: ReplicaTarget, vote: RequestMessage["vote"]): ReplicaRequest {
   switch (vote?.$case) {
     case "read":
       return { kind: "read", withContent: vote.value.withContent };
     case "prepare":
       return { kind: "prepare", ballot: checkBallot(vote.value.ballot, "the ballot") };
     case "accept":
-      return acceptFromWire(vote.value);
+      return acceptFromWire(target, vote.value);
     case "commit":
       return { kind: "commit", ballot: checkBallot(vote.value.ballot, "the ballot") };
     case "erase":
@@ -141,7 +145,8 @@ function voteFromWire(vote: RequestMessage["vote"]): ReplicaRequest {
   }
 }
 
-function acceptFromWire(vote: AcceptVote): ReplicaRequest {
+function acceptFromWire(target: ReplicaTarget, vote: AcceptVote): ReplicaRequest {
+  if (vote.record) return recordFromWire(target, vote.record, vote.followsChosen);
   const ballot = checkBallot(vote.ballot, "the ballot");
   const value = checkProposal(vote.value, ballot);
   const next = vote.next && checkBallot(vote.next, "the next ballot");

@@ -121,6 +121,35 @@ describe("listing (N=3 R=2 W=2)", () => {
     expect(names(await listing)).toEqual(paths);
   });
 
+  it("the coordinator's own disk hangs: the values come from the others", async () => {
+    cluster = await SmallCluster.start();
+    await fill(paths);
+    cluster.disks[0]?.hold();
+    await cluster.files(1).put("b/1", "longer");
+    const listing = cluster.files(0).list();
+    await cluster.clock.pass(500);
+    const page = await listing;
+    cluster.disks[0]?.release();
+    expect(names(page)).toEqual(paths);
+    expect(page.files[1]).toMatchObject({ size: 6 });
+  });
+
+  it("peers that are all slow: after a few pages, the third node is no longer asked too", async () => {
+    cluster = await SmallCluster.start();
+    await fill(paths);
+    const askedByPage: number[] = [];
+    for (let page = 0; page < 3; page += 1) {
+      const asked: string[] = [];
+      cluster.network.gate = ({ to, path }) => !path.endsWith("/RangeRead") || asked.push(to) === 0;
+      const listing = cluster.files(0).list();
+      await cluster.clock.pass(300);
+      cluster.network.release();
+      await listing;
+      askedByPage.push(asked.length);
+    }
+    expect(askedByPage).toEqual([2, 1, 1]);
+  });
+
   it("the layout changes while nodes are asked: they are asked again under the new one", async () => {
     cluster = await SmallCluster.start();
     await fill(paths);

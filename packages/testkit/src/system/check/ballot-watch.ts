@@ -1,5 +1,7 @@
 import { Buffer } from "node:buffer";
-import { type ExchangeRequest, ReplicaServiceService, type Value } from "@quorumfs/proto";
+import type { Value } from "@quorumfs/core";
+import { requestFromWire } from "@quorumfs/datanode";
+import { type ExchangeRequest, ReplicaServiceService } from "@quorumfs/proto";
 
 /**
  * Watches votes on the wire: two values under one ballot of one file would be the end of all that the protocol promises. That
@@ -16,12 +18,12 @@ export class BallotWatch {
   /** @throws Error if a ballot carries two values */
   see(path: string, message: unknown): void {
     if (path !== ReplicaServiceService.exchange.path || !isExchange(message)) return;
-    for (const { bucket, path: file, vote } of message.requests) {
-      if (vote?.$case !== "accept") continue;
-      const { ballot, value } = vote.value;
-      if (!ballot || !value) continue;
+    for (const sent of message.requests) {
+      const request = sent.vote?.$case === "accept" ? requestFromWire(sent).request : undefined;
+      if (request?.kind !== "accept") continue;
+      const { ballot, value } = request;
       this.#votes += 1;
-      const key = `${bucket}/${file} ${ballot.counter}.${ballot.node}.${ballot.incarnation}`;
+      const key = `${sent.bucket}/${sent.path} ${ballot.counter}.${ballot.node}.${ballot.incarnation}`;
       const seen = fingerprint(value);
       const before = this.#values.get(key);
       if (before === undefined) this.#values.set(key, seen);
@@ -35,8 +37,8 @@ function isExchange(message: unknown): message is ExchangeRequest {
 }
 
 /** What a value is; its content is settled by its hash. */
-function fingerprint({ tombstone, version, size, etag, ring }: Value): string {
-  const ballot = `${version?.counter}.${version?.node}.${version?.incarnation}`;
-  const marks = ring.map((mark) => JSON.stringify(mark)).join();
-  return `${tombstone ? "tombstone" : "live"} ${ballot} ${size} ${Buffer.from(etag).toString("hex")} ${marks}`;
+function fingerprint({ kind, version, size, etag, ring }: Value): string {
+  const ballot = `${version.counter}.${version.node}.${version.incarnation}`;
+  const marks = ring.map(({ requestId, counter }) => `${Buffer.from(requestId).toString("hex")}:${counter}`).join();
+  return `${kind} ${ballot} ${size} ${Buffer.from(etag).toString("hex")} ${marks}`;
 }

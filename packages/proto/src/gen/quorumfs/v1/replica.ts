@@ -93,6 +93,11 @@ export interface AcceptVote {
     | undefined;
   /** What the value replaces is known to be chosen, and so are all requests in its ring but the newest. */
   followsChosen: boolean;
+  /**
+   * Instead of ballot, value and next: the record that the vote stores, in format 1, of a live file whose content lies in
+   * it. Sent only to a node that has set takes_records.
+   */
+  record?: Uint8Array | undefined;
 }
 
 export interface CommitVote {
@@ -105,6 +110,8 @@ export interface EraseVote {
 
 export interface ExchangeResponse {
   responses: ReplicaResponse[];
+  /** The node understands AcceptVote.record. */
+  takesRecords?: boolean | undefined;
 }
 
 export interface ReplicaResponse {
@@ -164,6 +171,8 @@ export interface RangeReadRequest {
    * them is skipped. Empty: every path is told.
    */
   delimiter: string;
+  /** The sender reads the same range itself, so entries of the partitions that it holds may come without their value. */
+  omitSharedValues?: boolean | undefined;
 }
 
 export interface RangeReadResponse {
@@ -613,7 +622,7 @@ export const PrepareVote: MessageFns<PrepareVote> = {
 };
 
 function createBaseAcceptVote(): AcceptVote {
-  return { ballot: undefined, value: undefined, next: undefined, followsChosen: false };
+  return { ballot: undefined, value: undefined, next: undefined, followsChosen: false, record: undefined };
 }
 
 export const AcceptVote: MessageFns<AcceptVote> = {
@@ -629,6 +638,9 @@ export const AcceptVote: MessageFns<AcceptVote> = {
     }
     if (message.followsChosen !== false) {
       writer.uint32(32).bool(message.followsChosen);
+    }
+    if (message.record !== undefined) {
+      writer.uint32(42).bytes(message.record);
     }
     return writer;
   },
@@ -678,6 +690,14 @@ export const AcceptVote: MessageFns<AcceptVote> = {
             message.followsChosen = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.record = reader.bytes();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -701,6 +721,7 @@ export const AcceptVote: MessageFns<AcceptVote> = {
     message.value = (object.value !== undefined && object.value !== null) ? Value.fromPartial(object.value) : undefined;
     message.next = (object.next !== undefined && object.next !== null) ? Ballot.fromPartial(object.next) : undefined;
     message.followsChosen = object.followsChosen ?? false;
+    message.record = object.record ?? undefined;
     return message;
   },
 };
@@ -820,13 +841,16 @@ export const EraseVote: MessageFns<EraseVote> = {
 };
 
 function createBaseExchangeResponse(): ExchangeResponse {
-  return { responses: [] };
+  return { responses: [], takesRecords: undefined };
 }
 
 export const ExchangeResponse: MessageFns<ExchangeResponse> = {
   encode(message: ExchangeResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
     for (const v of message.responses) {
       ReplicaResponse.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.takesRecords !== undefined) {
+      writer.uint32(16).bool(message.takesRecords);
     }
     return writer;
   },
@@ -852,6 +876,14 @@ export const ExchangeResponse: MessageFns<ExchangeResponse> = {
             message.responses.push(ReplicaResponse.decode(reader, reader.uint32()));
             continue;
           }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.takesRecords = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -870,6 +902,7 @@ export const ExchangeResponse: MessageFns<ExchangeResponse> = {
   fromPartial<I extends Exact<DeepPartial<ExchangeResponse>, I>>(object: I): ExchangeResponse {
     const message = createBaseExchangeResponse();
     message.responses = object.responses?.map((e) => ReplicaResponse.fromPartial(e)) || [];
+    message.takesRecords = object.takesRecords ?? undefined;
     return message;
   },
 };
@@ -1353,7 +1386,7 @@ export const StaleLayout: MessageFns<StaleLayout> = {
 };
 
 function createBaseRangeReadRequest(): RangeReadRequest {
-  return { bucket: 0, prefix: "", after: "", limit: 0, layout: 0, delimiter: "" };
+  return { bucket: 0, prefix: "", after: "", limit: 0, layout: 0, delimiter: "", omitSharedValues: undefined };
 }
 
 export const RangeReadRequest: MessageFns<RangeReadRequest> = {
@@ -1375,6 +1408,9 @@ export const RangeReadRequest: MessageFns<RangeReadRequest> = {
     }
     if (message.delimiter !== "") {
       writer.uint32(50).string(message.delimiter);
+    }
+    if (message.omitSharedValues !== undefined) {
+      writer.uint32(56).bool(message.omitSharedValues);
     }
     return writer;
   },
@@ -1440,6 +1476,14 @@ export const RangeReadRequest: MessageFns<RangeReadRequest> = {
             message.delimiter = reader.string();
             continue;
           }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.omitSharedValues = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1463,6 +1507,7 @@ export const RangeReadRequest: MessageFns<RangeReadRequest> = {
     message.limit = object.limit ?? 0;
     message.layout = object.layout ?? 0;
     message.delimiter = object.delimiter ?? "";
+    message.omitSharedValues = object.omitSharedValues ?? undefined;
     return message;
   },
 };

@@ -1,0 +1,49 @@
+import type { Ballot, Content, RequestMark, Value } from "@quorumfs/core";
+import type { StoredRecord } from "./record.js";
+
+/**
+ * A value together with the record that a vote for it stores. That record is the same on all replicas, so the coordinator
+ * encodes it once, and the others check its bytes and store them. They rarely need the ring, which is decoded only then.
+ */
+export class RecordedValue implements Value {
+  readonly record: StoredRecord;
+  readonly content: Content;
+
+  /** @param content what the record's checksum was made from */
+  constructor(record: StoredRecord, content: Content) {
+    this.record = record;
+    this.content = content;
+  }
+
+  get kind(): Value["kind"] {
+    return this.record.isTombstone ? "tombstone" : "live";
+  }
+
+  get version(): Ballot {
+    return this.record.version;
+  }
+
+  get size(): number {
+    return this.record.size;
+  }
+
+  get etag(): Uint8Array {
+    return this.record.etag;
+  }
+
+  get modifiedAtMs(): number {
+    return this.record.modifiedAtMs;
+  }
+
+  get attributes(): ReadonlyMap<string, string> {
+    return this.record.attributes;
+  }
+
+  get ring(): readonly RequestMark[] {
+    return this.record.register.value.ring;
+  }
+}
+
+export function ringSizeOf(value: Value): number {
+  return value instanceof RecordedValue ? value.record.ringSize : value.ring.length;
+}
