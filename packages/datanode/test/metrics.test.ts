@@ -63,8 +63,8 @@ describe("metrics (N=3 R=2 W=2)", () => {
     };
     expect(Object.fromEntries(Object.keys(expected).map((key) => [key, values.get(key)]))).toEqual(expected);
     const asked = values.get('votes_asked_total{operation="write"}') ?? 0;
-    // Two for the PREPARE, and three for each ACCEPT.
-    expect(asked).toBe(8);
+    // Three for each of three rounds.
+    expect(asked).toBe(9);
     expect(values.get('lane_frame_messages_sum{lane="votes"}')).toBeGreaterThanOrEqual(asked - 3);
   });
 

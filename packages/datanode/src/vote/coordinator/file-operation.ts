@@ -95,7 +95,6 @@ export class FileOperation<Outcome extends ReadingOutcome | MutationOutcome | Co
       pauses,
       hedges,
       voters: place.voters,
-      isThrifty: operation === "write",
       tracer,
       counts: votes.of(operation),
       onDone: (outcome) => this.#onDone(outcome, place, layoutNumber),

@@ -4,8 +4,6 @@ import {
   type Effects,
   type Electorate,
   type NodeId,
-  type QuorumKind,
-  quorumSize,
   type RegisterOperation,
   type ReplicaReply,
   type ReplicaState,
@@ -18,7 +16,7 @@ import type { OperationTracer } from "../../observe/tracing/operation-tracer.js"
 import type { Hedges } from "./hedges.js";
 import { LateHint } from "./late-hint.js";
 import type { Pauses } from "./pauses.js";
-import { Wave } from "./wave.js";
+import { ReadWave } from "./read-wave.js";
 import type { Vote, VoteLinks } from "./vote-links.js";
 import type { VoteCounts } from "./vote-meter.js";
 
@@ -32,8 +30,6 @@ export interface RunOptions<Outcome> {
   readonly pauses: Pauses;
   readonly hedges: Hedges;
   readonly voters: Electorate;
-  /** Whether the first PREPARE goes only to a quorum. Repairs and collections want to hear from every replica. */
-  readonly isThrifty: boolean;
   /** Undefined: nobody follows. */
   readonly tracer: OperationTracer | undefined;
   readonly counts: VoteCounts;
@@ -51,7 +47,7 @@ export class OperationRun<Outcome> {
   #depth = 0;
   /** Round trips so far. */
   #rounds = 0;
-  #wave: Wave | undefined;
+  #wave: ReadWave | undefined;
   /** The round of the last ACCEPT, and how many have voted for it. */
   #acceptRound = 0;
   #votes = 0;
@@ -105,7 +101,7 @@ export class OperationRun<Outcome> {
   }
 
   #send(effect: Extract<Effects<Outcome>[number], { kind: "send" }>): void {
-    const { target, requestId, tracer, isThrifty } = this.#options;
+    const { links, target, requestId, tracer } = this.#options;
     const { round, to, request } = effect;
     if (tracer && round > 0) tracer.round(round, request);
     const vote: Vote = { target, request: withRecord(target, request), requestId, span: tracer?.span, have: undefined };
@@ -115,15 +111,11 @@ export class OperationRun<Outcome> {
       return;
     }
     if (round > this.#rounds) this.#rounds = round;
-    if (request.kind === "read") this.#askFew(round, to, vote, request.withContent ? "one" : "read");
-    else if (request.kind === "prepare" && round === 1 && isThrifty) this.#askFew(round, to, vote, "promise");
-    else this.#askAll(round, to, vote);
-  }
-
-  #askAll(round: number, to: readonly NodeId[], vote: Vote): void {
-    const { links } = this.#options;
-    this.#wave?.end();
-    if (vote.request.kind === "accept") {
+    if (request.kind === "read") {
+      this.#sendRead(round, to, vote, request.withContent);
+      return;
+    }
+    if (request.kind === "accept") {
       this.#accepting = true;
       this.#options.counts.proposed += 1;
       this.#acceptRound = round;
@@ -156,11 +148,11 @@ export class OperationRun<Outcome> {
     for (const node of to) this.#options.links.post(node, vote);
   }
 
-  /** Asks as many as are needed, and the others only if those fail or are late. */
-  #askFew(round: number, to: readonly NodeId[], vote: Vote, needed: QuorumKind | "one"): void {
+  #sendRead(round: number, to: readonly NodeId[], vote: Vote, withContent: boolean): void {
     const { links, voters, hedges } = this.#options;
     const wave = this.#waveOf(round);
-    const atOnce = needed === "one" ? 1 : Math.max(0, askedFirst(voters, needed) - wave.asked);
+    // One replica is asked for the content; the others only if it cannot bring it.
+    const atOnce = withContent ? 1 : Math.max(0, readersFirst(voters) - wave.asked);
     let asked = 0;
     for (const node of links.readiestFirst(to)) {
       if (this.#ended) return;
@@ -171,11 +163,11 @@ export class OperationRun<Outcome> {
     if (wave.holds) hedges.add(wave, links.hedgeMs(to));
   }
 
-  #waveOf(round: number): Wave {
+  #waveOf(round: number): ReadWave {
     if (this.#wave?.round === round) return this.#wave;
     this.#wave?.end();
     const { counts, tracer } = this.#options;
-    this.#wave = new Wave({ round, counts, tracer }, (node, vote) => {
+    this.#wave = new ReadWave({ round, counts, tracer }, (node, vote) => {
       if (!this.#ended) this.#ask(round, node, vote);
     });
     return this.#wave;
@@ -242,8 +234,11 @@ export class OperationRun<Outcome> {
   }
 }
 
-/** While a partition moves, every quorum is needed twice, and everybody is asked at once. */
-function askedFirst(voters: Electorate, quorum: QuorumKind): number {
+/**
+ * How many nodes a round of reading asks at first: R. While a partition moves, every quorum is needed twice, and everybody is
+ * asked at once.
+ */
+function readersFirst(voters: Electorate): number {
   const [group, other] = voters.groups;
-  return group && !other ? quorumSize(group, quorum) : voters.members.length;
+  return group && !other ? group.read : voters.members.length;
 }

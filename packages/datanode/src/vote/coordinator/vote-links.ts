@@ -50,15 +50,8 @@ export class VoteLinks {
     if (first === undefined || second === undefined) return nodes;
     const nowMs = this.#options.clock.nowMs();
     if (nodes.length === 2) return this.#cost(first, nowMs) <= this.#cost(second, nowMs) ? nodes : [second, first];
-    // An insertion sort: for so few, `sort` spends more on setting up than on sorting.
-    const sorted: NodeId[] = [];
-    for (const node of nodes) {
-      const cost = this.#cost(node, nowMs);
-      const index = sorted.findIndex((other) => cost < this.#cost(other, nowMs));
-      if (index < 0) sorted.push(node);
-      else sorted.splice(index, 0, node);
-    }
-    return sorted;
+    const costs = new Map(nodes.map((node) => [node, this.#cost(node, nowMs)]));
+    return [...nodes].sort((a, b) => difference(costs.get(a), costs.get(b)));
   }
 
   #cost(node: NodeId, nowMs: number): number {
@@ -152,6 +145,11 @@ export interface VoteLinksOptions {
 }
 
 function ignore(): void {}
+
+// Infinite costs are equal, and not NaN.
+function difference(a = Infinity, b = Infinity): number {
+  return a === b ? 0 : a - b;
+}
 
 function isForLackOfRoom(reply: ReplicaReply, request: ReplicaRequest): boolean {
   return request.kind === "accept" && reply.kind === "refused" && reply.code === "resource_exhausted";

@@ -47,11 +47,6 @@ async function change(count: number, mark: string): Promise<void> {
   }
 }
 
-/** Time has to pass before the coordinator asks another node for its promise. */
-async function changePastSilentNode(): Promise<void> {
-  await Promise.all([change(10, "a"), cluster.clock.pass(500)]);
-}
-
 describe("a node that was away (N=3 R=2 W=2)", () => {
   test("has all that the others have, soon after its start; nobody reads anything", async () => {
     await start();
@@ -102,7 +97,7 @@ describe("a node that was away (N=3 R=2 W=2)", () => {
     await start();
     const third = cluster.nodes[2]?.address;
     cluster.network.gate = ({ to, path }) => to !== third || !path.endsWith("/Exchange");
-    await changePastSilentNode();
+    await change(10, "a");
     publishState(2, NodeState.NODE_STATE_DOWN);
     await cluster.clock.pass(5000);
     expect(await recordsOf(cluster, 2)).toEqual({});
@@ -117,7 +112,7 @@ describe("votes that were lost (N=3 R=2 W=2)", () => {
   async function loseVotesTo(index: number): Promise<void> {
     const address = cluster.nodes[index]?.address;
     cluster.network.gate = ({ to, path }) => to !== address || !path.endsWith("/Exchange");
-    await changePastSilentNode();
+    await change(10, "a");
     cluster.network.gate = () => true;
   }
 

@@ -57,7 +57,7 @@ describe("an operation that is to be told", () => {
     expect(told.at(-1)).toBe("decided");
     const rounds = told.filter((step) => step.startsWith("round"));
     expect(rounds).toEqual(["round prepare", "round accept"]);
-    expect(told.filter((step) => step.startsWith("asked"))).toHaveLength(5);
+    expect(told.filter((step) => step.startsWith("asked"))).toHaveLength(6);
     expect(trace?.leftOut).toBe(0);
     // With the promise that came with its votes the next write goes on without the first round.
     await settle();

@@ -18,25 +18,6 @@ describe("coordinator (N=3 R=2 W=2)", () => {
     expect(await text(0, "a")).toBe("2");
   });
 
-  it("a new file: one peer is asked for a promise, and both for a vote", async () => {
-    cluster = await SmallCluster.start();
-    await settle();
-    const asked: string[] = [];
-    cluster.network.gate = ({ to, path }) => !path.endsWith("/Exchange") || asked.push(to) > 0;
-    await cluster.files(0).put("a", "1");
-    expect([asked.length, new Set(asked).size]).toEqual([3, 2]);
-  });
-
-  it("a new file: if the peer that is asked first hangs, the other one promises", async () => {
-    cluster = await SmallCluster.start();
-    await settle();
-    let first: string | undefined;
-    cluster.network.gate = ({ to, path }) => !path.endsWith("/Exchange") || to !== (first ??= to);
-    const putting = cluster.files(0).put("a", "1");
-    await cluster.clock.pass(200);
-    expect(await putting).toMatchObject({ file: { version: 1 } });
-  });
-
   it("two nodes away: the error says what was needed, what came, and why", async () => {
     cluster = await SmallCluster.start();
     await cluster.nodes[1]?.close();

@@ -5,11 +5,11 @@ import type { Vote } from "./vote-links.js";
 import type { VoteCounts } from "./vote-meter.js";
 
 /**
- * The nodes that one round of READ or PREPARE puts its question to: as many as a quorum takes at once, the others only when
+ * The nodes that one round of reading puts its question to: as many as a quorum takes at once, the others only when
  * those do not settle it or take too long. The answer of an extra one would mostly come too late to matter, and it
  * costs as much as one that counts.
  */
-export class Wave implements Hedge {
+export class ReadWave implements Hedge {
   readonly round: number;
   readonly #counts: VoteCounts;
   readonly #tracer: OperationTracer | undefined;
