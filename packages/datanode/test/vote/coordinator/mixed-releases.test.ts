@@ -1,0 +1,41 @@
+import { expect, test } from "@jest/globals";
+import type { Channel, Network } from "@quorumfs/core";
+import { type ExchangeRequest, ReplicaServiceService } from "@quorumfs/proto";
+import { MemoryDisk } from "../../support/memory-disk.js";
+import { SmallCluster } from "../../support/small-cluster.js";
+
+const { exchange } = ReplicaServiceService;
+
+test("an ACCEPT goes as a record only to the peers that have said that they take one", async () => {
+  const cluster = await SmallCluster.start({ nodes: 2, replicas: 3 });
+  const [earlier = "", current = ""] = cluster.nodes.map(({ address }) => address);
+  const forms: Record<string, string> = {};
+  const exchangeWith = (address: string) => ({
+    ...exchange,
+    requestSerialize: (frame: ExchangeRequest) => {
+      for (const { vote } of frame.requests)
+        if (vote?.$case === "accept") forms[address] = vote.value.record ? "record" : "fields";
+      return exchange.requestSerialize(frame);
+    },
+    responseDeserialize: (bytes: Buffer) => {
+      const frame = exchange.responseDeserialize(bytes);
+      return address === earlier ? { responses: frame.responses } : frame;
+    },
+  });
+  const network: Network = {
+    listen: (options) => cluster.network.listen(options),
+    connect: (options) => {
+      const channel = cluster.network.connect(options);
+      if (options.purpose !== "votes") return channel;
+      const duplex = () => channel.duplex(exchangeWith(options.address), {});
+      return { duplex, close: () => channel.close() } as unknown as Channel;
+    },
+  };
+  try {
+    await cluster.startNode(2, new MemoryDisk(), { network });
+    await cluster.files(2).put("a", "1");
+    expect(forms).toEqual({ [earlier]: "fields", [current]: "record" });
+  } finally {
+    await cluster.close();
+  }
+});
