@@ -173,6 +173,7 @@ describe("put", () => {
     expect(cluster.files.get("files/a.bin")?.content.equals(large)).toBe(true);
   });
 
+  // Only Linux has /proc, whose files report a size of 0.
   (process.platform === "linux" ? it : it.skip)(
     "file of the system that says it is empty: all that it has",
     async () => {

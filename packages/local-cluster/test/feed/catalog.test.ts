@@ -49,6 +49,7 @@ async function expectEqualToCluster(): Promise<void> {
   await expectRows("SELECT files, bytes FROM bucket", [[files.length, files.reduce((sum, { size }) => sum + size, 0)]]);
 }
 
+// These start a real PostgreSQL server, so it has to be installed.
 (hasPostgres ? describe : describe.skip)("quorumfs-catalog", () => {
   beforeAll(async () => {
     buildOnce();

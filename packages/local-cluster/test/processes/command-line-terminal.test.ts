@@ -7,6 +7,7 @@ import { type LocalCluster, startCluster } from "../../src/index.js";
 import { buildOnce, buildTimeoutMs, clone } from "./built.js";
 import { canRun, Shell } from "./shell.js";
 
+// The pseudo-terminal needs `script` of util-linux, which macOS and Windows lack.
 (canRun("bash") ? describe : describe.skip)("quorumfs on a terminal", () => {
   let cluster: LocalCluster;
   let fs: QuorumFs;
@@ -97,6 +98,7 @@ import { canRun, Shell } from "./shell.js";
   });
 
   for (const name of ["bash", "zsh"] as const) {
+    // Completion runs in the real shell, and many machines have no zsh.
     (canRun(name) ? test : test.skip)(
       `${name} completes commands, flags, local files and odd remote names`,
       async () => {
