@@ -79,7 +79,7 @@ export class FileTable {
   }
 
   /**
-   * Reads a file that {@link find} did not have. It stays in memory if there is room, or when it is written, damaged, or
+   * Reads a file that {@link find} did not have. It stays in memory if there is room, or when it is overwritten, damaged, or
    * {@link keep} is called: if each file that is merely read pushed out another one, most would be gone before they are
    * asked for again, at a higher price than that of the disk's cache.
    */
@@ -246,7 +246,7 @@ export class FileTable {
   onSynced(file: FileState): void {
     file.lastBatch = undefined;
     file.unsyncedContent = undefined;
-    if (isLarge(file)) this.#cache.delete(file.name);
+    if (isLarge(file) || isWrittenOnce(file)) this.#cache.delete(file.name);
   }
 
   #takeBackRecord(owner: FileState, { value, home }: MisplacedRow, writes: TableWrite[]): void {
@@ -346,6 +346,11 @@ function isPromiseOf(key: RecordKey, row: Buffer): boolean {
 
 function isLarge(file: FileState): boolean {
   return file.record !== undefined && file.record.bytes.length > cachedBytesMax;
+}
+
+/** Most files stay that way. Keeping each of them would push out those in use, and keep the garbage collector busy. */
+function isWrittenOnce(file: FileState): boolean {
+  return file.record?.ringSize === 1 && file.promise === "none";
 }
 
 function isValued(register: Register): register is ValuedRegister {

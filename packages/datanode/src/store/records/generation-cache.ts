@@ -1,4 +1,10 @@
 /**
+ * A small Map that entries pass through is rehashed all the time, and once it is in V8's old generation, each table that it
+ * discards keeps its entries alive until the next full collection. So it is replaced before it gets that old.
+ */
+const renewAfterDeletions = 256;
+
+/**
  * A bounded map that forgets what was not used lately, at the price of a plain map: two generations, and when the young
  * one is full it becomes the old one, whose entries are dropped at the next turn unless they are asked for before or
  * pinned. A true LRU order would cost a deletion and an insertion with every hit.
@@ -7,6 +13,7 @@ export class GenerationCache<Key, Value extends object> {
   readonly #generationMax: number;
   readonly #isPinned: ((value: Value) => boolean) | undefined;
   #young = new Map<Key, Value>();
+  #deletions = 0;
   #old = new Map<Key, Value>();
 
   /**
@@ -45,6 +52,10 @@ export class GenerationCache<Key, Value extends object> {
   delete(key: Key): void {
     this.#young.delete(key);
     this.#old.delete(key);
+    this.#deletions += 1;
+    if (this.#deletions < renewAfterDeletions || this.#young.size > renewAfterDeletions) return;
+    this.#deletions = 0;
+    this.#young = new Map(this.#young);
   }
 
   /** Forgets every entry of which `isUnwanted` is true, pinned or not. */

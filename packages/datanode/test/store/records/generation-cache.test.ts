@@ -51,3 +51,15 @@ test("what is offered is taken while there is room, and pushes out nothing", () 
   for (const key of [1, 2, 3]) cache.offer(key, { n: key });
   expect([1, 2, 3].map((key) => cache.get(key)?.n)).toEqual([1, 2, undefined]);
 });
+
+test("an entry stays while thousands of others pass through", () => {
+  const cache = new GenerationCache<number, object>({ entriesMax: 10 });
+  const lasting = {};
+  cache.set(0, lasting);
+  for (let key = 1; key <= 2000; key += 1) {
+    cache.set(key, {});
+    cache.delete(key);
+  }
+  expect(cache.size).toBe(1);
+  expect(cache.get(0)).toBe(lasting);
+});

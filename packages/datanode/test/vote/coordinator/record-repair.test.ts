@@ -274,6 +274,7 @@ describe.each([
   test("damage that is found on the disk while memory has the record: repaired as it is known", async () => {
     const replicas = start();
     await replicas.askAll(accept(3));
+    await ask(replicas.replica(0), "a", read);
     const { replica } = replicas.subjects[0] ?? {};
     replicas.flip("records", 30);
     if (!replica) throw new Error("node 1 has a replica");

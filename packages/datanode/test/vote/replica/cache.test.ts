@@ -1,0 +1,16 @@
+import { expect, test } from "@jest/globals";
+import { MemoryDisk } from "../../support/memory-disk.js";
+import { accept, ask, openReplica, read, valueOf } from "./fixture.js";
+
+test("a record stays in memory once it has been read or overwritten, not after its first write", async () => {
+  const disk = new MemoryDisk();
+  const { replica } = openReplica(disk);
+  for (const path of ["written", "read", "overwritten"]) await ask(replica, path, accept(1));
+  await ask(replica, "read", read);
+  await ask(replica, "overwritten", accept(2, { ...valueOf(2), ring: [...valueOf(1).ring, ...valueOf(2).ring] }));
+  // From here on, only memory can answer.
+  disk.table("records").rows = [];
+  expect(await ask(replica, "written", read)).toMatchObject({ accepted: { counter: 0 } });
+  expect(await ask(replica, "read", read)).toMatchObject({ accepted: { counter: 1 } });
+  expect(await ask(replica, "overwritten", read)).toMatchObject({ accepted: { counter: 2 } });
+});
