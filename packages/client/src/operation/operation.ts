@@ -285,7 +285,8 @@ export class Operation<Result> implements Waiting {
   #pick(nowMs: number): Target | undefined {
     const { dataNodes, turns } = this.#deps;
     const { replicas, name } = this.#spec;
-    if (this.kind !== "write") return dataNodes.pickReader(replicas, this.#tried, nowMs);
+    if (this.kind === "list") return dataNodes.pickByLoad(replicas, this.#tried, nowMs);
+    if (this.kind === "read") return dataNodes.pickReader(replicas, this.#tried, nowMs);
     const present = turns.coordinatorOf(name);
     const shared = present !== undefined && turns.isShared(name) ? dataNodes.target(present) : undefined;
     if (shared?.tier === 0 && !this.#tried.includes(shared.id)) {

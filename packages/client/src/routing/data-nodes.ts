@@ -18,6 +18,7 @@ export class DataNodes {
   readonly #options: DataNodesOptions;
   readonly #targets = new Map<number, Target>();
   readonly #floors = new PartitionFloors();
+  #lastReader: Target | undefined;
   #clusterId = "";
   #closed = false;
 
@@ -125,8 +126,16 @@ export class DataNodes {
     return rank === 0 || (rank === 2 && first.rank(nowMs) >= 2) ? target : undefined;
   }
 
-  /** The better of two replicas drawn at random: near the best choice, and clients do not all rush to one node (Mitzenmacher 2001). */
+  /** The node of the read before, while their frame has not left and the node is well; otherwise as {@link pickByLoad}. */
   pickReader(replicas: readonly number[], tried: readonly number[], nowMs: number): Target | undefined {
+    const last = this.#lastReader;
+    const mayJoin = last?.session.isFillingFrame && replicas.includes(last.id) && !tried.includes(last.id);
+    if (!mayJoin || last.rank(nowMs) > 0) this.#lastReader = this.pickByLoad(replicas, tried, nowMs);
+    return this.#lastReader;
+  }
+
+  /** The better of two replicas drawn at random: near the best choice, and clients do not all rush to one node (Mitzenmacher 2001). */
+  pickByLoad(replicas: readonly number[], tried: readonly number[], nowMs: number): Target | undefined {
     return this.#pickAmong(replicas, tried, nowMs) ?? this.#pickAmong([...this.#targets.keys()], tried, nowMs);
   }
 

@@ -21,6 +21,8 @@ type FileLane = Lane<FileRequest, FileResponse, SessionRequest, SessionResponse>
 
 // What a request takes besides its content: names, ids, hashes.
 const envelopeBytes = 200;
+// A frame costs as much as several reads. With this many in it, spreading the load matters more than saving another frame.
+const sharedFrameMax = 32;
 
 export interface SessionOptions {
   readonly peer: string;
@@ -48,6 +50,12 @@ export class Session {
   /** False: nothing has been sent on the present connection. */
   get up(): boolean {
     return this.#lane?.up ?? false;
+  }
+
+  /** Whether a frame is about to leave that one more read should join, rather than start another one elsewhere. */
+  get isFillingFrame(): boolean {
+    const queued = this.#lane?.queued ?? 0;
+    return this.up && queued > 0 && queued < sharedFrameMax;
   }
 
   call(

@@ -75,9 +75,12 @@ export class Peer {
     });
   }
 
-  /** For comparison, what it takes to ask it: how slow it is, times how much it owes; infinite while it cannot be reached. */
+  /**
+   * For comparison, what it takes to ask it: how slow it is, times how much it owes; infinite while it cannot be reached.
+   * Votes that have not left yet do not count, so the reads of one turn go to the same peer and share a frame.
+   */
   cost(nowMs: number): number {
-    return this.votes.up ? this.latency.expectedMs(nowMs) * (1 + this.votes.pending) : Infinity;
+    return this.votes.up ? this.latency.expectedMs(nowMs) * (1 + this.votes.inFlight) : Infinity;
   }
 
   /** For what is large and can wait: pages of a listing must not stand before votes. */

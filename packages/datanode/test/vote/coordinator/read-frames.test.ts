@@ -1,0 +1,21 @@
+import { expect, test } from "@jest/globals";
+import { settle } from "../../support/step-clock.js";
+import { VotingGroup } from "./voting-group.js";
+
+test("reads that start together ask the same peer, in one frame", async () => {
+  const group = await VotingGroup.start();
+  const request = { bucket: group.bucket("files"), deadlineMs: Infinity, withContent: false } as const;
+  const read = (path: string) =>
+    new Promise((resolve) => group.coordinator.read({ ...request, path, consistency: "linearizable" }, resolve));
+  try {
+    // Both peers turn out to be equally quick.
+    await group.settle("a", { bucket: "files" });
+    await settle();
+    const asked: string[] = [];
+    group.network.gate = ({ to }) => asked.push(to) > 0;
+    await Promise.all(["b", "c", "d", "e", "f", "g"].map(read));
+    expect(asked).toHaveLength(1);
+  } finally {
+    group.close();
+  }
+});
