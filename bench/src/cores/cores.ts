@@ -18,12 +18,22 @@ one client process per core. The middle row shows what more cores give without -
 
 /** For each client: enough to keep a core busy while others wait for the disk. */
 const inFlight = 256;
+/** The compiler shares the cores with the load, so it needs a while. */
+const warmUpMs = 10_000;
+const turnMs = 1000;
 
 interface Setup {
   readonly cpus: readonly string[];
   readonly processes: number;
   readonly replicas: number;
   readonly measureMs: number;
+}
+
+/** A running cluster with its clients. */
+interface Contestant {
+  /** @returns operations per second */
+  readonly run: (kind: LoaderTask["kind"], measureMs: number) => Promise<number>;
+  readonly stop: () => Promise<void>;
 }
 
 /** How the work of a DataNode service grows with its cores. */
@@ -53,34 +63,58 @@ export async function benchCores(args: readonly string[]): Promise<void> {
     { ...all, processes: 1 },
     { ...all, processes: all.cpus.length },
   ];
-  const rows = [];
-  print(["cores", "processes", "overwrites/s", "reads/s"]);
-  for (const setup of setups) {
-    const row = { ...setup, ...(await measure(setup)) };
-    rows.push(row);
-    const [first = row] = rows;
-    const rate = (kind: "overwrites" | "reads") => `${row[kind].toFixed(0)} (${(row[kind] / first[kind]).toFixed(2)}×)`;
-    print([setup.cpus.length, setup.processes, rate("overwrites"), rate("reads")]);
+  const contestants: Contestant[] = [];
+  try {
+    for (const setup of setups) contestants.push(await start(setup));
+    const overwrites = await ratesInTurns(contestants, "overwrite", all.measureMs);
+    const reads = await ratesInTurns(contestants, "read", all.measureMs);
+    print(["cores", "processes", "overwrites/s", "reads/s"]);
+    for (const [index, { cpus, processes }] of setups.entries()) {
+      print([cpus.length, processes, describeRate(overwrites, index), describeRate(reads, index)]);
+    }
+    const rows = setups.map((setup, index) => ({ ...setup, overwrites: overwrites[index], reads: reads[index] }));
+    await writeResults("cores", { ...about, rows });
+  } finally {
+    await Promise.all(contestants.map((contestant) => contestant.stop()));
   }
-  await writeResults("cores", { ...about, rows });
 }
 
-async function measure({ cpus, processes, replicas, measureMs }: Setup) {
+async function start({ cpus, processes, replicas }: Setup): Promise<Contestant> {
   // Every process started from here on inherits this.
   execFileSync("taskset", ["--cpu-list", "--pid", cpus.join(","), String(process.pid)]);
-  await using cluster = await BenchCluster.start({ replicas, dataNodeArgs: ["--processes", String(processes)] });
+  const cluster = await BenchCluster.start({ replicas, dataNodeArgs: ["--processes", String(processes)] });
   const module = new URL("loader.js", import.meta.url);
   const loaders = cpus.map(() => new TaskProcess<LoaderTask, number>({ name: "load", module, execArgv: [] }));
-  const run = async (kind: LoaderTask["kind"]) => {
-    const task = { kind, endpoint: cluster.superNode.address, inFlight, measureMs };
-    return (await Promise.all(loaders.map((loader) => loader.run(task)))).reduce((sum, rate) => sum + rate);
+  return {
+    run: async (kind, measureMs) => {
+      const task = { kind, endpoint: cluster.superNode.address, inFlight, measureMs };
+      return (await Promise.all(loaders.map((loader) => loader.run(task)))).reduce((sum, rate) => sum + rate);
+    },
+    stop: async () => {
+      await Promise.all(loaders.map((loader) => loader[Symbol.asyncDispose]()));
+      await cluster[Symbol.asyncDispose]();
+    },
   };
-  try {
-    await run("prepare");
-    return { overwrites: await run("overwrite"), reads: await run("read") };
-  } finally {
-    await Promise.all(loaders.map((loader) => loader[Symbol.asyncDispose]()));
+}
+
+/** The mean rate of each. They take turns, so that a machine whose speed varies treats them alike. */
+async function ratesInTurns(
+  contestants: readonly Contestant[],
+  kind: LoaderTask["kind"],
+  measureMs: number,
+): Promise<readonly number[]> {
+  for (const { run } of contestants) await run(kind, warmUpMs);
+  const turns = Math.ceil(measureMs / turnMs);
+  const totals = contestants.map(({ run }) => ({ run, rate: 0 }));
+  for (let turn = 0; turn < turns; turn += 1) {
+    for (const total of totals) total.rate += (await total.run(kind, measureMs / turns)) / turns;
   }
+  return totals.map(({ rate }) => rate);
+}
+
+function describeRate(rates: readonly number[], index: number): string {
+  const [first = 0, rate = 0] = [rates[0], rates[index]];
+  return `${rate.toFixed(0)} (${(rate / first).toFixed(2)}×)`;
 }
 
 function print(cells: readonly (string | number)[]): void {

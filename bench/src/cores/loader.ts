@@ -1,31 +1,37 @@
 /** A client process of the cores benchmark: writes or reads its own 1 KiB files, and answers with the rate. */
-import { connect } from "@quorumfs/client";
+import { connect, type QuorumFs } from "@quorumfs/client";
 import { measureLoad } from "../load.js";
 import { inParallel } from "../scenarios.js";
 
 export interface LoaderTask {
-  readonly kind: "prepare" | "overwrite" | "read";
+  readonly kind: "overwrite" | "read";
   readonly endpoint: string;
   readonly inFlight: number;
   readonly measureMs: number;
 }
 
 const files = 2000;
-/** The compiler shares the cores with the load, so it needs a while. */
-const warmUpMs = 5000;
+/** Until the operations in flight have spread out. */
+const warmUpMs = 200;
 const content = new Uint8Array(1024).fill(0x71);
 
+const nameOf = (index: number) => `files/${process.pid}/${index % files}`;
+let prepared: Promise<QuorumFs> | undefined;
+
+async function prepare(endpoint: string): Promise<QuorumFs> {
+  const client = await connect({ endpoints: [endpoint], login: false });
+  process.once("disconnect", () => void client.close());
+  await inParallel(files, (index) => client.put(nameOf(index), content));
+  return client;
+}
+
 async function run({ kind, endpoint, inFlight, measureMs }: LoaderTask): Promise<number> {
-  await using client = await connect({ endpoints: [endpoint], login: false });
+  const client = await (prepared ??= prepare(endpoint));
   let next = 0;
   const perform = () => {
-    const name = `files/${process.pid}/${next++ % files}`;
+    const name = nameOf(next++);
     return kind === "read" ? client.get(name) : client.put(name, content);
   };
-  if (kind === "prepare") {
-    await inParallel(files, perform);
-    return 0;
-  }
   const load = await measureLoad({
     inFlight,
     warmUpMs,
