@@ -56,6 +56,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   const isFull = () => store.chunks.isFull;
   const isBusy = () => serve.isBusy();
   const sync = () => maintain.resync.status;
+  const hasCaughtUp = () => maintain.resync.hasCaughtUp;
   const ownPart = (volumeBytes: number) => Math.floor(volumeBytes / config.processes);
   const follow = async () => cluster.follow();
 
@@ -123,7 +124,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   const heads =
     audit && new AuditHeads({ audit, node: () => local.self.id, record: cluster.recordAuditHead, ...ports });
   const given = { ...config, ...ports, disk, tracer, observe, local, store, cluster, audit, fileAudit };
-  const vote = new Voting({ ...given, context, replica });
+  const vote = new Voting({ ...given, context, replica, hasCaughtUp });
   const serve: Serving = new Serving({
     ...given,
     vote,

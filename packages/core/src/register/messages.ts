@@ -14,6 +14,8 @@ export type ReplicaRequest =
       readonly next?: Ballot | undefined;
       /** What the value replaces is known to be chosen, and so are all marks in its ring but the newest. */
       readonly followsChosen?: boolean;
+      /** CREATE: only the sender has promised the ballot so far, so a replica that has any record must refuse it. */
+      readonly creates?: boolean;
     }
   | { readonly kind: "commit"; readonly ballot: Ballot }
   | { readonly kind: "erase"; readonly ballot: Ballot };

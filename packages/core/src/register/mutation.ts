@@ -9,7 +9,8 @@
  *         │                       └──▶ unknown
  *         └──back off── NACK, in any phase, at most five times
  *
- * Not drawn: a mark of this mutation in the current value ends it as that mark says.
+ * Not drawn: a mark of this mutation in the current value ends it as that mark says. A new file may skip
+ * most of the prepare round; see `creation.ts`.
  *
  * The hard part is not the vote but the answer. Once an ACCEPT with our value has left, the value may become chosen by
  * anybody who finds it, at any time, until a value without it is chosen at a higher ballot. Until then neither "failed"
@@ -22,9 +23,10 @@ import type { Electorate, QuorumKind } from "../quorum/electorate.js";
 import { Tally } from "../quorum/tally.js";
 import { type Ballot, sameBallot, zeroBallot } from "./ballot.js";
 import { type Condition, conditionHolds } from "./condition.js";
+import { isEmptyPromise, mayCreate } from "./creation.js";
 import type { CommonOutcome, Effect, Effects, Kept, RegisterOperation } from "./effects.js";
 import { type Finding, highestAccepted, isKnown } from "./known.js";
-import { type ReplicaReply, type ReplicaState, reasonOf } from "./messages.js";
+import { type ReplicaReply, type ReplicaRequest, type ReplicaState, reasonOf } from "./messages.js";
 import { type KnownMarks, withEarlier } from "./mark-history.js";
 import { findMark, isRefusal, mayBeForgotten, refusalOf, withMark } from "./request-ring.js";
 import { type Content, type RequestMark, type Value, hasContent, withoutContent } from "./value.js";
@@ -72,6 +74,8 @@ export interface MutationRequest {
   readonly counterHint: number;
   /** Kept from this coordinator's own last write to the file. */
   readonly kept?: Kept | undefined;
+  /** A guess that no replica has a record of the file. If it is right, it saves a round trip; if not, it costs one. */
+  readonly seemsNew?: boolean;
   readonly nowMs: number;
 }
 
@@ -108,7 +112,8 @@ export type MutationOutcome =
 /** Six ballots in all; who loses that often to others reports contention, and the client's retry spreads them out. */
 const retriesMax = 5;
 
-type Phase = "prepare" | "backoff" | "fetch" | "accept" | "done";
+/** `prepare_here` and `create` are how "prepare" and "accept" begin for a new file: not every replica has been asked yet. */
+type Phase = "prepare_here" | "prepare" | "backoff" | "fetch" | "create" | "accept" | "done";
 
 /** What an ACCEPT is for, and so what its W votes mean. */
 type Proposal =
@@ -149,7 +154,8 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
   }
 
   start(): Effects<MutationOutcome> {
-    const { kept, mayHaveRun } = this.#request;
+    const { kept, mayHaveRun, seemsNew } = this.#request;
+    if (seemsNew && !kept) return this.#prepareHere();
     // A retry must see what its earlier attempt left behind, so it asks everybody. And a promise that is known to be
     // overtaken would only put a vote out there to be in doubt about.
     if (!kept || mayHaveRun || this.#highestCounter > kept.next.counter) return this.#prepare();
@@ -162,6 +168,10 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
     if (this.#phase === "done") return [];
     this.#learn(reply);
     if (round !== this.#round) return [];
+    if (this.#phase === "prepare_here") {
+      if (isEmptyPromise(reply, this.#ballot)) return this.#create();
+      return [this.#prepareOthers(), ...this.onReply(round, from, reply)];
+    }
     switch (reply.kind) {
       case "stale_layout":
         return this.#finish({ kind: "stale_layout", layout: reply.layout, mayHaveRun: this.#mayTakeEffect });
@@ -180,12 +190,14 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
 
   onFailure(round: number, from: NodeId, reason: string): Effects<MutationOutcome> {
     if (this.#phase === "done" || round !== this.#round) return [];
+    if (this.#phase === "prepare_here") return [this.#prepareOthers(), ...this.#onNo(from, reason)];
     return this.#onNo(from, reason);
   }
 
   onTimer(timer: number): Effects<MutationOutcome> {
     if (this.#phase === "done" || timer !== this.#timer) return [];
     if (this.#phase === "backoff") return this.#prepare();
+    if (this.#phase === "prepare_here") return [this.#prepareOthers()];
     return this.#retry();
   }
 
@@ -223,6 +235,45 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
     return [this.#send(voters.members, { kind: "prepare", ballot: this.#ballot })];
   }
 
+  #prepareHere(): Effects<MutationOutcome> {
+    const ballot = this.#ballotAt(this.#highestCounter + 1);
+    if (!mayCreate(this.#request, ballot)) return this.#prepare();
+    this.#phase = "prepare_here";
+    this.#newRound("promise");
+    this.#ballot = ballot;
+    this.#highestCounter = ballot.counter;
+    return [
+      // If this node's disk is slow, the others make a quorum without it.
+      { kind: "timer", timer: this.#timer, purpose: "patience", attempt: 1 },
+      this.#send([this.#request.self.node], { kind: "prepare", ballot }),
+    ];
+  }
+
+  /** Turns the round into an ordinary one. */
+  #prepareOthers(): Effect<MutationOutcome> {
+    this.#phase = "prepare";
+    this.#timer += 1;
+    return this.#send(this.#others, { kind: "prepare", ballot: this.#ballot });
+  }
+
+  #create(): Effects<MutationOutcome> {
+    this.#phase = "create";
+    this.#newRound("write");
+    this.#proposal = this.#ours(undefined, true);
+    return [this.#send(this.#others, this.#acceptRequest({ creates: true }))];
+  }
+
+  /** Another replica has voted, so a quorum has promised: now this node's own may vote, too. */
+  #acceptHere(): Effect<MutationOutcome> {
+    this.#phase = "accept";
+    return this.#send([this.#request.self.node], this.#acceptRequest({ creates: false }));
+  }
+
+  get #others(): readonly NodeId[] {
+    const { voters, self } = this.#request;
+    return voters.members.filter((node) => node !== self.node);
+  }
+
   /** Nobody is in the way, so there is nothing to wait for. */
   #prepareHigher(): Effects<MutationOutcome> {
     this.#overtaken = true;
@@ -249,6 +300,7 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
   }
 
   #onVote(from: NodeId): Effects<MutationOutcome> {
+    if (this.#phase === "create") return [this.#acceptHere(), ...this.#onVote(from)];
     if (this.#phase !== "accept" || !this.#tally.aye(from)) return [];
     return this.#tally.result === "won" ? this.#chosen() : [];
   }
@@ -399,10 +451,14 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
   }
 
   #proposeOurs(current: Value | undefined, followsChosen: boolean): Effects<MutationOutcome> {
+    return this.#accept(this.#ours(current, followsChosen));
+  }
+
+  #ours(current: Value | undefined, followsChosen: boolean): Proposal {
     this.#sent = this.#newValue(current);
     this.#sentSince ??= this.#ballot.counter;
     const replaced = current && withoutContent(current);
-    return this.#accept({ kind: "ours", value: this.#sent, replaced, followsChosen });
+    return { kind: "ours", value: this.#sent, replaced, followsChosen };
   }
 
   /**
@@ -470,10 +526,15 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
     this.#phase = "accept";
     this.#newRound("write");
     this.#proposal = proposal;
+    return [this.#send(this.#request.voters.members, this.#acceptRequest({ creates: false }))];
+  }
+
+  #acceptRequest({ creates }: { readonly creates: boolean }): ReplicaRequest {
+    const proposal = this.#proposal;
+    assert(proposal !== undefined, "an ACCEPT needs a proposal");
     const followsChosen = proposal.kind === "ours" && proposal.followsChosen;
     const next = this.#isTransfer ? undefined : this.#next;
-    const request = { kind: "accept", ballot: this.#ballot, value: proposal.value, next, followsChosen } as const;
-    return [this.#send(this.#request.voters.members, request)];
+    return { kind: "accept", ballot: this.#ballot, value: proposal.value, next, followsChosen, creates };
   }
 
   get #isTransfer(): boolean {
@@ -523,10 +584,7 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
     return { kind: "applied", value, ballot, version: proposal.version, replaced: undefined, acknowledged, kept };
   }
 
-  #send(
-    to: readonly NodeId[],
-    request: Extract<Effect<MutationOutcome>, { kind: "send" }>["request"],
-  ): Effect<MutationOutcome> {
+  #send(to: readonly NodeId[], request: ReplicaRequest): Effect<MutationOutcome> {
     return { kind: "send", round: this.#round, to, request };
   }
 

@@ -99,6 +99,7 @@ function accept(view: ReplicaView, request: Extract<ReplicaRequest, { kind: "acc
   if (jumpsTooFar(view, ballot)) return refuseJump(view, ballot);
   if (next && next.counter > ballot.counter + 1) return refuseJump(view, next);
   if (isBelowFloor(view, ballot)) return nack(view);
+  if (request.creates && view.register) return nack(view);
   // Voted for already: the vote stands, whatever was promised since; a reader who writes back needs no more. With `next`
   // the answer would be a promise as well, and that may be somebody else's by now.
   if (!next && sameBallot(ballot, accepted)) return { reply: ok };
@@ -110,6 +111,7 @@ function accept(view: ReplicaView, request: Extract<ReplicaRequest, { kind: "acc
 /** Abstains until a vote comes that is above all it can have forgotten: what that leaves depends on nothing before it. */
 function answerForgetful({ ceiling }: Forgotten, request: ReplicaRequest): ReplicaStep {
   if (request.kind !== "accept" || ceiling === undefined) return { reply: corrupt };
+  if (request.creates) return { reply: corrupt };
   const step = accept({ register: undefined, floor: ceiling, committed: zeroBallot }, request);
   return step.reply.kind === "nack" ? { reply: corrupt } : step;
 }

@@ -34,6 +34,8 @@ export class Peer {
   contentBytes = 0;
   /** Whether it has said on the present stream that it understands `AcceptVote.record`. */
   takesRecords = false;
+  /** The same for `ReplicaRequest.create`. */
+  takesCreates = false;
   readonly #connect: (purpose: "votes" | "bulk") => Channel;
   readonly #votesChannel: Channel;
   #bulkChannel: Channel | undefined;
@@ -64,6 +66,7 @@ export class Peer {
       pack: (requests) => ({ requests }),
       unpack: (frame) => {
         this.takesRecords = frame.takesRecords ?? false;
+        this.takesCreates = frame.takesCreates ?? false;
         return frame.responses;
       },
       bytesOf: sizeOf,
@@ -104,7 +107,7 @@ const queuedMax = 4096;
 const envelopeBytes = 400;
 
 function sizeOf(request: ReplicaRequest): number {
-  if (request.vote?.$case !== "accept") return envelopeBytes;
+  if (request.vote?.$case !== "accept" && request.vote?.$case !== "create") return envelopeBytes;
   const { value, record } = request.vote.value;
   if (!value) return envelopeBytes + (record?.length ?? 0);
   return envelopeBytes + (value.content?.value.byteLength ?? 0) + attributesMessageBytesMax(value.attributes);

@@ -20,6 +20,7 @@ export interface VotingOptions {
   readonly context: ReplicaContext;
   readonly replica: LocalReplica;
   readonly observe: { readonly lanes: LaneMeter; readonly operations: OperationLog };
+  readonly hasCaughtUp: () => boolean;
   readonly voteTimeoutMs: number;
   readonly tracer: Tracer;
   readonly clock: Clock;
@@ -47,7 +48,18 @@ export class Voting {
     const hedges = new Hedges(clock);
     const votes = new VoteMeter();
     const links = (this.links = new VoteLinks({ self, replica, peers, clock, pauses, log, voteTimeoutMs }));
-    this.coordinator = new Coordinator({ self, store, replica, links, pauses, hedges, clock, votes, refresh: follow });
+    this.coordinator = new Coordinator({
+      self,
+      store,
+      replica,
+      links,
+      pauses,
+      hedges,
+      clock,
+      votes,
+      refresh: follow,
+      hasCaughtUp: options.hasCaughtUp,
+    });
     this.metrics = { votes, replica };
   }
 

@@ -17,7 +17,7 @@ export function formatRequest(request: ReplicaRequest): string {
       return `PREPARE ${formatBallot(request.ballot)}`;
     case "accept": {
       const next = request.next ? ` next ${formatBallot(request.next)}` : "";
-      return `ACCEPT ${formatBallot(request.ballot)} ${formatValue(request.value)}${next}`;
+      return `${request.creates ? "CREATE" : "ACCEPT"} ${formatBallot(request.ballot)} ${formatValue(request.value)}${next}`;
     }
     case "commit":
       return `COMMIT ${formatBallot(request.ballot)}`;

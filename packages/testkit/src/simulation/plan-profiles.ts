@@ -240,12 +240,17 @@ export const planProfiles = {
 /** A plan in which the file moves from node to node. */
 export function drawMovingPlan(seed: number, quorum: QuorumSettings): HistoryPlan {
   const profile = new Prng(seed ^ 0x3c6ef372).pick(Object.values<PlanProfile>(movingProfiles));
-  return drawPlan(seed, { ...usualRanges, ...profile, quorum });
+  return withGuesses(drawPlan(seed, { ...usualRanges, ...profile, quorum }));
 }
 
 /** A plan in the weather that the seed brings: the usual one for every second seed, one of the others else. */
 export function drawAnyPlan(seed: number, quorum: QuorumSettings): HistoryPlan {
   const prng = new Prng(seed ^ 0x5bd1e995);
   const profile = prng.chance(0.5) ? {} : prng.pick(Object.values<PlanProfile>(planProfiles));
-  return drawPlan(seed, { ...usualRanges, ...profile, quorum });
+  return withGuesses(drawPlan(seed, { ...usualRanges, ...profile, quorum }));
+}
+
+/** Clusters create files in both ways: with CREATE when all is well, and with a full round of promises otherwise. */
+function withGuesses(plan: HistoryPlan): HistoryPlan {
+  return { ...plan, guessesNew: plan.seed % 2 === 0 };
 }

@@ -81,6 +81,8 @@ export interface HistoryPlan {
   readonly syncMs: number;
   readonly patienceMs: number;
   readonly counterHints: CounterHints;
+  /** Coordinators guess that the file is new, whatever they know: no safety may depend on that guess. Default: they never do. */
+  readonly guessesNew?: boolean;
 }
 
 type DrawnFault = Exclude<PlannedFault["kind"], "move" | "loss" | "half_round" | "super_node_crash" | "catch_up">;

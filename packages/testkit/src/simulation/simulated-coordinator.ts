@@ -165,6 +165,7 @@ export class SimulatedCoordinator {
         counterHint: this.#counterHint,
         earlierMarks: replicas[this.index]?.earlierMarks,
         ...(kept && { kept }),
+        seemsNew: this.#options.plan.guessesNew ?? false,
         nowMs: Math.trunc(queue.nowMs),
       });
     };
@@ -469,6 +470,7 @@ export class SimulatedCoordinator {
           if (reply.kind === "nack" || reply.kind === "corrupt" || reply.kind === "stale_layout") {
             coverage.count(reply.kind);
           }
+          if (request.kind === "accept" && request.creates) coverage.count(`create: ${reply.kind}`);
           if (!answer) return;
           trace?.(() => `${this.#name} <- ${node} ${formatReply(reply)} to ${formatRequest(request)}`);
           network.send({ from: to, to: this.index, lost, deliver: () => answer.reply(reply) });

@@ -101,6 +101,7 @@ const mustMove = [
 function cannotHappen(what: string, { replicas, read, write }: QuorumSettings): boolean {
   // Where every promise is needed, or one vote is enough, what one replica loses may be lost for good.
   if (what.startsWith("corrupt") || what.startsWith("repair") || what.endsWith("for good")) return read === replicas;
+  if (what.startsWith("create")) return replicas > 3 || read > 2;
   // One vote makes it chosen.
   if (what.startsWith("takeover: unsettled") || what.startsWith("transfer")) return write === 1;
   return write === 1 && (what === "read settled with write-back" || what === "read settled by an identity round");
@@ -113,6 +114,8 @@ const mustHappen = [
   "coordinator pause",
   "corrupt content",
   "corrupt record",
+  "create: nack",
+  "create: ok",
   "floor raised by another file",
   "mutation applied, one round trip",
   "mutation applied, two round trips or more",

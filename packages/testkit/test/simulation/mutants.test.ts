@@ -1,6 +1,7 @@
 import { afterAll, describe, expect, test } from "@jest/globals";
 import { type SimulationOptions, runHistory } from "../../src/index.js";
 import { buildMutant } from "./mutants/build-mutant.js";
+import { creationMutants, creationPlans } from "./mutants/creation-mutants.js";
 import { type Mutant, laidOutPlans, mutants } from "./mutants/mutants.js";
 
 // Where looking for the history takes long, the seed that shows it is played first. Another one is looked for when it does not any
@@ -28,7 +29,7 @@ describe("without this rule some history goes wrong", () => {
     process.stdout.write(`seed  rule that was taken out\n${caughtBy.join("\n")}\n`);
   });
 
-  test.each(mutants)("$rule", async (mutant) => {
+  test.each([...mutants, ...creationMutants])("$rule", async (mutant) => {
     const caught = await firstViolation(mutant);
     expect(caught).toBeDefined();
     caughtBy.push(`${String(caught?.seed).padStart(5)} ${mutant.rule}: ${caught?.violation.split("\n")[0]}`);
@@ -36,7 +37,7 @@ describe("without this rule some history goes wrong", () => {
 });
 
 describe("with all rules every history that is laid out goes well", () => {
-  test.each(Object.entries(laidOutPlans))("%s", (_, plan) => {
+  test.each(Object.entries({ ...laidOutPlans, ...creationPlans }))("%s", (_, plan) => {
     for (let seed = 1; seed <= 300; seed += 1) {
       const { violation } = runHistory(plan(seed));
       if (violation !== undefined) throw new Error(`seed ${seed}: ${violation}`);

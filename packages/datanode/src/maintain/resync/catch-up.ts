@@ -57,6 +57,7 @@ export class CatchUp {
   #timer: CancelTimer | undefined;
   #isStarted = false;
   #inSyncAtMs = 0;
+  #hasCaughtUp = false;
 
   constructor(options: CatchUpOptions) {
     const { store, digests } = options;
@@ -77,6 +78,11 @@ export class CatchUp {
       inSyncAtMs: this.#inSyncAtMs,
       obstacle: this.#comparison.obstacle,
     };
+  }
+
+  /** Whether this node has been in sync since it started, or since it was last taken for gone. */
+  get hasCaughtUp(): boolean {
+    return this.#hasCaughtUp;
   }
 
   start(): void {
@@ -111,6 +117,7 @@ export class CatchUp {
   }
 
   #compareAllAtOnce(): void {
+    this.#hasCaughtUp = false;
     this.#replicas.clear();
     this.#meet({ atOnce: true });
     this.#arrange();
@@ -218,6 +225,7 @@ export class CatchUp {
   #noteIfLevel(): void {
     if (this.#live.length === 0 || !this.#live.every(({ state }) => state === "level")) return;
     this.#comparison.obstacle = "";
+    this.#hasCaughtUp = true;
     this.#inSyncAtMs = Math.trunc(this.#options.clock.wallMs());
   }
 }

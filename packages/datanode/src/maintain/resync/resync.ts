@@ -88,6 +88,10 @@ export class Resync {
     };
   }
 
+  get hasCaughtUp(): boolean {
+    return this.#catchUp.hasCaughtUp;
+  }
+
   /** What became of the records that catching up was to fetch, since the start. */
   get fetched(): Readonly<Record<FetchOutcome, number>> {
     return this.#records.totals;

@@ -45,6 +45,8 @@ import { RelaxedReading } from "./relaxed-reading.js";
 export interface CoordinatorOptions extends OperationContext {
   readonly self: LocalNode;
   readonly replica: LocalReplica;
+  /** Whether this node has fetched what it missed while it was away. */
+  readonly hasCaughtUp: () => boolean;
 }
 
 /** A mutation, or an identity round. */
@@ -214,6 +216,8 @@ export class Coordinator {
     const kept = this.#kept.take(attempt.file);
     const nowMs = request.modifiedAtMs ?? clock.wallMs();
     const isTransfer = intent.kind === "identity" && intent.transfer === true && isJoint(place.voters);
+    const counterHint = replica.counterHint(bucket.id, path);
+    const seemsNew = !attempt.mayHaveRun && this.#seemsNew(attempt.file, place);
     return new Mutation({
       voters: isTransfer ? transferVoters(place.voters) : place.voters,
       self: self.proposer,
@@ -224,11 +228,19 @@ export class Coordinator {
       mayBeRepeated,
       seenVersion,
       earlierMarks: replica.earlierMarks(bucket.id, path),
-      counterHint: replica.counterHint(bucket.id, path),
+      counterHint,
       // What is kept is a ballot to propose something new at; an identity round has to ask first what there is.
-      kept: intent.kind === "identity" ? undefined : kept,
+      // If the file seems new, the promise was for a tombstone that has been collected since.
+      kept: intent.kind === "identity" || seemsNew ? undefined : kept,
+      seemsNew,
       nowMs: Math.trunc(nowMs),
     });
+  }
+
+  /** A CREATE that fails leaves the outcome in doubt, and a PREPARE does not. So it is tried only when all looks well. */
+  #seemsNew(file: string, { voters }: FilePlace): boolean {
+    const { replica, links, hasCaughtUp } = this.#options;
+    return replica.isNew(file) && hasCaughtUp() && links.takeCreates(voters.members);
   }
 
   #reading(request: ReadRequest, place: FilePlace): Reading | RelaxedReading {

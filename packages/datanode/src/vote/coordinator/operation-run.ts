@@ -8,6 +8,7 @@ import {
   type ReplicaReply,
   type ReplicaState,
   unreachable,
+  type Value,
 } from "@quorumfs/core";
 import type { ReplicaTarget } from "../../store/records/messages.js";
 import { withRecord } from "../replica/record-wire.js";
@@ -45,11 +46,12 @@ export class OperationRun<Outcome> {
   #accepting = false;
   /** How many effects are being performed at the moment, one within the other. */
   #depth = 0;
-  /** Round trips so far. */
   #rounds = 0;
+  #localRounds = 0;
   #wave: ReadWave | undefined;
-  /** The round of the last ACCEPT, and how many have voted for it. */
+  /** The round of the last ACCEPT, its value, and how many have voted for it. */
   #acceptRound = 0;
+  #proposed: Value | undefined;
   #votes = 0;
   #lateHint: LateHint | undefined;
   /** What this node's own replica said, so that the others need not repeat it. */
@@ -104,7 +106,14 @@ export class OperationRun<Outcome> {
     const { links, target, requestId, tracer } = this.#options;
     const { round, to, request } = effect;
     if (tracer && round > 0) tracer.round(round, request);
-    const vote: Vote = { target, request: withRecord(target, request), requestId, span: tracer?.span, have: undefined };
+    const encoded = round === this.#acceptRound ? this.#proposed : undefined;
+    const vote: Vote = {
+      target,
+      request: withRecord(target, request, encoded),
+      requestId,
+      span: tracer?.span,
+      have: undefined,
+    };
     if (round === 0) {
       if (request.kind === "erase") this.#post(to, vote);
       else this.#hint(to, vote);
@@ -115,7 +124,12 @@ export class OperationRun<Outcome> {
       this.#sendRead(round, to, vote, request.withContent);
       return;
     }
-    if (request.kind === "accept") {
+    if (vote.request.kind === "accept" && round !== this.#acceptRound) {
+      // The promise before a CREATE came from this node alone, which is no round trip.
+      if (vote.request.creates) this.#localRounds = 1;
+      // A timer of the round before would fire for nothing.
+      this.#cancelTimer?.();
+      this.#proposed = vote.request.value;
       this.#accepting = true;
       this.#options.counts.proposed += 1;
       this.#acceptRound = round;
@@ -228,7 +242,7 @@ export class OperationRun<Outcome> {
 
   #end(): void {
     this.#ended = true;
-    this.#options.counts.rounds.observe(this.#rounds);
+    this.#options.counts.rounds.observe(this.#rounds - this.#localRounds);
     this.#cancelTimer?.();
     this.#wave?.end();
   }

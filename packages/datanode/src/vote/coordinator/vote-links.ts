@@ -44,6 +44,14 @@ export class VoteLinks {
     return this.#options.self.member?.nodeId === node;
   }
 
+  /** Whether all of these nodes are connected and understand CREATE. */
+  takeCreates(nodes: readonly NodeId[]): boolean {
+    return nodes.every((node) => {
+      const peer = this.#options.peers.find(node);
+      return peer ? peer.votes.up && peer.takesCreates : this.isLocal(node);
+    });
+  }
+
   /** This node, then those that are likely to answer soonest: not one that is slow, or that has been asked a lot. */
   readiestFirst(nodes: readonly NodeId[]): readonly NodeId[] {
     const [first, second] = nodes;

@@ -1,4 +1,12 @@
-import { type Clock, type Log, QuorumError, type ReplicaReply, type ReplicaRequest, type Tracer } from "@quorumfs/core";
+import {
+  type Ballot,
+  type Clock,
+  type Log,
+  QuorumError,
+  type ReplicaReply,
+  type ReplicaRequest,
+  type Tracer,
+} from "@quorumfs/core";
 import type { ReplicaRequest as RequestMessage, ReplicaResponse as ResponseMessage } from "@quorumfs/proto";
 import { errorToDetail } from "@quorumfs/rpc";
 import { Hex } from "../../observe/hex.js";
@@ -49,7 +57,11 @@ export function refuseVote(message: RequestMessage, error: QuorumError): Respons
 
 /** A promise is asked for in one's own name. An ACCEPT may bring somebody else's ballot: a reader writes back what it found. */
 function checkOwnBallots(request: ReplicaRequest, from: number): void {
-  const own = request.kind === "prepare" ? request.ballot : request.kind === "accept" ? request.next : undefined;
+  if (request.kind === "prepare" || (request.kind === "accept" && request.creates)) checkOwn(request.ballot, from);
+  if (request.kind === "accept") checkOwn(request.next, from);
+}
+
+function checkOwn(own: Ballot | undefined, from: number): void {
   if (own === undefined || own.node === from) return;
   throw new QuorumError({
     code: "permission_denied",

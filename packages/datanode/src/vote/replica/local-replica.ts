@@ -241,6 +241,12 @@ export class LocalReplica {
     return Math.max(highest, this.#floorOf(file) ?? 0);
   }
 
+  /** Whether the file that {@link counterHint} was just asked about has neither a record nor a promise here. */
+  isNew(name: string): boolean {
+    const file = this.#files.find(name);
+    return file !== undefined && !file.record && !file.forgotten && file.promise === "none";
+  }
+
   /** What this node remembers of the file's mutations beyond its ring, for a `Mutation`. */
   earlierMarks(bucket: BucketId, path: string): KnownMarks | undefined {
     return this.#recentMarks.of(nameOf(bucket, path));

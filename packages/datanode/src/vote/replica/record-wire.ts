@@ -1,6 +1,13 @@
 /** The ACCEPT of a small file in the form in which replicas store it; see {@link RecordedValue}. */
 import { Buffer } from "node:buffer";
-import { type Ballot, checkAttributes, compareBallots, type ReplicaRequest, ringSizeMax } from "@quorumfs/core";
+import {
+  type Ballot,
+  checkAttributes,
+  compareBallots,
+  type ReplicaRequest,
+  ringSizeMax,
+  type Value,
+} from "@quorumfs/core";
 import type { AcceptVote } from "@quorumfs/proto";
 import type { ReplicaTarget } from "../../store/records/messages.js";
 import { recordKey } from "../../store/records/record-key.js";
@@ -8,15 +15,22 @@ import { contentInRecordBytesMax, encodeRecord, openRecord, type StoredRecord } 
 import { RecordedValue } from "../../store/records/recorded-value.js";
 import { malformed } from "./wire-check.js";
 
+export type AcceptRequest = Extract<ReplicaRequest, { kind: "accept" }>;
+
 type File = Pick<ReplicaTarget, "bucket" | "path">;
 
-/** The same request with its record, if it is an ACCEPT whose content fits into that. */
-export function withRecord({ bucket, path }: File, request: ReplicaRequest): ReplicaRequest {
+/**
+ * The same request with its record, if it is an ACCEPT whose content fits into that.
+ *
+ * @param encoded the value of an earlier request of the same round
+ */
+export function withRecord({ bucket, path }: File, request: ReplicaRequest, encoded?: Value): ReplicaRequest {
   if (request.kind !== "accept") return request;
-  const { ballot, value, next, followsChosen = false } = request;
+  const { ballot, value, next, followsChosen = false, creates = false } = request;
+  if (encoded) return { kind: "accept", ballot, value: encoded, next, followsChosen, creates };
   if (!next || value.content.kind !== "inline" || value.size > contentInRecordBytesMax) return request;
   const { record } = encodeRecord(recordKey(bucket, path), { promised: next, accepted: ballot, value });
-  return { kind: "accept", ballot, value: new RecordedValue(record, value.content), next, followsChosen };
+  return { kind: "accept", ballot, value: new RecordedValue(record, value.content), next, followsChosen, creates };
 }
 
 /** @returns undefined unless {@link withRecord} has given the request a record */
@@ -27,7 +41,7 @@ export function recordToWire(request: ReplicaRequest): AcceptVote | undefined {
 }
 
 /** @throws QuorumError `invalid_argument` */
-export function recordFromWire({ bucket, path }: File, bytes: Uint8Array, followsChosen: boolean): ReplicaRequest {
+export function recordFromWire({ bucket, path }: File, bytes: Uint8Array, followsChosen: boolean): AcceptRequest {
   const key = recordKey(bucket, path);
   // A copy, or the cached record would keep its whole frame in memory.
   const copy = Buffer.allocUnsafe(bytes.length);

@@ -79,7 +79,7 @@ class ReplicaService {
     const log = this.#options.log.child({ from });
     const lane = serveLane(stream, {
       unpack: (frame: ExchangeRequest) => frame.requests,
-      pack: (responses): ExchangeResponse => ({ responses, takesRecords: true }),
+      pack: (responses): ExchangeResponse => ({ responses, takesRecords: true, takesCreates: true }),
       bytesOf: responseBytes,
       dispatch: (message, reply) => dispatchVote({ replica, from, operations, tracer, clock, log, message, reply }),
       refuse: refuseVote,

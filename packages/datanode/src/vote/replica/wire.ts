@@ -21,7 +21,7 @@ import type {
 } from "@quorumfs/proto";
 import { errorFromDetail, errorToDetail } from "@quorumfs/rpc";
 import type { ReplicaTarget } from "../../store/records/messages.js";
-import { recordFromWire, recordToWire } from "./record-wire.js";
+import { type AcceptRequest, recordFromWire, recordToWire } from "./record-wire.js";
 import {
   checkBallot,
   checkProposal,
@@ -55,8 +55,7 @@ const corruptReply: ReplicaReply = Object.freeze({ kind: "corrupt" });
 /** @param have for a read: the ballot of a value that the asker holds, so that it need not be repeated */
 export function requestToWire(envelope: VoteEnvelope, have?: Ballot): RequestMessage {
   const { id, target, request, requestId, traceparent = "" } = envelope;
-  const recorded = envelope.asRecord && recordToWire(request);
-  const vote = recorded ? ({ $case: "accept", value: recorded } as const) : voteToWire(request, have);
+  const vote = voteToWire(request, have, envelope.asRecord ? recordToWire(request) : undefined);
   return { id, bucket: target.bucket, path: target.path, layout: target.layout, vote, requestId, traceparent };
 }
 
@@ -103,7 +102,11 @@ export function valueToWire(value: Value): ValueMessage {
   };
 }
 
-function voteToWire(request: ReplicaRequest, have: Ballot | undefined): RequestMessage["vote"] {
+function voteToWire(
+  request: ReplicaRequest,
+  have: Ballot | undefined,
+  recorded: AcceptVote | undefined,
+): RequestMessage["vote"] {
   switch (request.kind) {
     case "read":
       return { $case: "read", value: { withContent: request.withContent, have: have && ballotToWire(have) } };
@@ -111,8 +114,8 @@ function voteToWire(request: ReplicaRequest, have: Ballot | undefined): RequestM
       return { $case: "prepare", value: request };
     case "accept":
       return {
-        $case: "accept",
-        value: {
+        $case: request.creates ? "create" : "accept",
+        value: recorded ?? {
           ballot: request.ballot,
           value: valueToWire(request.value),
           next: request.next,
@@ -136,6 +139,10 @@ function voteFromWire(target: ReplicaTarget, vote: RequestMessage["vote"]): Repl
       return { kind: "prepare", ballot: checkBallot(vote.value.ballot, "the ballot") };
     case "accept":
       return acceptFromWire(target, vote.value);
+    case "create": {
+      const { ballot, value, next, followsChosen = false } = acceptFromWire(target, vote.value);
+      return { kind: "accept", ballot, value, next, followsChosen, creates: true };
+    }
     case "commit":
       return { kind: "commit", ballot: checkBallot(vote.value.ballot, "the ballot") };
     case "erase":
@@ -145,7 +152,7 @@ function voteFromWire(target: ReplicaTarget, vote: RequestMessage["vote"]): Repl
   }
 }
 
-function acceptFromWire(target: ReplicaTarget, vote: AcceptVote): ReplicaRequest {
+function acceptFromWire(target: ReplicaTarget, vote: AcceptVote): AcceptRequest {
   if (vote.record) return recordFromWire(target, vote.record, vote.followsChosen);
   const ballot = checkBallot(vote.ballot, "the ballot");
   const value = checkProposal(vote.value, ballot);

@@ -32,7 +32,7 @@ describe("coordinator (N=3 R=2 W=2)", () => {
     await expectation;
   });
 
-  it("peers that never answer: unavailable after the vote's time, without effect", async () => {
+  it("peers that never answer a PREPARE: unavailable after the vote's time, without effect", async () => {
     cluster = await SmallCluster.start();
     cluster.holdVotesFrom(0);
     const expectation = expect(cluster.files(0).put("a", "1")).rejects.toMatchObject({ code: "quorum_unavailable" });

@@ -6,7 +6,7 @@ import { SmallCluster } from "../../support/small-cluster.js";
 
 const { exchange } = ReplicaServiceService;
 
-test("an ACCEPT goes as a record only to the peers that have said that they take one", async () => {
+test("a peer of an earlier release gets an ACCEPT in separate fields, and nobody gets a CREATE", async () => {
   const cluster = await SmallCluster.start({ nodes: 2, replicas: 3 });
   const [earlier = "", current = ""] = cluster.nodes.map(({ address }) => address);
   const forms: Record<string, string> = {};
@@ -33,6 +33,7 @@ test("an ACCEPT goes as a record only to the peers that have said that they take
   };
   try {
     await cluster.startNode(2, new MemoryDisk(), { network });
+    await cluster.clock.pass(10_000);
     await cluster.files(2).put("a", "1");
     expect(forms).toEqual({ [earlier]: "fields", [current]: "record" });
   } finally {

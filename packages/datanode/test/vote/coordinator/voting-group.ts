@@ -71,6 +71,7 @@ export class VotingGroup {
     const pauses = new Pauses(random);
     this.#peers = new Peers({ self, store, network, clock, random, log: silentLog, lanes: new LaneMeter() });
     this.coordinator = new Coordinator({
+      hasCaughtUp: () => false,
       self,
       store,
       replica,

@@ -144,6 +144,8 @@ describe("Exchange", () => {
     const ask = voter(connect(await serve()));
     expect(await ask(prepare(1, 1))).toMatchObject({ kind: "refused", code: "permission_denied" });
     expect(await ask(accept(1, valueOf(1), ballot(2, 1)))).toMatchObject({ code: "permission_denied" });
+    const create = { kind: "accept", ballot: ballot(1), value: valueOf(1), creates: true } as const;
+    expect(await ask(create)).toMatchObject({ code: "permission_denied" });
     expect(await ask(accept(1))).toEqual({ kind: "ok" });
   });
 

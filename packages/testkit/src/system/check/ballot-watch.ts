@@ -19,7 +19,8 @@ export class BallotWatch {
   see(path: string, message: unknown): void {
     if (path !== ReplicaServiceService.exchange.path || !isExchange(message)) return;
     for (const sent of message.requests) {
-      const request = sent.vote?.$case === "accept" ? requestFromWire(sent).request : undefined;
+      const hasValue = sent.vote?.$case === "accept" || sent.vote?.$case === "create";
+      const request = hasValue ? requestFromWire(sent).request : undefined;
       if (request?.kind !== "accept") continue;
       const { ballot, value } = request;
       this.#votes += 1;

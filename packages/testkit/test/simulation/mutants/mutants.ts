@@ -45,7 +45,7 @@ export interface Mutant {
 }
 
 /** Plans of these kinds of weather. */
-function drawn(quorum: string, overrides: PlanProfile = {}): (seed: number) => HistoryPlan {
+export function drawn(quorum: string, overrides: PlanProfile = {}): (seed: number) => HistoryPlan {
   const [replicas = 0, read = 0, write = 0] = quorum.split("/").map(Number);
   const settings: QuorumSettings = { replicas, read, write };
   return (seed) => drawPlan(seed, { ...usualRanges, ...overrides, quorum: settings });
@@ -435,8 +435,8 @@ export const mutants: readonly Mutant[] = [
     patches: [
       {
         file: `${register}/mutation.ts`,
-        find: "    if (round !== this.#round) return [];\n    switch (reply.kind) {",
-        replace: "    switch (reply.kind) {",
+        find: "this.#learn(reply);\n    if (round !== this.#round) return [];",
+        replace: "this.#learn(reply);",
       },
     ],
     plan: drawn("3/2/2", duelling),
@@ -464,9 +464,9 @@ export const mutants: readonly Mutant[] = [
     patches: [
       {
         file: `${register}/mutation.ts`,
-        find: "return [this.#send(this.#request.voters.members, request)];",
+        find: "return [this.#send(this.#request.voters.members, this.#acceptRequest({ creates: false }))];",
         replace:
-          'const { members } = this.#request.voters; return [this.#send(members, { ...request, next: this.#next }), { kind: "send", round: 0, to: members, request: { kind: "commit", ballot: this.#ballot } }];',
+          'const { members } = this.#request.voters; return [this.#send(members, this.#acceptRequest({ creates: false })), { kind: "send", round: 0, to: members, request: { kind: "commit", ballot: this.#ballot } }];',
       },
     ],
     plan: drawn("3/2/2"),

@@ -65,6 +65,12 @@ export interface ReplicaRequest {
     | { $case: "accept"; value: AcceptVote }
     | { $case: "commit"; value: CommitVote }
     | { $case: "erase"; value: EraseVote }
+    | //
+    /**
+     * An ACCEPT that only a replica without a record of the file may vote for. It is not a flag of accept, because an older
+     * node would ignore the flag and vote.
+     */
+    { $case: "create"; value: AcceptVote }
     | undefined;
   /** The client's request id, for the logs. */
   requestId: Uint8Array;
@@ -111,7 +117,11 @@ export interface EraseVote {
 export interface ExchangeResponse {
   responses: ReplicaResponse[];
   /** The node understands AcceptVote.record. */
-  takesRecords?: boolean | undefined;
+  takesRecords?:
+    | boolean
+    | undefined;
+  /** The node understands ReplicaRequest.create. */
+  takesCreates?: boolean | undefined;
 }
 
 export interface ReplicaResponse {
@@ -327,6 +337,9 @@ export const ReplicaRequest: MessageFns<ReplicaRequest> = {
       case "erase":
         EraseVote.encode(message.vote.value, writer.uint32(74).fork()).join();
         break;
+      case "create":
+        AcceptVote.encode(message.vote.value, writer.uint32(98).fork()).join();
+        break;
     }
     if (message.requestId.length !== 0) {
       writer.uint32(82).bytes(message.requestId);
@@ -422,6 +435,14 @@ export const ReplicaRequest: MessageFns<ReplicaRequest> = {
             message.vote = { $case: "erase", value: EraseVote.decode(reader, reader.uint32()) };
             continue;
           }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.vote = { $case: "create", value: AcceptVote.decode(reader, reader.uint32()) };
+            continue;
+          }
           case 10: {
             if (tag !== 82) {
               break;
@@ -487,6 +508,12 @@ export const ReplicaRequest: MessageFns<ReplicaRequest> = {
       case "erase": {
         if (object.vote?.value !== undefined && object.vote?.value !== null) {
           message.vote = { $case: "erase", value: EraseVote.fromPartial(object.vote.value) };
+        }
+        break;
+      }
+      case "create": {
+        if (object.vote?.value !== undefined && object.vote?.value !== null) {
+          message.vote = { $case: "create", value: AcceptVote.fromPartial(object.vote.value) };
         }
         break;
       }
@@ -841,7 +868,7 @@ export const EraseVote: MessageFns<EraseVote> = {
 };
 
 function createBaseExchangeResponse(): ExchangeResponse {
-  return { responses: [], takesRecords: undefined };
+  return { responses: [], takesRecords: undefined, takesCreates: undefined };
 }
 
 export const ExchangeResponse: MessageFns<ExchangeResponse> = {
@@ -851,6 +878,9 @@ export const ExchangeResponse: MessageFns<ExchangeResponse> = {
     }
     if (message.takesRecords !== undefined) {
       writer.uint32(16).bool(message.takesRecords);
+    }
+    if (message.takesCreates !== undefined) {
+      writer.uint32(24).bool(message.takesCreates);
     }
     return writer;
   },
@@ -884,6 +914,14 @@ export const ExchangeResponse: MessageFns<ExchangeResponse> = {
             message.takesRecords = reader.bool();
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.takesCreates = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -903,6 +941,7 @@ export const ExchangeResponse: MessageFns<ExchangeResponse> = {
     const message = createBaseExchangeResponse();
     message.responses = object.responses?.map((e) => ReplicaResponse.fromPartial(e)) || [];
     message.takesRecords = object.takesRecords ?? undefined;
+    message.takesCreates = object.takesCreates ?? undefined;
     return message;
   },
 };

@@ -1,0 +1,34 @@
+/**
+ * A new file in one round trip (PROTOCOL.md, "New files").
+ *
+ * Where two promises make a quorum, the coordinator gets the first from its own replica and leaves the second to each of the
+ * others: CREATE is a PREPARE and an ACCEPT in one message, for a replica that has no record of the file. Such a replica
+ * completes a promise quorum that has found nothing, so it knows what the coordinator would propose next.
+ *
+ * The coordinator's own replica votes last. Its promise alone is no quorum: the others may hold a file that it has missed.
+ */
+import { hasQuorum } from "../quorum/electorate.js";
+import { type Ballot, isZeroBallot } from "./ballot.js";
+import { conditionHolds } from "./condition.js";
+import type { ReplicaReply } from "./messages.js";
+import type { MutationRequest } from "./mutation.js";
+
+/** Whether any two promises of `ballot` that find no record, one of them the coordinator's, would lead to an ACCEPT. */
+export function mayCreate(request: MutationRequest, ballot: Ballot): boolean {
+  const { voters, self, intent, condition, mayHaveRun, mayBeRepeated, seenVersion } = request;
+  if (intent.kind !== "put") return false;
+  if (!conditionHolds(condition, undefined)) return false;
+  // A replica that votes has erased nothing at or above the ballot. Below it, another attempt may have come and gone.
+  if ((mayHaveRun || mayBeRepeated) && seenVersion + 1 < ballot.counter) return false;
+  const { members } = voters;
+  // Where this node's vote alone is a write quorum, the round would wait for it after all others have failed.
+  if (!members.includes(self.node) || hasQuorum(voters, "write", (node) => node === self.node)) return false;
+  return members.every(
+    (other) => other === self.node || hasQuorum(voters, "promise", (node) => node === self.node || node === other),
+  );
+}
+
+/** Whether the coordinator's own replica has promised `ballot` and holds nothing that the new file would have to follow. */
+export function isEmptyPromise(reply: ReplicaReply, ballot: Ballot): boolean {
+  return reply.kind === "state" && isZeroBallot(reply.accepted) && reply.floor < ballot.counter;
+}

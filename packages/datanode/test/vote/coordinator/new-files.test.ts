@@ -1,0 +1,99 @@
+import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
+import { MemoryDisk } from "../../support/memory-disk.js";
+import { SmallCluster } from "../../support/small-cluster.js";
+import { settle } from "../../support/step-clock.js";
+
+let cluster: SmallCluster;
+beforeEach(async () => {
+  cluster = await SmallCluster.start();
+  // Until the nodes have compared their records.
+  await cluster.clock.pass(10_000);
+});
+afterEach(() => cluster.close());
+
+const ifAbsent = { condition: { $case: "ifAbsent", value: true } } as const;
+const text = async (index: number) => new TextDecoder().decode((await cluster.files(index).get("a")).content);
+const rows = (table: string) => cluster.disks.map((disk) => disk.table(table).count());
+
+/** Counts the frames of votes that node 1 sends from now on. */
+function countFrames() {
+  const frames = { sent: 0 };
+  cluster.network.gate = ({ from, path }) => {
+    if (from === "1" && path.endsWith("/Exchange")) frames.sent += 1;
+    return true;
+  };
+  return frames;
+}
+
+describe("a new file (N=3 R=2 W=2)", () => {
+  test.each([1, 5000])("of %i bytes: one frame to each peer, and all three store it", async (size) => {
+    const frames = countFrames();
+    await cluster.files(0).put("a", "x".repeat(size), ifAbsent);
+    await cluster.clock.pass(200);
+    expect(frames.sent).toBe(2);
+    expect(rows("records")).toEqual([1, 1, 1]);
+    expect(rows("promises")).toEqual([0, 0, 0]);
+    expect(await text(1)).toHaveLength(size);
+  });
+
+  test("among collected tombstones: still one frame to each peer, and a higher version", async () => {
+    await cluster.files(0).put("a", "1");
+    await cluster.files(0).delete("a");
+    for (let minute = 0; minute < 20 && rows("records").includes(1); minute += 1) await cluster.clock.pass(60_000);
+    expect(rows("records")).toEqual([0, 0, 0]);
+    const frames = countFrames();
+    const { file } = await cluster.files(0).put("a", "2");
+    expect(frames.sent).toBe(2);
+    expect(file?.version).toBeGreaterThan(2);
+  });
+
+  test("own disk stalled: nothing leaves before the promise is durable, then the others decide alone", async () => {
+    cluster.disks[0]?.hold();
+    const frames = countFrames();
+    const putting = cluster.files(0).put("a", "1");
+    await settle();
+    const sentAtFirst = frames.sent;
+    await cluster.clock.pass(100);
+    await putting;
+    cluster.disks[0]?.release();
+    expect(sentAtFirst).toBe(0);
+    expect(await text(1)).toBe("1");
+  });
+
+  test("that only the coordinator has missed: not overwritten", async () => {
+    cluster.network.gate = ({ from, to }) => from !== "2" || to !== cluster.nodes[0]?.address;
+    await cluster.files(1).put("a", "1");
+    expect(rows("records")).toEqual([0, 1, 1]);
+    // With a ballot above the file's, so that only the rule of CREATE stands in the way.
+    const putting = cluster.files(0).put("a", "2", { ...ifAbsent, seenVersion: 50 });
+    const refused = expect(putting).rejects.toMatchObject({ code: "precondition_failed" });
+    await cluster.clock.pass(500);
+    await refused;
+    expect(await text(0)).toBe("1");
+  });
+
+  test("both peers disconnected: it fails for certain", async () => {
+    await Promise.all(cluster.nodes.slice(1).map((node) => node.close()));
+    await settle();
+    await expect(cluster.files(0).put("a", "1")).rejects.toMatchObject({ code: "quorum_unavailable" });
+  });
+
+  test("both peers silent: unknown, since they may still vote; once that is noticed, it fails for certain", async () => {
+    cluster.holdVotesFrom(0);
+    const unknown = expect(cluster.files(0).put("a", "1")).rejects.toMatchObject({ code: "unknown_outcome" });
+    await cluster.clock.pass(15_000);
+    await unknown;
+    await expect(cluster.files(0).put("b", "1")).rejects.toMatchObject({ code: "quorum_unavailable" });
+  });
+
+  test("coordinator back from an absence: a busy file that it has missed leaves no doubt", async () => {
+    await cluster.nodes[0]?.close();
+    await settle();
+    for (let write = 0; write < 12; write += 1) await cluster.files(1).put("a", "1");
+    cluster.network.gate = ({ path }) => !path.includes("SyncService");
+    await cluster.startNode(0, cluster.disks[0] ?? new MemoryDisk());
+    expect(rows("records")).toEqual([0, 1, 1]);
+    await Promise.all([cluster.files(0).put("a", "2"), cluster.clock.pass(500)]);
+    expect(await text(0)).toBe("2");
+  });
+});

@@ -1,0 +1,95 @@
+import { noFaults, type PlanProfile, planProfiles } from "../../../src/index.js";
+import { drawn, type Mutant } from "./mutants.js";
+
+const { collecting, duelling, retrying } = planProfiles;
+const creation = "core/src/register/creation.ts";
+const replica = "core/src/register/replica.ts";
+const seedsMax = 30_000;
+
+function guessing(quorum: string, profile: PlanProfile): Mutant["plan"] {
+  const plan = drawn(quorum, profile);
+  return (seed) => ({ ...plan(seed), guessesNew: true });
+}
+
+/** Attempts that arrive after the file that another attempt made has been deleted and collected. */
+const outlived: PlanProfile = {
+  ...collecting,
+  conditions: { none: 1, absent: 0, version: 0, etag: 0 },
+  operationsPerClient: [1, 3],
+  attempts: [2, 3],
+  timeoutMs: [20, 80],
+  overrun: 20,
+  reordering: 0.15,
+  lateMs: 400,
+  loss: 0.05,
+  counterHints: { none: 0, "own replica": 1, "highest seen": 0 },
+};
+
+/** Clients that each try to be the first, on replicas that miss much and whose floors lead to ever higher ballots. */
+const racing: PlanProfile = {
+  kinds: { put: 1, delete: 0, read: 0, stat: 0 },
+  conditions: { none: 0, absent: 1, version: 0, etag: 0 },
+  clients: [2, 4],
+  operationsPerClient: [1, 2],
+  restMs: 80,
+  faults: { ...noFaults, foreign_floor: 4, partition: 2, corruption: 3 },
+  faultsPerHistory: [6, 14],
+  faultForMs: 150,
+  calm: 0,
+  counterHints: { none: 1, "own replica": 0, "highest seen": 0 },
+};
+
+/** With all rules, all of them end well. */
+export const creationPlans = { outlived: guessing("3/2/2", outlived), racing: guessing("3/2/2", racing) };
+
+/** The rules of PROTOCOL.md, "New files". */
+export const creationMutants: readonly Mutant[] = [
+  {
+    rule: "CREATE: refused by a replica that has a record",
+    patches: [{ file: replica, find: "if (request.creates && view.register) return nack(view);", replace: "" }],
+    plan: creationPlans.racing,
+    seedsMax,
+  },
+  {
+    rule: "CREATE: a damaged record is not taken for none",
+    patches: [{ file: replica, find: "if (request.creates) return { reply: corrupt };", replace: "" }],
+    plan: creationPlans.racing,
+    seedsMax,
+  },
+  {
+    rule: "CREATE: the coordinator's replica votes after another one",
+    patches: [
+      {
+        file: "core/src/register/mutation.ts",
+        find: "this.#acceptRequest({ creates: true }))",
+        replace: "this.#acceptRequest({ creates: true })), this.#acceptHere()",
+      },
+    ],
+    plan: guessing("3/2/2", duelling),
+    seedsMax,
+  },
+  {
+    rule: "CREATE: the coordinator's replica holds no value",
+    patches: [{ file: creation, find: "isZeroBallot(reply.accepted) && ", replace: "" }],
+    plan: creationPlans.racing,
+    seedsMax,
+  },
+  {
+    rule: "CREATE: only where two promises are a quorum",
+    patches: [{ file: creation, find: "other === self.node ||", replace: "true ||" }],
+    plan: guessing("5/3/3", duelling),
+    seedsMax,
+  },
+  {
+    rule: "CREATE: the condition holds of an absent file",
+    patches: [{ file: creation, find: "if (!conditionHolds(condition, undefined)) return false;", replace: "" }],
+    plan: guessing("3/2/2", retrying),
+    seedsMax,
+  },
+  {
+    rule: "CREATE: no other attempt can have been erased",
+    patches: [{ file: creation, find: "seenVersion + 1 < ballot.counter", replace: "false" }],
+    plan: creationPlans.outlived,
+    seedsMax,
+  },
+];
