@@ -306,3 +306,23 @@ describe("replica", () => {
     expect(step.store === undefined).toBe(isRefused);
   });
 });
+
+describe("CREATE", () => {
+  const create = { kind: "accept", ballot: ballot(9), value: newer, next: ballot(10), creates: true } as const;
+
+  test("no record: promised and voted for in one step", () => {
+    const store = { promised: ballot(10), accepted: ballot(9), value: newer };
+    expect(answer(fresh, create)).toEqual({ reply: { kind: "ok" }, store });
+  });
+
+  test.each([
+    ["a value at a lower ballot", used],
+    [
+      "a promise of the same ballot",
+      { ...fresh, register: { promised: ballot(9), accepted: zeroBallot, value: undefined } },
+    ],
+    ["a floor above the ballot", collected],
+  ])("%s: refused, and nothing is stored", (_, view) => {
+    expect(answer(view, create)).toEqual({ reply: expect.objectContaining({ kind: "nack" }) });
+  });
+});
