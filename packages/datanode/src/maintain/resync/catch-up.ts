@@ -9,6 +9,7 @@
  *     after it has fetched something           the same, until nothing is lacking
  *     once a minute                            the same: what is on its way between replicas differs, too
  */
+import { setMaxListeners } from "node:events";
 import { assignmentsOf, backOffMs, type CancelTimer, type NodeId, QuorumError } from "@quorumfs/core";
 import { SyncState } from "@quorumfs/proto";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
@@ -62,6 +63,8 @@ export class CatchUp {
   constructor(options: CatchUpOptions) {
     const { store, digests } = options;
     this.#options = options;
+    // Dozens of records may be settled at a time, and each listens.
+    setMaxListeners(0, this.#stop.signal);
     this.#comparison = new ReplicaComparison(options);
     this.#unsubscribe = [
       store.onInstalled((view, before) => this.#follow(view, before)),
