@@ -46,6 +46,7 @@ export class Driver {
   readonly #options: DriverOptions;
   readonly #active = new Set<Active>();
   readonly #done = new Set<string>();
+  readonly #mayEndUntilMs = new Map<Party, number>();
   /** The lane whose fault is to be the only one. */
   #solo: object | undefined;
   #untilMs = 0;
@@ -70,8 +71,9 @@ export class Driver {
     );
   }
 
-  /** Whether the end of a process belongs to a fault that is under way. */
+  /** Whether the end of a process belongs to a fault that is under way, or to one that acts late. */
   explains(party: Party): boolean {
+    if (this.#options.clock.nowMs() < (this.#mayEndUntilMs.get(party) ?? -Infinity)) return true;
     return [...this.#active].some(({ fault }) => fault.mayEnd.includes(party));
   }
 
@@ -170,6 +172,8 @@ export class Driver {
       if (!isHealing) await fault.heal().catch(() => undefined);
     } finally {
       this.#active.delete(entry);
+      if (fault.mayEndLateMs)
+        for (const party of fault.mayEnd) this.#mayEndUntilMs.set(party, clock.nowMs() + fault.mayEndLateMs);
     }
     if (trouble !== undefined && this.#extraTurnsLeft > 0) {
       this.#extraTurnsLeft -= 1;

@@ -47,7 +47,10 @@ interface Report {
   readonly verification: { readonly linearizable: boolean; readonly operations: number };
 }
 
-const reportIn = ({ stdout }: Ended) => JSON.parse(stdout) as Report;
+function reportIn({ stdout, stderr }: Ended) {
+  if (stdout === "") throw new Error(`nemesis printed no report:\n${stderr}`);
+  return JSON.parse(stdout) as Report;
+}
 
 /** What runs leave behind; others may have theirs at the same time. */
 const workspaces = () => readdirSync(tmpdir()).filter((name) => name.startsWith("quorumfs-nemesis-"));
@@ -58,9 +61,9 @@ describe("nemesis", () => {
   test(`every kind of fault, for a moment: no promise is broken (seed ${seed})`, async () => {
     const args = ["--minutes", "0.2", "--faults", kinds, "--ops-rate", "40", "--seed", String(seed), "--json"];
     const ended = await run(args);
-    expect([ended.code, ended.stderr]).toEqual([0, expect.anything()]);
     const report = reportIn(ended);
     expect(report.violations).toEqual([]);
+    expect(ended.code).toBe(0);
     expect(report.complete).toBe(true);
     expect(report.verification.linearizable).toBe(true);
     expect(report.verification.operations).toBeGreaterThan(100);

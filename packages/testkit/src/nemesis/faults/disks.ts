@@ -3,6 +3,9 @@ import { fillVolume, freeVolume } from "../adapters/volumes.js";
 import type { FaultKind } from "./fault.js";
 import { pickSound } from "./processes.js";
 
+/** A node learns of a failed background write with its next commit, which may come after the disk was freed, and then closes. */
+const lateExitMs = 3000;
+
 export const diskFull: FaultKind = {
   name: "disk-full",
   lane: "passing",
@@ -19,6 +22,7 @@ export const diskFull: FaultKind = {
       what: `disk of DataNode ${node} ${entirely ? "full to the last byte" : "nearly full"}`,
       impairs: [node],
       mayEnd: [node],
+      mayEndLateMs: entirely ? lateExitMs : 0,
       holdMs: pace * dice.between(1_000, 5_000),
       inject: () => fillVolume(directory, entirely ? 0 : 4 * 2 ** 20),
       heal: async () => {

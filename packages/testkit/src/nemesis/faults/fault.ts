@@ -18,6 +18,8 @@ export interface Fault {
   readonly impairs: readonly number[];
   /** Of these, ends of their processes are a part of it. */
   readonly mayEnd: readonly Party[];
+  /** For how long after the fault they may still end because of it. Default 0. */
+  readonly mayEndLateMs?: number;
   readonly holdMs: number;
   /** How many single faults it is; flipped bits, say. Default 1. */
   readonly count?: () => number;
