@@ -102,6 +102,10 @@ importers:
       esbuild:
         specifier: 0.28.2
         version: 0.28.2
+    optionalDependencies:
+      '@node-rs/crc32-sse42':
+        specifier: npm:@node-rs/crc32-linux-x64-gnu@1.10.7
+        version: '@node-rs/crc32-linux-x64-gnu@1.10.7'
 
   bench:
     dependencies:
@@ -400,6 +404,10 @@ importers:
       '@quorumfs/core':
         specifier: workspace:*
         version: link:../core
+    optionalDependencies:
+      '@node-rs/crc32-sse42':
+        specifier: npm:@node-rs/crc32-linux-x64-gnu@1.10.7
+        version: '@node-rs/crc32-linux-x64-gnu@1.10.7'
 
   packages/proto:
     dependencies:
@@ -1501,6 +1509,13 @@ packages:
     cpu: [arm64]
     os: [linux]
     libc: [musl]
+
+  '@node-rs/crc32-linux-x64-gnu@1.10.7':
+    resolution: {integrity: sha512-If3ogA9D2XKKb8vHttu+jl3BTWT7UCTgmrXmUAwQABH45iK32AZ9OoMcrg2rWKKXgGpG6x3IslFBgzdOkObDnA==}
+    engines: {node: '>= 10'}
+    cpu: [x64]
+    os: [linux]
+    libc: [glibc]
 
   '@node-rs/crc32-linux-x64-gnu@1.10.8':
     resolution: {integrity: sha512-DFd0eV47MAykz4PQDcBSlEvY3CtXqPt2gkBpvPngCpOUoIJgEk9tKtPjEgUwLatMkvsy4fEvAg7gckGickOyEw==}
@@ -5234,6 +5249,9 @@ snapshots:
     optional: true
 
   '@node-rs/crc32-linux-arm64-musl@1.10.8':
+    optional: true
+
+  '@node-rs/crc32-linux-x64-gnu@1.10.7':
     optional: true
 
   '@node-rs/crc32-linux-x64-gnu@1.10.8':

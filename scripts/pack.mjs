@@ -45,14 +45,18 @@ function stageClient(folder) {
   cpSync(join(root, "cjs/package.json"), join(folder, "cjs/package.json"));
   cpSync(join(root, "LICENSE"), join(folder, "LICENSE"));
   cpSync(join(root, "packages/client/README.md"), join(folder, "README.md"));
-  const thirdParty = Object.assign({}, ...parts.map((part) => manifestOf(part).dependencies ?? {}));
+  const thirdParty = (field) => {
+    const all = parts.flatMap((part) => Object.entries(manifestOf(part)[field] ?? {}));
+    return Object.fromEntries(all.filter(([name]) => !name.startsWith("@quorumfs/")));
+  };
   const manifest = {
     name: "@quorumfs/client",
     version,
     description: manifestOf("packages/client").description,
     ...{ license, type, engines, main, types },
     exports: { ".": exports["."], "./package.json": "./package.json" },
-    dependencies: Object.fromEntries(Object.entries(thirdParty).filter(([name]) => !name.startsWith("@quorumfs/"))),
+    dependencies: thirdParty("dependencies"),
+    optionalDependencies: thirdParty("optionalDependencies"),
   };
   writeFileSync(join(folder, "package.json"), `${JSON.stringify(manifest, undefined, 2)}\n`);
 }

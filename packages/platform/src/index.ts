@@ -13,4 +13,4 @@ export { provedBy, TlsContexts } from "./adapters/tls-contexts.js";
 export { provedOf, TlsPort, type TlsPortOptions } from "./adapters/tls-port.js";
 export { versionOf } from "./adapters/version-of.js";
 export { volumeSpace, type VolumeSpace } from "./adapters/volume-space.js";
-export { crc32c } from "./crc32c.js";
+export { crc32, crc32c } from "./crc.js";

@@ -1,6 +1,5 @@
 import { createHash } from "node:crypto";
-import { crc32 } from "node:zlib";
-import { crc32c } from "@quorumfs/platform";
+import { crc32, crc32c } from "@quorumfs/platform";
 import type { ChecksumAlgorithm } from "./checksum-algorithm.js";
 import { Crc64 } from "./crc64.js";
 

@@ -13,8 +13,8 @@
  * In a store that is encrypted, everything behind the number is, with a tag of 16 bytes at the end. Checksum and length are
  * those of the encrypted frame, so a wrong bit is found and put right in the same way.
  */
-import { crc32 } from "node:zlib";
 import { assert, AssertionError, type TableWrite } from "@quorumfs/core";
+import { crc32 } from "@quorumfs/platform";
 import type { FrameCipher } from "../encryption/frame-cipher.js";
 import { flippedBit, isSingleBit } from "./flipped-bit.js";
 

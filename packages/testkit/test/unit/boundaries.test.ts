@@ -54,6 +54,7 @@ const packages = new URL("../../../", import.meta.url);
 interface Manifest {
   readonly private?: boolean;
   readonly dependencies?: Readonly<Record<string, string>>;
+  readonly optionalDependencies?: Readonly<Record<string, string>>;
   readonly devDependencies?: Readonly<Record<string, string>>;
 }
 
@@ -112,8 +113,9 @@ test("the package that people install brings what its parts need, in the same ve
   const manifests = Object.keys(allowed).map((name) => readJson(`${name}/package.json`) as Manifest);
   const needed = manifests.flatMap((manifest) => (manifest.private ? [] : Object.entries(manifest.dependencies ?? {})));
   const thirdParty = needed.filter(([name]) => !name.startsWith("@quorumfs/"));
-  const { dependencies } = readJson("../package.json") as Manifest;
+  const { dependencies, optionalDependencies } = readJson("../package.json") as Manifest;
   expect(dependencies).toEqual(Object.fromEntries(thirdParty));
+  expect(optionalDependencies).toEqual(Object.assign({}, ...manifests.map((part) => part.optionalDependencies)));
 });
 
 describe.each(Object.entries(parts))("boundaries within %s", (name, partsOfPackage) => {

@@ -1,0 +1,22 @@
+import * as portable from "@node-rs/crc32";
+import { loadFastCrc32c } from "./adapters/fast-crc32c.js";
+
+/** Processes that never see this much data do not load a second native module. */
+const fastBytesMin = 16 * 1024;
+
+let fastest: typeof portable.crc32c | undefined;
+
+/**
+ * CRC-32C (Castagnoli), by the processor's own instruction where it has one.
+ *
+ * @param from the checksum of what comes before, to go on from there
+ */
+export function crc32c(bytes: Uint8Array, from = 0): number {
+  if (bytes.length >= fastBytesMin) fastest ??= loadFastCrc32c() ?? portable.crc32c;
+  return (fastest ?? portable.crc32c)(bytes, from);
+}
+
+/** The same CRC-32 as that of `node:zlib`, which is several times slower for more than a few KiB. */
+export function crc32(bytes: Uint8Array, from = 0): number {
+  return portable.crc32(bytes, from);
+}
