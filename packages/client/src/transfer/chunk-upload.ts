@@ -68,6 +68,10 @@ export class ChunkUpload implements Straggler {
     return this.#options.buffer;
   }
 
+  get storedWithinMs(): number {
+    return this.#storedWithinMs ?? 0;
+  }
+
   /** To be called once, after construction. */
   start(): void {
     this.#advance();

@@ -23,6 +23,8 @@ const idleBytesMax = chunkBytesMax;
 export interface Straggler {
   /** What it holds. */
   readonly buffer: ChunkBuffer;
+  /** How long the other replicas took. */
+  readonly storedWithinMs: number;
   /** Gives them up, and with them the buffer. */
   cut(): void;
 }
@@ -51,9 +53,16 @@ export class UploadBuffers {
     return this.#takenBytes;
   }
 
-  /** Whether a replica that straggles already had better not be sent more. */
+  /**
+   * Whether a replica that straggles already had better not be sent more. One replica is always the last, so a short delay
+   * does not count: it would have to fetch what it is not sent, which costs more than the wait.
+   */
   get crowded(): boolean {
-    return this.#stragglingBytes >= stragglingBytesMax;
+    if (this.#stragglingBytes < stragglingBytesMax) return false;
+    const nowMs = this.#clock.nowMs();
+    return [...this.#stragglers].some(
+      ([{ storedWithinMs }, sinceMs]) => nowMs - sinceMs >= Math.min(storedWithinMs, straggleMs),
+    );
   }
 
   get #stragglingBytes(): number {

@@ -10,6 +10,7 @@ const ended = new QuorumError({ code: "cancelled", message: "ended" });
 describe("upload buffers", () => {
   const straggler = (buffers: UploadBuffers, buffer: ChunkBuffer, cut: () => void): Straggler => ({
     buffer,
+    storedWithinMs: 50,
     cut: () => {
       cut();
       buffers.give(buffer);
@@ -46,6 +47,18 @@ describe("upload buffers", () => {
     await expect(waiting).rejects.toBe(ended);
     buffers.give(taken[0] ?? new ChunkBuffer(1));
     expect((await next).capacity).toBe(262_144);
+  });
+
+  it("is crowded only once a straggler has taken twice as long as the other replicas", async () => {
+    const clock = new VirtualClock();
+    const buffers = new UploadBuffers(clock);
+    for (let index = 0; index < 3; index += 1) {
+      buffers.straggles(straggler(buffers, await buffers.take(new Lifetime()), () => undefined));
+    }
+    await clock.advance(49);
+    expect(buffers.crowded).toBe(false);
+    await clock.advance(1);
+    expect(buffers.crowded).toBe(true);
   });
 
   it("stragglers: half of the memory, and the latest are cut first, when somebody waits", async () => {
