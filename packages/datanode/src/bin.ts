@@ -32,6 +32,7 @@ interface BinaryConfig {
   readonly insecure: boolean;
   readonly join: Secret | undefined;
   readonly countsOperations: boolean;
+  readonly directIo: boolean;
   readonly encryption: EncryptionSettings;
   readonly dataDirectory: string;
   readonly logDirectory: string;
@@ -115,6 +116,12 @@ await runBinary({
       default: "",
       defaultDescription: "size of the volume",
       describe: "Capacity of this node, for example 500GiB; nodes with more capacity get more files",
+    },
+    "direct-io": {
+      type: "boolean",
+      default: true,
+      describe:
+        "Bypass the page cache when writing large files; turn off if new files are read at once from a slow disk",
     },
     "scrub-period": {
       type: "string",
@@ -212,6 +219,7 @@ await runBinary({
     insecure: values.insecure,
     join: values.join === "" ? undefined : new Secret(values.join),
     countsOperations: values["count-operations"],
+    directIo: values["direct-io"],
     encryption: { encryptWith: values["encrypt-with"], oldKey: values["old-key"] },
     dataDirectory: resolve(values["data-dir"]),
     logDirectory: resolve(values["log-dir"]),
@@ -379,7 +387,11 @@ async function startRun(
     onCommit: storeMeter.committed.bind(storeMeter),
     keys: keyRing?.keys,
   });
-  const content = openContentFiles({ directory: join(config.dataDirectory, "chunks"), keys: keyRing?.keys });
+  const content = openContentFiles({
+    directory: join(config.dataDirectory, "chunks"),
+    directIo: config.directIo,
+    keys: keyRing?.keys,
+  });
   const olderData =
     keyRing && new OlderData({ records: disk, chunks: content, keyRing, meter: storeMeter, clock: systemClock(), log });
   const probe = processProbe();

@@ -21,7 +21,7 @@ export interface ContentDraft {
 export interface ContentFiles {
   /**
    * @param name lower-case hexadecimal, 1 to 64 digits; unique per published file
-   * @throws QuorumError `resource_exhausted` from `write` when the disk is full
+   * @throws QuorumError `resource_exhausted` from `write` or `publish` when the disk is full
    */
   create(name: string): ContentDraft;
   /**

@@ -24,6 +24,7 @@ import { exhaustionOf, isMissing, systemCodeOf } from "../content/system-error.j
 import { type DataKeys, saltBytes } from "../encryption/data-keys.js";
 import { encryptedFileSystem } from "../encryption/encrypted-file-system.js";
 import type { Rewritable, RewriteStep } from "../encryption/rewrite-step.js";
+import { directFileSystem } from "./direct-file-system.js";
 import { lockDirectory } from "./directory-lock.js";
 import { nodeFileSystem } from "./node-file-system.js";
 import { syncDirectory } from "./sync-directory.js";
@@ -51,6 +52,8 @@ export interface ContentFilesOptions {
   readonly syncsMax?: number;
   /** What damaged files may take; 256 MiB if left out. */
   readonly quarantineBytesMax?: number;
+  /** Whether writes bypass the page cache where that is possible; true if left out. */
+  readonly directIo?: boolean;
   /** For tests: what to work on instead of the operating system's files. */
   readonly fileSystem?: FileSystem;
   /** Encrypts everything that is written from now on. `rewriteSome` encrypts the rest. */
@@ -129,7 +132,7 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
     },
   ) {
     const { directory, keys, newest, unlock } = options;
-    const plainFiles = options.fileSystem ?? nodeFileSystem;
+    const plainFiles = options.fileSystem ?? (options.directIo === false ? nodeFileSystem : directFileSystem());
     const trust = this.#trust;
     const encryptedFiles =
       keys && encryptedFileSystem({ fileSystem: plainFiles, keys, newSalt: () => randomBytes(saltBytes) });

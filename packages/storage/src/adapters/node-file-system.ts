@@ -1,12 +1,12 @@
-import { close, fdatasync, fsync, open, read, write } from "node:fs";
+import { close, fdatasync, fsync, open, type OpenMode, read, write } from "node:fs";
 import { link, mkdir, readdir, rename, rmdir, stat, unlink } from "node:fs/promises";
 import { volumeSpace } from "@quorumfs/platform";
 import type { FileSystem, OpenDirectory, OpenFile } from "../content/file-system.js";
 
 /** The operating system's files. Plain descriptors: `FileHandle` costs a multiple of them for each small operation. */
 export const nodeFileSystem: FileSystem = {
-  create: async (path) => new NodeFile(await descriptorOf(path, "wx")),
-  open: async (path) => new NodeFile(await descriptorOf(path, "r")),
+  create: (path) => openFile(path, "wx"),
+  open: (path) => openFile(path, "r"),
   openDirectory: async (path) => {
     // Windows has no fsync of directories; it keeps their entries in order by itself.
     if (process.platform === "win32") return nothingToSync;
@@ -21,6 +21,10 @@ export const nodeFileSystem: FileSystem = {
   size: async (path) => (await stat(path)).size,
   space: volumeSpace,
 };
+
+export async function openFile(path: string, flags: OpenMode): Promise<OpenFile> {
+  return new NodeFile(await descriptorOf(path, flags));
+}
 
 const nothingToSync: OpenDirectory = { sync: async () => undefined, close: async () => undefined };
 
@@ -74,7 +78,7 @@ class NodeDirectory implements OpenDirectory {
   }
 }
 
-function descriptorOf(path: string, flags: "wx" | "r"): Promise<number> {
+function descriptorOf(path: string, flags: OpenMode): Promise<number> {
   return new Promise((resolve, reject) => {
     open(path, flags, 0o644, (error, descriptor) => {
       if (error) reject(error);

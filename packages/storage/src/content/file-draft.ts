@@ -1,6 +1,6 @@
 import { assert, type ContentDraft, QuorumError } from "@quorumfs/core";
 import type { DiskTrust } from "./disk-trust.js";
-import type { FileSystem, OpenFile } from "./file-system.js";
+import { type FileSystem, type OpenFile, writeAll } from "./file-system.js";
 import type { Publisher } from "./publisher.js";
 
 export interface FileDraftOptions {
@@ -78,13 +78,8 @@ export class FileDraft implements ContentDraft {
   }
 
   async #write(bytes: Uint8Array): Promise<void> {
-    const file = await this.#opened();
-    for (let done = 0; done < bytes.byteLength;) {
-      const taken = await file.write(bytes.subarray(done), this.#length);
-      if (taken === 0) throw new Error("the disk took nothing");
-      done += taken;
-      this.#length += taken;
-    }
+    await writeAll(await this.#opened(), bytes, this.#length);
+    this.#length += bytes.length;
   }
 
   async #opened(): Promise<OpenFile> {

@@ -38,3 +38,11 @@ export interface OpenDirectory {
   sync(): Promise<void>;
   close(): Promise<void>;
 }
+
+export async function writeAll(file: OpenFile, bytes: Uint8Array, position: number): Promise<void> {
+  for (let done = 0; done < bytes.length;) {
+    const taken = await file.write(bytes.subarray(done), position + done);
+    if (taken === 0) throw new Error("the disk took nothing");
+    done += taken;
+  }
+}

@@ -12,7 +12,7 @@
 import { Buffer } from "node:buffer";
 import { createCipheriv, createDecipheriv } from "node:crypto";
 import { assert, QuorumError } from "@quorumfs/core";
-import type { FileSystem, OpenFile } from "../content/file-system.js";
+import { type FileSystem, type OpenFile, writeAll } from "../content/file-system.js";
 import { algorithm, type DataKeys, nonceBytes, saltBytes, tagBytes } from "./data-keys.js";
 
 const format = 1;
@@ -248,6 +248,7 @@ class EncryptedWriting implements OpenFile {
   async finish(): Promise<void> {
     if (this.#restBytes > 0) await this.#writeBlocks([this.#rest.splice(0)]);
     this.#restBytes = 0;
+    await this.#file.finish?.();
   }
 
   sync(): Promise<void> {
@@ -270,12 +271,8 @@ class EncryptedWriting implements OpenFile {
         cipher.final();
         length += cipher.getAuthTag().copy(memory, length);
       }
-      for (let done = 0; done < length;) {
-        const written = await this.#file.write(memory.subarray(done, length), this.#storedBytes);
-        if (written === 0) throw new Error("the disk took nothing");
-        done += written;
-        this.#storedBytes += written;
-      }
+      await writeAll(this.#file, memory.subarray(0, length), this.#storedBytes);
+      this.#storedBytes += length;
     } finally {
       this.#memory.giveBack(memory);
     }
