@@ -22,7 +22,7 @@ interface ContentDraft {
 interface ContentFiles {
   /**
    * @param name lower-case hexadecimal, 1 to 64 digits; unique per published file
-   * @throws QuorumError `resource_exhausted` from `write` when the disk is full
+   * @throws QuorumError `resource_exhausted` from `write` or `publish` when the disk is full
    */
   create(name: string): ContentDraft;
   /**
