@@ -121,7 +121,7 @@ await runBinary({
       type: "boolean",
       default: true,
       describe:
-        "Bypass the page cache when writing large files; turn off if new files are read at once from a slow disk",
+        "Bypass the page cache when writing the journal and large files; turn off if new files are read at once from a slow disk",
     },
     "scrub-period": {
       type: "string",
@@ -382,6 +382,7 @@ async function startRun(
   const storeMeter = new StoreMeter();
   const disk = openLmdbDisk({
     mayBlock: true,
+    directIo: config.directIo,
     directory: join(config.dataDirectory, store),
     log,
     onCommit: storeMeter.committed.bind(storeMeter),

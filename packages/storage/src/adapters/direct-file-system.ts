@@ -1,6 +1,7 @@
 import { constants } from "node:fs";
 import { DirectWriting } from "../content/direct-writing.js";
 import type { FileSystem } from "../content/file-system.js";
+import { alignedBuffer } from "./aligned-buffer.js";
 import { nodeFileSystem, openFile } from "./node-file-system.js";
 
 const bufferBytes = 1024 * 1024;
@@ -21,7 +22,7 @@ export function directFileSystem(): FileSystem {
     create: async (path) => {
       const file = await nodeFileSystem.create(path);
       if (inUse === buffersMax) return file;
-      const buffer = idle.pop() ?? alignedBuffer();
+      const buffer = idle.pop() ?? alignedBuffer(bufferBytes);
       inUse += 1;
       return new DirectWriting({
         file,
@@ -34,9 +35,4 @@ export function directFileSystem(): FileSystem {
       });
     },
   };
-}
-
-/** V8 maps whole pages for a resizable buffer. Other buffers come from malloc, at any address. */
-function alignedBuffer(): Uint8Array {
-  return new Uint8Array(new ArrayBuffer(bufferBytes, { maxByteLength: bufferBytes }), 0, bufferBytes);
 }

@@ -10,7 +10,10 @@ import {
   writeSync,
 } from "node:fs";
 import { join } from "node:path";
+import { promisify } from "node:util";
+import { systemCodeOf } from "../content/system-error.js";
 import { BlockingWrites } from "../journal/blocking-writes.js";
+import { alignedBuffer } from "./aligned-buffer.js";
 
 /**
  * A segment that is this full is closed, and its frames go into the tables. Larger ones would spare some of that work, since
@@ -22,23 +25,42 @@ export const segmentBytes = 8 * 1024 * 1024;
 // does not reach through the disk's own cache, as fdatasync does there.
 const writesThrough = process.platform === "linux";
 
-// A larger frame keeps even a fast disk busy for long enough that the thread pool pays off.
-const blockingBytesMax = 256 * 1024;
+// A larger frame keeps even a fast disk busy for long enough that the thread pool pays off. It also takes too long to copy
+// for direct I/O.
+const smallFrameBytesMax = 256 * 1024;
+
+export interface JournalOptions {
+  /** Whether the main thread may wait for a fast disk. For a store that has the process to itself; default false. */
+  readonly mayBlock?: boolean;
+  /** Whether the journal bypasses the page cache where it can, which takes a third less CPU time; default false. */
+  readonly directIo?: boolean;
+}
+
+type Segments = readonly [number, number];
 
 /**
  * Two files that take turns: one is written while the frames of the other go into the tables. They are never made
  * smaller, since writing again into blocks that a file has costs no change of its metadata.
  */
 export class JournalFile {
-  readonly #files: readonly [number, number];
+  readonly #files: Segments;
+  /** The same files once more, and the memory from which they are written. */
+  #direct: { readonly files: Segments; readonly buffer: Uint8Array } | undefined;
   readonly #blocking: BlockingWrites | undefined;
   #current: 0 | 1 = 0;
   #offset = 0;
 
-  constructor(directory: string, { mayBlock = false }: { readonly mayBlock?: boolean } = {}) {
+  constructor(directory: string, { mayBlock = false, directIo = false }: JournalOptions = {}) {
     this.#blocking = mayBlock && writesThrough ? new BlockingWrites() : undefined;
     const flags = constants.O_RDWR | constants.O_CREAT | (writesThrough ? constants.O_DSYNC : 0);
-    this.#files = [openSync(pathOf(directory, 0), flags, 0o644), openSync(pathOf(directory, 1), flags, 0o644)];
+    this.#files = openSegments(directory, flags);
+    if (!directIo || !writesThrough) return;
+    try {
+      const files = openSegments(directory, flags | constants.O_DIRECT);
+      this.#direct = { files, buffer: alignedBuffer(smallFrameBytesMax) };
+    } catch (error) {
+      if (!refusesDirectIo(error)) throw error;
+    }
   }
 
   /** Whether so much more would fill the current segment. */
@@ -50,14 +72,17 @@ export class JournalFile {
   async append(frame: Buffer): Promise<void> {
     const offset = this.#offset;
     this.#offset += frame.length;
-    const fromMs = performance.now();
-    if (frame.length <= blockingBytesMax && this.#blocking?.isAllowed(fromMs)) {
-      writeAllSync(this.#files[this.#current], frame, offset);
-      this.#blocking.record({ fromMs, untilMs: performance.now() });
-      return;
+    if (this.#direct && frame.length <= smallFrameBytesMax) {
+      const { files, buffer } = this.#direct;
+      buffer.set(frame);
+      try {
+        return await this.#write(files[this.#current], buffer.subarray(0, frame.length), offset);
+      } catch (error) {
+        if (!refusesDirectIo(error)) throw error;
+        this.#closeDirect();
+      }
     }
-    await this.#writeAll(frame, offset);
-    if (!writesThrough) await this.#flush();
+    await this.#write(this.#files[this.#current], frame, offset);
   }
 
   /** From now on the other segment is written, from its start: whatever it holds must be in the tables. */
@@ -67,31 +92,44 @@ export class JournalFile {
   }
 
   close(): void {
+    this.#closeDirect();
     for (const file of this.#files) closeSync(file);
   }
 
-  async #writeAll(frame: Buffer, offset: number): Promise<void> {
-    for (let done = 0; done < frame.length;) done += await this.#write(frame, done, offset + done);
+  #closeDirect(): void {
+    for (const file of this.#direct?.files ?? []) closeSync(file);
+    this.#direct = undefined;
   }
 
-  #write(frame: Buffer, from: number, offset: number): Promise<number> {
-    return new Promise((resolve, reject) => {
-      write(this.#files[this.#current], frame, from, frame.length - from, offset, (error, written) => {
-        if (error) reject(error);
-        else if (written === 0) reject(new Error("the disk took nothing"));
-        else resolve(written);
-      });
-    });
+  async #write(file: number, frame: Uint8Array, offset: number): Promise<void> {
+    const fromMs = performance.now();
+    if (frame.length <= smallFrameBytesMax && this.#blocking?.isAllowed(fromMs)) {
+      writeAllSync(file, frame, offset);
+      this.#blocking.record({ fromMs, untilMs: performance.now() });
+      return;
+    }
+    for (let done = 0; done < frame.length;) done += await writeSome(file, frame.subarray(done), offset + done);
+    if (!writesThrough) await promisify(fdatasync)(file);
   }
+}
 
-  #flush(): Promise<void> {
-    return new Promise((resolve, reject) => {
-      fdatasync(this.#files[this.#current], (error) => {
-        if (error) reject(error);
-        else resolve();
-      });
+function openSegments(directory: string, flags: number): Segments {
+  return [openSync(pathOf(directory, 0), flags, 0o644), openSync(pathOf(directory, 1), flags, 0o644)];
+}
+
+/** The file system has no direct I/O, or needs larger blocks. Unlike an I/O error, this leaves nothing in doubt. */
+function refusesDirectIo(error: unknown): boolean {
+  return systemCodeOf(error) === "EINVAL";
+}
+
+function writeSome(file: number, bytes: Uint8Array, offset: number): Promise<number> {
+  return new Promise((resolve, reject) => {
+    write(file, bytes, 0, bytes.length, offset, (error, written) => {
+      if (error) reject(error);
+      else if (written === 0) reject(new Error("the disk took nothing"));
+      else resolve(written);
     });
-  }
+  });
 }
 
 /** Overwrites both segments with zeros, durably: nobody reads any more what they hold. */
@@ -120,7 +158,7 @@ export function readSegments(directory: string): readonly Buffer[] {
   });
 }
 
-function writeAllSync(file: number, bytes: Buffer, offset: number): void {
+function writeAllSync(file: number, bytes: Uint8Array, offset: number): void {
   for (let done = 0; done < bytes.length;) {
     const written = writeSync(file, bytes, done, bytes.length - done, offset + done);
     if (written === 0) throw new Error("the disk took nothing");

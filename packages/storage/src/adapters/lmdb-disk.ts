@@ -23,7 +23,7 @@ import { LayeredTable } from "../journal/layered-table.js";
 import { framesToReplay } from "../journal/recovery.js";
 import { SealedTable } from "../sealed-table.js";
 import { lockDirectory } from "./directory-lock.js";
-import { JournalFile, readSegments, wipeSegments } from "./journal-file.js";
+import { JournalFile, type JournalOptions, readSegments, wipeSegments } from "./journal-file.js";
 import { isDamage, type LmdbWrite, type Tables } from "./lmdb-tables.js";
 import { openTables } from "./open-tables.js";
 import { syncDirectory } from "./sync-directory.js";
@@ -46,13 +46,11 @@ const appliedKey = Buffer.from("applied");
 /** Number of the data key that the frames are encrypted with; missing where they are not. */
 const dataKeyKey = Buffer.from("data-key");
 
-export interface LmdbDiskOptions {
+export interface LmdbDiskOptions extends JournalOptions {
   /** Made if need be; one process at a time may use it. */
   readonly directory: string;
   /** How long a write may be in the journal alone, unless that is full before; 1 s if left out, 5 s with `keys`. */
   readonly settleMs?: number;
-  /** Whether the main thread may wait for a fast disk. For a store that has the process to itself; default false. */
-  readonly mayBlock?: boolean;
   /** Hears of a damaged store that was put right. */
   readonly log?: Log;
   /** Told of each group of commits when it is durable. */

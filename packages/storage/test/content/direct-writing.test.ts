@@ -1,4 +1,3 @@
-import { spawnSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -7,6 +6,7 @@ import { afterAll, describe, expect, jest, test } from "@jest/globals";
 import { DirectWriting } from "../../src/content/direct-writing.js";
 import { type OpenFile, writeAll } from "../../src/content/file-system.js";
 import { openContentFiles } from "../../src/index.js";
+import { cachedBytes, testCache } from "../page-cache.js";
 
 const systemError = (code: string) => Object.assign(new Error(code), { code });
 
@@ -88,12 +88,6 @@ describe("on a real disk", () => {
     const paths = await publishAll(contents);
     expect(paths.filter((path, index) => !contents[index]?.equals(readFileSync(path)))).toEqual([]);
   });
-
-  const cachedBytes = (path = "") => Number.parseInt(String(spawnSync("fincore", ["-bno", "RES", path]).stdout));
-  const probe = join(directory, "probe");
-  spawnSync("dd", ["if=/dev/zero", `of=${probe}`, "bs=1M", "count=1", "oflag=direct"]);
-  // Needs util-linux's fincore, and a file system with direct I/O.
-  const testCache = cachedBytes(probe) === 0 ? test : test.skip;
 
   testCache("a new file stays out of the page cache, unless direct I/O is turned off", async () => {
     const content = randomBytes(4 * mebi + 300);

@@ -65,9 +65,10 @@ describe("LMDB", () => {
 });
 
 describe.each([
-  ["LMDB", undefined],
-  ["LMDB, encrypted", testKeys()],
-])("%s: crash", (_name, keys) => {
+  ["LMDB", undefined, {}],
+  ["LMDB, encrypted", testKeys(), {}],
+  ["LMDB, direct I/O", undefined, { directIo: true, mayBlock: true }],
+])("%s: crash", (_name, keys, journal) => {
   // Only what fills the journal goes into the tables: nothing is under way behind a test's back.
   const never = 2 ** 30;
 
@@ -92,7 +93,7 @@ describe.each([
     put: (key: string) => Promise<void>;
   }> {
     const directory = await temporaryDirectory();
-    const disk = openLmdbDisk({ directory: directory.path, settleMs: never, keys });
+    const disk = openLmdbDisk({ directory: directory.path, settleMs: never, keys, ...journal });
     const table = disk.table("t");
     return { directory, disk, put: (key) => disk.commit([{ table, key: Buffer.from(key), value: value(key) }]) };
   }
