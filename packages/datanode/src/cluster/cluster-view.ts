@@ -8,6 +8,7 @@ import {
   type Layout,
   type NodeId,
   nodeId,
+  type PartitionAssignment,
   type PartitionId,
   QuorumError,
   votersOf,
@@ -21,6 +22,7 @@ import {
   type Node,
   NodeRole,
   NodeState,
+  type Partition,
   TlsMode,
 } from "@quorumfs/proto";
 
@@ -92,6 +94,8 @@ export class ClusterView {
   readonly #bucketsByName: ReadonlyMap<string, BucketView>;
   /** By bucket, then by partition; filled as they are asked for. */
   readonly #places = new Map<BucketId, (FilePlace | undefined)[]>();
+  /** Shared by places with the same voters, like the assignments in {@link layoutFrom}. */
+  readonly #electorates = new Map<string, Electorate>();
 
   private constructor(cluster: Cluster) {
     this.clusterId = cluster.clusterId;
@@ -187,9 +191,16 @@ export class ClusterView {
     if (cached) return cached;
     const assignment = bucketAssignmentAt(this.layout, bucket.id, partition);
     if (!assignment) return undefined;
-    const place = { partition, layout: assignment.layout, voters: votersOf(assignment, bucket) };
+    const place = { partition, layout: assignment.layout, voters: this.#votersOf(assignment, bucket) };
     places[partition] = place;
     return place;
+  }
+
+  #votersOf(assignment: PartitionAssignment, bucket: BucketView): Electorate {
+    const key = `${bucket.read} ${bucket.write} ${keyOf(assignment)}`;
+    const voters = this.#electorates.get(key) ?? votersOf(assignment, bucket);
+    this.#electorates.set(key, voters);
+    return voters;
   }
 
   /** For people: what is still missing before files can be served, or undefined when nothing is. */
@@ -200,16 +211,20 @@ export class ClusterView {
   }
 }
 
-function layoutFrom(layout: LayoutMessage): Layout {
-  return {
-    number: layout.number,
-    replicas: layout.replicas,
-    partitions: layout.partitions.map((partition) => ({
-      nodes: partition.nodes.map(nodeId),
-      joining: partition.joining.map(nodeId),
-      layout: partition.layout,
-    })),
+/** Equal assignments become one object. Every vote reads one, and a small cluster has few enough to stay in the CPU's cache. */
+function layoutFrom({ number, replicas, partitions }: LayoutMessage): Layout {
+  const distinct = new Map<string, PartitionAssignment>();
+  const share = ({ nodes, joining, layout }: Partition): PartitionAssignment => {
+    const assignment = { nodes: nodes.map(nodeId), joining: joining.map(nodeId), layout };
+    const key = keyOf(assignment);
+    if (!distinct.has(key)) distinct.set(key, assignment);
+    return distinct.get(key) ?? assignment;
   };
+  return { number, replicas, partitions: partitions.map(share) };
+}
+
+function keyOf({ nodes, joining, layout }: PartitionAssignment): string {
+  return `${nodes.join()} ${joining.join()} ${layout}`;
 }
 
 function nodeView(node: Node): NodeView {

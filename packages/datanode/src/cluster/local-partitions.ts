@@ -16,6 +16,7 @@ import {
   type Disk,
   layoutNumberAt,
   type Log,
+  partitionCount,
   type PartitionId,
   QuorumError,
   roleAt,
@@ -60,7 +61,9 @@ export class LocalPartitions implements ViewCompanion {
   /** As it will be when all commits under way are durable. */
   readonly #written: Map<PartitionId, LocalPartition>;
   /** As it is on disk, and as everybody acts. */
-  readonly #durable: Map<PartitionId, LocalPartition>;
+  readonly #durable = new Map<PartitionId, LocalPartition>();
+  /** By partition, whether `#durable` says `held`. Every vote asks several times. */
+  readonly #held: boolean[] = new Array<boolean>(partitionCount).fill(false);
   readonly #listeners = new Set<() => void>();
   /** The newest view, followed or about to be. */
   #view: ClusterView | undefined;
@@ -72,12 +75,12 @@ export class LocalPartitions implements ViewCompanion {
     this.#options = options;
     this.#table = new SealedTable(options.disk.table("holdings"));
     this.#written = new Map(this.#table.entries().map(({ key, value }) => [partitionIn(key), decode(value)]));
-    this.#durable = new Map(this.#written);
+    for (const [partition, entry] of this.#written) this.#setDurable(partition, entry);
   }
 
   /** Whether this node may vote on the partition, and speak for it. */
   holds(partition: number): boolean {
-    return this.#durable.get(partition as PartitionId)?.state === "held";
+    return this.#held[partition] === true;
   }
 
   /** Whether this node holds every partition on which it is to vote. */
@@ -108,7 +111,7 @@ export class LocalPartitions implements ViewCompanion {
     // A store from before there were rows holds what its layout says.
     const changes = this.#changesBy(view, { isFirst: true });
     const writes = this.#write(changes);
-    for (const [partition, entry] of this.#written) this.#durable.set(partition, entry);
+    for (const [partition, entry] of this.#written) this.#setDurable(partition, entry);
     // Until they are durable a restart comes to the same.
     if (writes.length > 0) {
       this.#options.disk
@@ -212,10 +215,15 @@ export class LocalPartitions implements ViewCompanion {
     for (const [partition, entry] of changes) {
       // Something newer is on its way, and will count when it is durable.
       if (this.#written.get(partition) !== entry) continue;
-      if (entry) this.#durable.set(partition, entry);
-      else this.#durable.delete(partition);
+      this.#setDurable(partition, entry);
     }
     for (const listener of this.#listeners) listener();
+  }
+
+  #setDurable(partition: PartitionId, entry: LocalPartition | undefined): void {
+    if (entry) this.#durable.set(partition, entry);
+    else this.#durable.delete(partition);
+    this.#held[partition] = entry?.state === "held";
   }
 }
 

@@ -48,8 +48,8 @@ export class DigestLog {
   #digests: DigestTable | undefined;
   /** Changes of records that were decided, by the key in their write: not yet handed to the disk. */
   #decided = new Map<Uint8Array, DigestChange>();
-  /** Partitions that have changed in this era. */
-  readonly #stale = new Set<number>();
+  /** 1 for each partition that has changed in this era. */
+  readonly #stale = new Uint8Array(partitionCount);
   /** Partitions with a row. */
   readonly #stored = new Set<number>();
   #isWholeDue = false;
@@ -99,7 +99,7 @@ export class DigestLog {
     let wrong = 0;
     for (let partition = 0; partition < digests.partitions; partition += 1) {
       if (before && sameBytes(before.subRangesOf(partition), digests.subRangesOf(partition))) continue;
-      this.#stale.add(partition);
+      this.#stale[partition] = 1;
       this.#isWholeDue = true;
       if (before) wrong += 1;
     }
@@ -154,7 +154,7 @@ export class DigestLog {
   }
 
   #append({ partition, subRange, low, high }: DigestChange): void {
-    this.#stale.add(partition);
+    this.#stale[partition] = 1;
     this.#changes.writeUInt16LE(partition, this.#end);
     this.#changes.writeUInt16LE(subRange, this.#end + 2);
     this.#changes.writeInt32LE(low | 0, this.#end + 4);
@@ -176,13 +176,14 @@ export class DigestLog {
     const digests = this.#digests;
     this.#isWholeDue = false;
     if (!digests) return;
-    for (const partition of this.#stale) {
+    for (const [partition, isStale] of this.#stale.entries()) {
+      if (!isStale) continue;
       const isEmpty = digests.digestOf(partition).every((byte) => byte === 0);
       if (isEmpty && !this.#stored.has(partition)) continue;
       added.push(this.#table.write(keyOf(keyKinds.whole, partition), digests.subRangesOf(partition)));
       this.#stored.add(partition);
     }
-    this.#stale.clear();
+    this.#stale.fill(0);
     this.#era = Math.max(this.#era + 1, this.#options.run * erasPerRun);
     this.#beginRow(0);
     this.#isStateDue = true;
@@ -209,7 +210,7 @@ export class DigestLog {
       if (kind !== keyKinds.changes || value.readDoubleLE(0) !== this.#era) continue;
       for (const change of changesIn(value)) {
         digests.apply(change);
-        this.#stale.add(change.partition);
+        this.#stale[change.partition] = 1;
       }
       // A row that is not full is left so: the next one is as good.
       this.#beginRow(Math.max(this.#row, number + 1));

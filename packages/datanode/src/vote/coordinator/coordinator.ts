@@ -213,10 +213,10 @@ export class Coordinator {
   ): Mutation {
     const { self, replica, clock } = this.#options;
     const { intent, condition, requestId, mayBeRepeated, seenVersion, bucket, path } = request;
-    const kept = this.#kept.take(attempt.file);
     const nowMs = request.modifiedAtMs ?? clock.wallMs();
     const isTransfer = intent.kind === "identity" && intent.transfer === true && isJoint(place.voters);
     const counterHint = replica.counterHint(bucket.id, path);
+    const kept = this.#kept.take(attempt.file, () => replica.registerHint(bucket.id, path));
     const seemsNew = !attempt.mayHaveRun && this.#seemsNew(attempt.file, place);
     return new Mutation({
       voters: isTransfer ? transferVoters(place.voters) : place.voters,
@@ -230,8 +230,7 @@ export class Coordinator {
       earlierMarks: replica.earlierMarks(bucket.id, path),
       counterHint,
       // What is kept is a ballot to propose something new at; an identity round has to ask first what there is.
-      // If the file seems new, the promise was for a tombstone that has been collected since.
-      kept: intent.kind === "identity" || seemsNew ? undefined : kept,
+      kept: intent.kind === "identity" ? undefined : kept,
       seemsNew,
       nowMs: Math.trunc(nowMs),
     });
@@ -266,7 +265,8 @@ export class Coordinator {
     if (end.error || end.outcome.kind !== "applied" || !end.outcome.kept) return;
     // The voters may have changed while the votes came in.
     const { layoutNumber } = this.#options.store.view;
-    if (end.layoutNumber === layoutNumber) this.#kept.put(file, end.outcome.kept);
+    if (end.layoutNumber !== layoutNumber) return;
+    this.#kept.put(file, { chosen: end.outcome.ballot, next: end.outcome.kept.next });
   }
 }
 

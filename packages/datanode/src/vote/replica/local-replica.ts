@@ -25,6 +25,7 @@ import {
   QuorumError,
   type RangePage,
   reasonOf,
+  type Register,
   type ReplicaReply,
   type ReplicaRequest,
   type ReplicaStep,
@@ -239,6 +240,12 @@ export class LocalReplica {
     }
     const highest = this.#files.ballotsOf(file)?.promised.counter ?? file.forgotten?.ceiling ?? 0;
     return Math.max(highest, this.#floorOf(file) ?? 0);
+  }
+
+  /** This node's record of the file, without content; undefined if it has none to vote with. It may be ahead of the disk. */
+  registerHint(bucket: BucketId, path: string): Register | undefined {
+    if (!this.#options.context.holds(this.#partitionOf(bucket, path))) return undefined;
+    return this.#files.registerOf(this.#fileOf(bucket, path), { withPromise: false });
   }
 
   /** Whether the file that {@link counterHint} was just asked about has neither a record nor a promise here. */

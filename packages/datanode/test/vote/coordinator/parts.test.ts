@@ -1,5 +1,5 @@
 import { describe, expect, it } from "@jest/globals";
-import type { Kept } from "@quorumfs/core";
+import type { Ballot, Register, Value } from "@quorumfs/core";
 import { Deadlines } from "../../../src/vote/coordinator/deadlines.js";
 import { Hedges } from "../../../src/vote/coordinator/hedges.js";
 import { KeptPromises } from "../../../src/vote/coordinator/kept-promises.js";
@@ -8,47 +8,49 @@ import { Pauses } from "../../../src/vote/coordinator/pauses.js";
 import { CountingRandom } from "../../support/small-cluster.js";
 import { StepClock } from "../../support/step-clock.js";
 
-function kept(counter: number, bytes = new Uint8Array(16)): Kept {
-  const version = { counter, node: 1, incarnation: 1 };
-  return {
-    next: { ...version, counter: counter + 1 },
-    current: {
-      kind: "live",
-      version,
-      size: 3,
-      etag: bytes,
-      modifiedAtMs: 0,
-      content: { kind: "inline", bytes: new Uint8Array(3) },
-      attributes: new Map(),
-      ring: [{ requestId: bytes, counter }],
-    },
+const ballot = (counter: number, node = 1) => ({ counter, node, incarnation: 1 });
+const wrote = (counter: number) => ({ chosen: ballot(counter), next: ballot(counter + 1) });
+
+function holding(accepted: Ballot): () => Register {
+  const value: Value = {
+    kind: "live",
+    version: accepted,
+    size: 3,
+    etag: new Uint8Array(32),
+    modifiedAtMs: 0,
+    content: { kind: "omitted" },
+    attributes: new Map(),
+    ring: [],
   };
+  return () => ({ promised: accepted, accepted, value });
 }
 
 describe("kept promises", () => {
   it("are handed out once: a ballot is never used twice", () => {
     const promises = new KeptPromises();
-    promises.put("f", kept(1));
-    expect(promises.take("f")).toMatchObject({ next: { counter: 2 } });
-    expect(promises.take("f")).toBeUndefined();
+    promises.put("f", wrote(1));
+    expect(promises.take("f", holding(ballot(1)))).toMatchObject({ next: ballot(2), current: { version: ballot(1) } });
+    expect(promises.take("f", holding(ballot(1)))).toBeUndefined();
   });
 
   it("the least recently written make room", () => {
     const promises = new KeptPromises(2);
-    promises.put("a", kept(1));
-    promises.put("b", kept(2));
-    promises.put("a", kept(3));
-    promises.put("c", kept(4));
-    expect(["a", "b", "c"].map((file) => promises.take(file)?.next.counter)).toEqual([4, undefined, 5]);
+    promises.put("a", wrote(1));
+    promises.put("b", wrote(2));
+    promises.put("a", wrote(3));
+    promises.put("c", wrote(4));
+    const next = (file: string, counter: number) => promises.take(file, holding(ballot(counter)))?.next.counter;
+    expect([next("a", 3), next("b", 2), next("c", 4)]).toEqual([4, undefined, 5]);
   });
 
-  it("keep no content, and no views into larger buffers", () => {
+  it.each([
+    ["missed the write", holding(ballot(4))],
+    ["holds another node's value with the same counter", holding(ballot(5, 2))],
+    ["has no record", () => undefined],
+  ])("are not used if the own replica %s", (_case, register) => {
     const promises = new KeptPromises();
-    promises.put("f", kept(1, Buffer.alloc(4096).subarray(8, 24)));
-    const current = promises.take("f")?.current;
-    expect(current?.content).toEqual({ kind: "omitted" });
-    expect(current?.ring[0]?.requestId.buffer.byteLength).toBe(16);
-    expect(current?.etag.buffer.byteLength).toBe(16);
+    promises.put("f", wrote(5));
+    expect(promises.take("f", register)).toBeUndefined();
   });
 });
 
