@@ -19,4 +19,4 @@ function canBypassCache(): boolean {
 }
 
 // Needs util-linux's fincore, and a file system with direct I/O.
-export const testCache = canBypassCache() ? test : test.skip;
+export const testCache: typeof test.skip = canBypassCache() ? test : test.skip;
