@@ -24,6 +24,11 @@ export class ManualClock implements Clock {
     for (const action of this.#ends.splice(0)) action();
   }
 
+  /** Ends turns until nothing waits for the end of one. */
+  endTurns(): void {
+    while (this.#ends.length > 0) this.endTurn();
+  }
+
   /** Runs what only waits for promises. */
   async settle(): Promise<void> {
     await new Promise<void>((resolve) => setImmediate(resolve));

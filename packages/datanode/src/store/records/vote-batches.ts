@@ -1,7 +1,9 @@
 /**
- * Group commit: the writes of all votes of one turn of the event loop become one commit, and when that is durable, all
- * their answers leave together. So a thousand votes cost one promise. Several batches may be under way; the disk joins
- * what waits for it.
+ * Group commit: the writes of votes that arrive together become one commit, and when that is durable, all their answers
+ * leave together. So a thousand votes cost one promise. Several batches may be under way; the disk joins what waits for it.
+ *
+ * A batch stays open until a turn of the event loop adds nothing to it. Frames that arrive while others are being handled
+ * would otherwise just miss the commit, and need an fsync of their own. On an idle node, that turn takes microseconds.
  */
 import { assert, type Clock, type Disk, type Log, QuorumError, type TableWrite } from "@quorumfs/core";
 import type { FileState } from "./file-state.js";
@@ -11,6 +13,9 @@ const waitingMax = 65_536;
 
 /** Bytes on their way to the disk; with a slow disk and large contents this comes first. */
 const bytesMax = 64 * 1024 * 1024;
+
+/** Under constant load no turn is quiet, and the first vote of a batch must not wait for one. */
+const turnsMax = 4;
 
 /** How a batch ended, for those who wait for it. */
 export type BatchEnd = (failure: QuorumError | undefined) => void;
@@ -107,13 +112,21 @@ export class VoteBatches {
   }
 
   #begin(): VoteBatch {
-    this.#options.clock.endOfTurn(() => this.#send());
-    return { writes: [], files: [], erased: [], ends: [], bytes: 0 };
+    const batch: VoteBatch = { writes: [], files: [], erased: [], ends: [], bytes: 0 };
+    this.#sendWhenQuiet(batch, 1);
+    return batch;
   }
 
-  #send(): void {
-    const batch = this.#open;
-    assert(batch !== undefined, "a batch must be sent only once");
+  #sendWhenQuiet(batch: VoteBatch, turn: number): void {
+    const writesBefore = batch.writes.length;
+    this.#options.clock.endOfTurn(() => {
+      if (batch.writes.length > writesBefore && turn < turnsMax) this.#sendWhenQuiet(batch, turn + 1);
+      else this.#send(batch);
+    });
+  }
+
+  #send(batch: VoteBatch): void {
+    assert(batch === this.#open, "a batch must be sent only once");
     this.#open = undefined;
     this.#underWay.push(batch);
     this.#options.disk.commit(batch.writes).then(

@@ -63,9 +63,9 @@ describe("nothing that a crash could take back is shown", () => {
     disk.hold();
     ballots.send("accept", "a", accept(2));
     ballots.send(label, "a", request);
-    clock.endTurn();
+    clock.endTurns();
     ballots.send(`${label}, later`, "a", request);
-    clock.endTurn();
+    clock.endTurns();
     await clock.settle();
     expect(ballots.labels).toEqual([]);
     disk.release();
@@ -77,7 +77,7 @@ describe("nothing that a crash could take back is shown", () => {
     const { disk, clock, ballots } = start();
     disk.hold();
     ballots.send("accept", "a", accept(2));
-    clock.endTurn();
+    clock.endTurns();
     ballots.send("read of b", "b", read);
     expect(ballots.labels).toEqual(["read of b"]);
     disk.release();
@@ -88,7 +88,7 @@ describe("nothing that a crash could take back is shown", () => {
     const { disk, clock, ballots } = start();
     disk.hold();
     ballots.send("prepare", "a", prepare(5));
-    clock.endTurn();
+    clock.endTurns();
     await clock.settle();
     expect(ballots.labels).toEqual([]);
     const after = openReplica(disk.crash());
@@ -98,13 +98,13 @@ describe("nothing that a crash could take back is shown", () => {
   test("whatever was answered is there after a crash", async () => {
     const { disk, clock, ballots } = start();
     ballots.send("accept", "a", accept(1));
-    clock.endTurn();
+    clock.endTurns();
     await clock.settle();
     disk.hold();
     ballots.send("prepare", "a", prepare(3));
-    clock.endTurn();
+    clock.endTurns();
     ballots.send("accept 3", "a", accept(3));
-    clock.endTurn();
+    clock.endTurns();
     disk.release(1);
     disk.hold();
     await clock.settle();
@@ -117,12 +117,12 @@ describe("nothing that a crash could take back is shown", () => {
   test("an erasure's floor is not shown to the partition's other files before it is durable", async () => {
     const { disk, clock, ballots, subject } = start();
     ballots.send("tombstone", "a", accept(9, tombstoneOf(9)));
-    clock.endTurn();
+    clock.endTurns();
     await clock.settle();
     disk.hold();
     ballots.send("erase", "a", { kind: "erase", ballot: ballot(9) });
     ballots.send("too low", "a", accept(9));
-    clock.endTurn();
+    clock.endTurns();
     const neighbour = sibling("a");
     expect(await ask(subject.replica, neighbour, read)).toMatchObject({ floor: 0 });
     disk.release();
@@ -136,11 +136,11 @@ describe("nothing that a crash could take back is shown", () => {
     const neighbour = sibling("a");
     ballots.send("tombstone", "a", accept(9, tombstoneOf(9)));
     ballots.send("tombstone", neighbour, accept(3, tombstoneOf(3)));
-    clock.endTurn();
+    clock.endTurns();
     await clock.settle();
     ballots.send("erase", "a", { kind: "erase", ballot: ballot(9) });
     ballots.send("erase", neighbour, { kind: "erase", ballot: ballot(3) });
-    clock.endTurn();
+    clock.endTurns();
     await clock.settle();
     ballots.send("read", neighbour, read);
     expect(ballots.replies.at(-1)?.[1]).toMatchObject({ floor: 9 });
@@ -151,7 +151,7 @@ describe("nothing that a crash could take back is shown", () => {
     const { disk, clock, ballots, subject } = start();
     disk.hold();
     ballots.send("accept", "a", accept(2));
-    clock.endTurn();
+    clock.endTurns();
     for (let index = 0; index < 20_000; index += 1) subject.replica.counterHint(files, `other-${index}`);
     ballots.send("read", "a", read);
     expect(ballots.labels).toEqual([]);
@@ -164,7 +164,7 @@ describe("nothing that a crash could take back is shown", () => {
     const { disk, clock, ballots, subject } = start();
     disk.hold();
     ballots.send("accept", "a", accept(1));
-    clock.endTurn();
+    clock.endTurns();
     let shown = false;
     const page = subject.replica.rangeRead({ bucket: files, prefix: "", after: "", limit: 10 }).then((result) => {
       shown = true;
@@ -181,10 +181,32 @@ describe("group commit", () => {
   test("the votes of one turn share a commit", async () => {
     const { disk, clock, ballots } = start();
     for (let index = 0; index < 50; index += 1) ballots.send("accept", `file-${index}`, accept(1));
-    clock.endTurn();
+    clock.endTurns();
     await clock.settle();
     expect(disk.commits).toBe(1);
     expect(ballots.replies).toHaveLength(50);
+  });
+
+  test("votes that arrive in the next turn join the commit", async () => {
+    const { disk, clock, ballots } = start();
+    for (const path of ["a", "b"]) {
+      ballots.send(path, path, accept(1));
+      clock.endTurn();
+    }
+    clock.endTurn();
+    await clock.settle();
+    expect(disk.commits).toBe(1);
+    expect(ballots.labels).toEqual(["a", "b"]);
+  });
+
+  test("votes that arrive in every turn hold a commit up for four turns", async () => {
+    const { clock, ballots } = start();
+    for (const path of ["a", "b", "c", "d", "e"]) {
+      ballots.send(path, path, accept(1));
+      clock.endTurn();
+    }
+    await clock.settle();
+    expect(ballots.labels).toEqual(["a", "b", "c", "d"]);
   });
 
   test("votes of one file in one turn are decided in their order, and the last one counts", async () => {
@@ -193,7 +215,7 @@ describe("group commit", () => {
     ballots.send("accept", "a", accept(1));
     ballots.send("accept again", "a", accept(2, valueOf(2)));
     ballots.send("too late", "a", accept(1));
-    clock.endTurn();
+    clock.endTurns();
     await clock.settle();
     expect(ballots.replies.map(([, reply]) => reply.kind)).toEqual(["state", "ok", "ok", "nack"]);
     const { replica } = openReplica(disk.crash());
@@ -206,7 +228,7 @@ describe("group commit", () => {
       throw new Error("a fault in the listener");
     });
     ballots.send("accept", "b", accept(1));
-    clock.endTurn();
+    clock.endTurns();
     await clock.settle();
     expect(ballots.replies).toEqual([["accept", { kind: "ok" }]]);
   });
@@ -217,7 +239,7 @@ describe("buckets of class memory", () => {
     const { disk, clock, ballots } = start();
     disk.hold();
     ballots.send("accept", "a", accept(1), scratch);
-    clock.endTurn();
+    clock.endTurns();
     ballots.send("read", "a", readContent, scratch);
     expect(ballots.labels).toEqual(["accept", "read"]);
     expect(contentOf(ballots.replies[1]?.[1] ?? { kind: "ok" })).toBe("content 1");
@@ -226,12 +248,12 @@ describe("buckets of class memory", () => {
   test("an erasure waits for the disk all the same", async () => {
     const { disk, clock, ballots } = start();
     ballots.send("accept", "a", accept(1, tombstoneOf(1)), scratch);
-    clock.endTurn();
+    clock.endTurns();
     await clock.settle();
     disk.hold();
     ballots.send("erase", "a", { kind: "erase", ballot: ballot(1) }, scratch);
     ballots.send("read", "a", read, scratch);
-    clock.endTurn();
+    clock.endTurns();
     await clock.settle();
     expect(ballots.labels).toEqual(["accept"]);
     disk.release();
@@ -243,7 +265,7 @@ describe("buckets of class memory", () => {
     const { clock, ballots, subject } = start();
     ballots.send("accept", "a", accept(1), scratch);
     const page = subject.replica.rangeRead({ bucket: scratch, prefix: "", after: "", limit: 10 });
-    clock.endTurn();
+    clock.endTurns();
     expect((await page).entries).toMatchObject([{ kind: "record", path: "a" }]);
   });
 });
@@ -253,9 +275,9 @@ describe("a disk that fails", () => {
     const { disk, clock, ballots, subject } = start();
     disk.hold();
     ballots.send("first", "a", accept(1));
-    clock.endTurn();
+    clock.endTurns();
     ballots.send("second", "b", accept(1));
-    clock.endTurn();
+    clock.endTurns();
     disk.fail("no space left");
     await clock.settle();
     ballots.send("third", "c", accept(1));
@@ -283,7 +305,7 @@ describe("close", () => {
     const { disk, clock, ballots, subject } = start();
     disk.hold();
     ballots.send("accept", "a", accept(1));
-    clock.endTurn();
+    clock.endTurns();
     let closed = false;
     const closing = subject.replica.close().then(() => {
       closed = true;
