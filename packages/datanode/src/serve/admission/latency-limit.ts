@@ -64,7 +64,7 @@ export class LatencyLimit {
   }
 
   #adapt(nowMs: number): void {
-    const { min, max } = this.#options;
+    const { min, max, startsAt } = this.#options;
     const targetMs = this.#targetMs;
     if (this.#quickestMs === Infinity) {
       // Nobody has left: that says nothing yet.
@@ -76,7 +76,9 @@ export class LatencyLimit {
       }
     } else {
       this.#slowWindows = 0;
-      if (this.#peak >= this.limit) this.#limit = Math.min(max, this.#limit * growth + growthMin);
+      // Up to its starting value it grows even if it is not reached. Otherwise a past overload would get the next burst refused.
+      const ceiling = this.#peak >= this.limit ? max : startsAt;
+      if (this.#limit < ceiling) this.#limit = Math.min(ceiling, this.#limit * growth + growthMin);
     }
     this.#quickestMs = Infinity;
     this.#peak = 0;

@@ -102,6 +102,22 @@ describe("admission: overload", () => {
     expect(admission.limitOf("write")).toBeGreaterThanOrEqual(before);
   });
 
+  it("after an overload, a light load brings the limit back to where it started", async () => {
+    const { admission, clock, enter } = door(roomy);
+    const before = admission.limitOf("write");
+    const load = async ({ rounds, writes, tookMs }: { rounds: number; writes: number; tookMs: number }) => {
+      for (let round = 0; round < rounds; round += 1) {
+        const entered = Array.from({ length: writes }, () => enter());
+        await clock.pass(tookMs);
+        for (const { refusal, leave } of entered) if (!refusal) leave();
+      }
+    };
+    await load({ rounds: 20, writes: 300, tookMs: 200 });
+    expect(admission.limitOf("write")).toBeLessThan(64);
+    await load({ rounds: 200, writes: 1, tookMs: 10 });
+    expect(admission.limitOf("write")).toBe(before);
+  });
+
   it("writes that wait for a disk leave the reads alone", async () => {
     const { admission, clock, enter } = door(roomy);
     for (let round = 0; round < 20; round += 1) {
