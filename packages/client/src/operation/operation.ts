@@ -14,6 +14,7 @@ import { RetryPolicy, type NextStep } from "../retry/retry-policy.js";
 import type { Target, Waiting } from "../routing/target.js";
 import { HedgedRead } from "./hedged-read.js";
 import type { OperationDeps } from "./operation-deps.js";
+import { pickCoordinator } from "./pick-coordinator.js";
 
 export type Request = Exclude<NonNullable<FileRequest["operation"]>, { $case: "cancel" }>;
 export type Answer = NonNullable<FileResponse["result"]>;
@@ -93,6 +94,8 @@ export class Operation<Result> implements Waiting {
   #target: Target | undefined;
   askedAtMs = 0;
   #attemptMs = 0;
+  /** The present attempt may be declined; see `FileRequest.pinned`. */
+  #isPinned = false;
   #cancelCall: CancelCall | undefined;
   /** The same read at another node, since the first is late. */
   #hedge: HedgedRead | undefined;
@@ -205,6 +208,7 @@ export class Operation<Result> implements Waiting {
     const mutation = mutationOf(request);
     if (mutation) mutation.mayHaveRun = this.#retryPolicy.mayHaveRun;
     this.#queued = false;
+    this.#isPinned = request.$case === "put" && this.#deps.turns.isPinned(this.#spec.name);
     target.began(this, nowMs);
     tracer?.attempt(target.id, nowMs, this.#spec.verb);
     this.#cancelCall = target.session.call(
@@ -216,6 +220,7 @@ export class Operation<Result> implements Waiting {
         trace: tracer?.recordsSteps ?? false,
         traceparent: tracer?.traceparent ?? "",
         actsFor: this.#actsFor,
+        pinned: this.#isPinned ? true : undefined,
       },
       { timeoutMs: this.#attemptMs },
       this.#onEnd,
@@ -283,19 +288,11 @@ export class Operation<Result> implements Waiting {
   }
 
   #pick(nowMs: number): Target | undefined {
-    const { dataNodes, turns } = this.#deps;
-    const { replicas, name } = this.#spec;
+    const { dataNodes } = this.#deps;
+    const { replicas } = this.#spec;
     if (this.kind === "list") return dataNodes.pickByLoad(replicas, this.#tried, nowMs);
     if (this.kind === "read") return dataNodes.pickReader(replicas, this.#tried, nowMs);
-    const present = turns.coordinatorOf(name);
-    const shared = present !== undefined && turns.isShared(name) ? dataNodes.target(present) : undefined;
-    if (shared?.tier === 0 && !this.#tried.includes(shared.id)) {
-      if (shared.isSlow(nowMs)) turns.leaveCoordinator(name);
-      return shared;
-    }
-    const target = dataNodes.pickWriter(replicas, this.#tried, nowMs, present);
-    if (target) turns.setCoordinator(name, target.id);
-    return target;
+    return pickCoordinator(this.#deps, this.#spec, this.#tried, nowMs);
   }
 
   readonly #onEnd = (error: QuorumError | undefined, response: FileResponse | undefined): void => {
@@ -307,9 +304,21 @@ export class Operation<Result> implements Waiting {
     if (elapsedMs >= this.#attemptMs * nearlyTimedOut) this.#slowAttempts += 1;
     if (error) return this.#onUnanswered(target, error, elapsedMs >= this.#attemptMs);
     this.#spec.tracer?.answered(target.id, this.askedAtMs, response?.trace);
+    if (this.#isPinned && response?.declined) return this.#onDeclined(target, nowMs);
+    if (this.kind === "write") this.#deps.dataNodes.pin.answered(this, nowMs);
     this.#hear({ target, waiting: this, answer: response?.result });
     this.#onAnswer(response?.result);
   };
+
+  /** Another client writes this file too, so both have to use its first replica. The attempt has had no effect. */
+  #onDeclined(target: Target, nowMs: number): void {
+    const { dataNodes, turns } = this.#deps;
+    const { name } = this.#spec;
+    target.abandoned(this);
+    dataNodes.pin.reject(nowMs);
+    if (turns.isPinned(name)) turns.setCoordinator(name, undefined);
+    this.#attempt();
+  }
 
   /** Each attempt of an operation waits longer than the one before, or a cluster that is slow as a whole would never be waited for. */
   onSilence(silentMs: number, usualMs: number): void {

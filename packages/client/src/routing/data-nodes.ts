@@ -6,6 +6,7 @@ import { PartitionFloors } from "./partition-floors.js";
 import { Session } from "./session.js";
 import type { TimedKind } from "./outlier-detector.js";
 import { type Rank, rankWorst, Target } from "./target.js";
+import { pinnedOperationsMax, WritePin } from "./write-pin.js";
 
 export interface DataNodesOptions {
   readonly network: Network;
@@ -15,6 +16,7 @@ export interface DataNodesOptions {
 
 /** The DataNodes of the cluster, and which of them to ask. */
 export class DataNodes {
+  readonly pin: WritePin;
   readonly #options: DataNodesOptions;
   readonly #targets = new Map<number, Target>();
   readonly #floors = new PartitionFloors();
@@ -24,6 +26,14 @@ export class DataNodes {
 
   constructor(options: DataNodesOptions) {
     this.#options = options;
+    this.pin = new WritePin({
+      pick: (nowMs) => {
+        const suitable = [...this.#targets.values()].filter((target) => suitsPin(target, nowMs));
+        return this.#betterOfTwo(suitable, nowMs)?.id;
+      },
+      isWell: (node, nowMs) => suitsPin(this.#targets.get(node), nowMs),
+      random: options.random,
+    });
   }
 
   install(view: ClusterView): void {
@@ -113,6 +123,14 @@ export class DataNodes {
     return best ?? this.#pickAmong([...this.#targets.keys()], tried, nowMs);
   }
 
+  /** The pinned node, if it holds the file, is well, and has room for more from this client. */
+  pickPinned(replicas: readonly number[], tried: readonly number[], nowMs: number): Target | undefined {
+    const node = this.pin.nodeAt(nowMs);
+    if (node === undefined || !replicas.includes(node) || tried.includes(node)) return undefined;
+    const target = this.#targets.get(node);
+    return suitsPin(target, nowMs) && target.session.pending < pinnedOperationsMax ? target : undefined;
+  }
+
   /** Whether one of them is well and at no limit. */
   hasRoom(replicas: readonly number[], tried: readonly number[], nowMs: number): boolean {
     const ids = replicas.length > 0 ? replicas : [...this.#targets.keys()];
@@ -126,8 +144,13 @@ export class DataNodes {
     return rank === 0 || (rank === 2 && first.rank(nowMs) >= 2) ? target : undefined;
   }
 
-  /** The node of the read before, while their frame has not left and the node is well; otherwise as {@link pickByLoad}. */
+  /**
+   * A node to which a frame goes anyway: the pinned one, or that of the read before, while their frame has not left and the
+   * node is well. Otherwise as {@link pickByLoad}.
+   */
   pickReader(replicas: readonly number[], tried: readonly number[], nowMs: number): Target | undefined {
+    const pinned = this.pickPinned(replicas, tried, nowMs);
+    if (pinned) return pinned;
     const last = this.#lastReader;
     const mayJoin = last?.session.isFillingFrame && replicas.includes(last.id) && !tried.includes(last.id);
     if (!mayJoin || last.rank(nowMs) > 0) this.#lastReader = this.pickByLoad(replicas, tried, nowMs);
@@ -180,4 +203,8 @@ export class DataNodes {
     for (const target of this.#targets.values()) target.close();
     this.#targets.clear();
   }
+}
+
+function suitsPin(target: Target | undefined, nowMs: number): target is Target {
+  return target?.session.takesPinned === true && target.rank(nowMs) === 0;
 }

@@ -24,7 +24,7 @@ import { VirtualClock } from "./virtual-clock.js";
 type Result = NonNullable<FileResponse["result"]>;
 
 /** What a fake DataNode does with a request. */
-export type Reaction = Result | "hang" | "break" | { readonly afterMs: number; readonly result: Result };
+export type Reaction = Result | "hang" | "break" | "decline" | { readonly afterMs: number; readonly result: Result };
 
 export interface Seen {
   readonly node: number;
@@ -47,6 +47,8 @@ export class FakeCluster {
   trace: OperationTrace | undefined;
   /** What DataNodes tell of their partitions' floors. */
   floors: number[] = [];
+  /** False: the DataNodes are of a release that does not know `FileRequest.pinned`. */
+  takesPinned = true;
   /** Nodes that answer nothing at all. */
   readonly hanging = new Set<number>();
   /** How long nodes take for what costs them nothing. */
@@ -155,17 +157,16 @@ export class FakeCluster {
   }
 
   #receive(node: number, end: ServerEnd, frame: SessionRequest): void {
-    if (frame.requests.length === 0) end.send({ responses: [], floors: this.floors });
+    const send = (responses: readonly Partial<FileResponse>[], floors: number[] = []): void =>
+      end.send({ responses, floors, takesPinned: this.takesPinned });
+    if (frame.requests.length === 0) send([], this.floors);
     for (const request of frame.requests) {
       // The client reuses its message between attempts.
       this.seen.push({ node, request: structuredClone(request) });
       if (request.operation?.$case === "cancel" || this.hanging.has(node)) continue;
       if (request.operation === undefined) {
         const probed = (): void =>
-          end.send({
-            responses: [{ id: request.id, result: errorResult(ErrorCode.ERROR_CODE_INVALID_ARGUMENT) }],
-            floors: [],
-          });
+          send([{ id: request.id, result: errorResult(ErrorCode.ERROR_CODE_INVALID_ARGUMENT) }]);
         const delayMs = this.slow.get(node) ?? 0;
         if (delayMs > 0) this.clock.after(delayMs, probed);
         else probed();
@@ -174,11 +175,10 @@ export class FakeCluster {
       const reaction = this.react(node, request);
       if (reaction === "hang") continue;
       if (reaction === "break") end.break();
+      else if (reaction === "decline") send([{ id: request.id, declined: true }]);
       else if ("afterMs" in reaction) {
-        this.clock.after(reaction.afterMs, () =>
-          end.send({ responses: [{ id: request.id, result: reaction.result }], floors: [] }),
-        );
-      } else end.send({ responses: [{ id: request.id, result: reaction, trace: this.trace }], floors: [] });
+        this.clock.after(reaction.afterMs, () => send([{ id: request.id, result: reaction.result }]));
+      } else send([{ id: request.id, result: reaction, trace: this.trace }]);
     }
   }
 }

@@ -15,6 +15,7 @@ import { Inspector } from "./explain/inspector.js";
 import { explainRoutes } from "./explain/routes.js";
 import { FileDispatcher } from "./files/file-dispatcher.js";
 import { type FileRoutes, fileRoutes } from "./files/file-routes.js";
+import { hasOtherWriter } from "./files/other-writers.js";
 import { LargeContent } from "./large-files/large-content.js";
 import { sweepEveryMsDefault } from "./large-files/owner-checks.js";
 import { Lister } from "./listing/lister.js";
@@ -102,7 +103,17 @@ export class Serving {
       random,
       log,
     });
-    this.#files = fileRoutes({ dispatcher, floors: replica.floors, audit: fileAudit, lanes, tracer, clock, log });
+    const writers = { store, replica, isLocal, clock };
+    this.#files = fileRoutes({
+      dispatcher,
+      floors: replica.floors,
+      hasOtherWriter: (put) => hasOtherWriter(writers, put),
+      audit: fileAudit,
+      lanes,
+      tracer,
+      clock,
+      log,
+    });
     const inspector = new Inspector({ replica, context, localPartitions });
     const explainer = new Explainer({ self, store, buckets, inspector, peers, links, large, clock, follow });
     this.routes = [

@@ -19,6 +19,7 @@ import {
   FileServiceService,
   type GetResponse,
   type ListResponse,
+  type PutRequest,
   type PutResponse,
   type SessionRequest,
   type SessionResponse,
@@ -38,6 +39,8 @@ export interface FileRoutesOptions {
   readonly lanes: LaneMeter;
   readonly dispatcher: FileDispatcher;
   readonly floors: KnownFloors;
+  /** Decides whether a pinned put is declined. */
+  readonly hasOtherWriter: (put: PutRequest) => boolean;
   readonly audit: FileAudit;
   readonly tracer: Tracer;
   readonly clock: Clock;
@@ -52,12 +55,14 @@ export interface FileRoutes {
 
 /** FileService: each operation as a call of its own, and all of them in sessions. */
 export function fileRoutes(options: FileRoutesOptions): FileRoutes {
-  const { dispatcher, floors, audit, lanes, tracer, clock, log } = options;
+  const { dispatcher, floors, hasOtherWriter, audit, lanes, tracer, clock, log } = options;
   const onFrame = lanes.onFrame("sessions");
   const service = FileServiceService;
   const sessions = new Set<ServedLane>();
   // Calls outside of sessions: from wherever they come, they are one caller.
   const deps = { dispatcher, audit, tracer, clock, caller: new Caller() };
+  const declines = ({ id, pinned, operation }: FileRequest): boolean =>
+    pinned === true && id !== 0 && operation?.$case === "put" && hasOtherWriter(operation.value);
   const routes = [
     unaryRoute(service.put, (value, context) => once(deps, { $case: "put", value }, context)),
     unaryRoute(service.get, (value, context) => once(deps, { $case: "get", value }, context)),
@@ -71,11 +76,12 @@ export function fileRoutes(options: FileRoutesOptions): FileRoutes {
       const floorNews = new FloorNews(floors, clock);
       const session = serveLane<FileRequest, FileResponse, SessionRequest, SessionResponse>(stream, {
         unpack: (frame) => frame.requests,
-        pack: (responses) => ({ responses, floors: floorNews.next() }),
+        pack: (responses) => ({ responses, floors: floorNews.next(), takesPinned: true }),
         bytesOf: sizeOf,
         dispatch: (request, reply, lane) => {
           if (request.operation) requireAccess(audit, audited, call, request.operation);
-          dispatch(own, audited, request, reply, lane);
+          if (declines(request)) reply({ id: request.id, result: undefined, trace: undefined, declined: true });
+          else dispatch(own, audited, request, reply, lane);
         },
         refuse: ({ id }, error) => ({ id, result: { $case: "error", value: errorToDetail(error) }, trace: undefined }),
         cancelledId: ({ operation }) => (operation?.$case === "cancel" ? operation.value : undefined),

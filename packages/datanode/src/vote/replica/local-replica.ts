@@ -248,6 +248,11 @@ export class LocalReplica {
     return this.#files.registerOf(this.#fileOf(bucket, path), { withPromise: false });
   }
 
+  /** What is in memory of the file. As a rule, that includes files that are being overwritten. */
+  cachedState(bucket: BucketId, path: string): Readonly<Pick<FileState, "record" | "promise">> | undefined {
+    return this.#files.find(nameOf(bucket, path));
+  }
+
   /** Whether the file that {@link counterHint} was just asked about has neither a record nor a promise here. */
   isNew(name: string): boolean {
     const file = this.#files.find(name);

@@ -69,7 +69,14 @@ export interface FileRequest {
    * Name of the access key that a gateway acts for, for the audit log. Heeded from gateways, and where nobody has to prove
    * anything.
    */
-  actsFor?: string | undefined;
+  actsFor?:
+    | string
+    | undefined;
+  /**
+   * This put comes here to share frames with others, although the node is not the file's first replica. The node declines it
+   * if another client seems to be writing the file through another node.
+   */
+  pinned?: boolean | undefined;
 }
 
 export interface SessionResponse {
@@ -79,6 +86,8 @@ export interface SessionResponse {
    * empty: as before. A first attempt with this or more as seen_version saves a round, and leaves less in doubt.
    */
   floors: number[];
+  /** The node understands FileRequest.pinned. */
+  takesPinned?: boolean | undefined;
 }
 
 export interface FileResponse {
@@ -91,7 +100,11 @@ export interface FileResponse {
     | { $case: "delete"; value: DeleteResponse }
     | { $case: "list"; value: ListResponse }
     | undefined;
-  trace: OperationTrace | undefined;
+  trace:
+    | OperationTrace
+    | undefined;
+  /** Instead of a result, for a pinned put: it has had no effect, and should go to the file's first replica. */
+  declined?: boolean | undefined;
 }
 
 /** What must hold for a mutation to take effect. */
@@ -304,6 +317,7 @@ function createBaseFileRequest(): FileRequest {
     trace: false,
     traceparent: "",
     actsFor: undefined,
+    pinned: undefined,
   };
 }
 
@@ -346,6 +360,9 @@ export const FileRequest: MessageFns<FileRequest> = {
     }
     if (message.actsFor !== undefined) {
       writer.uint32(98).string(message.actsFor);
+    }
+    if (message.pinned !== undefined) {
+      writer.uint32(104).bool(message.pinned);
     }
     return writer;
   },
@@ -459,6 +476,14 @@ export const FileRequest: MessageFns<FileRequest> = {
             message.actsFor = reader.string();
             continue;
           }
+          case 13: {
+            if (tag !== 104) {
+              break;
+            }
+
+            message.pinned = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -520,12 +545,13 @@ export const FileRequest: MessageFns<FileRequest> = {
     message.trace = object.trace ?? false;
     message.traceparent = object.traceparent ?? "";
     message.actsFor = object.actsFor ?? undefined;
+    message.pinned = object.pinned ?? undefined;
     return message;
   },
 };
 
 function createBaseSessionResponse(): SessionResponse {
-  return { responses: [], floors: [] };
+  return { responses: [], floors: [], takesPinned: undefined };
 }
 
 export const SessionResponse: MessageFns<SessionResponse> = {
@@ -539,6 +565,9 @@ export const SessionResponse: MessageFns<SessionResponse> = {
         writer.uint64(v);
       }
       writer.join();
+    }
+    if (message.takesPinned !== undefined) {
+      writer.uint32(24).bool(message.takesPinned);
     }
     return writer;
   },
@@ -582,6 +611,14 @@ export const SessionResponse: MessageFns<SessionResponse> = {
 
             break;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.takesPinned = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -601,12 +638,13 @@ export const SessionResponse: MessageFns<SessionResponse> = {
     const message = createBaseSessionResponse();
     message.responses = object.responses?.map((e) => FileResponse.fromPartial(e)) || [];
     message.floors = object.floors?.map((e) => e) || [];
+    message.takesPinned = object.takesPinned ?? undefined;
     return message;
   },
 };
 
 function createBaseFileResponse(): FileResponse {
-  return { id: 0, result: undefined, trace: undefined };
+  return { id: 0, result: undefined, trace: undefined, declined: undefined };
 }
 
 export const FileResponse: MessageFns<FileResponse> = {
@@ -636,6 +674,9 @@ export const FileResponse: MessageFns<FileResponse> = {
     }
     if (message.trace !== undefined) {
       OperationTrace.encode(message.trace, writer.uint32(66).fork()).join();
+    }
+    if (message.declined !== undefined) {
+      writer.uint32(72).bool(message.declined);
     }
     return writer;
   },
@@ -717,6 +758,14 @@ export const FileResponse: MessageFns<FileResponse> = {
             message.trace = OperationTrace.decode(reader, reader.uint32());
             continue;
           }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.declined = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -776,6 +825,7 @@ export const FileResponse: MessageFns<FileResponse> = {
     message.trace = (object.trace !== undefined && object.trace !== null)
       ? OperationTrace.fromPartial(object.trace)
       : undefined;
+    message.declined = object.declined ?? undefined;
     return message;
   },
 };

@@ -1,0 +1,70 @@
+import { afterEach, beforeEach, expect, it } from "@jest/globals";
+import { FileRequest, FileServiceService, type SessionResponse } from "@quorumfs/proto";
+import { type PutMore, putRequest, SmallCluster } from "../../support/small-cluster.js";
+import { settle } from "../../support/step-clock.js";
+
+let cluster: SmallCluster;
+beforeEach(async () => {
+  cluster = await SmallCluster.start();
+});
+afterEach(() => cluster.close());
+
+/** Puts `a` in a session with node 1. */
+async function put({ pinned = true, ...more }: PutMore & { pinned?: boolean } = {}): Promise<SessionResponse> {
+  const stream = cluster.files(0).channel.duplex(FileServiceService.session, {});
+  const answer = new Promise<SessionResponse>((resolve) => stream.onMessage(resolve));
+  const operation = { $case: "put", value: putRequest("a", "pinned", more) } as const;
+  stream.write({ requests: [FileRequest.fromPartial({ id: 1, pinned, operation })] });
+  const frame = await answer;
+  stream.cancel();
+  return frame;
+}
+
+/** @returns the version */
+async function overwriteThrough(index: number): Promise<number> {
+  await cluster.files(index).put("a", "1");
+  const { file } = await cluster.files(index).put("a", "2");
+  await settle();
+  return file?.version ?? 0;
+}
+
+const stored = { takesPinned: true, responses: [{ id: 1, result: { $case: "put" } }] };
+const declined = { responses: [{ id: 1, result: undefined, declined: true }] };
+
+it("a new file is stored", async () => {
+  expect(await put()).toMatchObject(stored);
+});
+
+it("another client has just written through another node: declined, without effect", async () => {
+  const version = await overwriteThrough(1);
+  expect(await put()).toMatchObject(declined);
+  expect((await cluster.files(0).stat("a")).file?.version).toBe(version);
+});
+
+it("another node is preparing a write: declined", async () => {
+  const seenVersion = await overwriteThrough(0);
+  const refused = cluster.files(1).put("a", "3", { condition: { $case: "ifAbsent", value: true } });
+  await expect(refused).rejects.toMatchObject({ code: "precondition_failed" });
+  await settle();
+  expect(await put({ seenVersion })).toMatchObject(declined);
+});
+
+it("a put that is not pinned is never declined", async () => {
+  await overwriteThrough(1);
+  expect(await put({ pinned: false })).toMatchObject(stored);
+});
+
+it("the other client writes through this node too: stored", async () => {
+  await overwriteThrough(0);
+  expect(await put()).toMatchObject(stored);
+});
+
+it("the client knows the last version: stored", async () => {
+  expect(await put({ seenVersion: await overwriteThrough(1) })).toMatchObject(stored);
+});
+
+it("the other write was seconds ago: stored", async () => {
+  await overwriteThrough(1);
+  await cluster.clock.pass(2000);
+  expect(await put()).toMatchObject(stored);
+});
