@@ -13,8 +13,6 @@ interface FileTurn {
   readonly window: CongestionWindow;
   /** The DataNode that was asked last. */
   coordinator: number | undefined;
-  /** It was asked only because this client's puts are pinned to it. */
-  isPinned: boolean;
   /** Nobody new begins until those under way have ended; then another coordinator is looked for. */
   leaving: boolean;
 }
@@ -31,12 +29,7 @@ export class FileTurns {
   enter(name: string, begin: Turn): boolean {
     let file = this.#files.get(name);
     if (!file) {
-      file = {
-        window: new CongestionWindow(turnsPerFile, this.#room),
-        coordinator: undefined,
-        isPinned: false,
-        leaving: false,
-      };
+      file = { window: new CongestionWindow(turnsPerFile, this.#room), coordinator: undefined, leaving: false };
       this.#files.set(name, file);
     }
     return file.window.enter(begin);
@@ -49,7 +42,6 @@ export class FileTurns {
     if (file.leaving && file.window.idle) {
       file.leaving = false;
       file.coordinator = undefined;
-      file.isPinned = false;
       file.window.release();
     }
     if (file.window.idle) this.#files.delete(name);
@@ -69,7 +61,7 @@ export class FileTurns {
   }
 
   /**
-   * The coordinator is slow, or no longer pinned. Were the next ones to overtake those that wait for it, the file would forget them before
+   * The coordinator has become slow. Were the next ones to overtake those that wait for it, the file would forget them before
    * they can be settled elsewhere; so they wait until those have ended, and then look for another.
    */
   leaveCoordinator(name: string): void {
@@ -79,15 +71,9 @@ export class FileTurns {
     file.window.hold();
   }
 
-  setCoordinator(name: string, node: number | undefined, { isPinned = false } = {}): void {
+  setCoordinator(name: string, node: number): void {
     const file = this.#files.get(name);
-    if (!file) return;
-    file.coordinator = node;
-    file.isPinned = isPinned;
-  }
-
-  isPinned(name: string): boolean {
-    return this.#files.get(name)?.isPinned === true;
+    if (file) file.coordinator = node;
   }
 
   /**
