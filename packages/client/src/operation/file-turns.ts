@@ -71,6 +71,14 @@ export class FileTurns {
     file.window.hold();
   }
 
+  /** Keeps the file for the one that asks, until it leaves. @returns false, and does nothing, if others are here already */
+  reserve(name: string): boolean {
+    const window = this.#files.get(name)?.window;
+    if (window?.taken !== 1 || window.waiting > 0) return false;
+    this.leaveCoordinator(name);
+    return true;
+  }
+
   setCoordinator(name: string, node: number): void {
     const file = this.#files.get(name);
     if (file) file.coordinator = node;

@@ -14,7 +14,7 @@ import { RetryPolicy, type NextStep } from "../retry/retry-policy.js";
 import type { Target, Waiting } from "../routing/target.js";
 import { HedgedRead } from "./hedged-read.js";
 import type { OperationDeps } from "./operation-deps.js";
-import { pickCoordinator } from "./pick-coordinator.js";
+import { pickCoordinator, pickPinnedCoordinator } from "./pick-coordinator.js";
 
 export type Request = Exclude<NonNullable<FileRequest["operation"]>, { $case: "cancel" }>;
 export type Answer = NonNullable<FileResponse["result"]>;
@@ -208,7 +208,6 @@ export class Operation<Result> implements Waiting {
     const mutation = mutationOf(request);
     if (mutation) mutation.mayHaveRun = this.#retryPolicy.mayHaveRun;
     this.#queued = false;
-    this.#isPinned = request.$case === "put" && this.#deps.turns.isPinned(this.#spec.name);
     target.began(this, nowMs);
     tracer?.attempt(target.id, nowMs, this.#spec.verb);
     this.#cancelCall = target.session.call(
@@ -292,7 +291,9 @@ export class Operation<Result> implements Waiting {
     const { replicas } = this.#spec;
     if (this.kind === "list") return dataNodes.pickByLoad(replicas, this.#tried, nowMs);
     if (this.kind === "read") return dataNodes.pickReader(replicas, this.#tried, nowMs);
-    return pickCoordinator(this.#deps, this.#spec, this.#tried, nowMs);
+    const pinned = this.#target ? undefined : pickPinnedCoordinator(this.#deps, this.#spec, nowMs);
+    this.#isPinned = pinned !== undefined;
+    return pinned ?? pickCoordinator(this.#deps, this.#spec, this.#tried, nowMs);
   }
 
   readonly #onEnd = (error: QuorumError | undefined, response: FileResponse | undefined): void => {
@@ -312,11 +313,8 @@ export class Operation<Result> implements Waiting {
 
   /** Another client writes this file too, so both have to use its first replica. The attempt has had no effect. */
   #onDeclined(target: Target, nowMs: number): void {
-    const { dataNodes, turns } = this.#deps;
-    const { name } = this.#spec;
     target.abandoned(this);
-    dataNodes.pin.reject(nowMs);
-    if (turns.isPinned(name)) turns.setCoordinator(name, undefined);
+    this.#deps.dataNodes.pin.reject(nowMs);
     this.#attempt();
   }
 

@@ -5,6 +5,8 @@ import type { OperationDeps } from "./operation-deps.js";
 /** A coordinator sends the content to all other replicas, so larger puts would fill the network link of a single node. */
 const pinnedBytesMax = 4096;
 
+type Deps = Pick<OperationDeps, "dataNodes" | "turns">;
+
 interface Write {
   readonly name: string;
   readonly request: NonNullable<FileRequest["operation"]>;
@@ -12,28 +14,41 @@ interface Write {
 }
 
 /**
- * The DataNode for the next attempt of a mutation: the one that is already working on the file for this client, or else the
- * pinned one, or else the file's first replica that is well.
+ * The usual DataNode for the next attempt of a mutation: the one that is already working on the file for this client, or else
+ * the file's first replica that is well.
  *
  * @param tried ids that are out of the question
  */
 export function pickCoordinator(
-  { dataNodes, turns }: Pick<OperationDeps, "dataNodes" | "turns">,
-  { name, request, replicas }: Write,
+  { dataNodes, turns }: Deps,
+  { name, replicas }: Write,
   tried: readonly number[],
   nowMs: number,
 ): Target | undefined {
   const present = turns.coordinatorOf(name);
   const shared = present !== undefined && turns.isShared(name) ? dataNodes.target(present) : undefined;
   if (shared?.tier === 0 && !tried.includes(shared.id)) {
-    const hasLostPin = turns.isPinned(name) && dataNodes.pin.nodeAt(nowMs) !== shared.id;
-    if (hasLostPin || shared.isSlow(nowMs)) turns.leaveCoordinator(name);
+    if (shared.isSlow(nowMs)) turns.leaveCoordinator(name);
     return shared;
   }
-  const pinned = mayBePinned(request) ? dataNodes.pickPinned(replicas, tried, nowMs) : undefined;
-  const target = pinned ?? dataNodes.pickWriter(replicas, tried, nowMs, turns.isPinned(name) ? undefined : present);
-  if (target) turns.setCoordinator(name, target.id, { isPinned: target === pinned && target.id !== replicas[0] });
+  const target = dataNodes.pickWriter(replicas, tried, nowMs, present);
+  if (target) turns.setCoordinator(name, target.id);
   return target;
+}
+
+/**
+ * The pinned DataNode, if the first attempt of this mutation should go there instead of to the usual one.
+ *
+ * It gets one write of a file at a time, and none of a file for which writes are queuing up. If another client starts to
+ * write the file through its first replica, the two coordinators thus compete for one write at most.
+ */
+export function pickPinnedCoordinator(
+  { dataNodes, turns }: Deps,
+  { name, request, replicas }: Write,
+  nowMs: number,
+): Target | undefined {
+  const target = mayBePinned(request) ? dataNodes.pickPinned(replicas, nowMs) : undefined;
+  return target && target.id !== replicas[0] && turns.reserve(name) ? target : undefined;
 }
 
 /** A condition suggests that other clients write the file too. */

@@ -124,9 +124,9 @@ export class DataNodes {
   }
 
   /** The pinned node, if it holds the file, is well, and has room for more from this client. */
-  pickPinned(replicas: readonly number[], tried: readonly number[], nowMs: number): Target | undefined {
+  pickPinned(replicas: readonly number[], nowMs: number): Target | undefined {
     const node = this.pin.nodeAt(nowMs);
-    if (node === undefined || !replicas.includes(node) || tried.includes(node)) return undefined;
+    if (node === undefined || !replicas.includes(node)) return undefined;
     const target = this.#targets.get(node);
     return suitsPin(target, nowMs) && target.session.pending < pinnedOperationsMax ? target : undefined;
   }
@@ -149,8 +149,8 @@ export class DataNodes {
    * node is well. Otherwise as {@link pickByLoad}.
    */
   pickReader(replicas: readonly number[], tried: readonly number[], nowMs: number): Target | undefined {
-    const pinned = this.pickPinned(replicas, tried, nowMs);
-    if (pinned) return pinned;
+    const pinned = this.pickPinned(replicas, nowMs);
+    if (pinned && !tried.includes(pinned.id)) return pinned;
     const last = this.#lastReader;
     const mayJoin = last?.session.isFillingFrame && replicas.includes(last.id) && !tried.includes(last.id);
     if (!mayJoin || last.rank(nowMs) > 0) this.#lastReader = this.pickByLoad(replicas, tried, nowMs);

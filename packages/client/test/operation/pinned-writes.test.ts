@@ -95,11 +95,18 @@ test("the pinned node dies: its puts are repeated elsewhere, as possibly run", a
     expect(request.operation?.value).toMatchObject({ mutation: { mayHaveRun: true } });
 });
 
-test("a file that is written without a pause returns to its first replica when the pin ends", async () => {
+test.each([
+  ["a second write of a file waits for the pinned one, and is pinned too", 2],
+  ["writes that queue up for a file go to its first replica", 10],
+])("%s", async (_title, writes) => {
   const firstReplicas = routesOf(await putAll());
   const [pinned] = nodesOf(await keepBusy());
   const [path, firstReplica] = [...firstReplicas].find(([, node]) => node !== pinned) ?? [];
   const before = cluster.operations.length;
-  await cluster.clock.settle(Promise.all(Array.from({ length: 400 }, () => client.put(`files/${path}`, "x"))));
-  expect(nodesOf(cluster.operations.slice(before))).toEqual([pinned, firstReplica]);
+  const putting = Promise.all(Array.from({ length: writes }, () => client.put(`files/${path}`, "x")));
+  await cluster.clock.quiet();
+  expect(cluster.operations.length - before).toBe(1);
+  await cluster.clock.settle(putting);
+  const later = Array.from({ length: writes - 1 }, () => (writes === 2 ? pinned : firstReplica));
+  expect(cluster.operations.slice(before).map(({ node }) => node)).toEqual([pinned, ...later]);
 });

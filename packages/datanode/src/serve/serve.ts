@@ -103,7 +103,7 @@ export class Serving {
       random,
       log,
     });
-    const writers = { store, replica, isLocal, clock };
+    const writers = { store, replica, isLocal };
     this.#files = fileRoutes({
       dispatcher,
       floors: replica.floors,

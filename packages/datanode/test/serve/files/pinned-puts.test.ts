@@ -35,9 +35,9 @@ it("a new file is stored", async () => {
   expect(await put()).toMatchObject(stored);
 });
 
-it("another client has just written through another node: declined, without effect", async () => {
+it("the file has a version that the client has not seen: declined, without effect", async () => {
   const version = await overwriteThrough(1);
-  expect(await put()).toMatchObject(declined);
+  expect(await put({ seenVersion: version - 1 })).toMatchObject(declined);
   expect((await cluster.files(0).stat("a")).file?.version).toBe(version);
 });
 
@@ -54,17 +54,6 @@ it("a put that is not pinned is never declined", async () => {
   expect(await put({ pinned: false })).toMatchObject(stored);
 });
 
-it("the other client writes through this node too: stored", async () => {
-  await overwriteThrough(0);
-  expect(await put()).toMatchObject(stored);
-});
-
 it("the client knows the last version: stored", async () => {
   expect(await put({ seenVersion: await overwriteThrough(1) })).toMatchObject(stored);
-});
-
-it("the other write was seconds ago: stored", async () => {
-  await overwriteThrough(1);
-  await cluster.clock.pass(2000);
-  expect(await put()).toMatchObject(stored);
 });

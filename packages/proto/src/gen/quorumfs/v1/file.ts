@@ -74,7 +74,7 @@ export interface FileRequest {
     | undefined;
   /**
    * This put comes here to share frames with others, although the node is not the file's first replica. The node declines it
-   * if another client seems to be writing the file through another node.
+   * if other clients seem to write the file too.
    */
   pinned?: boolean | undefined;
 }
