@@ -38,7 +38,7 @@ export interface ClusterOptions {
 /** How this node joins, and all that {@link Cluster} does not know of it. */
 export interface JoinOptions extends Omit<
   MembershipOptions,
-  "superNode" | "store" | "self" | "storeId" | "runId" | "fault" | "clock" | "random" | "log"
+  "superNode" | "store" | "self" | "storeId" | "runId" | "fault" | "onJoined" | "clock" | "random" | "log"
 > {
   /** Ends the wait for the SuperNode. */
   readonly signal: CancelSignal | undefined;
@@ -117,7 +117,8 @@ export class Cluster {
     const { identity, self, store } = local;
     const { storeId, runId, fault } = identity;
     const ownOptions = { superNode: this.#superNode, store, self, storeId, runId, fault, clock, random, log };
-    const membership = (this.#membership = new Membership({ ...options, ...ownOptions }));
+    const onJoined = () => this.#access.hurry();
+    const membership = (this.#membership = new Membership({ ...options, ...ownOptions, onJoined }));
     const giveUp = () => void membership.close();
     if (signal?.aborted) giveUp();
     signal?.addEventListener("abort", giveUp, { once: true });

@@ -47,6 +47,8 @@ export interface MembershipOptions
   readonly events: EventOutbox;
   /** host:port of this node's metrics over HTTP; empty: it serves none. */
   readonly metricsAddress: string;
+  /** Called after each Join, so also when a SuperNode is back. */
+  readonly onJoined: () => void;
 }
 
 export class Membership {
@@ -191,6 +193,7 @@ export class Membership {
     await store.install(joined.cluster);
     this.#joined = true;
     this.#refusals.taken();
+    rest.onJoined();
     log.info("membership.joined", { node: given.nodeId, cluster: given.clusterId, incarnation: self.incarnation });
   }
 

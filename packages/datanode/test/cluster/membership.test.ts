@@ -1,5 +1,6 @@
 import { afterEach, describe, expect, it } from "@jest/globals";
-import { QuorumError } from "@quorumfs/core";
+import { QuorumError, serverStreamRoute } from "@quorumfs/core";
+import { AccessServiceService } from "@quorumfs/proto";
 import { MemoryDisk } from "../support/memory-disk.js";
 import { filesBucket } from "../support/fake-super-node.js";
 import { SmallCluster } from "../support/small-cluster.js";
@@ -40,6 +41,26 @@ describe("membership", () => {
     await cluster.network.listen({ host: "super", port: 1, routes: cluster.superNode.routes });
     await cluster.clock.pass(2500);
     expect(cluster.superNode.joins.map((join) => join.nodeId).sort()).toEqual([1, 2, 3]);
+  });
+
+  it("asks for the access keys as soon as it has joined again, however long the SuperNode was away", async () => {
+    cluster = await SmallCluster.start({ nodes: 2, replicas: 3 });
+    await cluster.startNode(2, new MemoryDisk(), { certificateId: "three" });
+    let asked = 0;
+    const keys = serverStreamRoute(AccessServiceService.watchAccessKeys, async function* () {
+      asked += 1;
+      yield { clusterId: "test-cluster", revision: 1, keys: [], dayKeys: [] };
+    });
+    for (const awayMs of [20_000, 31_000, 42_000]) {
+      cluster.network.kill("super:1");
+      await cluster.clock.pass(awayMs);
+      cluster.superNode.joins.length = 0;
+      asked = 0;
+      await cluster.network.listen({ host: "super", port: 1, routes: [...cluster.superNode.routes, keys] });
+      while (!cluster.superNode.joins.some(({ nodeId }) => nodeId === 3)) await cluster.clock.pass(10);
+      await settle();
+      expect(asked).toBeGreaterThan(0);
+    }
   });
 
   it("a node that was restarted without the SuperNode serves with the layout on its disk", async () => {

@@ -186,6 +186,8 @@ describe("the authority", () => {
     await cluster.startSuperNode("--reseed-from", nodes);
     await cluster.ready();
     const after = await cluster.client(await cluster.login());
+    // The administrator's key is new, and a DataNode fetches the keys just after it has joined.
+    while ((await codeOf(after.stat("files/kept"))) === "permission_denied");
     expect((await after.get("files/kept")).content.length).toBe(8);
 
     await cluster.stop("supernode", "SIGKILL");

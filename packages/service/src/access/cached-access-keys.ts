@@ -49,6 +49,8 @@ export class CachedAccessKeys {
   readonly #keys = new AccessKeys();
   readonly #closing = new AbortController();
   readonly #running: Promise<void>;
+  /** Aborted to skip the pause that follows the current attempt. */
+  #hurried = new AbortController();
   #becomeReady: () => void = () => undefined;
   #installed: Pick<AccessKeySet, "clusterId" | "revision"> | undefined;
   /** Why the service works with what it knows, as it was logged last; undefined: it is up to date. */
@@ -96,9 +98,15 @@ export class CachedAccessKeys {
     return this.#unconfirmedSinceMs === undefined ? 0 : this.#options.clock.nowMs() - this.#unconfirmedSinceMs;
   }
 
+  /** Reconnects without waiting out the back-off, for a caller that has just reached a SuperNode. */
+  hurry(): void {
+    this.#hurried.abort();
+  }
+
   /** Stops following the SuperNode. Idempotent. */
   async close(): Promise<void> {
     this.#closing.abort();
+    this.hurry();
     await this.#running;
     this.#becomeReady();
   }
@@ -113,6 +121,7 @@ export class CachedAccessKeys {
     await this.#load();
     const backOff = new BackOff(retryBounds, random);
     while (!signal.aborted) {
+      this.#hurried = new AbortController();
       try {
         for await (const set of watch(signal)) {
           backOff.reset();
@@ -123,7 +132,7 @@ export class CachedAccessKeys {
         if (signal.aborted) return;
         this.#warn("access.not-followed", { reason: QuorumError.from(thrown).message });
       }
-      await pause(clock, backOff.nextMs(), signal);
+      await pause(clock, backOff.nextMs(), this.#hurried.signal);
     }
   }
 

@@ -140,6 +140,18 @@ test("without a file it is ready with the first answer", async () => {
   expect(logged.at(-1)).toContain("access.followed");
 });
 
+test("reconnects at once when it is hurried, however long the SuperNode was away", async () => {
+  const source = new Source();
+  const keys = await open(source);
+  await until("it was tried in vain", () => logged.length > 0);
+  await clock.advance(60_000);
+  source.tell(setOf(1, ["A"]));
+  await settle();
+  expect(keys.find("A")).toBeUndefined();
+  keys.hurry();
+  await until("the keys are there", () => keys.find("A") !== undefined);
+});
+
 test("tells for how long changes may have been missed", async () => {
   await after(setOf(1, ["A"]));
   const source = new Source();

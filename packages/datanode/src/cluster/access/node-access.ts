@@ -94,6 +94,11 @@ export class NodeAccess {
     await this.#revocations.load();
   }
 
+  /** Fetches the keys at once if the SuperNode was lost: they may have changed meanwhile. */
+  hurry(): void {
+    this.#keys?.hurry();
+  }
+
   /** Idempotent. */
   async close(): Promise<void> {
     this.#unsubscribe();
