@@ -97,7 +97,7 @@ export class RetryPolicy {
         this.#mayHaveRun ||= this.#isMutation;
         return this.#doubtful();
       case "unknown_outcome":
-        return this.#onUnknown();
+        return this.#onUnknown(error);
     }
   }
 
@@ -119,10 +119,12 @@ export class RetryPolicy {
   }
 
   /** Mostly others were changing the file; but it may also be this coordinator that is cut off. */
-  #onUnknown(): NextStep {
+  #onUnknown({ details }: QuorumError): NextStep {
     const wasInDoubt = this.#mayHaveRun;
     this.#mayHaveRun ||= this.#isMutation;
     if (!wasInDoubt) return again;
+    // The coordinator only lost a race, so the answer can still be found.
+    if (details.retryAfterMs !== undefined) return later;
     this.#unknownAnswers += 1;
     return this.#unknownAnswers < unknownAnswersMax ? later : finish;
   }

@@ -9,6 +9,9 @@ export interface OutlierEjectionOptions {
   readonly usualElsewhere: (kind: TimedKind, nowMs: number) => number | undefined;
 }
 
+// Until another node has been asked, a probe of some tens of milliseconds may be due to the network or to this process.
+const assumedUsualMs = 50;
+
 /** Keeps operations away from a node for as long as it is slow (see {@link OutlierDetector}). */
 export class OutlierEjection {
   readonly #options: OutlierEjectionOptions;
@@ -68,7 +71,7 @@ export class OutlierEjection {
 
   #isSlow(elapsedMs: number, nowMs: number): boolean {
     const { usualElsewhere } = this.#options;
-    return isSlow(elapsedMs, usualElsewhere("read", nowMs) ?? usualElsewhere("write", nowMs) ?? 0);
+    return isSlow(elapsedMs, usualElsewhere("read", nowMs) ?? usualElsewhere("write", nowMs) ?? assumedUsualMs);
   }
 
   /** It was restarted, or is well for certain. */

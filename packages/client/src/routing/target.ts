@@ -11,6 +11,8 @@ import { WaitingList } from "./waiting-list.js";
 // A node that hangs answers the probe when it comes to life; should the probe be lost, another follows after this.
 const probeTimeoutMs = 5000;
 const probeAgainMs = 1000;
+// Writes that queue up for a busy file are late all the time, and their probes would add to the load.
+const busyProbeEveryMs = 200;
 // Pages of a listing take longer than files.
 const listSilenceMinMs = 3000;
 
@@ -59,7 +61,7 @@ export class Target {
   readonly #clock: Clock;
   readonly #waiting = new WaitingList();
   #waitingLists = 0;
-  /** Since when there has been someone waiting and no answer. */
+  /** Since when there has been someone waiting and no answer, to this client or, as far as it knows, to another. */
   #silentSinceMs = 0;
   #cancelWatch: CancelTimer | undefined;
   #cancelProbe: CancelTimer | undefined;
@@ -75,6 +77,8 @@ export class Target {
   #refusedAtMs = -Infinity;
   #closed = false;
   #answeredAtMs = 0;
+  /** When a probe last showed that it completes writes of other clients. */
+  #seenWritingAtMs = -Infinity;
 
   constructor(
     node: Node,
@@ -110,7 +114,9 @@ export class Target {
       clock,
       waiting: this.#waiting,
       lateMs: () => this.#silentMs,
-      onLate: () => this.#ejection.probe(),
+      onLate: () => {
+        if (clock.nowMs() - this.#seenWritingAtMs >= busyProbeEveryMs) this.#ejection.probe();
+      },
     });
   }
 
@@ -245,8 +251,23 @@ export class Target {
    */
   #ask(done: (error: QuorumError | undefined) => void): boolean {
     if (this.#closed || !this.session.up) return false;
-    this.session.call(FileRequest.fromPartial({}), { timeoutMs: probeTimeoutMs }, done);
+    const askedAtMs = this.#clock.nowMs();
+    this.session.call(FileRequest.fromPartial({}), { timeoutMs: probeTimeoutMs }, (error, response) => {
+      if (response?.lastWriteAgoMs !== undefined) this.#wroteAt(askedAtMs - response.lastWriteAgoMs);
+      done(error);
+    });
     return true;
+  }
+
+  /**
+   * It has completed a write then, or later. If that was for another client, ours may just be queued behind it, and should
+   * keep its place: a second coordinator for the same file would slow both down.
+   */
+  #wroteAt(atMs: number): void {
+    if (atMs <= this.#silentSinceMs) return;
+    this.#silentSinceMs = atMs;
+    this.#answeredAtMs = atMs;
+    this.#seenWritingAtMs = this.#clock.nowMs();
   }
 
   /** A target that answers nobody for so long hangs; one that answers some is only slow, and abandoning it makes it slower. */

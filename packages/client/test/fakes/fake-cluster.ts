@@ -53,6 +53,8 @@ export class FakeCluster {
   readonly hanging = new Set<number>();
   /** How long nodes take for what costs them nothing. */
   readonly slow = new Map<number, number>();
+  /** What the answers to probes say about other clients' writes. */
+  lastWriteAgoMs: () => number | undefined = () => undefined;
   cluster: Cluster;
   /** What each DataNode has of chunks; it outlives the node's death. */
   readonly chunks = new Map<number, FakeChunks>();
@@ -165,8 +167,8 @@ export class FakeCluster {
       this.seen.push({ node, request: structuredClone(request) });
       if (request.operation?.$case === "cancel" || this.hanging.has(node)) continue;
       if (request.operation === undefined) {
-        const probed = (): void =>
-          send([{ id: request.id, result: errorResult(ErrorCode.ERROR_CODE_INVALID_ARGUMENT) }]);
+        const result = errorResult(ErrorCode.ERROR_CODE_INVALID_ARGUMENT);
+        const probed = (): void => send([{ id: request.id, result, lastWriteAgoMs: this.lastWriteAgoMs() }]);
         const delayMs = this.slow.get(node) ?? 0;
         if (delayMs > 0) this.clock.after(delayMs, probed);
         else probed();

@@ -102,6 +102,15 @@ describe("outcome of a mutation", () => {
     expect(cluster.operations.length).toBeLessThan(6);
   });
 
+  it("coordinators keep losing races for the file: asked until one wins", async () => {
+    const cluster = new FakeCluster();
+    const fs = await open(cluster);
+    const lostRace = errorResult(ErrorCode.ERROR_CODE_UNKNOWN_OUTCOME, { retryAfterMs: 20 });
+    cluster.react = (_node, request) => (cluster.operations.length <= 6 ? lostRace : resultOf(request));
+    const { file } = await cluster.clock.settle(fs.put("files/x", "1"));
+    expect(file.version).toBe(7);
+  });
+
   it("every node hangs: not known at the deadline, and not later", async () => {
     const cluster = new FakeCluster();
     const fs = await open(cluster);

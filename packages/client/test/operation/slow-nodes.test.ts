@@ -135,3 +135,34 @@ describe("a node that is slow, not dead", () => {
     for (const node of [1, 2, 3]) expect(nodes.filter((each) => each === node).length).toBeGreaterThan(15);
   });
 });
+
+describe("a write that waits behind other clients' writes", () => {
+  /** @returns the nodes that were asked */
+  async function putQueued(cluster: FakeCluster, count = 1): Promise<number[]> {
+    const fs = await open(cluster);
+    cluster.react = (_node, request) => ({ afterMs: 1500, result: resultOf(request) });
+    await perform(cluster, count, () => fs.put("files/busy", "1"));
+    return cluster.operations.map(({ node }) => node);
+  }
+
+  it("keeps its place while the node completes writes, and probes it only now and then", async () => {
+    const cluster = new FakeCluster();
+    cluster.lastWriteAgoMs = () => 5;
+    expect(await putQueued(cluster)).toHaveLength(1);
+    expect(cluster.seen.length).toBeLessThan(12);
+  });
+
+  it("goes to another node if this one answers probes, but has stopped completing writes", async () => {
+    const cluster = new FakeCluster();
+    const stoppedAtMs = cluster.clock.nowMs() + 300;
+    cluster.lastWriteAgoMs = () => Math.max(5, cluster.clock.nowMs() - stoppedAtMs);
+    expect(new Set(await putQueued(cluster)).size).toBeGreaterThan(1);
+  });
+
+  it("on a slow link, the next writes go to the same node", async () => {
+    const cluster = new FakeCluster();
+    cluster.lastWriteAgoMs = () => 5;
+    for (const node of [1, 2, 3]) cluster.slow.set(node, 80);
+    expect(new Set(await putQueued(cluster, 5)).size).toBe(1);
+  });
+});

@@ -52,8 +52,8 @@ export type CommonOutcome =
   | { readonly kind: "contended" }
   /** A replica follows a newer layout; nothing is known to have been changed unless `mayHaveRun`. */
   | { readonly kind: "stale_layout"; readonly layout: number; readonly mayHaveRun: boolean }
-  /** The mutation may or may not have taken effect. */
-  | { readonly kind: "unknown"; readonly reason: string };
+  /** The mutation may or may not have taken effect. `contended`: other coordinators were in the way, so a retry may find out. */
+  | { readonly kind: "unknown"; readonly reason: string; readonly contended?: boolean };
 
 /** What a coordinator keeps after its own write: the value that it wrote and the promise that came with the votes. */
 export interface Kept {

@@ -139,3 +139,25 @@ describe("a transfer round", () => {
     expect(ends).toMatchObject([{ kind: "done", outcome: { kind: "condition_failed", current: undefined } }]);
   });
 });
+
+describe("a mutation whose ACCEPT gets no quorum", () => {
+  const kept = { next: ballot(4), current: live({ version: ballot(3) }) };
+
+  function outcomeAfter(answer: (mutation: Mutation, round: number) => void): unknown {
+    const mutation = new Mutation(requestOf({ kept }));
+    const [accept] = mutation.start();
+    if (accept?.kind === "send") answer(mutation, accept.round);
+    return mutation.onDeadline();
+  }
+
+  test("is contended if another coordinator was in the way", () => {
+    const nack = { kind: "nack", promised: ballot(9), floor: 0 } as const;
+    const end = outcomeAfter((mutation, round) => mutation.onReply(round, nodeId(2), nack));
+    expect(end).toMatchObject([{ outcome: { kind: "unknown", contended: true } }]);
+  });
+
+  test("is not if the replicas did not answer", () => {
+    const end = outcomeAfter((mutation, round) => mutation.onFailure(round, nodeId(2), "timed out"));
+    expect(end).toMatchObject([{ outcome: { kind: "unknown", contended: false } }]);
+  });
+});

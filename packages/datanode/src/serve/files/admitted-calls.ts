@@ -34,9 +34,15 @@ type Begin = (bucket: BucketView) => CancelOperation;
 /** Sees operations in and out: whether there is room, which bucket it is, how long it took, what is counted and logged of it. */
 export class AdmittedCalls {
   readonly #options: AdmittedCallsOptions;
+  #lastWriteAtMs: number | undefined;
 
   constructor(options: AdmittedCallsOptions) {
     this.#options = options;
+  }
+
+  /** When a write last ended with a result, or with a condition that did not hold. Both take a quorum. */
+  get lastWriteAtMs(): number | undefined {
+    return this.#lastWriteAtMs;
   }
 
   /** Lets the operation in, finds its bucket, begins, and sees it out again. */
@@ -55,6 +61,8 @@ export class AdmittedCalls {
     }
     const settle: Done<FileResult> = (error, result) => {
       const tookMs = admission.leave(call);
+      const isDecided = result !== undefined || error?.code === "precondition_failed";
+      if (isDecided && call.kind === "write") this.#lastWriteAtMs = call.atMs + tookMs;
       this.#count(subject, tookMs, { error, result, contentBytes: call.contentBytes });
       if (error || tookMs > slowOperationMs) this.#writeDown(subject, call, error, tookMs);
       done(error, result);

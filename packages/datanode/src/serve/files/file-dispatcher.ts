@@ -54,6 +54,12 @@ export class FileDispatcher {
     this.#calls = new AdmittedCalls(options);
   }
 
+  /** Undefined: this node has not completed a write yet. */
+  get lastWriteAgoMs(): number | undefined {
+    const atMs = this.#calls.lastWriteAtMs;
+    return atMs === undefined ? undefined : Math.max(0, this.#options.clock.nowMs() - atMs);
+  }
+
   /** Runs one operation and calls `done` once, perhaps before `dispatch` returns. */
   dispatch(operation: FileOperationMessage, terms: CallTerms, done: Done<FileResult>): CancelOperation {
     try {

@@ -83,7 +83,12 @@ export function fileRoutes(options: FileRoutesOptions): FileRoutes {
           if (declines(request)) reply({ id: request.id, result: undefined, trace: undefined, declined: true });
           else dispatch(own, audited, request, reply, lane);
         },
-        refuse: ({ id }, error) => ({ id, result: { $case: "error", value: errorToDetail(error) }, trace: undefined }),
+        refuse: ({ id, operation }, error) => ({
+          id,
+          result: { $case: "error", value: errorToDetail(error) },
+          trace: undefined,
+          lastWriteAgoMs: operation ? undefined : dispatcher.lastWriteAgoMs,
+        }),
         cancelledId: ({ operation }) => (operation?.$case === "cancel" ? operation.value : undefined),
         onFrame,
         clock,

@@ -47,6 +47,7 @@ export function errorOfOutcome(outcome: Failed, file: string): QuorumError {
         "unknown_outcome",
         `the change to ${file} may or may not have taken effect: ${outcome.reason}; ` +
           "retry with the same request id to find out",
+        outcome.contended ? { retryAfterMs: contendedRetryAfterMs } : {},
       );
   }
 }

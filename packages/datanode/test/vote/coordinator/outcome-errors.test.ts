@@ -14,3 +14,10 @@ describe("no quorum", () => {
     expect(error).toMatchObject({ code: "quorum_unavailable", message });
   });
 });
+
+test("an unknown outcome says when to retry only if the coordinator lost a race", () => {
+  const retryAfter = (contended: boolean) =>
+    errorOfOutcome({ kind: "unknown", reason: "", contended }, "files/a").details.retryAfterMs;
+  expect(retryAfter(true)).toBeGreaterThan(0);
+  expect(retryAfter(false)).toBeUndefined();
+});

@@ -631,7 +631,7 @@ export const mutants: readonly Mutant[] = [
     patches: [
       {
         file: `${register}/mutation.ts`,
-        find: 'if (this.#inDoubt) return this.#finish({ kind: "unknown", reason });',
+        find: 'if (this.#inDoubt) return this.#finish({ kind: "unknown", reason, contended: this.#overtaken });',
         replace: "",
       },
     ],

@@ -104,7 +104,14 @@ export interface FileResponse {
     | OperationTrace
     | undefined;
   /** Instead of a result, for a pinned put: it has had no effect, and should go to the file's first replica. */
-  declined?: boolean | undefined;
+  declined?:
+    | boolean
+    | undefined;
+  /**
+   * In the answer to a request without an operation, which clients send as a probe: the time since this node last completed a
+   * write for any client. Absent if it has completed none.
+   */
+  lastWriteAgoMs?: number | undefined;
 }
 
 /** What must hold for a mutation to take effect. */
@@ -644,7 +651,7 @@ export const SessionResponse: MessageFns<SessionResponse> = {
 };
 
 function createBaseFileResponse(): FileResponse {
-  return { id: 0, result: undefined, trace: undefined, declined: undefined };
+  return { id: 0, result: undefined, trace: undefined, declined: undefined, lastWriteAgoMs: undefined };
 }
 
 export const FileResponse: MessageFns<FileResponse> = {
@@ -677,6 +684,9 @@ export const FileResponse: MessageFns<FileResponse> = {
     }
     if (message.declined !== undefined) {
       writer.uint32(72).bool(message.declined);
+    }
+    if (message.lastWriteAgoMs !== undefined) {
+      writer.uint32(81).double(message.lastWriteAgoMs);
     }
     return writer;
   },
@@ -766,6 +776,14 @@ export const FileResponse: MessageFns<FileResponse> = {
             message.declined = reader.bool();
             continue;
           }
+          case 10: {
+            if (tag !== 81) {
+              break;
+            }
+
+            message.lastWriteAgoMs = reader.double();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -826,6 +844,7 @@ export const FileResponse: MessageFns<FileResponse> = {
       ? OperationTrace.fromPartial(object.trace)
       : undefined;
     message.declined = object.declined ?? undefined;
+    message.lastWriteAgoMs = object.lastWriteAgoMs ?? undefined;
     return message;
   },
 };
