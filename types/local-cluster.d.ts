@@ -61,6 +61,8 @@ interface TableRange {
   readonly end?: Uint8Array;
   /** Walks from the highest key down instead. */
   readonly reverse?: boolean;
+  /** Allows the table to put every value into the same buffer, which makes long scans cheaper. */
+  readonly reuseBuffer?: boolean;
 }
 /**
  * An ordered map of byte keys (1 to 1,978 bytes) to byte values. Reads see a commit when its promise has resolved; before

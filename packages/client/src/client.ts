@@ -267,7 +267,10 @@ export class Client implements QuorumFs {
       );
       return listing.run();
     };
-    for await (const page of pagesAhead(fetch, checkPrefix(options.after ?? ""))) yield* entriesOf(bucket, page);
+    for await (const page of pagesAhead(fetch, checkPrefix(options.after ?? ""))) {
+      // `yield*` would wrap every entry in more promises.
+      for (const entry of entriesOf(bucket, page)) yield entry;
+    }
   }
 
   watch(bucket: string, options: WatchOptions = {}): Watch {

@@ -17,7 +17,9 @@ export function* entriesOf(bucket: string, page: ListResponse): Generator<ListEn
       if (comparePaths(prefix, file.path) > 0) break;
       yield prefixEntry(bucket, prefix);
     }
-    yield { kind: "file", ...toFileInfo(bucket, file) };
+    // Field by field: a spread takes longer than everything else here.
+    const { name, path, version, size, etag, modifiedAt, attributes } = toFileInfo(bucket, file);
+    yield { kind: "file", name, bucket, path, version, size, etag, modifiedAt, attributes };
   }
   for (const prefix of page.commonPrefixes.slice(next)) yield prefixEntry(bucket, prefix);
 }

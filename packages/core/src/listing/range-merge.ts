@@ -89,6 +89,7 @@ export function mergeRange(options: {
     entry: undefined,
     skipped: undefined,
   }));
+  const isDecisive = decisiveAmong(options.pages);
   const merged: MergedEntry[] = [];
   /** The common prefix that was skipped last, from the first path on behind which somebody did. */
   let skipped: { readonly prefix: string; readonly path: string } | undefined;
@@ -101,7 +102,9 @@ export function mergeRange(options: {
       skipped = undefined;
     }
     if (isOver) return { entries: merged, upTo };
-    const entry = decide(path, cursors, votersOf(path));
+    const voters = votersOf(path);
+    const agreed = agreedEntry(cursors);
+    const entry = agreed && isDecisive(voters) ? listed(agreed) : decide(path, cursors, voters);
     if (entry) merged.push(entry);
     if (entry?.kind === "live") settled = commonPrefixOf(path);
     for (const cursor of cursors) {
@@ -142,7 +145,35 @@ function decide(path: string, cursors: readonly Cursor[], voters: Electorate): M
   if (!hasQuorum(voters, "read", answers)) return { kind: "unknown", path };
   if (!newest) return undefined;
   if (!isKnown(newest.accepted, cursors, voters)) return { kind: "unknown", path };
-  return newest.value.kind === "live" ? { kind: "live", path, value: newest.value } : undefined;
+  return listed(newest);
+}
+
+function listed({ path, value }: RecordEntry): MergedEntry | undefined {
+  return value.kind === "live" ? { kind: "live", path, value } : undefined;
+}
+
+/** The usual case: every page has a record for the path, and all have the same ballot. */
+function agreedEntry(cursors: readonly Cursor[]): RecordEntry | undefined {
+  const first = cursors[0]?.entry;
+  if (first?.kind !== "record") return undefined;
+  for (const { entry } of cursors) {
+    if (entry?.kind !== "record" || !sameBallot(entry.accepted, first.accepted)) return undefined;
+  }
+  return first;
+}
+
+/** Whether these nodes are a read and a write quorum, so that what they agree on is newest and chosen. */
+function decisiveAmong(nodes: ReadonlyMap<NodeId, unknown>): (voters: Electorate) => boolean {
+  const known = new Map<Electorate, boolean>();
+  const has = (node: NodeId): boolean => nodes.has(node);
+  return (voters) => {
+    let isDecisive = known.get(voters);
+    if (isDecisive === undefined) {
+      isDecisive = hasQuorum(voters, "read", has) && hasQuorum(voters, "write", has);
+      known.set(voters, isDecisive);
+    }
+    return isDecisive;
+  };
 }
 
 /** As for a read of one file: who has no entry, and may have erased one since, cannot say that a lower ballot is the newest. */

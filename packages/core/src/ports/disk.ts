@@ -13,6 +13,8 @@ export interface TableRange {
   readonly end?: Uint8Array;
   /** Walks from the highest key down instead. */
   readonly reverse?: boolean;
+  /** Allows the table to put every value into the same buffer, which makes long scans cheaper. */
+  readonly reuseBuffer?: boolean;
 }
 
 /**

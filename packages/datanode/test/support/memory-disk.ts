@@ -19,9 +19,13 @@ class MemoryTable implements Table {
     return row && Buffer.compare(row.key, key) === 0 ? Buffer.from(row.value) : undefined;
   }
 
-  *range({ start, end, reverse }: TableRange): Generator<Row> {
+  *range({ start, end, reverse, reuseBuffer }: TableRange): Generator<Row> {
     const within = this.rows.slice(this.#from(start), end ? this.#from(end) : undefined);
-    yield* reverse === true ? within.reverse() : within;
+    for (const { key, value } of reverse === true ? within.reverse() : within) {
+      const copy = Buffer.from(value);
+      yield { key, value: copy };
+      if (reuseBuffer === true) copy.fill(0xdb);
+    }
   }
 
   count(): number {

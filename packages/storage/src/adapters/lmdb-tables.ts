@@ -30,20 +30,15 @@ const stretchBytesMax = 1024 * 1024;
 /** How long a failed batch waits to learn why it failed. */
 const reasonTimeoutMs = 100;
 
-/**
- * Values as they are. A scan hands each one over in a buffer that it uses again, and its own copy would allocate memory outside
- * the heap for every row. This one comes from Node's pool.
- */
-const pooledValues = {
+/** Values as they are. lmdb-js would otherwise allocate memory for every row of a scan; this is a view of its shared buffer. */
+const sharedValues = {
   encode: (value: Uint8Array): Uint8Array => value,
-  decode: (bytes: Uint8Array, length: number): Buffer => {
-    const copy = Buffer.allocUnsafe(length);
-    copy.set(bytes.subarray(0, length));
-    return copy;
-  },
+  decode: (bytes: Uint8Array, length: number): Uint8Array => bytes.subarray(0, length),
 };
 
-const tableOptions = { encoding: "binary", keyEncoding: "binary", encoder: pooledValues } as const;
+const noBytes: Buffer = Buffer.alloc(0);
+
+const tableOptions = { encoding: "binary", keyEncoding: "binary", encoder: sharedValues } as const;
 
 export interface LmdbWrite {
   readonly table: string;
@@ -148,7 +143,7 @@ class LmdbTable implements Table {
 
   *range(range: TableRange): Generator<LmdbEntry> {
     for (let bounds: RangeOptions | undefined = boundsOf(range); bounds;) {
-      const last: LmdbEntry | undefined = yield* this.#stretch(bounds);
+      const last: LmdbEntry | undefined = yield* this.#stretch(bounds, range.reuseBuffer ?? false);
       bounds = last && { ...bounds, start: last.key, exclusiveStart: true };
     }
   }
@@ -159,10 +154,15 @@ class LmdbTable implements Table {
   }
 
   /** @returns where the next stretch begins; undefined at the end of the range */
-  *#stretch(bounds: RangeOptions): Generator<LmdbEntry, LmdbEntry | undefined> {
+  *#stretch(bounds: RangeOptions, reuseBuffer: boolean): Generator<LmdbEntry, LmdbEntry | undefined> {
     let entries = 0;
     let bytes = 0;
-    for (const entry of this.database.getRange(bounds)) {
+    let own = noBytes;
+    for (const { key, value } of this.database.getRange(bounds)) {
+      // Any other read overwrites the shared buffer, and the caller may read before it is done with this row.
+      if (!reuseBuffer || value.length > own.length) own = Buffer.allocUnsafe(value.length);
+      own.set(value);
+      const entry = { key, value: value.length === own.length ? own : own.subarray(0, value.length) };
       yield entry;
       entries += 1;
       bytes += entry.key.length + entry.value.length;

@@ -144,6 +144,20 @@ export function diskContract(name: string, makePlace: () => Promise<DiskPlace>):
       expect(first).toEqual(keys.slice(0, 1000));
     });
 
+    test("range: in a reused buffer, a value lasts for its step, whatever else is read meanwhile", async () => {
+      const keys = ["a", "b".repeat(500), "c", "d".repeat(1500)];
+      await put(disk.table("a"), ...keys);
+      await disk.close();
+      disk = await place.open();
+      const table = disk.table("a");
+      const values = Array.from(table.range({ start: lowest, reuseBuffer: true }), ({ value }) => {
+        table.get(bytes("c"));
+        keysOf(table, { start: lowest });
+        return Buffer.from(value).toString();
+      });
+      expect(values).toEqual(keys.map((key) => `value of ${key}`));
+    });
+
     test("range: what is removed meanwhile hides nothing else", async () => {
       const table = disk.table("a");
       const keys = Array.from({ length: 2000 }, (_, index) => `k${String(index).padStart(5, "0")}`);

@@ -22,6 +22,7 @@ import {
 import { ReplicaServiceService } from "@quorumfs/proto";
 import type { BucketView, ClusterView } from "../../cluster/cluster-view.js";
 import type { Peers } from "../../cluster/peers.js";
+import type { RangeRows } from "../../store/records/range-rows.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
 import { checkRangeLayout } from "../../vote/replica/range-layout.js";
 import type { ReplicaContext } from "../../vote/replica/replica-context.js";
@@ -96,9 +97,9 @@ class RangeRound {
   readonly #failures: NodeFailure[] = [];
   readonly #asked = new Set<NodeId>();
   readonly #abort = new AbortController();
-  /** This node's page; undefined if it fails or is late, so that the values have to come from the others after all. */
-  readonly #own: Promise<RangePage | undefined>;
-  #setOwn: (page: RangePage | undefined) => void = () => undefined;
+  /** This node's rows; undefined if it fails or is late, so that the values have to come from the others after all. */
+  readonly #own: Promise<RangeRows | undefined>;
+  #setOwn: (rows: RangeRows | undefined) => void = () => undefined;
   #impatient = false;
   /** Somebody follows a newer layout. */
   #isOutdated = false;
@@ -133,8 +134,8 @@ class RangeRound {
       this.#settle();
     });
     const first = this.#firstChoice();
-    const omitSharedValues = first.some(isLocal);
-    for (const node of first) this.#ask(node, omitSharedValues);
+    const takesSharedVotes = first.some(isLocal);
+    for (const node of first) this.#ask(node, takesSharedVotes);
   }
 
   /** Nearest first, until every electorate would have a read and a write quorum. */
@@ -163,9 +164,9 @@ class RangeRound {
     for (const node of this.#byNearness()) if (!this.#asked.has(node)) this.#ask(node);
   }
 
-  #ask(node: NodeId, omitSharedValues = false): void {
+  #ask(node: NodeId, takesSharedVotes = false): void {
     this.#asked.add(node);
-    this.#pageOf(node, omitSharedValues).then(
+    this.#pageOf(node, takesSharedVotes).then(
       (page) => {
         this.#pages.set(node, page);
         this.#settle();
@@ -181,29 +182,29 @@ class RangeRound {
     );
   }
 
-  async #pageOf(node: NodeId, omitSharedValues: boolean): Promise<RangePage> {
+  async #pageOf(node: NodeId, takesSharedVotes: boolean): Promise<RangePage> {
     const { bucket, prefix, after, delimiter, limit, view, deadlineMs } = this.#question;
     const { replica, context, isLocal, peers, latency, clock } = this.#options;
     if (isLocal(node)) {
       await checkRangeLayout(context, view.layoutNumber);
       const page = await replica.rangeRead({ bucket: bucket.id, prefix, after, delimiter, limit });
       await checkRangeLayout(context, view.layoutNumber);
-      this.#setOwn(page);
+      this.#setOwn(page.rows);
       return page;
     }
     const peer = peers.find(node);
     if (!peer) throw new QuorumError({ code: "unavailable", message: "its address is unknown" });
     const sinceMs = clock.nowMs();
     const timeoutMs = Math.max(1, Math.ceil(deadlineMs - sinceMs));
-    const request = { bucket: bucket.id, prefix, after, delimiter, limit, layout: view.layoutNumber, omitSharedValues };
+    const request = { bucket: bucket.id, prefix, after, delimiter, limit, layout: view.layoutNumber, takesSharedVotes };
     const response = await peer.bulk.unary(ReplicaServiceService.rangeRead, request, {
       timeoutMs,
       signal: this.#abort.signal,
     });
     latency.measured(clock.nowMs() - sinceMs, clock.nowMs());
-    if (!omitSharedValues) return rangePageFromWire(response);
+    if (!takesSharedVotes) return rangePageFromWire(response);
     const own = await this.#own;
-    return own ? rangePageFromWire(response, own.entries) : this.#pageOf(node, false);
+    return own ? rangePageFromWire(response, own) : this.#pageOf(node, false);
   }
 
   #settle(): void {

@@ -1,4 +1,5 @@
-import type { Ballot, BucketId, RangeEntry, ReplicaState } from "@quorumfs/core";
+import type { Ballot, BucketId, RangeEntry, RangePage, ReplicaState } from "@quorumfs/core";
+import type { RangeRows } from "./range-rows.js";
 
 /** Which file a vote is about. */
 export interface ReplicaTarget {
@@ -24,6 +25,11 @@ export interface RangeRequest {
 
 /** More would not fit into one message with the longest paths. */
 export const rangeLimitMax = 10_000;
+
+/** A page of this node's own store, whose `entries` are decoded from its rows when they are first needed. */
+export interface StoredPage extends RangePage {
+  readonly rows: RangeRows;
+}
 
 export interface ScannedEntry {
   readonly bucket: BucketId;

@@ -11,8 +11,6 @@ import {
   commonPrefixOf,
   invalidArgument,
   type ListQuery,
-  type RangeEntry,
-  type RangePage,
   type Table,
   zeroBallot,
 } from "@quorumfs/core";
@@ -22,9 +20,11 @@ import {
   type RangeRequest,
   rangeLimitMax,
   type ScannedEntry,
+  type StoredPage,
   type SurveyedRecord,
   type SurveyRequest,
 } from "./messages.js";
+import { RangeRows } from "./range-rows.js";
 import {
   behindKey,
   behindPath,
@@ -36,7 +36,7 @@ import {
   prefixRange,
   wholeRange,
 } from "./record-key.js";
-import { openRecord } from "./record.js";
+import { openRecord, type StoredRecord } from "./record.js";
 
 /** Records between two pauses for the event loop: about two milliseconds. */
 const stepRecordsMax = 512;
@@ -65,24 +65,22 @@ export interface RangeReaderOptions {
  */
 const passedRowsMax = 8;
 
-/** What one step has read. */
-interface Step {
-  readonly entries: readonly ScannedEntry[];
-  readonly bytes: number;
-  /** What is left of the range; undefined at its end. */
-  readonly rest: KeyRange | undefined;
-}
-
-interface Row extends ScannedEntry {
+interface Row {
+  readonly bucket: BucketId;
+  readonly path: string;
   readonly key: Buffer;
-  /** Where to go on if what shares the row's common prefix is skipped. */
-  readonly past: KeyRange | undefined;
+  readonly value: Buffer;
 }
 
-/** How paths roll up into common prefixes. */
-type RollUp = Pick<ListQuery, "prefix" | "delimiter">;
-
-const noRollUp: RollUp = { prefix: "", delimiter: "" };
+/** A page as far as it has been read. */
+interface Draft {
+  readonly bucket: BucketId;
+  readonly rollUp: Pick<ListQuery, "prefix" | "delimiter">;
+  readonly limit: number;
+  readonly rows: RangeRows;
+  /** About what the rows take in a message. */
+  bytes: number;
+}
 
 export class RangeReader {
   readonly #options: RangeReaderOptions;
@@ -92,57 +90,55 @@ export class RangeReader {
   }
 
   /** @throws QuorumError `invalid_argument`: a limit out of bounds */
-  async page(request: RangeRequest): Promise<RangePage> {
+  async page(request: RangeRequest): Promise<StoredPage> {
     const { bucket, prefix, after, delimiter = "", limit } = request;
     if (!Number.isInteger(limit) || limit < 1 || limit > rangeLimitMax) {
       throw invalidArgument(`limit must be from 1 to ${rangeLimitMax}, got ${limit}`);
     }
-    const entries: RangeEntry[] = [];
-    let range = prefixRange(bucket, prefix);
+    const rows = new RangeRows({ bucket, limit, committedOf: (path) => this.#committedOf(bucket, path) });
+    const draft: Draft = { bucket, rollUp: { prefix, delimiter }, limit, rows, bytes: 0 };
+    let range: KeyRange | undefined = prefixRange(bucket, prefix);
     if (after !== "") range = behindPath(range, bucket, after);
-    let bytes = 0;
     for (;;) {
-      const entriesMax = Math.min(stepRecordsMax, limit - entries.length);
-      const step = this.#step(range, { entriesMax, bytesMax: pageBytesMax - bytes, rollUp: { prefix, delimiter } });
-      for (const { entry } of step.entries) entries.push(entry);
-      bytes += step.bytes;
-      if (!step.rest) return await this.#page({ entries, truncated: false, lastPath: "" });
-      if (entries.length === limit || bytes >= pageBytesMax) {
-        return await this.#page({ entries, truncated: true, lastPath: entries.at(-1)?.path ?? "" });
-      }
-      range = step.rest;
+      const stop = rows.count + stepRecordsMax;
+      while (range && rows.count < stop && !isFull(draft)) range = this.#stretch(range, draft, stop);
+      if (!range || isFull(draft)) break;
       await this.#endOfTurn();
     }
-  }
-
-  /** The floor is read last: of everything that was erased before its place in the page came, it tells. */
-  async #page(page: Omit<RangePage, "floor">): Promise<RangePage> {
     await this.#options.settled();
-    return { ...page, floor: this.#options.highestFloor() ?? Number.MAX_SAFE_INTEGER };
+    // The floor is read last: of everything that was erased before its place in the page came, it tells.
+    const floor = this.#options.highestFloor() ?? Number.MAX_SAFE_INTEGER;
+    return {
+      rows,
+      get entries() {
+        return rows.entries();
+      },
+      truncated: range !== undefined,
+      lastPath: range ? rows.lastPath : "",
+      floor,
+    };
   }
 
   async *scan(): AsyncGenerator<readonly ScannedEntry[]> {
-    let range = wholeRange;
-    for (;;) {
-      const step = this.#step(range, { entriesMax: stepRecordsMax, bytesMax: pageBytesMax, rollUp: noRollUp });
-      if (step.entries.length > 0) yield await this.#durable(step.entries);
-      if (!step.rest) return;
-      range = step.rest;
-      await this.#endOfTurn();
-    }
+    for await (const found of this.#walk(wholeRange, (row) => this.#scanned(row))) if (found.length > 0) yield found;
   }
 
   /** Step by step; a step in which nothing was wanted is empty. */
-  async *survey({ after, wants }: SurveyRequest): AsyncGenerator<readonly SurveyedRecord[]> {
-    let range = after ? behindPath(wholeRange, after.bucket, after.path) : wholeRange;
-    for (;;) {
-      const found: SurveyedRecord[] = [];
+  survey({ after, wants }: SurveyRequest): AsyncGenerator<readonly SurveyedRecord[]> {
+    const range = after ? behindPath(wholeRange, after.bucket, after.path) : wholeRange;
+    return this.#walk(range, (row) => (wants(row) ? this.#outline(row) : undefined));
+  }
+
+  /** Yields what `pick` makes of the rows of each step. */
+  async *#walk<T>(whole: KeyRange, pick: (row: Row) => T | undefined): AsyncGenerator<readonly T[]> {
+    for (let range = whole; ;) {
+      const found: T[] = [];
       let looked = 0;
       let lastKey: Buffer | undefined;
-      for (const { key, value } of this.#options.records.range(range)) {
-        const keyBuffer = asBuffer(key);
-        const file = { bucket: bucketOfKey(keyBuffer), path: pathOfKey(keyBuffer), key: keyBuffer };
-        if (wants(file)) found.push(this.#outline({ ...file, value: asBuffer(value) }));
+      for (const row of this.#options.records.range(range)) {
+        const key = asBuffer(row.key);
+        const picked = pick({ bucket: bucketOfKey(key), path: pathOfKey(key), key, value: asBuffer(row.value) });
+        if (picked) found.push(picked);
         looked += 1;
         if (looked === stepRecordsMax) {
           lastKey = Buffer.from(key);
@@ -156,73 +152,62 @@ export class RangeReader {
     }
   }
 
-  #step(
-    range: KeyRange,
-    options: { readonly entriesMax: number; readonly bytesMax: number; readonly rollUp: RollUp },
-  ): Step {
-    const { entriesMax, bytesMax, rollUp } = options;
-    const entries: ScannedEntry[] = [];
-    let bytes = 0;
-    for (const { key, bucket, entry, past } of this.#rows(range, rollUp)) {
-      entries.push({ bucket, entry });
-      bytes += key.length + entryBytes + (entry.kind === "record" ? attributesMessageBytes(entry.value.attributes) : 0);
-      if (entries.length === entriesMax || bytes >= bytesMax) {
-        return { entries, bytes, rest: past ?? behindKey(range, key) };
-      }
-    }
-    return { entries, bytes, rest: undefined };
-  }
-
-  /** Behind the first live file of a common prefix, all others that share it are skipped. */
-  *#rows(range: KeyRange, rollUp: RollUp): Generator<Row, void, undefined> {
-    let rest: KeyRange | undefined = range;
-    while (rest) rest = yield* this.#stretch(rest, rollUp);
-  }
-
-  /** @returns where to go on, if that is far from the last row */
-  *#stretch(range: KeyRange, rollUp: RollUp): Generator<Row, KeyRange | undefined, undefined> {
+  /**
+   * Adds rows with one cursor, until there are `stop` of them. Behind the first live file of a common prefix, all others
+   * that share it are skipped.
+   *
+   * @returns what is left of the range; undefined at its end
+   */
+  #stretch(range: KeyRange, draft: Draft, stop: number): KeyRange | undefined {
+    const { bucket, rollUp, rows } = draft;
     let past: KeyRange | undefined;
     let passedRows = 0;
-    for (const { key: keyBytes, value } of this.#options.records.range(range)) {
-      const key = asBuffer(keyBytes);
+    for (const row of this.#options.records.range({ ...range, reuseBuffer: true })) {
+      const key = asBuffer(row.key);
       if (past && Buffer.compare(key, past.start) < 0) {
         passedRows += 1;
         if (passedRows === passedRowsMax) return past;
         continue;
       }
-      const bucket = bucketOfKey(key);
-      const path = pathOfKey(key);
-      const entry = this.#entry({ bucket, path, key, value: asBuffer(value) });
-      const isLive = entry.kind === "record" && entry.value.kind === "live";
-      const commonPrefix = isLive ? commonPrefixOf(path, rollUp) : undefined;
+      const record = this.#open(key, asBuffer(row.value));
+      const mayRollUp = rollUp.delimiter !== "" && record?.isTombstone === false;
+      const commonPrefix = mayRollUp ? commonPrefixOf(pathOfKey(key), rollUp) : undefined;
       past = commonPrefix === undefined ? undefined : pastPrefix(range, bucket, commonPrefix);
       passedRows = 0;
-      yield { key, bucket, entry: isLive && past ? { ...entry, isRestSkipped: true } : entry, past };
+      rows.add(key, record, past !== undefined);
+      draft.bytes += key.length + entryBytes + (record ? attributesMessageBytes(record.attributes) : 0);
+      if (rows.count === stop || isFull(draft)) return past ?? behindKey(range, key);
     }
     return undefined;
   }
 
-  #entry(row: { bucket: BucketId; path: string; key: Buffer; value: Buffer }): RangeEntry {
-    const { bucket, path, key, value } = row;
-    const record = openRecord({ seed: keySeed(key) }, value);
-    if (!record) {
-      this.#options.onDamage({ bucket, path });
-      return { kind: "corrupt", path };
-    }
-    const committed = this.#options.committedOf(bucket, path) ?? zeroBallot;
-    return { kind: "record", path, accepted: record.accepted, value: record.listedValue(), committed };
+  #scanned({ bucket, path, key, value }: Row): ScannedEntry {
+    const record = this.#open(key, value);
+    if (!record) return { bucket, entry: { kind: "corrupt", path } };
+    const committed = this.#committedOf(bucket, path);
+    return {
+      bucket,
+      entry: { kind: "record", path, accepted: record.accepted, value: record.listedValue(), committed },
+    };
   }
 
-  #outline(row: { bucket: BucketId; path: string; key: Buffer; value: Buffer }): SurveyedRecord {
-    const { bucket, path, key, value } = row;
-    const record = openRecord({ seed: keySeed(key) }, value);
-    if (!record) {
-      this.#options.onDamage({ bucket, path });
-      return { kind: "corrupt", bucket, path };
-    }
+  #outline({ bucket, path, key, value }: Row): SurveyedRecord {
+    const record = this.#open(key, value);
+    if (!record) return { kind: "corrupt", bucket, path };
     const { accepted, isTombstone, size, modifiedAtMs } = record;
-    const committed = this.#options.committedOf(bucket, path) ?? zeroBallot;
+    const committed = this.#committedOf(bucket, path);
     return { kind: "record", bucket, path, accepted, committed, isTombstone, size, modifiedAtMs };
+  }
+
+  /** @returns undefined if the record is damaged, which is reported */
+  #open(key: Buffer, value: Buffer): StoredRecord | undefined {
+    const record = openRecord({ seed: keySeed(key) }, value);
+    if (!record) this.#options.onDamage({ bucket: bucketOfKey(key), path: pathOfKey(key) });
+    return record;
+  }
+
+  #committedOf(bucket: BucketId, path: string): Ballot {
+    return this.#options.committedOf(bucket, path) ?? zeroBallot;
   }
 
   async #durable<T>(shown: T): Promise<T> {
@@ -233,4 +218,8 @@ export class RangeReader {
   async #endOfTurn(): Promise<void> {
     await new Promise<void>((resolve) => this.#options.clock.endOfTurn(resolve));
   }
+}
+
+function isFull({ rows, limit, bytes }: Draft): boolean {
+  return rows.count >= limit || bytes >= pageBytesMax;
 }

@@ -8,7 +8,8 @@ export interface RecordKey {
   readonly seed: number;
 }
 
-const bucketBytes = 4;
+/** Of a key, before the path. */
+export const bucketBytes = 4;
 const fnvOffset = 0x811c9dc5;
 const fnvPrime = 0x01000193;
 

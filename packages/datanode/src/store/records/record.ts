@@ -19,7 +19,7 @@
 import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
 import { assert, type Ballot, type Content, type Register, type RequestMark, type Value } from "@quorumfs/core";
-import { ballotAt, unboxed, writeBallot } from "./ballot-codec.js";
+import { ballotAt, ballotBytes, unboxed, writeBallot } from "./ballot-codec.js";
 import type { RecordKey } from "./record-key.js";
 
 /**
@@ -126,14 +126,18 @@ export class StoredRecord {
     return attributesIn(this.bytes);
   }
 
+  /** Everything but the content. */
+  get headerBytes(): number {
+    return this.bytes.readUInt16LE(at.headerBytes);
+  }
+
   get ringSize(): number {
     return this.bytes[at.marks] ?? 0;
   }
 
   /** For a record from another node: whether the parts of its header add up, and its counts could be sent in a message. */
   get isWellFormed(): boolean {
-    const { bytes } = this;
-    const headerBytes = bytes.readUInt16LE(at.headerBytes);
+    const { bytes, headerBytes } = this;
     let offset: number = at.rest;
     for (let left = this.ringSize; left > 0; left -= 1, offset += markBytes) {
       if (offset + markBytes > headerBytes || !isCount(bytes.readDoubleLE(offset + markIdBytes))) return false;
@@ -158,13 +162,23 @@ export class StoredRecord {
     return valueIn(this.bytes, etag, noRing);
   }
 
+  /** The same, but its etag is a view of the record. */
+  listedView(): Value {
+    return valueIn(this.bytes, this.etag, noRing);
+  }
+
+  /** The accepted ballot as it is stored, into `target` from `offset` on. */
+  copyAccepted(target: Buffer, offset: number): void {
+    for (let index = 0; index < ballotBytes; index += 1) target[offset + index] = this.bytes[at.accepted + index] ?? 0;
+  }
+
   get contentInTable(): boolean {
     return this.#has(contentInTableFlag);
   }
 
   /** The content that lies in the record; unchecked. */
   get contentInRecord(): Uint8Array {
-    return this.bytes.subarray(this.bytes.readUInt16LE(at.headerBytes));
+    return this.bytes.subarray(this.headerBytes);
   }
 
   /** @returns undefined if these are not the bytes that the record was stored with */

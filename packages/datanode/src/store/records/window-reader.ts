@@ -89,7 +89,7 @@ export class WindowReader {
   /** @returns the last key that was looked at; undefined at the end of the range */
   #step(range: KeyRange, draft: Draft): Buffer | undefined {
     const stop = draft.looked + stepRecordsMax;
-    for (const { key, value } of this.#options.records.range(range)) {
+    for (const { key, value } of this.#options.records.range({ ...range, reuseBuffer: true })) {
       this.#look(draft, asBuffer(key), value);
       draft.looked += 1;
       if (draft.looked === stop || isFull(draft)) return Buffer.from(key);

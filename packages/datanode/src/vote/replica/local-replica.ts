@@ -23,7 +23,6 @@ import {
   type Log,
   partitionCountOf,
   QuorumError,
-  type RangePage,
   reasonOf,
   type Register,
   type ReplicaReply,
@@ -49,6 +48,7 @@ import type {
   RangeRequest,
   ReplicaTarget,
   ScannedEntry,
+  StoredPage,
   SurveyedRecord,
   SurveyRequest,
 } from "../../store/records/messages.js";
@@ -274,7 +274,7 @@ export class LocalReplica {
    *
    * @throws QuorumError `invalid_argument`: a limit out of bounds; `unavailable`: the disk failed
    */
-  async rangeRead(request: RangeRequest): Promise<RangePage> {
+  async rangeRead(request: RangeRequest): Promise<StoredPage> {
     // What is acknowledged before the disk has it must not be missing from a list that begins afterwards.
     if (this.#isMemoryBucket(request.bucket)) await this.#batches.settled();
     return await this.#ranges.page(request);

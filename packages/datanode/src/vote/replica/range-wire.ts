@@ -1,18 +1,19 @@
 /** Pages of a replica's records as messages of the core and as messages of the wire. */
-import { checkPrefix, comparePaths, type RangeEntry, type RangePage, sameBallot } from "@quorumfs/core";
+import { checkPrefix, comparePaths, type RangeEntry, type RangePage, type PartitionId } from "@quorumfs/core";
 import type { RangeEntry as RangeEntryMessage, RangeReadRequest, RangeReadResponse } from "@quorumfs/proto";
-import type { RangeRequest } from "../../store/records/messages.js";
+import { asBuffer } from "../../store/records/as-buffer.js";
+import type { RangeRequest, StoredPage } from "../../store/records/messages.js";
+import type { RangeRows } from "../../store/records/range-rows.js";
 import { ballotToWire, valueToWire } from "./wire.js";
 import { checkAfter, checkBallot, checkBucketId, checkValue, malformed, optionalBallot } from "./wire-check.js";
 
-export function rangeEntryToWire(entry: RangeEntry, isShared = false): RangeEntryMessage {
+export function rangeEntryToWire(entry: RangeEntry): RangeEntryMessage {
   if (entry.kind === "corrupt") {
     const { path } = entry;
     return { path, accepted: undefined, value: undefined, committed: undefined, corrupt: true, restSkipped: false };
   }
   const { path, accepted, committed, isRestSkipped: restSkipped = false } = entry;
-  // An entry without a value may end up as an abstention, which could not say that paths were skipped.
-  const value = isShared && !restSkipped ? undefined : valueToWire(entry.value);
+  const value = valueToWire(entry.value);
   return { path, accepted, value, committed: ballotToWire(committed), corrupt: false, restSkipped };
 }
 
@@ -31,47 +32,31 @@ function rangeEntryFromWire(message: RangeEntryMessage): RangeEntry {
   };
 }
 
-/** A ballot has only one value. If `known` has another ballot, the node abstains, and the file is read by a vote if need be. */
-function sharedEntryFromWire(
-  { path, accepted, committed }: RangeEntryMessage,
-  known: RangeEntry | undefined,
-): RangeEntry {
-  if (known?.kind !== "record" || known.path !== path || !accepted || !sameBallot(accepted, known.accepted)) {
-    return { kind: "corrupt", path };
-  }
-  return {
-    kind: "record",
-    path: known.path,
-    accepted,
-    value: known.value,
-    committed: optionalBallot(committed, "an entry's committed ballot"),
-  };
+export function rangePageToWire({ entries, lastPath, truncated, floor }: RangePage): RangeReadResponse {
+  return { entries: entries.map(rangeEntryToWire), lastPath, truncated, floor };
 }
 
-/** @param isShared whether the asker holds this path itself, and needs no value */
-export function rangePageToWire(page: RangePage, isShared?: (path: string) => boolean): RangeReadResponse {
-  const { entries, lastPath, truncated, floor } = page;
-  return {
-    entries: entries.map((entry) => rangeEntryToWire(entry, isShared?.(entry.path))),
-    lastPath,
-    truncated,
-    floor,
-  };
+/** @param asker which of the layout's partitions it holds itself, so that it needs no values for them */
+export function sharedPageToWire(
+  { rows, lastPath, truncated, floor }: StoredPage,
+  asker: { readonly partitions: number; readonly holds: (partition: PartitionId) => boolean },
+): RangeReadResponse {
+  const { votes, entries } = rows.split(asker.partitions, asker.holds);
+  return { entries: entries.map(rangeEntryToWire), sharedVotes: votes, lastPath, truncated, floor };
 }
 
 /**
- * @param known another node's entries of the same range, which supply the values that were left out
+ * @param own this node's rows of the same range, which supply the values for shared votes
  * @throws QuorumError `invalid_argument`, if the message breaks any limit
  */
-export function rangePageFromWire(message: RangeReadResponse, known?: readonly RangeEntry[]): RangePage {
-  const { lastPath, truncated, floor } = message;
-  let next = 0;
-  const entries = message.entries.map((entry) => {
-    if (!known || entry.value || entry.corrupt || entry.restSkipped) return rangeEntryFromWire(entry);
-    while (comparePaths(known[next]?.path ?? entry.path, entry.path) < 0) next += 1;
-    return sharedEntryFromWire(entry, known[next]);
-  });
-  return { entries, lastPath, truncated, floor };
+export function rangePageFromWire(message: RangeReadResponse, own?: RangeRows): RangePage {
+  const { lastPath, truncated, floor, sharedVotes } = message;
+  const entries = message.entries.map(rangeEntryFromWire);
+  if (!sharedVotes) return { entries, lastPath, truncated, floor };
+  if (!own) throw malformed("a page has votes without values");
+  const shared = own.entriesOfVotes(asBuffer(sharedVotes));
+  const all = entries.length === 0 ? shared : [...shared, ...entries].sort((a, b) => comparePaths(a.path, b.path));
+  return { entries: all, lastPath, truncated, floor };
 }
 
 /** @throws QuorumError `invalid_argument` */

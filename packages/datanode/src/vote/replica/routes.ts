@@ -1,11 +1,10 @@
 import {
-  assignmentAt,
+  assignmentsOf,
   attributesMessageBytesMax,
   type CallContext,
   type Clock,
   type Duplex,
   duplexRoute,
-  filePartition,
   type Log,
   type Route,
   type Tracer,
@@ -29,7 +28,7 @@ import { dispatchVote, refuseVote } from "./exchange.js";
 import type { LocalReplica } from "./local-replica.js";
 import { checkRangeLayout } from "./range-layout.js";
 import type { ReplicaContext } from "./replica-context.js";
-import { rangePageToWire, rangeRequestFromWire } from "./range-wire.js";
+import { rangePageToWire, rangeRequestFromWire, sharedPageToWire } from "./range-wire.js";
 import { windowRequestFromWire, windowToWire } from "./window-wire.js";
 
 // About what a reply takes in a frame: id and tags; a value's numbers, etag and full ring.
@@ -99,11 +98,10 @@ class ReplicaService {
     const page = await replica.rangeRead(request);
     // What the page is made of may have been given up on the way.
     await checkRangeLayout(context, message.layout);
-    if (!message.omitSharedValues) return rangePageToWire(page);
-    const layout = context.layout();
-    const holdersOf = (path: string): readonly number[] =>
-      assignmentAt(layout, filePartition(layout, request.bucket, path))?.nodes ?? [];
-    return rangePageToWire(page, (path) => holdersOf(path).includes(from));
+    if (!message.takesSharedVotes) return rangePageToWire(page);
+    const assignments = assignmentsOf(context.layout());
+    const holds = (partition: number): boolean => assignments[partition]?.nodes.some((node) => node === from) ?? false;
+    return sharedPageToWire(page, { partitions: assignments.length, holds });
   }
 
   async scanWindow(message: ScanWindowRequest, call: CallContext): Promise<ScanWindowResponse> {

@@ -37,6 +37,6 @@ export function windowToWire({ lastPath, tallies, rows, copies }: Window): ScanW
     lastPath: lastPath ?? "",
     tallies,
     rows,
-    copies: copies.map((copy) => rangeEntryToWire(copy)),
+    copies: copies.map(rangeEntryToWire),
   };
 }

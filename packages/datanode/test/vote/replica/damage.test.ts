@@ -148,6 +148,7 @@ describe("a flipped bit in a record", () => {
       { kind: "corrupt", path: "b" },
       { kind: "record", path: "c" },
     ]);
+    expect(page.rows.split(1024, () => true).entries).toEqual([{ kind: "corrupt", path: "b" }]);
     expect(subject.damaged).toEqual([{ bucket: files, path: "b" }]);
   });
 });

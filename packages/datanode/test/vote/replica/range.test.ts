@@ -80,7 +80,7 @@ describe("range read", () => {
   test("files that were only promised to someone are not listed", async () => {
     const { replica } = openReplica(await store.reopen());
     await ask(replica, "a", prepare(1));
-    expect(await page(replica, {})).toEqual({ entries: [], truncated: false, lastPath: "", floor: 0 });
+    expect(await page(replica, {})).toMatchObject({ entries: [], truncated: false, lastPath: "", floor: 0 });
   });
 
   test("other buckets are not listed, and the last bucket ends at the end of the table", async () => {

@@ -261,22 +261,12 @@ describe("callers", () => {
   });
 });
 
-test("RangeRead without shared values: they are taken from the asker's entries, but only at the same ballot", async () => {
+test("RangeRead with shared votes: only a file behind which paths were skipped comes with its value", async () => {
   const channel = connect(await serve());
   const ask = voter(channel);
-  const range = (omitSharedValues: boolean) => {
-    const request = { bucket: 1, prefix: "", after: "", delimiter: "/", limit: 10, layout: 1, omitSharedValues };
-    return channel.unary(ReplicaServiceService.rangeRead, request, { timeoutMs: 5000 });
-  };
-  for (const path of ["changed", "same"]) await ask(accept(1), path);
-  const own = rangePageFromWire(await range(false)).entries;
-  for (const path of ["changed", "new", "x/1"]) await ask(accept(2), path);
-  const message = await range(true);
-  expect(message.entries.filter(({ value }) => value).map(({ path }) => path)).toEqual(["x/1"]);
-  expect(rangePageFromWire(message, own).entries).toEqual([
-    { kind: "corrupt", path: "changed" },
-    { kind: "corrupt", path: "new" },
-    own[1],
-    expect.objectContaining({ path: "x/1", isRestSkipped: true }),
-  ]);
+  for (const path of ["a", "x/1"]) await ask(accept(1), path);
+  const request = { bucket: 1, prefix: "", after: "", delimiter: "/", limit: 10, layout: 1, takesSharedVotes: true };
+  const { entries, sharedVotes } = await channel.unary(ReplicaServiceService.rangeRead, request, { timeoutMs: 5000 });
+  expect(entries).toMatchObject([{ path: "x/1", restSkipped: true, value: expect.anything() }]);
+  expect(Buffer.from(sharedVotes ?? []).toString("latin1", 0, 3)).toBe("\x01\x00a");
 });

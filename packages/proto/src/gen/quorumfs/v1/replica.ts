@@ -181,8 +181,8 @@ export interface RangeReadRequest {
    * them is skipped. Empty: every path is told.
    */
   delimiter: string;
-  /** The sender reads the same range itself, so entries of the partitions that it holds may come without their value. */
-  omitSharedValues?: boolean | undefined;
+  /** The sender reads the same range itself, so records of the partitions that it holds may come as shared_votes. */
+  takesSharedVotes?: boolean | undefined;
 }
 
 export interface RangeReadResponse {
@@ -195,6 +195,11 @@ export interface RangeReadResponse {
    * have, it may have forgotten a newer one.
    */
   floor: number;
+  /**
+   * Records that are not among the entries, in byte order of path, without their values. For each, little-endian: u16 bytes
+   * of the path, the path, and the accepted ballot as f64 counter, u32 node, u32 incarnation.
+   */
+  sharedVotes?: Uint8Array | undefined;
 }
 
 export interface RangeEntry {
@@ -1425,7 +1430,7 @@ export const StaleLayout: MessageFns<StaleLayout> = {
 };
 
 function createBaseRangeReadRequest(): RangeReadRequest {
-  return { bucket: 0, prefix: "", after: "", limit: 0, layout: 0, delimiter: "", omitSharedValues: undefined };
+  return { bucket: 0, prefix: "", after: "", limit: 0, layout: 0, delimiter: "", takesSharedVotes: undefined };
 }
 
 export const RangeReadRequest: MessageFns<RangeReadRequest> = {
@@ -1448,8 +1453,8 @@ export const RangeReadRequest: MessageFns<RangeReadRequest> = {
     if (message.delimiter !== "") {
       writer.uint32(50).string(message.delimiter);
     }
-    if (message.omitSharedValues !== undefined) {
-      writer.uint32(56).bool(message.omitSharedValues);
+    if (message.takesSharedVotes !== undefined) {
+      writer.uint32(64).bool(message.takesSharedVotes);
     }
     return writer;
   },
@@ -1515,12 +1520,12 @@ export const RangeReadRequest: MessageFns<RangeReadRequest> = {
             message.delimiter = reader.string();
             continue;
           }
-          case 7: {
-            if (tag !== 56) {
+          case 8: {
+            if (tag !== 64) {
               break;
             }
 
-            message.omitSharedValues = reader.bool();
+            message.takesSharedVotes = reader.bool();
             continue;
           }
         }
@@ -1546,13 +1551,13 @@ export const RangeReadRequest: MessageFns<RangeReadRequest> = {
     message.limit = object.limit ?? 0;
     message.layout = object.layout ?? 0;
     message.delimiter = object.delimiter ?? "";
-    message.omitSharedValues = object.omitSharedValues ?? undefined;
+    message.takesSharedVotes = object.takesSharedVotes ?? undefined;
     return message;
   },
 };
 
 function createBaseRangeReadResponse(): RangeReadResponse {
-  return { entries: [], lastPath: "", truncated: false, floor: 0 };
+  return { entries: [], lastPath: "", truncated: false, floor: 0, sharedVotes: undefined };
 }
 
 export const RangeReadResponse: MessageFns<RangeReadResponse> = {
@@ -1568,6 +1573,9 @@ export const RangeReadResponse: MessageFns<RangeReadResponse> = {
     }
     if (message.floor !== 0) {
       writer.uint32(32).uint64(message.floor);
+    }
+    if (message.sharedVotes !== undefined) {
+      writer.uint32(42).bytes(message.sharedVotes);
     }
     return writer;
   },
@@ -1617,6 +1625,14 @@ export const RangeReadResponse: MessageFns<RangeReadResponse> = {
             message.floor = reader.safeUint64();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.sharedVotes = reader.bytes();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1638,6 +1654,7 @@ export const RangeReadResponse: MessageFns<RangeReadResponse> = {
     message.lastPath = object.lastPath ?? "";
     message.truncated = object.truncated ?? false;
     message.floor = object.floor ?? 0;
+    message.sharedVotes = object.sharedVotes ?? undefined;
     return message;
   },
 };

@@ -1,0 +1,65 @@
+import { expect, test } from "@jest/globals";
+import { partitionOf, type RangeEntry, sameBallot } from "@quorumfs/core";
+import { RangeReadResponse } from "@quorumfs/proto";
+import fc from "fast-check";
+import { rangePageFromWire, sharedPageToWire } from "../../../src/vote/replica/range-wire.js";
+import { paths } from "../../support/arbitraries.js";
+import { MemoryDisk } from "../../support/memory-disk.js";
+import { accept, ask, files, openReplica, plain, tombstoneOf, valueOf } from "./fixture.js";
+
+const partitions = 1024;
+const all = { partitions, holds: () => true };
+
+/** @param counters by path; 0: no record, 3: a tombstone */
+async function pageOf(counters: readonly (readonly [string, number])[], delimiter = "") {
+  const { replica } = openReplica(new MemoryDisk());
+  for (const [path, counter] of counters) {
+    if (counter > 0) await ask(replica, path, accept(counter, counter === 3 ? tombstoneOf(3) : valueOf(counter)));
+  }
+  return replica.rangeRead({ bucket: files, prefix: "", after: "", delimiter, limit: 1000 });
+}
+
+test("a page with shared votes is the peer's page, except that it abstains where the asker has another ballot", async () => {
+  const counter = fc.integer({ min: 0, max: 3 });
+  const stores = fc.uniqueArray(fc.tuple(paths, counter, counter), { selector: ([path]) => path, maxLength: 80 });
+  const delimiters = fc.constantFrom("", "/", "a");
+  await fc.assert(
+    fc.asyncProperty(stores, delimiters, fc.constantFrom(1, 2, 5), async (stored, delimiter, everyNth) => {
+      const own = await pageOf(
+        stored.map(([path, here]) => [path, here]),
+        delimiter,
+      );
+      const peer = await pageOf(
+        stored.map(([path, , there]) => [path, there]),
+        delimiter,
+      );
+      const holds = (partition: number): boolean => partition % everyNth === 0;
+      const expected = peer.entries.map((entry): RangeEntry => {
+        const { path } = entry;
+        if (entry.kind !== "record" || entry.isRestSkipped || !holds(partitionOf(files, path, partitions)))
+          return entry;
+        const known = own.entries.find((other) => other.path === path);
+        return known?.kind === "record" && sameBallot(known.accepted, entry.accepted)
+          ? entry
+          : { kind: "corrupt", path };
+      });
+      const bytes = RangeReadResponse.encode(sharedPageToWire(peer, { partitions, holds })).finish();
+      expect(plain(rangePageFromWire(RangeReadResponse.decode(bytes), own.rows).entries)).toEqual(plain(expected));
+    }),
+  );
+});
+
+test("votes that are cut off anywhere are refused", async () => {
+  const page = await pageOf([["path", 1]]);
+  const { sharedVotes = new Uint8Array(0), ...rest } = sharedPageToWire(page, all);
+  expect(sharedVotes).toHaveLength(2 + 4 + 16);
+  for (let length = 1; length < sharedVotes.length; length += 1) {
+    const cut = { ...rest, sharedVotes: sharedVotes.subarray(0, length) };
+    expect(() => rangePageFromWire(cut, page.rows)).toThrow("cut off");
+  }
+});
+
+test("votes that nobody asked for are refused", async () => {
+  const message = sharedPageToWire(await pageOf([["path", 1]]), all);
+  expect(() => rangePageFromWire(message)).toThrow("votes without values");
+});
