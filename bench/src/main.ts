@@ -1,9 +1,10 @@
-/** `npm run bench -- small|large|cores|s3|overload|state|catalog|observe|tls`: what the smallest real cluster does, and what it costs. See docs/BENCHMARKS.md. */
+/** `npm run bench -- small|peers|large|cores|s3|overload|state|catalog|observe|tls`: what the smallest real cluster does, and what it costs. See docs/BENCHMARKS.md. */
 import { benchCores } from "./cores/cores.js";
 import { benchCatalog } from "./catalog.js";
 import { benchLarge } from "./large/large.js";
 import { benchObserve } from "./observe/observe.js";
 import { benchOverload } from "./overload/overload.js";
+import { benchPeers } from "./peers/peers.js";
 import { benchS3 } from "./s3/s3.js";
 import { benchSmall } from "./small.js";
 import { benchState } from "./state.js";
@@ -13,6 +14,9 @@ const [what, ...args] = process.argv.slice(2);
 switch (what) {
   case "small":
     await benchSmall(args);
+    break;
+  case "peers":
+    await benchPeers(args);
     break;
   case "large":
     await benchLarge(args);
@@ -41,7 +45,7 @@ switch (what) {
   case undefined:
   default:
     process.stderr.write(
-      "npm run bench -- small|large|cores|s3|overload|state|catalog|observe|tls [options]; --help after one of them tells them\n",
+      "npm run bench -- small|peers|large|cores|s3|overload|state|catalog|observe|tls [options]; --help after one of them tells them\n",
     );
     process.exitCode = 2;
 }
