@@ -42,7 +42,8 @@ export async function benchPeers(args: readonly string[]): Promise<void> {
   const versions = { etcd: versionOf(etcd.program), nats: versionOf(nats.program) };
   if (versions.etcd === undefined || versions.nats === undefined) {
     const missing = versions.etcd === undefined ? etcd.program : nats.program;
-    process.stderr.write(`${missing} is not on the PATH. Debian's packages are etcd-server and nats-server.\n`);
+    const hint = "On Debian, install etcd-server and nats-server, and add /usr/sbin to the PATH.";
+    process.stderr.write(`${missing} is not on the PATH. ${hint}\n`);
     process.exitCode = 1;
     return;
   }
