@@ -26,8 +26,9 @@ const damagedFlag = 1;
 const restSkippedFlag = 2;
 /** Room for about fifty rows. A page that has more is usually full, so it then grows to that size at once. */
 const bytesAtFirst = 8 * 1024;
-const growthMax = 32;
 const headroom = 1.25;
+/** Large rows close a page long before its limit. */
+const growthBytesMax = 512 * 1024;
 
 export interface RangeRowsOptions {
   readonly bucket: BucketId;
@@ -87,7 +88,7 @@ export class RangeRows {
     isShared: (partition: PartitionId) => boolean,
   ): { readonly votes: Uint8Array; readonly entries: readonly RangeEntry[] } {
     const bytes = this.#bytes;
-    const rows: number[] = [];
+    const starts: number[] = [];
     const entries: RangeEntry[] = [];
     let votesBytes = 0;
     for (let row = 0; row < this.count; row += 1) {
@@ -95,13 +96,13 @@ export class RangeRows {
       const end = voteEnd(bytes, start);
       const path = { start: start + lengthBytes, end: end - ballotBytes, partitions };
       if (bytes[end] === 0 && isShared(partitionOfUtf8(this.#options.bucket, bytes, path))) {
-        rows.push(start);
+        starts.push(start);
         votesBytes += end - start;
       } else entries.push(this.#entryOf(row));
     }
     const votes = Buffer.allocUnsafe(votesBytes);
     let offset = 0;
-    for (const start of rows) offset = copy(bytes, start, voteEnd(bytes, start), votes, offset);
+    for (const start of starts) offset = copy(bytes, start, voteEnd(bytes, start), votes, offset);
     return { votes, entries };
   }
 
@@ -158,8 +159,8 @@ export class RangeRows {
 
   #grownTo(length: number): Buffer {
     if (length <= this.#bytes.length) return this.#bytes;
-    const growth = Math.min(growthMax, Math.max(1, this.#options.limit / (this.count + 1)));
-    const larger = Buffer.allocUnsafe(Math.ceil(length * growth * headroom));
+    const whenFull = length * Math.max(1, this.#options.limit / (this.count + 1)) * headroom;
+    const larger = Buffer.allocUnsafe(Math.ceil(Math.min(whenFull, length + growthBytesMax)));
     this.#bytes.copy(larger);
     return (this.#bytes = larger);
   }

@@ -147,6 +147,9 @@ describe("range read", () => {
     expect(first.truncated).toBe(true);
     expect(first.entries.length).toBeGreaterThan(100);
     expect(first.entries.length).toBeLessThan(400);
+    // The etags are views of the page's buffer, which must not be sized for 10,000 such records.
+    const [entry] = first.entries;
+    expect(entry?.kind === "record" && entry.value.etag.buffer.byteLength).toBeLessThan(3 * 1024 * 1024);
     expect(pathsOf(await allPages(replica, { prefix: "", limit: 10_000 }))).toEqual(paths);
   });
 
