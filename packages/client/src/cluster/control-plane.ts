@@ -12,6 +12,8 @@ import { backoffMs } from "../retry/backoff.js";
 
 // Longer than a SuperNode takes to restart; beyond that a person should hear of it.
 const retryForMs = 5_000;
+// After a SuperNode is back, the channel reports its last failure until it connects again, which takes up to a second.
+const reconnectMs = 1_500;
 
 export interface ControlPlaneOptions {
   readonly endpoints: readonly string[];
@@ -53,6 +55,20 @@ export class ControlPlane {
     request: Request,
     options: { readonly timeoutMs: number; readonly signal?: CallOptions["signal"] },
   ): Promise<Response> {
+    try {
+      return await this.#repeat(method, request, options, { mayRepeat: isUnanswered, forMs: retryForMs });
+    } catch (thrown) {
+      const error = QuorumError.from(thrown);
+      throw isUnanswered(error) ? this.#unreachable(error) : error;
+    }
+  }
+
+  async #repeat<Request, Response>(
+    method: Method<Request, Response>,
+    request: Request,
+    options: Omit<CommandOptions, "title">,
+    { mayRepeat, forMs }: { readonly mayRepeat: (error: QuorumError) => boolean; readonly forMs: number },
+  ): Promise<Response> {
     const { clock, random } = this.#options;
     const startedAtMs = clock.nowMs();
     for (let round = 1; ; round += 1) {
@@ -63,22 +79,20 @@ export class ControlPlane {
       } catch (thrown) {
         const error = QuorumError.from(thrown);
         const elapsedMs = clock.nowMs() - startedAtMs;
-        if (!isUnanswered(error)) throw error;
-        if (elapsedMs >= Math.min(retryForMs, options.timeoutMs) || this.#closed) throw this.#unreachable(error);
+        if (!mayRepeat(error) || elapsedMs >= Math.min(forMs, options.timeoutMs) || this.#closed) throw error;
       }
       await pause(clock, backoffMs(round, random));
     }
   }
 
-  /** Asks once; an answer that does not come leaves open whether the request took effect. */
+  /** Sends the request once; an answer that does not come leaves open whether it took effect. */
   async command<Request, Response>(
     method: Method<Request, Response>,
     request: Request,
     options: CommandOptions,
   ): Promise<Response> {
-    const channel = this.channel;
     try {
-      return await channel.unary(method, request, callOptions(options.timeoutMs, options.signal));
+      return await this.#repeat(method, request, options, { mayRepeat: isUnsent, forMs: reconnectMs });
     } catch (thrown) {
       const error = QuorumError.from(thrown);
       if (error.details.mayHaveRun === undefined) throw error;
@@ -130,6 +144,10 @@ export class ControlPlane {
 export function isUnanswered({ code, details }: QuorumError): boolean {
   if (code === "unknown_outcome") return true;
   return code === "unavailable" && (details.mayHaveRun !== undefined || details.notLeader === true);
+}
+
+function isUnsent({ code, details }: QuorumError): boolean {
+  return code === "unavailable" && details.mayHaveRun === false;
 }
 
 export function noSuperNode(endpoints: readonly string[], cause: QuorumError | undefined): QuorumError {
