@@ -107,7 +107,9 @@ it("a process that may open few files only: fewer at once, and that is said", as
     cluster.put = async (...args) => {
       open += 1;
       most = Math.max(most, open);
-      await new Promise((resolve) => setImmediate(resolve));
+      // The first puts wait for each other, since their files are not all read in the same turn.
+      do await new Promise((resolve) => setImmediate(resolve));
+      while (most < 8);
       open -= 1;
       return put(...args);
     };
