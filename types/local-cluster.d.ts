@@ -28,9 +28,19 @@ interface ContentFiles {
   /**
    * Bytes from `offset` into `target`, as many as there are up to its length.
    *
+   * @param options.bypassCache reads the disk itself and leaves the page cache alone, where that is possible
    * @returns how many; undefined if there is no such file
    */
-  read(place: string, offset: number, target: Uint8Array): Promise<number | undefined>;
+  read(
+    place: string,
+    offset: number,
+    target: Uint8Array,
+    options?: {
+      readonly bypassCache?: boolean;
+    },
+  ): Promise<number | undefined>;
+  /** Memory that a read with `bypassCache` can fill without a copy. Missing where any memory will do. */
+  readonly allocate?: (bytes: number) => Uint8Array;
   /** Bytes of the file; undefined if there is none. */
   size(place: string): Promise<number | undefined>;
   /** Removes files; those that are not there are no error. Not durable at once: after a crash they may be there again. */

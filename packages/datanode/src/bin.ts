@@ -121,7 +121,7 @@ await runBinary({
       type: "boolean",
       default: true,
       describe:
-        "Bypass the page cache when writing the journal and large files; turn off if new files are read at once from a slow disk",
+        "Bypass the page cache for the journal, and for large files until their second read; turn off if new files are read at once from a slow disk",
     },
     "scrub-period": {
       type: "string",

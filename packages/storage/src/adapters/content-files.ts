@@ -14,7 +14,7 @@ import { dirname, resolve } from "node:path";
 import { assert, type ContentDraft, type ContentFiles, QuorumError } from "@quorumfs/core";
 import { DiskTrust } from "../content/disk-trust.js";
 import { FileDraft } from "../content/file-draft.js";
-import type { FileSystem } from "../content/file-system.js";
+import type { FileSystem, ReadOptions } from "../content/file-system.js";
 import { OpenFiles } from "../content/open-files.js";
 import { Publisher } from "../content/publisher.js";
 import { Quarantine, quarantineBytesMax } from "../content/quarantine.js";
@@ -24,6 +24,7 @@ import { exhaustionOf, isMissing, systemCodeOf } from "../content/system-error.j
 import { type DataKeys, saltBytes } from "../encryption/data-keys.js";
 import { encryptedFileSystem } from "../encryption/encrypted-file-system.js";
 import type { Rewritable, RewriteStep } from "../encryption/rewrite-step.js";
+import { alignedBuffer } from "./aligned-buffer.js";
 import { directFileSystem } from "./direct-file-system.js";
 import { lockDirectory } from "./directory-lock.js";
 import { nodeFileSystem } from "./node-file-system.js";
@@ -31,6 +32,9 @@ import { syncDirectory } from "./sync-directory.js";
 
 /** A quarter of the descriptors that a process commonly gets; the network needs the others. */
 const openFilesMaxDefault = 256;
+
+/** A file that bypasses the page cache is read once, and stays open only from one piece to the next. */
+const uncachedFilesMax = 16;
 
 /**
  * Half of the threads that file operations have in this process: a sync holds one for milliseconds, and reads and the
@@ -52,7 +56,7 @@ export interface ContentFilesOptions {
   readonly syncsMax?: number;
   /** What damaged files may take; 256 MiB if left out. */
   readonly quarantineBytesMax?: number;
-  /** Whether writes bypass the page cache where that is possible; true if left out. */
+  /** Whether writes, and reads that ask for it, bypass the page cache where that is possible; true if left out. */
   readonly directIo?: boolean;
   /** For tests: what to work on instead of the operating system's files. */
   readonly fileSystem?: FileSystem;
@@ -110,12 +114,14 @@ function removeIfEmpty(directory: string): void {
 }
 
 class DirectoryContentFiles implements ContentFiles, Rewritable {
+  readonly allocate = alignedBuffer;
   readonly #directory: string;
   readonly #fileSystem: FileSystem;
   readonly #trust = new DiskTrust();
   readonly #shelves: Shelves;
   readonly #publisher: Publisher;
   readonly #openFiles: OpenFiles;
+  readonly #uncachedFiles: OpenFiles;
   readonly #quarantine: Quarantine;
   readonly #rewriter: Rewriter | undefined;
   readonly #unlock: () => void;
@@ -153,7 +159,14 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
       shelves: this.#shelves,
       syncsMax: options.syncsMax ?? syncsMaxDefault,
     });
-    this.#openFiles = new OpenFiles({ fileSystem, max: options.openFilesMax ?? openFilesMaxDefault });
+    this.#openFiles = new OpenFiles({
+      open: (path) => fileSystem.open(path),
+      max: options.openFilesMax ?? openFilesMaxDefault,
+    });
+    this.#uncachedFiles = new OpenFiles({
+      open: (path) => fileSystem.open(path, { bypassCache: true }),
+      max: uncachedFilesMax,
+    });
     this.#quarantine = new Quarantine({
       directory: `${directory}/quarantine`,
       fileSystem,
@@ -166,7 +179,7 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
         trust,
         draft: `${directory}/drafts/rewritten`,
         directories: async () => [...(await this.#shelfNames()), "quarantine"].map((name) => `${directory}/${name}`),
-        onReplaced: (path) => this.#openFiles.forget(path),
+        onReplaced: (path) => this.#forget(path),
       });
   }
 
@@ -189,14 +202,13 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
     };
   }
 
-  async read(place: string, offset: number, target: Uint8Array): Promise<number | undefined> {
+  async read(place: string, offset: number, target: Uint8Array, options?: ReadOptions): Promise<number | undefined> {
     const path = this.#pathOf(place);
     if (path === undefined) return undefined;
-    return this.#run(() => this.#openFiles.use(path, async (file) => readFully(file, offset, target))).catch(
-      (error: unknown) => {
-        throw readingErrorOf(error);
-      },
-    );
+    const files = options?.bypassCache ? this.#uncachedFiles : this.#openFiles;
+    return this.#run(() => files.use(path, async (file) => readFully(file, offset, target))).catch((error: unknown) => {
+      throw readingErrorOf(error);
+    });
   }
 
   async size(place: string): Promise<number | undefined> {
@@ -221,7 +233,7 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
             if (!isMissing(error)) throw QuorumError.from(error);
           }),
         );
-        await this.#openFiles.forget(path);
+        await this.#forget(path);
         shelves.add(shelfOf(place));
       }
       await this.#shelves.tidy(shelves);
@@ -237,7 +249,7 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
       } catch (error) {
         throw exhaustionOf(error) ?? QuorumError.from(error);
       }
-      await this.#openFiles.forget(path);
+      await this.#forget(path);
       await this.#shelves.tidy([shelfOf(place)]);
     });
   }
@@ -266,7 +278,7 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
   async #close(): Promise<void> {
     await Promise.all([...this.#drafts].map((draft) => draft.discard()));
     await Promise.allSettled(this.#running);
-    await this.#openFiles.close();
+    await Promise.all([this.#openFiles.close(), this.#uncachedFiles.close()]);
     await this.#shelves.close();
     this.#unlock();
   }
@@ -280,6 +292,10 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
     } finally {
       this.#running.delete(running);
     }
+  }
+
+  async #forget(path: string): Promise<void> {
+    await Promise.all([this.#openFiles.forget(path), this.#uncachedFiles.forget(path)]);
   }
 
   async #leave(path: string, action: () => Promise<void>): Promise<void> {

@@ -6,7 +6,7 @@ export interface FileSystem {
   /** Makes a file that must not be there yet. */
   create(path: string): Promise<OpenFile>;
   /** Opens a file for reading. */
-  open(path: string): Promise<OpenFile>;
+  open(path: string, options?: ReadOptions): Promise<OpenFile>;
   openDirectory(path: string): Promise<OpenDirectory>;
   /** Gives a file a second name; never replaces another. */
   link(path: string, newPath: string): Promise<void>;
@@ -19,6 +19,11 @@ export interface FileSystem {
   list(path: string): Promise<readonly string[]>;
   size(path: string): Promise<number>;
   space(path: string): { readonly freeBytes: number; readonly totalBytes: number };
+}
+
+export interface ReadOptions {
+  /** Reads the disk itself and leaves the page cache alone, where that is possible. */
+  readonly bypassCache?: boolean;
 }
 
 export interface OpenFile {

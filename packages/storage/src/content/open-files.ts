@@ -2,7 +2,7 @@
  * Files that were read lately stay open: a chunk is read in several pieces, and opening costs as much as reading. A file
  * that is removed meanwhile is closed when its last reader has finished.
  */
-import type { FileSystem, OpenFile } from "./file-system.js";
+import type { OpenFile } from "./file-system.js";
 import { isMissing } from "./system-error.js";
 
 interface Entry {
@@ -13,14 +13,14 @@ interface Entry {
 }
 
 export class OpenFiles {
-  readonly #fileSystem: FileSystem;
+  readonly #openFile: (path: string) => Promise<OpenFile>;
   readonly #max: number;
   /** By path, the one used longest ago first. */
   readonly #entries = new Map<string, Entry>();
 
   /** @param options.max of files without a reader that stay open; those with one come on top */
-  constructor(options: { readonly fileSystem: FileSystem; readonly max: number }) {
-    this.#fileSystem = options.fileSystem;
+  constructor(options: { readonly open: (path: string) => Promise<OpenFile>; readonly max: number }) {
+    this.#openFile = options.open;
     this.#max = options.max;
   }
 
@@ -57,7 +57,7 @@ export class OpenFiles {
   #open(path: string): Entry {
     const opening = async (): Promise<OpenFile | undefined> => {
       try {
-        return await this.#fileSystem.open(path);
+        return await this.#openFile(path);
       } catch (error) {
         // Neither an absence nor a failure is remembered.
         if (this.#entries.get(path) === entry) this.#entries.delete(path);

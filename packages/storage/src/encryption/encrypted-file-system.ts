@@ -12,7 +12,7 @@
 import { Buffer } from "node:buffer";
 import { createCipheriv, createDecipheriv } from "node:crypto";
 import { assert, QuorumError } from "@quorumfs/core";
-import { type FileSystem, type OpenFile, writeAll } from "../content/file-system.js";
+import { type FileSystem, type OpenFile, type ReadOptions, writeAll } from "../content/file-system.js";
 import { algorithm, type DataKeys, nonceBytes, saltBytes, tagBytes } from "./data-keys.js";
 
 const format = 1;
@@ -55,8 +55,8 @@ export function encryptedFileSystem(options: {
     }
   };
 
-  const open = async (path: string, isChecked: boolean): Promise<OpenFile> => {
-    const file = await fileSystem.open(path);
+  const open = async (path: string, isChecked: boolean, reading?: ReadOptions): Promise<OpenFile> => {
+    const file = await fileSystem.open(path, reading);
     try {
       const header = await readHeader(file, keys);
       return header ? new EncryptedReading({ file, key: header.key, memory, isChecked }) : file;
@@ -79,7 +79,7 @@ export function encryptedFileSystem(options: {
       const header = newHeader(keys, newSalt());
       return new EncryptedWriting({ file: await fileSystem.create(path), ...header, memory });
     },
-    open: (path) => open(path, true),
+    open: (path, reading) => open(path, true, reading),
     openUnchecked: (path) => open(path, false),
     size: async (path) => {
       const [bytes, header] = [await fileSystem.size(path), await headerOf(path)];

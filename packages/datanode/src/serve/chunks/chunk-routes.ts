@@ -41,7 +41,7 @@ import { checkRanges } from "../../store/chunks/named-chunks.js";
 import { tooManyUnderWay } from "../../store/chunks/too-many-under-way.js";
 import type { ChunkFetch } from "../large-files/chunk-fetch.js";
 
-/** Reads under way: up to 768 KiB each, sent and read ahead, so 24 MiB in all. */
+/** Reads under way: up to 768 KiB each, sent and read ahead, or 3 MiB for the first eight; 42 MiB in all. */
 const readsMax = 32;
 
 /** More clients than a node has threads for will not get faster by waiting here. */

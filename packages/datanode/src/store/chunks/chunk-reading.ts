@@ -1,4 +1,5 @@
 import {
+  blockBytes,
   type CancelSignal,
   type Clock,
   invalidArgument,
@@ -12,7 +13,11 @@ import type { ChunkKey } from "./chunk-key.js";
 import type { StoredPiece } from "./chunk.js";
 import type { ChunkStore } from "./chunk-store.js";
 import { stallMs } from "./chunk-writing.js";
+import { pieceBytesMax } from "./piece-memory.js";
 import { ProgressWatch } from "./progress-watch.js";
+
+/** A bulk read holds up to 3 MiB, so reads that start while more than this are under way take small pieces. */
+const bulkReadsMax = 8;
 
 export interface ChunkReadingOptions {
   readonly stream: ServedDuplex<ReadChunkResponse, ReadChunkRequest>;
@@ -63,18 +68,26 @@ export class ChunkReading {
     const leave = await reads.acquire(1, signal);
     try {
       let isFirst = true;
-      for await (const piece of store.read(key, request)) {
+      for await (const piece of store.read(key, request, { bulk: reads.taken <= bulkReadsMax })) {
+        await this.#send(piece, isFirst);
         if (this.#ended) return;
-        counts.bytesRead += piece.data.length;
-        if (!stream.write(messageOf(piece, isFirst), piece.release)) await this.#drained();
         isFirst = false;
       }
-      if (this.#ended) return;
       counts.chunksRead += 1;
       this.#end();
       stream.end();
     } finally {
       leave();
+    }
+  }
+
+  async #send(piece: StoredPiece, isFirst: boolean): Promise<void> {
+    const { stream, counts } = this.#options;
+    for (let start = 0; start < piece.data.length && !this.#ended; start += pieceBytesMax) {
+      const isLast = start + pieceBytesMax >= piece.data.length;
+      const message = messageOf(piece, start, isFirst && start === 0);
+      counts.bytesRead += message.data.length;
+      if (!stream.write(message, isLast ? piece.release : undefined)) await this.#drained();
     }
   }
 
@@ -99,10 +112,15 @@ export class ChunkReading {
   }
 }
 
-function messageOf(piece: StoredPiece, isFirst: boolean): ReadChunkResponse {
+function messageOf(piece: StoredPiece, start: number, isFirst: boolean): ReadChunkResponse {
   const { data, checksums, offset, chunkChecksums } = piece;
-  const chunkCrc32c = isFirst && chunkChecksums ? [...chunkChecksums] : [];
-  return { data, blockCrc32c: [...checksums], offset, chunkCrc32c };
+  const end = start + pieceBytesMax;
+  return {
+    data: data.subarray(start, end),
+    blockCrc32c: checksums.slice(start / blockBytes, end / blockBytes),
+    offset: offset + start,
+    chunkCrc32c: isFirst && chunkChecksums ? [...chunkChecksums] : [],
+  };
 }
 
 function stalled(): QuorumError {

@@ -13,7 +13,7 @@ export interface ChunkContent {
 export interface StoredPiece {
   /** Where in the chunk `data` begins. */
   readonly offset: number;
-  /** At most 256 KiB. Belongs to whoever got it. */
+  /** At most 256 KiB, or 1 MiB in a bulk read. Belongs to whoever got it. */
   readonly data: Uint8Array;
   /** Gives `data` back to be used for other pieces; whoever does not leaves it to the garbage collector. */
   readonly release?: () => void;

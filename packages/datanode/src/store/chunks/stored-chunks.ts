@@ -10,9 +10,11 @@ import {
   uploadKeyBytes,
   uploadPartOf,
 } from "./chunk-key.js";
-import type { ChunkReader } from "./chunk-reader.js";
+import type { ChunkReader, ReadMode } from "./chunk-reader.js";
 import type { ChunkRow } from "./chunk-rows.js";
 import type { ChunkContent, StoredPiece } from "./chunk.js";
+import { bulkPieceBytesMax } from "./piece-memory.js";
+import { ReadHistory } from "./read-history.js";
 
 /** Rows that are looked at in one turn of the event loop. */
 const rowsPerTurn = 1024;
@@ -29,6 +31,7 @@ export interface StoredChunksOptions {
 /** The chunks that are here, for those who read. */
 export class StoredChunks {
   readonly #options: StoredChunksOptions;
+  readonly #history = new ReadHistory();
 
   constructor(options: StoredChunksOptions) {
     this.#options = options;
@@ -38,20 +41,22 @@ export class StoredChunks {
   async *read(
     key: ChunkKey,
     range: { readonly offset: number; readonly length: number },
+    { bulk }: { readonly bulk: boolean },
   ): AsyncGenerator<StoredPiece, void, undefined> {
     const keyBytes = chunkKeyBytes(key);
-    const { size } = this.#rowOf(key, keyBytes);
+    const { size, place } = this.#rowOf(key, keyBytes);
     if (range.offset >= size) {
       const message = `the chunk has ${size} bytes, so it has none at offset ${range.offset}`;
       throw invalidArgument(message);
     }
     const end = range.length === 0 ? size : Math.min(size, range.offset + range.length);
     let start = range.offset - (range.offset % blockBytes);
-    let next: Promise<StoredPiece> | undefined = this.#piece(key, keyBytes, start, end);
+    const mode = bulk && end - start >= bulkPieceBytesMax ? this.#bulkMode(place) : "plain";
+    let next: Promise<StoredPiece> | undefined = this.#piece(key, keyBytes, { start, end, mode });
     while (next) {
       const piece: StoredPiece = await next;
       start += piece.data.length;
-      next = start < end ? this.#piece(key, keyBytes, start, end) : undefined;
+      next = start < end ? this.#piece(key, keyBytes, { start, end, mode }) : undefined;
       // Whoever has enough leaves it behind.
       next?.catch(() => undefined);
       yield piece;
@@ -60,12 +65,12 @@ export class StoredChunks {
 
   /** See `ChunkStore.verify`. */
   async verify(key: ChunkKey): Promise<"intact" | "damaged" | "gone"> {
-    const { index, reader, damage } = this.#options;
+    const { index, damage } = this.#options;
     const keyBytes = chunkKeyBytes(key);
     for (;;) {
       const row = index.chunk(keyBytes);
       if (row === undefined) return "gone";
-      if (row !== "damaged" && (await reader.isIntact({ keyBytes, row }))) {
+      if (row !== "damaged" && (await this.#isIntact({ keyBytes, row }))) {
         damage.forget(keyBytes);
         return "intact";
       }
@@ -97,6 +102,13 @@ export class StoredChunks {
     return found;
   }
 
+  /** Damage that a reader has found may be in the page cache alone, where only a new file gets rid of it. */
+  async #isIntact(chunk: { readonly keyBytes: Buffer; readonly row: ChunkRow }): Promise<boolean> {
+    const { reader, damage } = this.#options;
+    if (!(await reader.isIntact(chunk))) return false;
+    return !damage.has(chunk.keyBytes) || (await reader.isIntact(chunk, "bulk"));
+  }
+
   #statOne(keyBytes: Buffer, forVote: boolean): ChunkContent | undefined {
     const { index, damage } = this.#options;
     const row = index.chunk(keyBytes);
@@ -117,11 +129,19 @@ export class StoredChunks {
     return row;
   }
 
-  async #piece(key: ChunkKey, keyBytes: Buffer, start: number, end: number): Promise<StoredPiece> {
+  #bulkMode(place: string): ReadMode {
+    return this.#history.isFirstRead(place) ? "uncached" : "bulk";
+  }
+
+  async #piece(
+    key: ChunkKey,
+    keyBytes: Buffer,
+    { start, end, mode }: { readonly start: number; readonly end: number; readonly mode: ReadMode },
+  ): Promise<StoredPiece> {
     const { reader, damage } = this.#options;
     for (;;) {
       const row = this.#rowOf(key, keyBytes);
-      const piece = await reader.piece({ keyBytes, row }, start, end);
+      const piece = await reader.piece({ keyBytes, row }, start, end, mode);
       if (piece) return piece;
       if (!isReplaced(row, this.#rowOf(key, keyBytes))) throw damage.tell(key, keyBytes);
     }

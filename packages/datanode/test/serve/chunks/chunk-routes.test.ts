@@ -374,7 +374,7 @@ describe("those who do not get on", () => {
     expect(writer.steps).toEqual(["proceed", "stored"]);
   });
 
-  test("a reader that takes nothing holds 768 KiB at most, and is cut after 30 s", async () => {
+  test("a reader that takes nothing holds 3 MiB at most, and is cut after 30 s", async () => {
     const server = await serve();
     const channel = connect(server);
     const size = 4 * 1024 * kib;

@@ -2,6 +2,7 @@ import { afterEach, describe, expect, test } from "@jest/globals";
 import { blockBytes } from "@quorumfs/core";
 import fc from "fast-check";
 import { chunkKeyBytes, ownerKeyBytes, uploadKeyBytes } from "../../../src/store/chunks/chunk-key.js";
+import { MemoryContentFiles } from "../../support/memory-content-files.js";
 import { bytesOf, contentOf, keyOf, never, owner, range, TestStore, uploadId } from "./fixture.js";
 
 const open: TestStore[] = [];
@@ -313,5 +314,38 @@ describe("damaged rows", () => {
     await again.clock.pass(601_000);
     expect(again.store.usage()).toEqual({ chunks: 0, bytes: 0, reclaimableBytes: 0, uploadingBytes: 0 });
     expect(again.files.places).toEqual([]);
+  });
+});
+
+describe("the page cache and the disk differ", () => {
+  /** Flips a bit of each file's first byte, on the disk or in the cache alone. */
+  class SplitFiles extends MemoryContentFiles {
+    flipped: "disk" | "cache" | undefined;
+
+    override async read(place: string, offset: number, target: Uint8Array, options?: { bypassCache?: boolean }) {
+      const length = await super.read(place, offset, target);
+      if (offset === 0 && this.flipped === (options?.bypassCache ? "disk" : "cache")) target[0] = (target[0] ?? 0) ^ 1;
+      return length;
+    }
+  }
+
+  async function startWithFlipIn(where: "disk" | "cache") {
+    const files = new SplitFiles();
+    const node = await start({ files });
+    await node.put(key, bytes);
+    files.flipped = where;
+    return node;
+  }
+
+  test("a good copy in the cache does not hide damage on the disk", async () => {
+    const node = await startWithFlipIn("disk");
+    expect((await node.bytes(key)).equals(bytes)).toBe(true);
+    expect(await node.store.verify(key)).toBe("damaged");
+  });
+
+  test("a good copy on the disk does not dismiss damage that a reader found in the cache", async () => {
+    const node = await startWithFlipIn("cache");
+    await expect(node.bytes(key)).rejects.toMatchObject({ code: "corrupt" });
+    expect(await node.store.verify(key)).toBe("damaged");
   });
 });

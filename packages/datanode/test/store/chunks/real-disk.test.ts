@@ -6,6 +6,7 @@ import { type ContentFiles, type Disk, silentLog } from "@quorumfs/core";
 import { systemRandom } from "@quorumfs/platform";
 import { openContentFiles, openLmdbDisk } from "@quorumfs/storage";
 import { ChunkStore } from "../../../src/store/chunks/chunk-store.js";
+import { cachedBytes, testCache } from "../../../../storage/test/page-cache.js";
 import { StepClock } from "../../support/step-clock.js";
 import { bytesOf, contentOf, keyOf, never, owner, range } from "./fixture.js";
 
@@ -105,4 +106,23 @@ test("a file without a row is removed after a start", async () => {
   await put(store, 1, 0, bytesOf(1, 1000));
   await until("the stranger went", () => filesOnDisk().length === 1);
   expect(await store.verify(keyOf(1, 0))).toBe("intact");
+});
+
+testCache("a chunk enters the page cache with its second bulk read, and not with the first or a scrub", async () => {
+  const mebi = 2 ** 20;
+  const bytes = bytesOf(1, 3 * mebi + 1000);
+  const store = await open();
+  await put(store, 1, 0, bytes);
+  const cached = () => cachedBytes(join(directory, "chunks", filesOnDisk()[0] ?? ""));
+  const read = async () => {
+    const pieces: Uint8Array[] = [];
+    for await (const { data } of store.read(keyOf(1, 0), { offset: 0, length: 0 }, { bulk: true })) pieces.push(data);
+    expect(pieces.map(({ length }) => length)).toEqual([mebi, mebi, mebi, 1000]);
+    expect(Buffer.concat(pieces).equals(bytes)).toBe(true);
+  };
+  expect(await store.verify(keyOf(1, 0))).toBe("intact");
+  await read();
+  expect(cached()).toBeLessThan(mebi);
+  await read();
+  expect(cached()).toBeGreaterThan(2 * mebi);
 });

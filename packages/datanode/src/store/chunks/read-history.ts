@@ -1,0 +1,30 @@
+import { Buffer } from "node:buffer";
+import { crc32 } from "@quorumfs/platform";
+
+/** 128 KiB of memory. */
+const bits = 2 ** 20;
+
+/** Then one file in eight is wrongly taken as read before. So many bulk reads are at least 128 GiB. */
+const filesMax = bits / 8;
+
+/**
+ * Which files have been read, as one bit for each hash of their places. A file that is read once should not push others out
+ * of the page cache, but one that is read again belongs there. A wrong answer costs only time.
+ */
+export class ReadHistory {
+  #seen: Uint8Array | undefined;
+  #files = 0;
+
+  /** Notes a read. @returns whether it is the first of this file */
+  isFirstRead(place: string): boolean {
+    if (this.#files === filesMax) this.#files = 0;
+    if (this.#files === 0 || !this.#seen) this.#seen = new Uint8Array(bits / 8);
+    const bit = crc32(Buffer.from(place)) % bits;
+    const [index, mask] = [bit >> 3, 1 << (bit & 7)];
+    const byte = this.#seen[index] ?? 0;
+    if ((byte & mask) !== 0) return false;
+    this.#seen[index] = byte | mask;
+    this.#files += 1;
+    return true;
+  }
+}

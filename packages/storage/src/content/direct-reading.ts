@@ -1,0 +1,76 @@
+import type { OpenFile } from "./file-system.js";
+import { systemCodeOf } from "./system-error.js";
+
+/** Direct I/O needs positions, lengths and addresses that are multiples of the disk's block, which is at most this. */
+export const alignmentBytes = 4096;
+
+export interface DirectReadingOptions {
+  /** Opened for direct I/O. */
+  readonly file: OpenFile;
+  /** Opens the same file once more, for reads through the page cache. */
+  readonly openCached: () => Promise<OpenFile>;
+  /** Whether the address of this memory is known to be aligned. */
+  readonly isAligned: (memory: Uint8Array) => boolean;
+  /** Lends aligned memory to `use`, at least two blocks. */
+  readonly withBuffer: (use: (buffer: Uint8Array) => Promise<number>) => Promise<number>;
+}
+
+/**
+ * Reads a file that never changes, with direct I/O. A read that is not aligned takes the whole blocks around it and copies
+ * its part. What the file system refuses to read directly goes through the page cache.
+ */
+export class DirectReading implements OpenFile {
+  readonly #options: DirectReadingOptions;
+  #cached: Promise<OpenFile> | undefined;
+  /** The file's length, once a read has reached its end. */
+  #length = Infinity;
+
+  constructor(options: DirectReadingOptions) {
+    this.#options = options;
+  }
+
+  async read(target: Uint8Array, position: number): Promise<number> {
+    if (position >= this.#length) return 0;
+    try {
+      if (!this.#cached) return await this.#readDirect(target, position);
+    } catch (error) {
+      if (systemCodeOf(error) !== "EINVAL") throw error;
+    }
+    this.#cached ??= this.#options.openCached();
+    return (await this.#cached).read(target, position);
+  }
+
+  write(): Promise<number> {
+    throw new TypeError("the file is open for reading");
+  }
+
+  sync(): Promise<void> {
+    return this.#options.file.sync();
+  }
+
+  async close(): Promise<void> {
+    const cached = await this.#cached?.catch(() => undefined);
+    await Promise.all([cached?.close(), this.#options.file.close()]);
+  }
+
+  #readDirect(target: Uint8Array, position: number): Promise<number> {
+    const { isAligned, withBuffer } = this.#options;
+    const skipped = position % alignmentBytes;
+    if (skipped === 0 && target.length % alignmentBytes === 0 && isAligned(target)) {
+      return this.#readBlocks(target, position);
+    }
+    return withBuffer(async (buffer) => {
+      const blocks = buffer.subarray(0, Math.ceil((skipped + target.length) / alignmentBytes) * alignmentBytes);
+      const length = await this.#readBlocks(blocks, position - skipped);
+      const part = blocks.subarray(skipped, Math.min(length, skipped + target.length));
+      target.set(part);
+      return part.length;
+    });
+  }
+
+  async #readBlocks(blocks: Uint8Array, position: number): Promise<number> {
+    const length = await this.#options.file.read(blocks, position);
+    if (length % alignmentBytes !== 0) this.#length = position + length;
+    return length;
+  }
+}
