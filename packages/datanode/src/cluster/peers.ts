@@ -15,6 +15,7 @@ import {
   type ReplicaResponse,
 } from "@quorumfs/proto";
 import { Lane } from "@quorumfs/rpc";
+import { ChunkLane } from "./chunk-lane.js";
 import type { ClusterStore } from "./cluster-store.js";
 import type { ClusterView, NodeView } from "./cluster-view.js";
 import type { LocalNode } from "./local-node.js";
@@ -29,6 +30,7 @@ export class Peer {
   readonly address: string;
   readonly certificateId: string;
   readonly votes: VoteLane;
+  readonly chunks: ChunkLane;
   readonly latency = new PeerLatency();
   /** Bytes of content in calls to this peer that are not answered yet. */
   contentBytes = 0;
@@ -60,8 +62,10 @@ export class Peer {
     this.#connect = (purpose) => network.connect({ address, purpose, identity, server });
     const channel = this.#connect("votes");
     this.#votesChannel = channel;
+    const peer = `DataNode ${id} at ${address}`;
+    this.chunks = new ChunkLane({ peer, channel, bulk: () => this.bulk, clock, random });
     this.votes = new Lane({
-      peer: `DataNode ${id} at ${address}`,
+      peer,
       open: () => channel.duplex(ReplicaServiceService.exchange, {}),
       pack: (requests) => ({ requests }),
       unpack: (frame) => {
@@ -93,6 +97,7 @@ export class Peer {
 
   close(): void {
     this.votes.close();
+    this.chunks.close();
     this.#votesChannel.close();
     this.#bulkChannel?.close();
   }

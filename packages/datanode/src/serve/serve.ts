@@ -9,7 +9,7 @@ import { LoadMeter, type LoadMeterOptions } from "./admission/load-meter.js";
 import type { AuditLog } from "../observe/audit/audit-log.js";
 import { auditRoutes } from "./audit/audit-routes.js";
 import type { FileAudit } from "./audit/file-audit.js";
-import { chunkRoutes } from "./chunks/chunk-routes.js";
+import { type ChunkRoutes, chunkRoutes } from "./chunks/chunk-routes.js";
 import { Explainer } from "./explain/explainer.js";
 import { Inspector } from "./explain/inspector.js";
 import { explainRoutes } from "./explain/routes.js";
@@ -49,6 +49,7 @@ export class Serving {
   readonly large: LargeContent;
   readonly loadMeter: LoadMeter;
   readonly #files: FileRoutes;
+  readonly #chunks: ChunkRoutes;
 
   constructor(options: ServingOptions) {
     const {
@@ -116,10 +117,11 @@ export class Serving {
     });
     const inspector = new Inspector({ replica, context, localPartitions });
     const explainer = new Explainer({ self, store, buckets, inspector, peers, links, large, clock, follow });
+    this.#chunks = chunkRoutes({ store: chunks, context, clock, traffic, audit: fileAudit, fetch: large.fetch, log });
     this.routes = [
       ...this.#files.routes,
       ...explainRoutes({ explainer, inspector, context }),
-      ...chunkRoutes({ store: chunks, context, clock, traffic, audit: fileAudit, fetch: large.fetch }),
+      ...this.#chunks.routes,
       ...auditRoutes(audit),
     ];
     this.metrics = { admission, loadMeter };
@@ -128,9 +130,10 @@ export class Serving {
   /** Whether clients need this node for themselves just now. */
   readonly isBusy = (): boolean => this.loadMeter.isBusy;
 
-  /** Answers what clients have asked, and ends their sessions. Idempotent. */
-  drain(): Promise<void> {
-    return this.#files.drain();
+  /** Answers what clients have asked, and ends their sessions and the other nodes' lanes for chunks. Idempotent. */
+  async drain(): Promise<void> {
+    await this.#files.drain();
+    await this.#chunks.drain();
   }
 
   /** Begins to look after large files that were changed while this node was not there. */

@@ -13,6 +13,7 @@ import {
   type Route,
   type ServedDuplex,
 } from "@quorumfs/core";
+import { ChunkServiceService } from "@quorumfs/proto";
 
 /** Whether a message may pass now: `from` is the sender's node number as its identity says, "" for none. */
 export type Gate = (message: { readonly from: string; readonly to: string; readonly path: string }) => boolean;
@@ -185,8 +186,9 @@ class MemoryChannel implements Channel {
     server.onFail = (error) => void setImmediate(finish, error);
     signal.addEventListener("abort", () => finish(lost(this.address)), { once: true });
     client.onWrite = (message) => {
-      const bytes = method.requestSerialize(message);
-      this.#network.send(this.#message(method.path), () => server.receive(method.requestDeserialize(bytes)));
+      for (const { path, bytes } of partsOf(method.path, method.requestSerialize(message))) {
+        this.#network.send(this.#message(path), () => server.receive(method.requestDeserialize(bytes)));
+      }
     };
     server.onWrite = (message) => {
       const bytes = this.#route(method.path, "duplex").method.responseSerialize(message);
@@ -234,6 +236,17 @@ class MemoryChannel implements Channel {
   #context(signal: CancelSignal): CallContext {
     return { peer: "memory", identity: this.#identity, signal };
   }
+}
+
+/** The gate sees each call on a lane for chunks by itself, under the name that it has when it travels on its own. */
+function partsOf(path: string, bytes: Uint8Array): readonly { readonly path: string; readonly bytes: Uint8Array }[] {
+  const { exchangeCalls, statChunks, keepChunks } = ChunkServiceService;
+  const calls = path === exchangeCalls.path ? exchangeCalls.requestDeserialize(Buffer.from(bytes)).calls : [];
+  if (calls.length === 0) return [{ path, bytes }];
+  return calls.map((one) => ({
+    path: (one.call?.$case === "stat" ? statChunks : keepChunks).path,
+    bytes: exchangeCalls.requestSerialize({ calls: [one] }),
+  }));
 }
 
 function isKind<Kind extends Route["kind"]>(route: Route, kind: Kind): route is Extract<Route, { kind: Kind }> {

@@ -88,6 +88,7 @@ const firstMessages: Readonly<Record<string, object>> = {
   [proto.ReplicaServiceService.exchange.path]: {
     requests: [proto.ReplicaRequest.fromPartial({ id: 1, bucket: 2, path: "plans", layout: 1 })],
   },
+  [proto.ChunkServiceService.exchangeCalls.path]: { calls: [] },
   [proto.ChunkServiceService.writeChunk.path]: {
     part: { $case: "header", value: proto.ChunkHeader.fromPartial({ owner, upload: new Uint8Array(16), size: 1 }) },
   },
@@ -207,7 +208,9 @@ describe("every route of every service", () => {
       const identity = { "quorumfs-cluster": login.clusterId, "quorumfs-node": "2", "quorumfs-incarnation": "1" };
       const answers = await walk(await whoOf(), identity);
       const forNodes = [...answers].filter(([route]) =>
-        /(ReplicaService|SyncService|KeepChunks|Heartbeat|GetMemory|WatchAccessKeys|ControlVote|JoinGroup)/.test(route),
+        /(ReplicaService|SyncService|KeepChunks|ExchangeCalls|Heartbeat|GetMemory|WatchAccessKeys|ControlVote|JoinGroup)/.test(
+          route,
+        ),
       );
       expect(forNodes.length).toBeGreaterThan(10);
       for (const [route, answer] of forNodes) {

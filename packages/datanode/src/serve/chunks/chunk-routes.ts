@@ -5,6 +5,7 @@ import {
   duplexRoute,
   holds,
   invalidArgument,
+  type Log,
   mayAccess,
   notAllowed,
   QuorumError,
@@ -40,6 +41,7 @@ import { ChunkWriting } from "../../store/chunks/chunk-writing.js";
 import { checkRanges } from "../../store/chunks/named-chunks.js";
 import { tooManyUnderWay } from "../../store/chunks/too-many-under-way.js";
 import type { ChunkFetch } from "../large-files/chunk-fetch.js";
+import { ChunkExchange } from "./chunk-exchange.js";
 
 /** Reads under way: up to 768 KiB each, sent and read ahead, or 3 MiB for the first eight; 42 MiB in all. */
 const readsMax = 32;
@@ -60,19 +62,33 @@ export interface ChunkRoutesOptions {
   readonly traffic: ChunkTraffic;
   readonly audit: FileAudit;
   readonly fetch: Pick<ChunkFetch, "copy">;
+  readonly log: Log;
 }
 
-/** ChunkService: WriteChunk, ReadChunk, CopyChunk, StatChunks, KeepChunks. */
-export function chunkRoutes(options: ChunkRoutesOptions): readonly Route[] {
+export interface ChunkRoutes {
+  readonly routes: readonly Route[];
+  /** Answers what was asked and ends the streams of ExchangeCalls; without it they stay open until they are cut. Idempotent. */
+  drain(): Promise<void>;
+}
+
+/** ChunkService: WriteChunk, ReadChunk, CopyChunk, StatChunks, KeepChunks, ExchangeCalls. */
+export function chunkRoutes(options: ChunkRoutesOptions): ChunkRoutes {
+  const { context, clock, log } = options;
   const service = new ChunkService(options);
-  return [
+  const exchange = new ChunkExchange({ service, clock, log });
+  const routes = [
     duplexRoute(ChunkServiceService.writeChunk, (stream, call) => service.writeChunk(stream, call)),
     // A stream of one request and many answers: a duplex on the wire, and served as one, which costs far less per message.
     duplexRoute(ChunkServiceService.readChunk, (stream, call) => service.readChunk(stream, call)),
     unaryRoute(ChunkServiceService.copyChunk, (request, call) => service.copyChunk(request, call)),
     unaryRoute(ChunkServiceService.statChunks, (request, call) => service.statChunks(request, call)),
     unaryRoute(ChunkServiceService.keepChunks, (request, call) => service.keepChunks(request, call)),
+    duplexRoute(ChunkServiceService.exchangeCalls, (stream, call) => {
+      votingCaller(call, context);
+      exchange.serve(stream, call);
+    }),
   ];
+  return { routes, drain: () => exchange.drain() };
 }
 
 class ChunkService {

@@ -12,7 +12,7 @@ const readTimeoutMs = 30_000;
 const statTimeoutMs = 5_000;
 const keepTimeoutMs = 10_000;
 
-/** The chunks of every DataNode: this node's own without a network, the others' over the channels for bulk data. */
+/** The chunks of every DataNode: this node's own without a network, the others' over it. */
 export class ChunkPeers {
   readonly #options: ChunkPeersOptions;
 
@@ -48,8 +48,7 @@ export class ChunkPeers {
       if (renew) await this.#options.chunks.renew(owner, ranges);
       return this.#options.chunks.stat(owner, ranges, { forVote });
     }
-    const { chunks } = await this.#peer(node).bulk.unary(
-      ChunkServiceService.statChunks,
+    const { chunks } = await this.#peer(node).chunks.stat(
       { owner: ownerMessage(owner), ranges: [...ranges], renew, forVote },
       { timeoutMs: statTimeoutMs, ...(signal && { signal }) },
     );
@@ -67,7 +66,7 @@ export class ChunkPeers {
   async keep(node: NodeId, owner: FileOwner, version: Ballot, ranges: readonly ChunkRange[]): Promise<void> {
     if (this.#isLocal(node)) return this.#options.chunks.keep(owner, version, ranges);
     const request = { owner: ownerMessage(owner), version, ranges: [...ranges] };
-    await this.#peer(node).bulk.unary(ChunkServiceService.keepChunks, request, { timeoutMs: keepTimeoutMs });
+    await this.#peer(node).chunks.keep(request, { timeoutMs: keepTimeoutMs });
   }
 
   #pieces(node: NodeId, key: ChunkKey, range: ByteRange, signal: CancelSignal): AsyncIterable<StoredPiece> {

@@ -51,7 +51,15 @@ async function serve(
   const traffic = new ChunkTraffic();
   const audit = new FileAudit({ audit: undefined, view: () => ClusterView.empty, clock });
   const fetch = { copy: () => Promise.reject(new Error("this node has no peers")) };
-  const routes = chunkRoutes({ store, context: { ...context, ...options.context }, clock, traffic, audit, fetch });
+  const { routes } = chunkRoutes({
+    store,
+    context: { ...context, ...options.context },
+    clock,
+    traffic,
+    audit,
+    fetch,
+    log: silentLog,
+  });
   const listener = await network.listen({ host: "127.0.0.1", port: 0, routes: trusted(routes) });
   closing.push(() => store.close());
   closing.push(() => listener.close(0));

@@ -21,7 +21,7 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
-import { Ballot } from "./types.js";
+import { Ballot, ErrorDetail } from "./types.js";
 
 /** The file that a chunk belongs to. */
 export interface ChunkOwner {
@@ -151,6 +151,30 @@ export interface KeepChunksRequest {
 }
 
 export interface KeepChunksResponse {
+}
+
+export interface ExchangeCallsRequest {
+  /** None: asks whether the node is there. */
+  calls: ChunkCall[];
+}
+
+/** Names at most 64 chunks. */
+export interface ChunkCall {
+  /** Not 0. */
+  id: number;
+  call: { $case: "stat"; value: StatChunksRequest } | { $case: "keep"; value: KeepChunksRequest } | undefined;
+}
+
+export interface ExchangeCallsResponse {
+  replies: ChunkReply[];
+}
+
+export interface ChunkReply {
+  id: number;
+  reply: { $case: "stat"; value: StatChunksResponse } | { $case: "keep"; value: KeepChunksResponse } | {
+    $case: "refused";
+    value: ErrorDetail;
+  } | undefined;
 }
 
 function createBaseChunkOwner(): ChunkOwner {
@@ -1355,6 +1379,319 @@ export const KeepChunksResponse: MessageFns<KeepChunksResponse> = {
   },
 };
 
+function createBaseExchangeCallsRequest(): ExchangeCallsRequest {
+  return { calls: [] };
+}
+
+export const ExchangeCallsRequest: MessageFns<ExchangeCallsRequest> = {
+  encode(message: ExchangeCallsRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    for (const v of message.calls) {
+      ChunkCall.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ExchangeCallsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseExchangeCallsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.calls.push(ChunkCall.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ExchangeCallsRequest>, I>>(base?: I): ExchangeCallsRequest {
+    return ExchangeCallsRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ExchangeCallsRequest>, I>>(object: I): ExchangeCallsRequest {
+    const message = createBaseExchangeCallsRequest();
+    message.calls = object.calls?.map((e) => ChunkCall.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseChunkCall(): ChunkCall {
+  return { id: 0, call: undefined };
+}
+
+export const ChunkCall: MessageFns<ChunkCall> = {
+  encode(message: ChunkCall, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.id !== 0) {
+      writer.uint32(8).uint32(message.id);
+    }
+    switch (message.call?.$case) {
+      case "stat":
+        StatChunksRequest.encode(message.call.value, writer.uint32(18).fork()).join();
+        break;
+      case "keep":
+        KeepChunksRequest.encode(message.call.value, writer.uint32(26).fork()).join();
+        break;
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ChunkCall {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseChunkCall();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.id = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.call = { $case: "stat", value: StatChunksRequest.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.call = { $case: "keep", value: KeepChunksRequest.decode(reader, reader.uint32()) };
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ChunkCall>, I>>(base?: I): ChunkCall {
+    return ChunkCall.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ChunkCall>, I>>(object: I): ChunkCall {
+    const message = createBaseChunkCall();
+    message.id = object.id ?? 0;
+    switch (object.call?.$case) {
+      case "stat": {
+        if (object.call?.value !== undefined && object.call?.value !== null) {
+          message.call = { $case: "stat", value: StatChunksRequest.fromPartial(object.call.value) };
+        }
+        break;
+      }
+      case "keep": {
+        if (object.call?.value !== undefined && object.call?.value !== null) {
+          message.call = { $case: "keep", value: KeepChunksRequest.fromPartial(object.call.value) };
+        }
+        break;
+      }
+    }
+    return message;
+  },
+};
+
+function createBaseExchangeCallsResponse(): ExchangeCallsResponse {
+  return { replies: [] };
+}
+
+export const ExchangeCallsResponse: MessageFns<ExchangeCallsResponse> = {
+  encode(message: ExchangeCallsResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    for (const v of message.replies) {
+      ChunkReply.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ExchangeCallsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseExchangeCallsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.replies.push(ChunkReply.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ExchangeCallsResponse>, I>>(base?: I): ExchangeCallsResponse {
+    return ExchangeCallsResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ExchangeCallsResponse>, I>>(object: I): ExchangeCallsResponse {
+    const message = createBaseExchangeCallsResponse();
+    message.replies = object.replies?.map((e) => ChunkReply.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseChunkReply(): ChunkReply {
+  return { id: 0, reply: undefined };
+}
+
+export const ChunkReply: MessageFns<ChunkReply> = {
+  encode(message: ChunkReply, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.id !== 0) {
+      writer.uint32(8).uint32(message.id);
+    }
+    switch (message.reply?.$case) {
+      case "stat":
+        StatChunksResponse.encode(message.reply.value, writer.uint32(18).fork()).join();
+        break;
+      case "keep":
+        KeepChunksResponse.encode(message.reply.value, writer.uint32(26).fork()).join();
+        break;
+      case "refused":
+        ErrorDetail.encode(message.reply.value, writer.uint32(34).fork()).join();
+        break;
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ChunkReply {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseChunkReply();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.id = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.reply = { $case: "stat", value: StatChunksResponse.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.reply = { $case: "keep", value: KeepChunksResponse.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.reply = { $case: "refused", value: ErrorDetail.decode(reader, reader.uint32()) };
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ChunkReply>, I>>(base?: I): ChunkReply {
+    return ChunkReply.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ChunkReply>, I>>(object: I): ChunkReply {
+    const message = createBaseChunkReply();
+    message.id = object.id ?? 0;
+    switch (object.reply?.$case) {
+      case "stat": {
+        if (object.reply?.value !== undefined && object.reply?.value !== null) {
+          message.reply = { $case: "stat", value: StatChunksResponse.fromPartial(object.reply.value) };
+        }
+        break;
+      }
+      case "keep": {
+        if (object.reply?.value !== undefined && object.reply?.value !== null) {
+          message.reply = { $case: "keep", value: KeepChunksResponse.fromPartial(object.reply.value) };
+        }
+        break;
+      }
+      case "refused": {
+        if (object.reply?.value !== undefined && object.reply?.value !== null) {
+          message.reply = { $case: "refused", value: ErrorDetail.fromPartial(object.reply.value) };
+        }
+        break;
+      }
+    }
+    return message;
+  },
+};
+
 /**
  * The content of large files, in chunks, on the DataNodes that hold each chunk's partition. A chunk is written once and
  * never changed.
@@ -1419,6 +1756,17 @@ export const ChunkServiceService = {
     responseSerialize: (value: KeepChunksResponse): Buffer => asBuffer(KeepChunksResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): KeepChunksResponse => KeepChunksResponse.decode(value),
   },
+  /** Batches of StatChunks and KeepChunks on one stream; replies come in any order and are matched by id. For DataNodes only. */
+  exchangeCalls: {
+    path: "/quorumfs.v1.ChunkService/ExchangeCalls" as const,
+    requestStream: true as const,
+    responseStream: true as const,
+    requestSerialize: (value: ExchangeCallsRequest): Buffer => asBuffer(ExchangeCallsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ExchangeCallsRequest => ExchangeCallsRequest.decode(value),
+    responseSerialize: (value: ExchangeCallsResponse): Buffer =>
+      asBuffer(ExchangeCallsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ExchangeCallsResponse => ExchangeCallsResponse.decode(value),
+  },
 } as const;
 
 export interface ChunkServiceServer extends UntypedServiceImplementation {
@@ -1438,6 +1786,8 @@ export interface ChunkServiceServer extends UntypedServiceImplementation {
    * For DataNodes only.
    */
   keepChunks: handleUnaryCall<KeepChunksRequest, KeepChunksResponse>;
+  /** Batches of StatChunks and KeepChunks on one stream; replies come in any order and are matched by id. For DataNodes only. */
+  exchangeCalls: handleBidiStreamingCall<ExchangeCallsRequest, ExchangeCallsResponse>;
 }
 
 export interface ChunkServiceClient extends Client {
@@ -1509,6 +1859,13 @@ export interface ChunkServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: KeepChunksResponse) => void,
   ): ClientUnaryCall;
+  /** Batches of StatChunks and KeepChunks on one stream; replies come in any order and are matched by id. For DataNodes only. */
+  exchangeCalls(): ClientDuplexStream<ExchangeCallsRequest, ExchangeCallsResponse>;
+  exchangeCalls(options: Partial<CallOptions>): ClientDuplexStream<ExchangeCallsRequest, ExchangeCallsResponse>;
+  exchangeCalls(
+    metadata: Metadata,
+    options?: Partial<CallOptions>,
+  ): ClientDuplexStream<ExchangeCallsRequest, ExchangeCallsResponse>;
 }
 
 export const ChunkServiceClient = makeGenericClientConstructor(

@@ -1,0 +1,110 @@
+import { type CancelSignal, type Channel, type ChunkRange, type Clock, QuorumError, type Random } from "@quorumfs/core";
+import {
+  type ChunkCall,
+  type ChunkReply,
+  ChunkServiceService,
+  type ExchangeCallsRequest,
+  type ExchangeCallsResponse,
+  type KeepChunksRequest,
+  type StatChunksRequest,
+  type StatChunksResponse,
+} from "@quorumfs/proto";
+import { errorFromDetail, Lane } from "@quorumfs/rpc";
+
+/** 256 MiB of a file. Beside its upload, a call of its own costs nothing. */
+const chunksMax = 64;
+
+// About what a call takes in a frame besides its path, and what each range adds.
+const callBytes = 48;
+const rangeBytes = 32;
+
+export function fitsChunkLane(ranges: readonly ChunkRange[]): boolean {
+  return ranges.length <= chunksMax && ranges.reduce((sum, { count }) => sum + count, 0) <= chunksMax;
+}
+
+export interface ChunkLaneOptions {
+  /** For error messages: `DataNode 2 at 127.0.0.1:7002`. */
+  readonly peer: string;
+  /** For the lane, whose frames must not wait behind bulk data. */
+  readonly channel: Channel;
+  /** For calls that travel on their own. */
+  readonly bulk: () => Channel;
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+interface CallOptions {
+  readonly timeoutMs: number;
+  readonly signal?: CancelSignal;
+}
+
+/**
+ * StatChunks and KeepChunks to one peer. Every large write makes both calls, and for a file of a few MiB their streams would
+ * cost a large part of the write, so small calls share a lane. They travel on their own while the lane is not up, which
+ * includes peers of release 0.1.0.
+ */
+export class ChunkLane {
+  readonly #bulk: () => Channel;
+  readonly #lane: Lane<ChunkCall, ChunkReply, ExchangeCallsRequest, ExchangeCallsResponse>;
+
+  constructor({ peer, channel, bulk, clock, random }: ChunkLaneOptions) {
+    this.#bulk = bulk;
+    this.#lane = new Lane({
+      peer,
+      open: () => channel.duplex(ChunkServiceService.exchangeCalls, {}),
+      pack: (calls) => ({ calls }),
+      unpack: (frame) => frame.replies,
+      bytesOf: ({ call }) =>
+        callBytes + (call?.value.owner?.path.length ?? 0) + (call?.value.ranges.length ?? 0) * rangeBytes,
+      clock,
+      random,
+    });
+  }
+
+  async stat(request: StatChunksRequest, options: CallOptions): Promise<StatChunksResponse> {
+    if (!this.#takes(request.ranges)) return this.#bulk().unary(ChunkServiceService.statChunks, request, options);
+    const reply = await this.#call({ $case: "stat", value: request }, options);
+    if (reply?.$case !== "stat") throw failureOf(reply);
+    return reply.value;
+  }
+
+  async keep(request: KeepChunksRequest, options: CallOptions): Promise<void> {
+    if (!this.#takes(request.ranges)) {
+      await this.#bulk().unary(ChunkServiceService.keepChunks, request, options);
+      return;
+    }
+    const reply = await this.#call({ $case: "keep", value: request }, options);
+    if (reply?.$case !== "keep") throw failureOf(reply);
+  }
+
+  close(): void {
+    this.#lane.close();
+  }
+
+  #takes(ranges: readonly ChunkRange[]): boolean {
+    this.#lane.open();
+    return this.#lane.up && fitsChunkLane(ranges);
+  }
+
+  #call(call: ChunkCall["call"], { timeoutMs, signal }: CallOptions): Promise<ChunkReply["reply"]> {
+    return new Promise((resolve, reject) => {
+      if (signal?.aborted) return reject(cancelled);
+      // Only the wait ends: the peer still gets the call, and renews what it names.
+      const giveUp = () => reject(cancelled);
+      signal?.addEventListener("abort", giveUp, { once: true });
+      this.#lane.call({ id: 0, call }, { timeoutMs }, (error, response) => {
+        signal?.removeEventListener("abort", giveUp);
+        if (response) resolve(response.reply);
+        else reject(QuorumError.from(error));
+      });
+    });
+  }
+}
+
+/** Shared, because most writes give up on their slowest replica and a stack trace for each is expensive. */
+const cancelled = new QuorumError({ code: "cancelled", message: "the call was cancelled" });
+
+function failureOf(reply: ChunkReply["reply"]): QuorumError {
+  if (reply?.$case === "refused") return errorFromDetail(reply.value);
+  return new QuorumError({ code: "internal", message: "the reply does not match the call" });
+}

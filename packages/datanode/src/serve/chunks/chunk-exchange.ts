@@ -1,0 +1,77 @@
+import { type CallContext, type Clock, type Duplex, invalidArgument, type Log, QuorumError } from "@quorumfs/core";
+import type {
+  ChunkCall,
+  ChunkReply,
+  ExchangeCallsRequest,
+  ExchangeCallsResponse,
+  KeepChunksRequest,
+  KeepChunksResponse,
+  StatChunksRequest,
+  StatChunksResponse,
+} from "@quorumfs/proto";
+import { errorToDetail, serveLane, type ServedLane } from "@quorumfs/rpc";
+import { fitsChunkLane } from "../../cluster/chunk-lane.js";
+
+// About what a reply takes in a frame: id and tags, and the size and checksum of each chunk.
+const replyBytes = 32;
+const chunkStateBytes = 12;
+
+export interface ChunkExchangeOptions {
+  readonly service: {
+    statChunks(request: StatChunksRequest, call: CallContext): Promise<StatChunksResponse>;
+    keepChunks(request: KeepChunksRequest, call: CallContext): Promise<KeepChunksResponse>;
+  };
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+/** Serves ExchangeCalls: the calls on a lane get the same answers as those that come on their own. */
+export class ChunkExchange {
+  readonly #options: ChunkExchangeOptions;
+  readonly #lanes = new Set<ServedLane>();
+
+  constructor(options: ChunkExchangeOptions) {
+    this.#options = options;
+  }
+
+  serve(stream: Duplex<ExchangeCallsResponse, ExchangeCallsRequest>, context: CallContext): void {
+    const { clock, log } = this.#options;
+    const refuse = ({ id }: ChunkCall, error: QuorumError): ChunkReply => ({
+      id,
+      reply: { $case: "refused", value: errorToDetail(error) },
+    });
+    const lane = serveLane(stream, {
+      unpack: (frame: ExchangeCallsRequest) => frame.calls,
+      pack: (replies): ExchangeCallsResponse => ({ replies }),
+      bytesOf: ({ reply }) => replyBytes + (reply?.$case === "stat" ? reply.value.chunks.length * chunkStateBytes : 0),
+      dispatch: (call, send) => {
+        // A call without an id is not counted, so nothing would limit how many of them run.
+        if (call.id === 0) return;
+        this.#answer(call, context).then(send, (thrown: unknown) => {
+          const error = QuorumError.from(thrown);
+          if (error.code === "internal") log.error("lane.handler-failed", { error });
+          send(refuse(call, error));
+        });
+      },
+      refuse,
+      clock,
+      log,
+    });
+    this.#lanes.add(lane);
+    context.signal.addEventListener("abort", () => this.#lanes.delete(lane), { once: true });
+  }
+
+  /** Answers what was asked, and ends the streams. Idempotent. */
+  async drain(): Promise<void> {
+    await Promise.all([...this.#lanes].map((lane) => lane.drain()));
+  }
+
+  async #answer({ id, call }: ChunkCall, context: CallContext): Promise<ChunkReply> {
+    const { service } = this.#options;
+    if (!call) throw invalidArgument("the call is empty");
+    if (!fitsChunkLane(call.value.ranges)) throw invalidArgument("the call names too many chunks; send it on its own");
+    if (call.$case === "stat")
+      return { id, reply: { $case: "stat", value: await service.statChunks(call.value, context) } };
+    return { id, reply: { $case: "keep", value: await service.keepChunks(call.value, context) } };
+  }
+}
