@@ -51,15 +51,21 @@ export class StoredChunks {
     }
     const end = range.length === 0 ? size : Math.min(size, range.offset + range.length);
     let start = range.offset - (range.offset % blockBytes);
-    const mode = bulk && end - start >= bulkPieceBytesMax ? this.#bulkMode(place) : "plain";
+    // At the start of a file and after a seek, the reader waits for the first bytes, and may not want the rest.
+    const isStreaming = key.index > 0 && start === 0 && end >= bulkPieceBytesMax;
+    const mode = bulk && isStreaming ? this.#bulkMode(place) : "plain";
     let next: Promise<StoredPiece> | undefined = this.#piece(key, keyBytes, { start, end, mode });
-    while (next) {
-      const piece: StoredPiece = await next;
-      start += piece.data.length;
-      next = start < end ? this.#piece(key, keyBytes, { start, end, mode }) : undefined;
-      // Whoever has enough leaves it behind.
-      next?.catch(() => undefined);
-      yield piece;
+    try {
+      while (next) {
+        const piece: StoredPiece = await next;
+        start += piece.data.length;
+        next = start < end ? this.#piece(key, keyBytes, { start, end, mode }) : undefined;
+        // It may fail before anybody waits for it.
+        next?.catch(() => undefined);
+        yield piece;
+      }
+    } finally {
+      next?.then((unwanted) => unwanted.release?.()).catch(() => undefined);
     }
   }
 

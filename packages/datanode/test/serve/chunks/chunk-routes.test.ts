@@ -423,7 +423,7 @@ describe("those who do not get on", () => {
   test("memory that is used again reaches nobody twice: readers that are fast, slow, and gone in the middle", async () => {
     const server = await serve();
     const channels = Array.from({ length: 3 }, () => connect(server));
-    const size = 1024 * kib;
+    const size = 2 * 1024 * kib + 1000;
     const stored = [0, 1, 2, 3].map((index) => bytesOf(index, size));
     for (const [index, bytes] of stored.entries()) await write(connect(server), bytes, { index });
     const readOne = async (turn: number): Promise<void> => {

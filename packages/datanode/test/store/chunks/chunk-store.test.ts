@@ -310,3 +310,21 @@ describe("walks", () => {
     expect(node.store.usage()).toMatchObject({ uploadingBytes: 0, reclaimableBytes: 1000 });
   });
 });
+
+test.each([
+  { what: "a later chunk", index: 1, offset: 0, kibibytes: [1024, 1024] },
+  { what: "the start of a file", index: 0, offset: 0, kibibytes: [256, 256, 256, 256, 256, 256, 256, 256] },
+  { what: "a seek", index: 1, offset: 1024 * 1024, kibibytes: [256, 256, 256, 256] },
+])(
+  "a bulk read takes small pieces where a reader waits for its first bytes: $what",
+  async ({ index, offset, kibibytes }) => {
+    const node = await TestStore.open();
+    await node.put(keyOf(1, index), bytesOf(1, 2 * 1024 * 1024));
+    const sizes: number[] = [];
+    for await (const { data } of node.store.read(keyOf(1, index), { offset, length: 0 }, { bulk: true })) {
+      sizes.push(data.length / 1024);
+    }
+    await node.store.close();
+    expect(sizes).toEqual(kibibytes);
+  },
+);

@@ -112,15 +112,15 @@ testCache("a chunk enters the page cache with its second bulk read, and not with
   const mebi = 2 ** 20;
   const bytes = bytesOf(1, 3 * mebi + 1000);
   const store = await open();
-  await put(store, 1, 0, bytes);
+  await put(store, 1, 1, bytes);
   const cached = () => cachedBytes(join(directory, "chunks", filesOnDisk()[0] ?? ""));
   const read = async () => {
     const pieces: Uint8Array[] = [];
-    for await (const { data } of store.read(keyOf(1, 0), { offset: 0, length: 0 }, { bulk: true })) pieces.push(data);
+    for await (const { data } of store.read(keyOf(1, 1), { offset: 0, length: 0 }, { bulk: true })) pieces.push(data);
     expect(pieces.map(({ length }) => length)).toEqual([mebi, mebi, mebi, 1000]);
     expect(Buffer.concat(pieces).equals(bytes)).toBe(true);
   };
-  expect(await store.verify(keyOf(1, 0))).toBe("intact");
+  expect(await store.verify(keyOf(1, 1))).toBe("intact");
   await read();
   expect(cached()).toBeLessThan(mebi);
   await read();
