@@ -9,7 +9,8 @@ import type { LoaderTask } from "./loader.js";
 const usage = `npm run bench -- cores [options]
 
 Confines a cluster and its clients to one core with taskset, then to several, and compares the rates for 1 KiB files. There is
-one client process per core. The middle row shows what more cores give without --processes. Needs Linux.
+one client process per core. The second row shows what more cores give without --processes. The last row has a separate cluster
+on each core, which is the most that this machine can give. Needs Linux.
 
   --cpus A,B,...  the cores to use, at least two (default 0,1)
   --replicas N    number of DataNode services that share these cores (default 1)
@@ -66,13 +67,18 @@ export async function benchCores(args: readonly string[]): Promise<void> {
   const contestants: Contestant[] = [];
   try {
     for (const setup of setups) contestants.push(await start(setup));
-    const overwrites = await ratesInTurns(contestants, "overwrite", all.measureMs);
-    const reads = await ratesInTurns(contestants, "read", all.measureMs);
-    print(["cores", "processes", "overwrites/s", "reads/s"]);
-    for (const [index, { cpus, processes }] of setups.entries()) {
-      print([cpus.length, processes, describeRate(overwrites, index), describeRate(reads, index)]);
+    for (const cpu of all.cpus) contestants.push(await start({ ...all, cpus: [cpu], processes: 1 }));
+    const runs = [...contestants.slice(0, setups.length), together(contestants.slice(setups.length))];
+    const overwrites = await ratesInTurns(runs, "overwrite", all.measureMs);
+    const reads = await ratesInTurns(runs, "read", all.measureMs);
+    const rows = [
+      ...setups.map((setup) => ({ ...setup, clusters: 1 })),
+      { ...all, processes: 1, clusters: all.cpus.length },
+    ].map((setup, index) => ({ ...setup, overwrites: overwrites[index], reads: reads[index] }));
+    print(["cores", "clusters", "processes", "overwrites/s", "reads/s"]);
+    for (const [index, { cpus, clusters, processes }] of rows.entries()) {
+      print([cpus.length, clusters, processes, describeRate(overwrites, index), describeRate(reads, index)]);
     }
-    const rows = setups.map((setup, index) => ({ ...setup, overwrites: overwrites[index], reads: reads[index] }));
     await writeResults("cores", { ...about, rows });
   } finally {
     await Promise.all(contestants.map((contestant) => contestant.stop()));
@@ -97,9 +103,17 @@ async function start({ cpus, processes, replicas }: Setup): Promise<Contestant> 
   };
 }
 
+/** Loads all of them at the same time, and adds up their rates. */
+function together(contestants: readonly Contestant[]): Pick<Contestant, "run"> {
+  return {
+    run: async (kind, measureMs) =>
+      (await Promise.all(contestants.map(({ run }) => run(kind, measureMs)))).reduce((sum, rate) => sum + rate),
+  };
+}
+
 /** The mean rate of each. They take turns, so that a machine whose speed varies treats them alike. */
 async function ratesInTurns(
-  contestants: readonly Contestant[],
+  contestants: readonly Pick<Contestant, "run">[],
   kind: LoaderTask["kind"],
   measureMs: number,
 ): Promise<readonly number[]> {
