@@ -1,5 +1,5 @@
 import { expect, test } from "@jest/globals";
-import { CreateBucketCommand, GetObjectCommand, PutObjectCommand } from "@aws-sdk/client-s3";
+import { CreateBucketCommand, GetObjectCommand, ListBucketsCommand, PutObjectCommand } from "@aws-sdk/client-s3";
 import { binaryScript } from "../../src/processes/binary-script.js";
 import { Program } from "../processes/program.js";
 import { S3Cluster, startTimeoutMs } from "./s3-cluster.js";
@@ -13,6 +13,8 @@ test(
     await superNodes.find(({ address }) => address === leader)?.kill();
 
     const client = await cluster.clientThatMay("later", "all:*");
+    // The key may be created before the gateway has found the new leader.
+    await cluster.until("the gateway knows the new key", () => client.send(new ListBucketsCommand()).then(() => true));
     const object = { Bucket: "later", Key: "a" };
     await client.send(new CreateBucketCommand(object));
     await client.send(new PutObjectCommand({ ...object, Body: "kept" }));
