@@ -4,7 +4,7 @@ import { crc32 } from "@quorumfs/platform";
 /** 128 KiB of memory. */
 const bits = 2 ** 20;
 
-/** Then one file in eight is wrongly taken as read before. So many bulk reads are at least 128 GiB. */
+/** The history starts over after this many files (at least 128 GiB), when one new file in eight looks already read. */
 const filesMax = bits / 8;
 
 /**

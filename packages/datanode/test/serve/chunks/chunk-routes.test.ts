@@ -611,3 +611,25 @@ describe("StatChunks and KeepChunks", () => {
     });
   });
 });
+
+test("at most eight reads at a time take large pieces", async () => {
+  const readers = 10;
+  const firstPiecesKib: number[] = [];
+  class SlowFiles extends MemoryContentFiles {
+    override async read(place: string, offset: number, target: Uint8Array) {
+      if (offset === 0) {
+        firstPiecesKib.push(target.length / kib);
+        await until("all reads are under way", () => firstPiecesKib.length === readers);
+      }
+      return super.read(place, offset, target);
+    }
+  }
+  const channel = connect(await serve({ files: new SlowFiles() }));
+  const bytes = bytesOf(1, 1024 * kib);
+  await write(channel, bytes, { index: 1 });
+  const reads = await Promise.all(Array.from({ length: readers }, () => read(channel, { index: 1 })));
+  expect(firstPiecesKib.sort((a, b) => a - b)).toEqual([256, 256, ...Array.from({ length: 8 }, () => 1024)]);
+  for (const messages of reads) {
+    expect(Buffer.concat(messages.map(({ data }) => data)).equals(bytes)).toBe(true);
+  }
+});

@@ -1,8 +1,9 @@
-import { afterEach, describe, expect, test } from "@jest/globals";
+import { afterEach, describe, expect, jest, test } from "@jest/globals";
 import { blockBytes, bucketId } from "@quorumfs/core";
 import { crc32c } from "@quorumfs/platform";
 import fc from "fast-check";
 import { bytesOf, contentOf, keyOf, never, owner, range, TestStore } from "./fixture.js";
+import { MemoryContentFiles } from "../../support/memory-content-files.js";
 import { settle } from "../../support/step-clock.js";
 
 const open: TestStore[] = [];
@@ -328,3 +329,16 @@ test.each([
     expect(sizes).toEqual(kibibytes);
   },
 );
+
+test("a read that stops early gives back the piece that it has read ahead", async () => {
+  const allocate = jest.fn((bytes: number) => new Uint8Array(bytes));
+  const node = await start({ files: Object.assign(new MemoryContentFiles(), { allocate }) });
+  await node.put(keyOf(1, 1), bytesOf(1, 4 * 1024 * 1024));
+  for (let read = 0; read < 5; read += 1) {
+    const pieces = node.store.read(keyOf(1, 1), { offset: 0, length: 0 }, { bulk: true });
+    (await pieces.next()).value?.release?.();
+    await pieces.return();
+    await settle();
+  }
+  expect(allocate).toHaveBeenCalledTimes(2);
+});
