@@ -51,7 +51,7 @@ export class Maintenance {
     const { chunks } = options.store;
     const { cluster } = options;
     const { peers, refresh } = cluster;
-    const { context, replica, links, coordinator, isLocal } = options.vote;
+    const { context, replica, links, coordinator, isLocal, onPeerConnected } = options.vote;
     const { large, isBusy } = options.serve;
     const { conditions, events } = observe;
 
@@ -105,6 +105,7 @@ export class Maintenance {
       chunks,
       large,
       isLocal,
+      onPeerConnected,
       rebalance: () => rebalance.status(),
       refresh,
       clock,

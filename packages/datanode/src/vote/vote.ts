@@ -69,6 +69,8 @@ export class Voting {
 
   readonly isLocal = (node: NodeId): boolean => this.links.isLocal(node);
 
+  readonly onPeerConnected: ReplicaRoutes["onPeerConnected"] = (listener) => this.#service.onPeerConnected(listener);
+
   /** Answers what other nodes have asked, and ends their streams. Idempotent. */
   drain(): Promise<void> {
     return this.#service.drain();

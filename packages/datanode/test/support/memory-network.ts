@@ -54,6 +54,11 @@ export class MemoryNetwork implements Network {
     if (host) this.#takeDown(address, host);
   }
 
+  /** Cuts every stream to a host, which goes on taking new ones. */
+  interrupt(address: string): void {
+    for (const cut of [...(this.#hosts.get(address)?.open ?? [])]) cut();
+  }
+
   host(address: string): Host | undefined {
     return this.#hosts.get(address);
   }

@@ -60,12 +60,8 @@ describe("partition", () => {
 
   test("no stale read from the smaller side; relaxed may be stale", async () => {
     await client.put("files/both-sides", "old");
-    await cluster.waitUntil("all have it", async () => {
-      if ((await cluster.replicaCount("files/both-sides")) === 3) return true;
-      // A lane may still be down from the test before, and a replica that misses a write catches up only within a minute.
-      await client.put("files/both-sides", "old");
-      return false;
-    });
+    // A lane may still be down from the test before. Its replica then has to catch up.
+    await cluster.waitUntil("all have it", async () => (await cluster.replicaCount("files/both-sides")) === 3, 30_000);
     // The client still reaches everybody, so that it may well ask the DataNode that knows of nothing new.
     cluster.partition([1], [2, 3]);
     await client.put("files/both-sides", "new", { timeoutMs: 10_000 });

@@ -6,6 +6,7 @@
  *     at the start, and when this node was     at once
  *       taken for gone
  *     when a peer is back                      when it has differed twice, some seconds apart: the peer is catching up itself
+ *     when a peer connects                     the same: it could not send its votes here until then
  *     after it has fetched something           the same, until nothing is lacking
  *     once a minute                            the same: what is on its way between replicas differs, too
  */
@@ -22,6 +23,12 @@ export const compareEveryMsDefault = 60_000;
 
 /** Who starts anew compares at once with everybody; others need not do the same work meanwhile. */
 const returnedMs = 10_000;
+
+/** The peer sends votes again once its new stream is answered. What it wrote until then is all that can be missing. */
+const connectedMs = 1000;
+
+/** A comparison can make the peer read all its records, so a link that keeps breaking causes one at most this often. */
+const connectedEveryMs = 10_000;
 
 const retryBounds = { firstMs: 1000, longestMs: 60_000 };
 
@@ -40,10 +47,16 @@ export interface CatchUpOptions extends ReplicaComparisonOptions {
   readonly store: Pick<ClusterStore, "view" | "onInstalled">;
   /** Asks the SuperNode for the newest view; never throws. */
   readonly refresh: () => Promise<void>;
+  /** Calls `listener` whenever another DataNode opens a stream of votes to this one. Returns how to stop that. */
+  readonly onPeerConnected: (listener: (node: NodeId) => void) => () => void;
 }
 
 interface Replica extends ComparedReplica {
   dueMs: number;
+  /** An extra comparison, because it has connected; Infinity: none is planned. One that is under way does not count. */
+  extraMs: number;
+  /** The next extra comparison is not earlier than this. */
+  extraFromMs: number;
   failures: number;
 }
 
@@ -61,7 +74,7 @@ export class CatchUp {
   #hasCaughtUp = false;
 
   constructor(options: CatchUpOptions) {
-    const { store, digests } = options;
+    const { store, digests, onPeerConnected } = options;
     this.#options = options;
     // Dozens of records may be settled at a time, and each listens.
     setMaxListeners(0, this.#stop.signal);
@@ -69,6 +82,7 @@ export class CatchUp {
     this.#unsubscribe = [
       store.onInstalled((view, before) => this.#follow(view, before)),
       digests.onCounted(() => this.#arrange()),
+      onPeerConnected((node) => this.#onConnected(node)),
     ];
   }
 
@@ -139,6 +153,8 @@ export class CatchUp {
         isSecondLook: false,
         hasChunks: false,
         chunksLacked: undefined,
+        extraMs: Infinity,
+        extraFromMs: -Infinity,
         failures: 0,
       } as const;
       this.#replicas.set(node, { node, ...unknown, dueMs: clock.nowMs(), seen, ...options });
@@ -168,6 +184,16 @@ export class CatchUp {
     replica.seen.forget();
     replica.failures = 0;
     replica.dueMs = replica.state === "unknown" ? nowMs : nowMs + returnedMs;
+    replica.extraMs = Infinity;
+    replica.extraFromMs = replica.dueMs;
+  }
+
+  #onConnected(node: NodeId): void {
+    const replica = this.#replicas.get(node);
+    if (replica?.extraMs !== Infinity) return;
+    replica.extraMs = Math.max(this.#options.clock.nowMs() + connectedMs, replica.extraFromMs);
+    replica.extraFromMs = replica.extraMs + connectedEveryMs;
+    this.#arrange();
   }
 
   /** Sees to it that what is due is done, now or in time. */
@@ -178,7 +204,7 @@ export class CatchUp {
     if (this.#visiting || this.#stop.signal.aborted || !this.#isStarted || !digests.isReady) return;
     const next = this.#next();
     if (!next) return;
-    const delayMs = next.dueMs - clock.nowMs();
+    const delayMs = dueMsOf(next) - clock.nowMs();
     if (delayMs > 0) {
       this.#timer = clock.after(delayMs, () => this.#arrange());
       return;
@@ -197,7 +223,7 @@ export class CatchUp {
     let next: Replica | undefined;
     for (const replica of this.#replicas.values()) {
       if (nodes.get(replica.node)?.state === "down") continue;
-      if (!next || replica.dueMs < next.dueMs) next = replica;
+      if (!next || dueMsOf(replica) < dueMsOf(next)) next = replica;
     }
     return next;
   }
@@ -205,6 +231,7 @@ export class CatchUp {
   async #visit(replica: Replica, signal: AbortSignal): Promise<void> {
     const { clock, log, refresh } = this.#options;
     const { node } = replica;
+    if (replica.extraMs <= clock.nowMs()) replica.extraMs = Infinity;
     try {
       const delayMs = await this.#comparison.compare(replica, signal);
       replica.failures = 0;
@@ -231,6 +258,10 @@ export class CatchUp {
     this.#hasCaughtUp = true;
     this.#inSyncAtMs = Math.trunc(this.#options.clock.wallMs());
   }
+}
+
+function dueMsOf({ dueMs, extraMs }: Replica): number {
+  return Math.min(dueMs, extraMs);
 }
 
 /** The other replicas of what this node holds. */

@@ -10,7 +10,7 @@ import type { RebalanceStatus } from "../rebalance/rebalance.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
 import type { ConditionWatch } from "../../observe/condition-watch.js";
 import type { ReplicaContext } from "../../vote/replica/replica-context.js";
-import { CatchUp } from "./catch-up.js";
+import { CatchUp, type CatchUpOptions } from "./catch-up.js";
 import { ChunkCatchUp } from "./chunk-catch-up.js";
 import type { Digests } from "./digests.js";
 import { LargeFiles } from "./large-files.js";
@@ -32,6 +32,7 @@ export interface ResyncOptions {
   readonly chunks: ChunkStore;
   readonly large: Pick<LargeContent, "ownerWalks" | "missingChunks">;
   readonly isLocal: (node: NodeId) => boolean;
+  readonly onPeerConnected: CatchUpOptions["onPeerConnected"];
   readonly rebalance: () => RebalanceStatus;
   /** Asks the SuperNode for the newest view. */
   readonly refresh: () => Promise<void>;

@@ -6,6 +6,8 @@ import {
   type Duplex,
   duplexRoute,
   type Log,
+  type NodeId,
+  nodeId,
   type Route,
   type Tracer,
   unaryRoute,
@@ -47,6 +49,8 @@ export interface ReplicaRoutesOptions {
 
 export interface ReplicaRoutes {
   readonly routes: readonly Route[];
+  /** Calls `listener` whenever another DataNode opens a stream of votes. Returns how to stop that. */
+  onPeerConnected(listener: (node: NodeId) => void): () => void;
   /** Answers what was asked and ends the streams of votes; without it they stay open until they are cut. Idempotent. */
   drain(): Promise<void>;
 }
@@ -60,6 +64,7 @@ export function replicaRoutes(options: ReplicaRoutesOptions): ReplicaRoutes {
       unaryRoute(ReplicaServiceService.rangeRead, (request, call) => service.rangeRead(request, call)),
       unaryRoute(ReplicaServiceService.scanWindow, (request, call) => service.scanWindow(request, call)),
     ],
+    onPeerConnected: (listener) => service.onPeerConnected(listener),
     drain: () => service.drain(),
   };
 }
@@ -67,6 +72,7 @@ export function replicaRoutes(options: ReplicaRoutesOptions): ReplicaRoutes {
 class ReplicaService {
   readonly #options: ReplicaRoutesOptions;
   readonly #lanes = new Set<ServedLane>();
+  readonly #listeners = new Set<(node: NodeId) => void>();
 
   constructor(options: ReplicaRoutesOptions) {
     this.#options = options;
@@ -88,6 +94,12 @@ class ReplicaService {
     });
     this.#lanes.add(lane);
     call.signal.addEventListener("abort", () => this.#lanes.delete(lane), { once: true });
+    for (const listener of this.#listeners) listener(nodeId(from));
+  }
+
+  onPeerConnected(listener: (node: NodeId) => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
   }
 
   async rangeRead(message: RangeReadRequest, call: CallContext): Promise<RangeReadResponse> {

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, test } from "@jest/globals";
-import { NodeState, SyncState, type SyncStatus } from "@quorumfs/proto";
+import { NodeState, SyncServiceService, SyncState, type SyncStatus } from "@quorumfs/proto";
 import { ballot, tombstoneOf } from "../../vote/replica/fixture.js";
 import { askNode, recordsOf } from "../../support/node-records.js";
 import { SmallCluster } from "../../support/small-cluster.js";
@@ -138,6 +138,62 @@ describe("votes that were lost (N=3 R=2 W=2)", () => {
     expect(records["file-0"]).toMatch(/^5\d\./);
     expect(await recordsOf(cluster, 0)).toEqual(records);
     expect(await recordsOf(cluster, 2)).toEqual(records);
+  });
+});
+
+describe("a connection that broke for a moment (N=3 R=2 W=2)", () => {
+  const addressOf = (index: number) => cluster.nodes[index]?.address ?? "";
+
+  /** Past the comparisons of the start, and well before the first regular one. */
+  async function startAndSettle(): Promise<void> {
+    await start();
+    await cluster.clock.pass(12_000);
+  }
+
+  function countComparisons(options: { readonly by: number; readonly with: number }): { count: number } {
+    const [node, peer] = [String(cluster.nodes[options.by]?.nodeId), addressOf(options.with)];
+    const comparisons = { count: 0 };
+    cluster.network.gate = ({ from, to, path }) => {
+      if (from === node && to === peer && path === SyncServiceService.compareDigests.path) comparisons.count += 1;
+      return true;
+    };
+    return comparisons;
+  }
+
+  test("the node fetches the writes that it missed within seconds", async () => {
+    await startAndSettle();
+    cluster.network.gate = ({ to, path }) => to !== addressOf(1) || !path.endsWith("/Exchange");
+    await change(10, "a");
+    cluster.network.gate = () => true;
+    cluster.network.interrupt(addressOf(1));
+    expect(await recordsOf(cluster, 1)).toEqual({});
+    await cluster.clock.pass(6000);
+    expect(Object.keys(await recordsOf(cluster, 1))).toHaveLength(10);
+    expect(await recordsOf(cluster, 1)).toEqual(await recordsOf(cluster, 0));
+  });
+
+  test("one that breaks every second causes a comparison every ten", async () => {
+    await startAndSettle();
+    const comparisons = countComparisons({ by: 1, with: 0 });
+    for (let second = 0; second < 25; second += 1) {
+      cluster.network.interrupt(addressOf(1));
+      await cluster.clock.pass(1000);
+    }
+    expect(comparisons.count).toBe(3);
+  });
+
+  test("a peer that has restarted is left to catch up first", async () => {
+    await startAndSettle();
+    await takeAway(2);
+    await bringBack(2);
+    const comparisons = countComparisons({ by: 0, with: 2 });
+    await cluster.clock.pass(2000);
+    // Its lane may connect before or after the news of its return.
+    cluster.network.interrupt(addressOf(0));
+    await cluster.clock.pass(6000);
+    expect(comparisons.count).toBe(0);
+    await cluster.clock.pass(4000);
+    expect(comparisons.count).toBe(1);
   });
 });
 
