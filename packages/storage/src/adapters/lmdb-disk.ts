@@ -17,7 +17,7 @@ import type { DataKeys } from "../encryption/data-keys.js";
 import { FrameCipher } from "../encryption/frame-cipher.js";
 import type { Rewritable, RewriteStep } from "../encryption/rewrite-step.js";
 import { GroupCommit } from "../group-commit.js";
-import { encodeFrame, encryptFrame, framedWrites, saltBytes } from "../journal/frame.js";
+import { encodeFrame, encryptFrame, saltBytes } from "../journal/frame.js";
 import { Layer } from "../journal/layer.js";
 import { LayeredTable } from "../journal/layered-table.js";
 import { framesToReplay } from "../journal/recovery.js";
@@ -282,7 +282,7 @@ class JournaledDisk implements Disk, Rewritable {
     this.#isAppending = false;
     this.#onCommit?.({ writes: writes.length, bytes: stored.length, elapsedMs: performance.now() - sinceMs });
     this.#number += 1;
-    this.#upper.add(framedWrites(frame));
+    this.#upper.addFrame(frame);
     this.#updateLayers();
     if (this.#isSettleDue) this.#settle();
     else this.#settleTimer ??= setTimeout(() => this.#settleWhenDue(), this.#settleMs).unref();

@@ -196,6 +196,10 @@ function bitsIn(byte: number): number {
   return count;
 }
 
+export function writeCountOf(frame: Buffer): number {
+  return frame.readUInt32LE(writesOffset);
+}
+
 /** The writes of a frame that is known to be whole. */
 export function* framedWrites(frame: Buffer): Generator<FramedWrite> {
   const names: string[] = [];
@@ -205,7 +209,7 @@ export function* framedWrites(frame: Buffer): Generator<FramedWrite> {
     names.push(frame.toString("utf8", offset + 1, end));
     offset = end;
   }
-  for (let left = frame.readUInt32LE(writesOffset); left > 0; left -= 1) {
+  for (let left = writeCountOf(frame); left > 0; left -= 1) {
     const table = names[frame.readUInt8(offset)];
     assert(table !== undefined, "a frame's writes are to its tables");
     const isPut = frame.readUInt8(offset + 1) === kindPut;

@@ -1,5 +1,8 @@
 import type { TableRange } from "@quorumfs/core";
-import type { FramedValue, FramedWrite } from "./frame.js";
+import { type FramedValue, type FramedWrite, framedWrites, writeCountOf } from "./frame.js";
+
+/** Indexing so many writes takes about two milliseconds of the event loop. */
+const unindexedWritesMax = 4096;
 
 export interface LayerEntry {
   readonly key: string;
@@ -9,22 +12,33 @@ export interface LayerEntry {
   wasThere?: boolean;
 }
 
-/** Writes that are in the journal and not in the tables yet: the newest of each key, in memory. */
+/**
+ * Writes that are in the journal and not in the tables yet: the newest of each key, in memory.
+ *
+ * Frames are indexed only when somebody reads, or when many have collected. Between two commits the index drops out of the
+ * CPU's caches, so one large update costs much less than many small ones.
+ */
 export class Layer {
-  readonly #tables = new Map<string, SortedEntries>();
+  readonly #indexed = new Map<string, SortedEntries>();
+  #unindexed: Buffer[] = [];
+  #unindexedWrites = 0;
   /** Set while it goes into the tables, batch by batch: what is below it changes then. */
   isSettling = false;
 
   add(writes: Iterable<FramedWrite>): void {
-    for (const { table, key, value } of writes) {
-      let entries = this.#tables.get(table);
-      if (!entries) this.#tables.set(table, (entries = new SortedEntries()));
-      entries.set(key, value);
-    }
+    this.#indexFrames();
+    this.#index(writes);
+  }
+
+  /** @param frame whole, and not changed from now on */
+  addFrame(frame: Buffer): void {
+    this.#unindexed.push(frame);
+    this.#unindexedWrites += writeCountOf(frame);
+    if (this.#unindexedWrites >= unindexedWritesMax) this.#indexFrames();
   }
 
   get isEmpty(): boolean {
-    return this.#tables.size === 0;
+    return this.#indexed.size === 0 && this.#unindexedWrites === 0;
   }
 
   get tables(): Iterable<string> {
@@ -49,6 +63,26 @@ export class Layer {
     for (let passed = 0; passed < to - from; passed += 1) {
       const entry = entries[reverse ? to - 1 - passed : from + passed];
       if (entry) yield entry;
+    }
+  }
+
+  get #tables(): ReadonlyMap<string, SortedEntries> {
+    this.#indexFrames();
+    return this.#indexed;
+  }
+
+  #indexFrames(): void {
+    if (this.#unindexed.length === 0) return;
+    for (const frame of this.#unindexed) this.#index(framedWrites(frame));
+    this.#unindexed = [];
+    this.#unindexedWrites = 0;
+  }
+
+  #index(writes: Iterable<FramedWrite>): void {
+    for (const { table, key, value } of writes) {
+      let entries = this.#indexed.get(table);
+      if (!entries) this.#indexed.set(table, (entries = new SortedEntries()));
+      entries.set(key, value);
     }
   }
 }

@@ -10,14 +10,23 @@ const salt = Buffer.alloc(8);
 const key = fc.uint8Array({ minLength: 1, maxLength: 2, max: 5 }).map((bytes) => Buffer.from(bytes));
 const change = fc.record({ key, value: fc.option(fc.uint8Array({ maxLength: 4 }), { nil: undefined }) });
 const changes = fc.array(change, { maxLength: 8 });
+const groups = fc.array(fc.record({ changes, isReplayed: fc.boolean(), isRead: fc.boolean() }), { maxLength: 3 });
 
-function layerOf(table: Table, groups: readonly (readonly { key: Buffer; value: Uint8Array | undefined }[])[]): Layer {
+interface Group {
+  readonly changes: readonly { key: Buffer; value: Uint8Array | undefined }[];
+  /** Added as after a crash, and not as a frame. */
+  readonly isReplayed?: boolean;
+  /** Somebody reads the layer before the next group comes. */
+  readonly isRead?: boolean;
+}
+
+function layerOf(table: Table, added: readonly Group[]): Layer {
   const layer = new Layer();
-  for (const group of groups) {
-    const writes = group.map((one) => ({ table, ...one }));
-    layer.add(framedWrites(encodeFrame({ salt, number: 1, writes })));
-    // A look in between has to see what comes later.
-    layer.entries(table.name);
+  for (const group of added) {
+    const frame = encodeFrame({ salt, number: 1, writes: group.changes.map((one) => ({ table, ...one })) });
+    if (group.isReplayed) layer.add(framedWrites(frame));
+    else layer.addFrame(frame);
+    if (group.isRead) layer.entries(table.name);
   }
   return layer;
 }
@@ -30,38 +39,44 @@ describe("layered table", () => {
   test("any base and layers read like one sorted map", async () => {
     const range = fc.record({ start: key, end: fc.option(key, { nil: undefined }), reverse: fc.boolean() });
     await fc.assert(
-      fc.asyncProperty(
-        changes,
-        fc.array(changes, { maxLength: 3 }),
-        fc.array(changes, { maxLength: 3 }),
-        range,
-        async (base, older, newer, bounds) => {
-          const disk = new MemoryDisk();
-          const table = disk.table("t");
-          await disk.commit(base.map((one) => ({ table, ...one })));
-          const layers = [layerOf(table, newer), layerOf(table, older)].filter((layer) => !layer.isEmpty);
-          const layered = new LayeredTable(table, () => layers);
+      fc.asyncProperty(changes, groups, groups, range, async (base, older, newer, bounds) => {
+        const disk = new MemoryDisk();
+        const table = disk.table("t");
+        await disk.commit(base.map((one) => ({ table, ...one })));
+        const layers = [layerOf(table, newer), layerOf(table, older)].filter((layer) => !layer.isEmpty);
+        const layered = new LayeredTable(table, () => layers);
 
-          const oracle = new Map<string, string>();
-          for (const { key: name, value } of [...base, ...older.flat(), ...newer.flat()]) {
-            if (value) oracle.set(hex(name), hex(value));
-            else oracle.delete(hex(name));
-          }
-          expect(layered.count()).toBe(oracle.size);
-          for (const { key: name } of [...base, ...older.flat(), ...newer.flat()]) {
-            const found = layered.get(name);
-            expect(found && hex(found)).toBe(oracle.get(hex(name)));
-          }
-          const { start, end, reverse } = bounds;
-          const wanted = [...oracle]
-            .filter(([name]) => name >= hex(start) && (end === undefined || name < hex(end)))
-            .sort(([a], [b]) => (a < b ? -1 : 1));
-          if (reverse) wanted.reverse();
-          const scanned: TableRange = { start, reverse, ...(end && { end }) };
-          expect([...layered.range(scanned)].map(({ key: name, value }) => [hex(name), hex(value)])).toEqual(wanted);
-        },
-      ),
+        const oracle = new Map<string, string>();
+        const written = [...base, ...[...older, ...newer].flatMap((group) => group.changes)];
+        for (const { key: name, value } of written) {
+          if (value) oracle.set(hex(name), hex(value));
+          else oracle.delete(hex(name));
+        }
+        expect(layered.count()).toBe(oracle.size);
+        for (const { key: name } of written) {
+          const found = layered.get(name);
+          expect(found && hex(found)).toBe(oracle.get(hex(name)));
+        }
+        const { start, end, reverse } = bounds;
+        const wanted = [...oracle]
+          .filter(([name]) => name >= hex(start) && (end === undefined || name < hex(end)))
+          .sort(([a], [b]) => (a < b ? -1 : 1));
+        if (reverse) wanted.reverse();
+        const scanned: TableRange = { start, reverse, ...(end && { end }) };
+        expect([...layered.range(scanned)].map(({ key: name, value }) => [hex(name), hex(value)])).toEqual(wanted);
+      }),
       { numRuns: 500 },
     );
+  });
+
+  test("the newest write wins among thousands that nobody has read in between", () => {
+    const table = new MemoryDisk().table("t");
+    const keys = Array.from({ length: 100 }, (_, index) => Buffer.of(index));
+    const rounds = Array.from({ length: 100 }, (_, round) => ({
+      changes: keys.slice(round).map((name) => ({ key: name, value: Buffer.of(round) })),
+    }));
+    const layer = layerOf(table, rounds);
+    const layered = new LayeredTable(table, () => [layer]);
+    expect(keys.map((name) => layered.get(name))).toEqual(keys);
   });
 });
