@@ -177,7 +177,7 @@ export class Client implements QuorumFs {
   async put(name: string, content: FileContent, options: PutOptions = {}): Promise<PutResult> {
     const checked = this.#checkPut(name, options);
     const putting = this.#transfers.put(name, content, checked);
-    return checked.tracer ? checked.tracer.record(putting) : putting;
+    return await (checked.tracer ? checked.tracer.record(putting) : putting);
   }
 
   #checkPut(name: string, options: PutOptions): CheckedPutOptions {
@@ -212,9 +212,8 @@ export class Client implements QuorumFs {
 
   async get(name: string, options: GetOptions = {}): Promise<GetResult> {
     const tracer = this.#trace("get", name, options);
-    return tracer
-      ? tracer.record(this.#transfers.get(name, { ...options, tracer }))
-      : this.#transfers.get(name, options);
+    const getting = this.#transfers.get(name, tracer ? { ...options, tracer } : options);
+    return await (tracer ? tracer.record(getting) : getting);
   }
 
   async read(name: string, options: GetOptions = {}): Promise<ReadResult> {

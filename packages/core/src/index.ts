@@ -42,6 +42,7 @@ export * from "./flow/latency-estimate.js";
 export * from "./flow/pause.js";
 export * from "./flow/rate-limiter.js";
 export * from "./flow/semaphore.js";
+export * from "./flow/transient-map.js";
 export { mix32 } from "./layout/hash.js";
 export * from "./layout/layout.js";
 export * from "./layout/machine.js";

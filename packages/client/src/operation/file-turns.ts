@@ -1,4 +1,4 @@
-import type { Turn } from "@quorumfs/core";
+import { TransientMap, type Turn } from "@quorumfs/core";
 import { CongestionWindow } from "./congestion-window.js";
 import type { WaitingRoom } from "./waiting-room.js";
 
@@ -19,7 +19,7 @@ interface FileTurn {
 
 export class FileTurns {
   readonly #room: WaitingRoom;
-  readonly #files = new Map<string, FileTurn>();
+  readonly #files = new TransientMap<string, FileTurn>();
 
   constructor(room: WaitingRoom) {
     this.#room = room;

@@ -29,7 +29,8 @@ export class SeenVersions {
       if (version > young.version) young.version = version;
       return;
     }
-    this.#add(name, { bucketId, version: Math.max(version, this.get(name, bucketId)) });
+    const old = young ? undefined : this.#old.get(name);
+    this.#add(name, { bucketId, version: old?.bucketId === bucketId ? Math.max(version, old.version) : version });
   }
 
   #add(name: string, seen: Seen): void {

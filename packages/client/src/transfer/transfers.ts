@@ -81,7 +81,7 @@ export class Transfers {
   async put(name: string, content: FileContent, options: CheckedPutOptions): Promise<PutResult> {
     if (isSmall(content) && options.size === undefined && !options.onProgress) {
       const bytes = typeof content === "string" ? Buffer.from(content) : content;
-      return putBytes(this.#options.calls, name, bytes, options);
+      return await putBytes(this.#options.calls, name, bytes, options);
     }
     return this.#putting(name, options, (lifetime) => putContent(this.#context, name, content, { options, lifetime }));
   }

@@ -9,6 +9,14 @@ describe("seen versions", () => {
     expect(seen.get("files/x", 1)).toBe(5);
   });
 
+  it("keeps the highest of a file that was last used long ago", () => {
+    const seen = new SeenVersions();
+    seen.note("files/x", 1, 5);
+    for (let index = 0; index < 40_000; index += 1) seen.note(`files/${index}`, 1, 1);
+    seen.note("files/x", 1, 3);
+    expect(seen.get("files/x", 1)).toBe(5);
+  });
+
   it("a bucket made anew starts anew", () => {
     const seen = new SeenVersions();
     seen.note("files/x", 1, 5);

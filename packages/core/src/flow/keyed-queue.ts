@@ -1,4 +1,5 @@
 import { QuorumError } from "../errors.js";
+import { TransientMap } from "./transient-map.js";
 
 /** Begins now. @returns whether it did: one that was given up while it waited does not, and the next one follows at once */
 export type Turn = () => boolean;
@@ -10,7 +11,7 @@ export type Turn = () => boolean;
 export class KeyedQueue {
   readonly #waitingMax: number;
   /** Those that wait; an empty line means that one has its turn and nobody waits. */
-  readonly #lines = new Map<string, Turn[]>();
+  readonly #lines = new TransientMap<string, Turn[]>();
 
   /** @param waitingMax how many may wait for one key; default: any number, for callers who are bounded elsewhere */
   constructor(waitingMax = Infinity) {

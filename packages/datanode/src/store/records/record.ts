@@ -81,11 +81,16 @@ export class StoredRecord {
 
   /** Its value is without content: `omitted`, or `none` for a tombstone. */
   get register(): ValuedRegister {
-    return (this.#register ??= {
-      promised: this.promised,
-      accepted: this.accepted,
-      value: valueIn(this.bytes, this.etag, ringIn(this.bytes)),
-    });
+    return (this.#register ??= this.decode());
+  }
+
+  /**
+   * As {@link register}, but the record does not keep it. A record that is about to be replaced is usually in V8's old
+   * generation, where it would keep the decoded ring alive until a full collection.
+   */
+  decode(): ValuedRegister {
+    const { bytes, promised, accepted } = this;
+    return this.#register ?? { promised, accepted, value: valueIn(bytes, this.etag, ringIn(bytes)) };
   }
 
   get promised(): Ballot {
@@ -271,9 +276,10 @@ function valueIn(bytes: Buffer, etag: Uint8Array, ring: readonly RequestMark[]):
 
 function ringIn(bytes: Buffer): readonly RequestMark[] {
   const marks = bytes[at.marks] ?? 0;
+  const { buffer, byteOffset } = bytes;
   const ring: RequestMark[] = [];
   for (let mark = 0, offset: number = at.rest; mark < marks; mark += 1, offset += markBytes) {
-    const requestId = bytes.subarray(offset, offset + markIdBytes);
+    const requestId = new Uint8Array(buffer, byteOffset + offset, markIdBytes);
     ring.push({ requestId, counter: unboxed(bytes.readDoubleLE(offset + markIdBytes)) });
   }
   return ring;

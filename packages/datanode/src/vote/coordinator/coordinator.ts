@@ -201,6 +201,7 @@ export class Coordinator {
     // What may have run is looked for first, room or not.
     if (intent.kind !== "put" || mayHaveRun) return undefined;
     const { full } = this.#options.links;
+    if (full.isEmpty) return undefined;
     const voters = this.#options.store.view.place(bucket, path)?.voters;
     if (!voters || hasQuorum(voters, "write", (node) => !full.has(node))) return undefined;
     return noRoomError(voters, (node) => full.has(node));

@@ -24,6 +24,10 @@ export class FullNodes {
     for (const { node, load } of loads) if (load?.full === true) this.refused(node);
   }
 
+  get isEmpty(): boolean {
+    return this.#until.size === 0;
+  }
+
   has(node: NodeId): boolean {
     const untilMs = this.#until.get(node);
     if (untilMs === undefined) return false;

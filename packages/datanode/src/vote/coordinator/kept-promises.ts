@@ -1,13 +1,19 @@
-import { type Ballot, type Kept, type Register, sameBallot } from "@quorumfs/core";
+import { assert, type Ballot, type Kept, type Register, sameBallot } from "@quorumfs/core";
 import { GenerationCache } from "../../store/records/generation-cache.js";
 
-// About 200 bytes each, with the file's name.
+// About 150 bytes each, with the file's name.
 const keptMaxDefault = 16_384;
 
-/** Emptied rather than deleted: a Map that loses and gains an entry with every write is rehashed over and over. */
+/**
+ * Emptied rather than deleted: a Map that loses and gains an entry with every write is rehashed over and over. It holds
+ * numbers rather than ballots, which would outlive their write and have to be moved to V8's old generation.
+ */
 interface Slot {
-  chosen: Ballot;
-  next: Ballot | undefined;
+  node: Ballot["node"];
+  incarnation: number;
+  chosenCounter: number;
+  /** 0: the promise has been handed out. */
+  nextCounter: number;
 }
 
 /**
@@ -30,25 +36,35 @@ export class KeptPromises {
    */
   take(file: string, readRegister: () => Register | undefined): Kept | undefined {
     const slot = this.#slots.get(file);
-    const next = slot?.next;
-    if (!slot || !next) return undefined;
-    slot.next = undefined;
+    if (!slot || slot.nextCounter === 0) return undefined;
+    const chosen = ballotOf(slot, slot.chosenCounter);
+    const next = ballotOf(slot, slot.nextCounter);
+    slot.nextCounter = 0;
     const register = readRegister();
-    return register?.value && sameBallot(register.accepted, slot.chosen)
-      ? { next, current: register.value }
-      : undefined;
+    return register?.value && sameBallot(register.accepted, chosen) ? { next, current: register.value } : undefined;
   }
 
   /** A write quorum has voted at `chosen`, and promised `next`. */
   put(file: string, { chosen, next }: { readonly chosen: Ballot; readonly next: Ballot }): void {
+    const { node, incarnation } = chosen;
+    assert(next.node === node && next.incarnation === incarnation, "a vote promises the next ballot of its proposer");
     const slot = this.#slots.get(file);
-    if (!slot) return this.#slots.set(file, { chosen, next });
-    slot.chosen = chosen;
-    slot.next = next;
+    if (!slot) {
+      this.#slots.set(file, { node, incarnation, chosenCounter: chosen.counter, nextCounter: next.counter });
+      return;
+    }
+    slot.node = node;
+    slot.incarnation = incarnation;
+    slot.chosenCounter = chosen.counter;
+    slot.nextCounter = next.counter;
   }
 
   /** At a new layout: others vote from now on. */
   clear(): void {
     this.#slots.deleteWhere(() => true);
   }
+}
+
+function ballotOf({ node, incarnation }: Slot, counter: number): Ballot {
+  return { counter, node, incarnation };
 }

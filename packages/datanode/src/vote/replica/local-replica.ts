@@ -245,7 +245,7 @@ export class LocalReplica {
   /** This node's record of the file, without content; undefined if it has none to vote with. It may be ahead of the disk. */
   registerHint(bucket: BucketId, path: string): Register | undefined {
     if (!this.#options.context.holds(this.#partitionOf(bucket, path))) return undefined;
-    return this.#files.registerOf(this.#fileOf(bucket, path), { withPromise: false });
+    return this.#fileOf(bucket, path).record?.decode();
   }
 
   /** What is in memory of the file. As a rule, that includes files that are being overwritten. */

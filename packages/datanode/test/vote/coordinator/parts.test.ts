@@ -46,6 +46,7 @@ describe("kept promises", () => {
   it.each([
     ["missed the write", holding(ballot(4))],
     ["holds another node's value with the same counter", holding(ballot(5, 2))],
+    ["holds a value of this node's earlier run with the same counter", holding({ ...ballot(5), incarnation: 0 })],
     ["has no record", () => undefined],
   ])("are not used if the own replica %s", (_case, register) => {
     const promises = new KeptPromises();

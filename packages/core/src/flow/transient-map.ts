@@ -1,0 +1,35 @@
+/** Under load, a table is replaced before two minor collections have moved it to V8's old generation. */
+const deletionsMin = 256;
+
+/**
+ * A map for entries that last about as long as one operation.
+ *
+ * V8 rehashes a Map as entries come and go, and links each discarded table to the next. Once one of them is in the old
+ * generation, all later tables and their entries survive until a full collection. Copying the entries to a new Map now and
+ * then cuts that chain.
+ */
+export class TransientMap<Key, Value> {
+  #entries = new Map<Key, Value>();
+  #deletions = 0;
+
+  has(key: Key): boolean {
+    return this.#entries.has(key);
+  }
+
+  get(key: Key): Value | undefined {
+    return this.#entries.get(key);
+  }
+
+  set(key: Key, value: Value): void {
+    this.#entries.set(key, value);
+  }
+
+  delete(key: Key): void {
+    this.#entries.delete(key);
+    this.#deletions += 1;
+    // At most one entry is copied per deletion, however large the map is.
+    if (this.#deletions < Math.max(deletionsMin, this.#entries.size)) return;
+    this.#deletions = 0;
+    this.#entries = new Map(this.#entries);
+  }
+}
