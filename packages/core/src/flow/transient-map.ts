@@ -2,7 +2,7 @@
 const deletionsMin = 256;
 
 /**
- * A map for entries that last about as long as one operation.
+ * A map for entries of which many last only as long as one operation.
  *
  * V8 rehashes a Map as entries come and go, and links each discarded table to the next. Once one of them is in the old
  * generation, all later tables and their entries survive until a full collection. Copying the entries to a new Map now and
@@ -11,6 +11,10 @@ const deletionsMin = 256;
 export class TransientMap<Key, Value> {
   #entries = new Map<Key, Value>();
   #deletions = 0;
+
+  get size(): number {
+    return this.#entries.size;
+  }
 
   has(key: Key): boolean {
     return this.#entries.has(key);
@@ -25,11 +29,16 @@ export class TransientMap<Key, Value> {
   }
 
   delete(key: Key): void {
-    this.#entries.delete(key);
+    if (!this.#entries.delete(key)) return;
     this.#deletions += 1;
     // At most one entry is copied per deletion, however large the map is.
     if (this.#deletions < Math.max(deletionsMin, this.#entries.size)) return;
     this.#deletions = 0;
     this.#entries = new Map(this.#entries);
+  }
+
+  /** The entry that the iterator has just returned may be deleted. Other changes may or may not show. */
+  [Symbol.iterator](): Iterator<[Key, Value]> {
+    return this.#entries.entries();
   }
 }

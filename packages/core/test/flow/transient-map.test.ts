@@ -1,3 +1,5 @@
+import { getHeapStatistics, setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { expect, test } from "@jest/globals";
 import { TransientMap } from "../../src/index.js";
 
@@ -15,4 +17,37 @@ test.each([1, 64, 5000])("a transient map keeps its entries while others come an
   }
   expect(wrong).toEqual([]);
   expect(map.get(-1)).toBe("lasting");
+});
+
+test("every entry is seen once while the iteration deletes most of them", () => {
+  const map = new TransientMap<number, number>();
+  const keys = Array.from({ length: 2000 }, (_, key) => key);
+  for (const key of keys) map.set(key, key % 100);
+  const seen: number[] = [];
+  for (const [key, value] of map) {
+    seen.push(key);
+    if (value !== 0) map.delete(key);
+  }
+  expect(seen).toEqual(keys);
+  expect([...map].map(([key]) => key)).toEqual(keys.filter((key) => key % 100 === 0));
+});
+
+test("what has passed through an old map is freed without a full collection", () => {
+  setFlagsFromString("--expose-gc");
+  const collect = runInNewContext("gc") as (options?: { type: "minor" }) => void;
+  const map = new TransientMap<number, number[]>();
+  // Moves the map to the old generation.
+  collect();
+  collect();
+  const bytesBefore = getHeapStatistics().used_heap_size;
+
+  // 8 MB in all.
+  for (let key = 0; key < 8000; key += 1) {
+    map.set(key, new Array<number>(128).fill(key));
+    map.delete(key - 64);
+  }
+  collect({ type: "minor" });
+
+  expect(getHeapStatistics().used_heap_size - bytesBefore).toBeLessThan(2_000_000);
+  expect(map.size).toBe(64);
 });

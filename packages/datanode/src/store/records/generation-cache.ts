@@ -1,8 +1,4 @@
-/**
- * A small Map that entries pass through is rehashed all the time, and once it is in V8's old generation, each table that it
- * discards keeps its entries alive until the next full collection. So it is replaced before it gets that old.
- */
-const renewAfterDeletions = 256;
+import { TransientMap } from "@quorumfs/core";
 
 /**
  * A bounded map that forgets what was not used lately, at the price of a plain map: two generations, and when the young
@@ -12,9 +8,8 @@ const renewAfterDeletions = 256;
 export class GenerationCache<Key, Value extends object> {
   readonly #generationMax: number;
   readonly #isPinned: ((value: Value) => boolean) | undefined;
-  #young = new Map<Key, Value>();
-  #deletions = 0;
-  #old = new Map<Key, Value>();
+  #young = new TransientMap<Key, Value>();
+  #old = new TransientMap<Key, Value>();
 
   /**
    * @param options.entriesMax entries at most, pinned ones aside; at least half as many of the newest are always there
@@ -52,10 +47,6 @@ export class GenerationCache<Key, Value extends object> {
   delete(key: Key): void {
     this.#young.delete(key);
     this.#old.delete(key);
-    this.#deletions += 1;
-    if (this.#deletions < renewAfterDeletions || this.#young.size > renewAfterDeletions) return;
-    this.#deletions = 0;
-    this.#young = new Map(this.#young);
   }
 
   /** Forgets every entry of which `isUnwanted` is true, pinned or not. */
@@ -68,7 +59,7 @@ export class GenerationCache<Key, Value extends object> {
   #turn(): void {
     const dropped = this.#old;
     this.#old = this.#young;
-    this.#young = new Map();
+    this.#young = new TransientMap();
     if (!this.#isPinned) return;
     // They go into the old generation, whose size is no matter: the young one must have room again after a turn.
     for (const [key, value] of dropped) if (this.#isPinned(value) && !this.#old.has(key)) this.#old.set(key, value);
