@@ -42,6 +42,7 @@ const processes = [
 ];
 // Minutes of load and of faults, with the machine for themselves.
 const long = [
+  "<rootDir>/bench/test/**/*.test.ts",
   "<rootDir>/packages/console/test/browser/**/*.test.ts",
   "<rootDir>/packages/local-cluster/test/overload/**/*.test.ts",
   "<rootDir>/packages/local-cluster/test/processes/{large-files,outages}.test.ts",

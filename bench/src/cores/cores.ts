@@ -15,12 +15,12 @@ on each core, which is the most that this machine can give. Needs Linux.
   --cpus A,B,...  the cores to use, at least two (default 0,1)
   --replicas N    number of DataNode services that share these cores (default 1)
   --seconds N     measured time of each figure (default 5)
+  --warm-up N     seconds of load before each figure, while V8 compiles on the same cores (default 10)
+  --name NAME     write bench/results/NAME.json (default: cores)
 `;
 
 /** For each client: enough to keep a core busy while others wait for the disk. */
 const inFlight = 256;
-/** The compiler shares the cores with the load, so it needs a while. */
-const warmUpMs = 10_000;
 const turnMs = 1000;
 
 interface Setup {
@@ -45,6 +45,8 @@ export async function benchCores(args: readonly string[]): Promise<void> {
       cpus: { type: "string", default: "0,1" },
       replicas: { type: "string", default: "1" },
       seconds: { type: "string", default: "5" },
+      "warm-up": { type: "string", default: "10" },
+      name: { type: "string", default: "cores" },
       help: { type: "boolean", default: false },
     },
   });
@@ -53,7 +55,9 @@ export async function benchCores(args: readonly string[]): Promise<void> {
     replicas: Number(values.replicas),
     measureMs: Number(values.seconds) * 1000,
   };
-  if (values.help || !/^\d+(,\d+)+$/.test(values.cpus) || !(all.measureMs > 0 && all.replicas >= 1)) {
+  const timing = { measureMs: all.measureMs, warmUpMs: Number(values["warm-up"]) * 1000 };
+  const areNumbersValid = timing.measureMs > 0 && timing.warmUpMs >= 0 && all.replicas >= 1;
+  if (values.help || !/^\d+(,\d+)+$/.test(values.cpus) || !areNumbersValid) {
     process.stderr.write(usage);
     process.exitCode = values.help ? 0 : 2;
     return;
@@ -69,8 +73,8 @@ export async function benchCores(args: readonly string[]): Promise<void> {
     for (const setup of setups) contestants.push(await start(setup));
     for (const cpu of all.cpus) contestants.push(await start({ ...all, cpus: [cpu], processes: 1 }));
     const runs = [...contestants.slice(0, setups.length), together(contestants.slice(setups.length))];
-    const overwrites = await ratesInTurns(runs, "overwrite", all.measureMs);
-    const reads = await ratesInTurns(runs, "read", all.measureMs);
+    const overwrites = await ratesInTurns(runs, "overwrite", timing);
+    const reads = await ratesInTurns(runs, "read", timing);
     const rows = [
       ...setups.map((setup) => ({ ...setup, clusters: 1 })),
       { ...all, processes: 1, clusters: all.cpus.length },
@@ -79,7 +83,7 @@ export async function benchCores(args: readonly string[]): Promise<void> {
     for (const [index, { cpus, clusters, processes }] of rows.entries()) {
       print([cpus.length, clusters, processes, describeRate(overwrites, index), describeRate(reads, index)]);
     }
-    await writeResults("cores", { ...about, rows });
+    await writeResults(values.name, { ...about, rows });
   } finally {
     await Promise.all(contestants.map((contestant) => contestant.stop()));
   }
@@ -115,7 +119,7 @@ function together(contestants: readonly Contestant[]): Pick<Contestant, "run"> {
 async function ratesInTurns(
   contestants: readonly Pick<Contestant, "run">[],
   kind: LoaderTask["kind"],
-  measureMs: number,
+  { warmUpMs, measureMs }: { readonly warmUpMs: number; readonly measureMs: number },
 ): Promise<readonly number[]> {
   for (const { run } of contestants) await run(kind, warmUpMs);
   const turns = Math.ceil(measureMs / turnMs);

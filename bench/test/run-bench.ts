@@ -1,0 +1,27 @@
+import { execFile, spawnSync } from "node:child_process";
+import { randomUUID } from "node:crypto";
+import { readFile, rm } from "node:fs/promises";
+import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
+
+/** Of one benchmark, including the build if that is missing. */
+export const timeoutMs = 600_000;
+
+const pathOf = (path: string) => fileURLToPath(new URL(path, import.meta.url));
+
+/** Runs a benchmark as `npm run bench` does, and removes its results file afterwards. */
+export async function runBench<Results>(args: readonly string[]): Promise<{ output: string; results: Results }> {
+  const name = `test-${randomUUID()}`;
+  const file = pathOf(`../results/${name}.json`);
+  const command = ["run", "--silent", "bench", "--", ...args, "--name", name];
+  try {
+    const { stdout } = await promisify(execFile)("npm", command, { cwd: pathOf("../.."), timeout: timeoutMs });
+    return { output: stdout, results: JSON.parse(await readFile(file, "utf8")) as Results };
+  } finally {
+    await rm(file, { force: true });
+  }
+}
+
+export function isInstalled(program: string): boolean {
+  return spawnSync(program, ["--version"]).status === 0;
+}
