@@ -1,25 +1,28 @@
 /**
  * Decides when a busy client sends its small puts to one DataNode, instead of each to the first replica of its file.
  *
- * Frames and fsyncs cost about as much as the writes in them, and one coordinator needs a third as many as three do. But it
- * also has only one thread. Which matters more depends on the machines, so a pin is a trial: the client measures its writes
- * without the pin, and keeps it only while they are no slower with it.
+ * Frames and fsyncs cost about as much as the writes in them, and one coordinator needs a third as many as three do. Even
+ * single writes cost it less, since its code stays compiled and in the CPU's caches. But it also has only one thread. Which
+ * matters more depends on the machines, so a pin is a trial: the client measures its writes without the pin, and keeps it only
+ * while they are no slower with it.
  */
 import { BackOff, type Random } from "@quorumfs/core";
 
-/** With fewer writes in flight on average, there is little to share. With more, frames are full anyway. */
-const inFlightMin = 5;
+/** With fewer writes in flight on average, the client mostly waits for something else. With more, frames are full anyway. */
+const inFlightMin = 0.5;
 export const pinnedOperationsMax = 128;
 
 const periodMs = 500;
 /** Fewer writes in a period are not worth optimizing, and their mean latency says too little. */
-const writesMin = 200;
+const writesMin = 100;
 
 /** A pin also saves CPU time, so it may cost this much latency. It is judged by its mean over at least so many periods. */
 const slowdownMax = 1.1;
 const trialPeriods = 4;
 /** A single period ends it if it is this much slower. */
 const periodSlowdownMax = 2;
+/** The load has changed if both of these rise, or both fall, by such a factor. A slow pin does not raise the rate. */
+const loadChange = { inFlight: 2, rate: 1.2 };
 /** After a minute, the measurement without the pin is repeated. */
 const pinnedPeriodsMax = 120;
 /** Where pins do not help, trials become so rare that they take 1 % of the time. */
@@ -32,9 +35,17 @@ export interface WritePinOptions {
   readonly random: Random;
 }
 
+/** The means of one period. */
+interface Load {
+  readonly inFlight: number;
+  readonly writesPerMs: number;
+}
+
 interface Pin {
   readonly node: number;
   readonly unpinnedMs: number;
+  /** Under which `unpinnedMs` was measured. */
+  readonly load: Load;
   /** Measured periods, and the sum of their mean latencies. */
   periods: number;
   sumMs: number;
@@ -49,6 +60,8 @@ export class WritePin {
   /** Running mean of the latency without a pin. */
   #unpinnedMs: number | undefined;
   #pin: Pin | undefined;
+  /** The node of a pin that has ended only because the load changed. It is warm, so it gets the next pin too. */
+  #warmNode: number | undefined;
   #restUntilMs = -Infinity;
 
   constructor(options: WritePinOptions) {
@@ -78,23 +91,38 @@ export class WritePin {
   #endPeriod(nowMs: number): void {
     const { startMs, writes, sumMs } = this.#period;
     this.#period = newPeriod(nowMs);
-    // Little's law.
     const inFlight = sumMs / (nowMs - startMs);
+    const load = { inFlight, writesPerMs: writes / (nowMs - startMs) };
     const isSteady = nowMs - startMs < 2 * periodMs && writes >= writesMin;
     if (!isSteady || inFlight < inFlightMin || inFlight > pinnedOperationsMax) this.#change(undefined);
     else if (this.#isSettling) this.#isSettling = false;
-    else if (this.#pin) this.#judge(this.#pin, sumMs / writes, nowMs);
-    else this.#consider(sumMs / writes, nowMs);
+    else if (this.#pin) this.#judge(this.#pin, load, nowMs);
+    else this.#consider(load, nowMs);
   }
 
-  #consider(latencyMs: number, nowMs: number): void {
+  #consider(load: Load, nowMs: number): void {
+    const latencyMs = latencyOf(load);
     const unpinnedMs = ((this.#unpinnedMs ?? latencyMs) + latencyMs) / 2;
     this.#unpinnedMs = unpinnedMs;
-    const node = nowMs >= this.#restUntilMs ? this.#options.pick(nowMs) : undefined;
-    if (node !== undefined) this.#change({ node, unpinnedMs, periods: 0, sumMs: 0 });
+    const node = nowMs >= this.#restUntilMs ? this.#nextNode(nowMs) : undefined;
+    if (node !== undefined) this.#change({ node, unpinnedMs, load, periods: 0, sumMs: 0 });
   }
 
-  #judge(pin: Pin, latencyMs: number, nowMs: number): void {
+  #nextNode(nowMs: number): number | undefined {
+    const warm = this.#warmNode;
+    this.#warmNode = undefined;
+    return warm !== undefined && this.#options.isWell(warm, nowMs) ? warm : this.#options.pick(nowMs);
+  }
+
+  #judge(pin: Pin, load: Load, nowMs: number): void {
+    if (isHeavier(load, pin.load) || isHeavier(pin.load, load)) {
+      // Latencies under different loads cannot be compared. A trial that ends this way counts as failed, so that trials
+      // become rare if the load keeps changing.
+      if (pin.periods < trialPeriods) return this.reject(nowMs);
+      this.#warmNode = pin.node;
+      return this.#change(undefined);
+    }
+    const latencyMs = latencyOf(load);
     pin.periods += 1;
     pin.sumMs += latencyMs;
     const isTrialOver = pin.periods >= trialPeriods;
@@ -111,6 +139,15 @@ export class WritePin {
     this.#isSettling = true;
     this.#unpinnedMs = undefined;
   }
+}
+
+/** Little's law. */
+function latencyOf({ inFlight, writesPerMs }: Load): number {
+  return inFlight / writesPerMs;
+}
+
+function isHeavier(load: Load, other: Load): boolean {
+  return load.inFlight > loadChange.inFlight * other.inFlight && load.writesPerMs > loadChange.rate * other.writesPerMs;
 }
 
 function newPeriod(startMs: number) {

@@ -5,12 +5,18 @@ const node = 2;
 let pin: WritePin;
 let nowMs = 0;
 let isWell: boolean;
+let picks: number;
 
 beforeEach(() => {
   nowMs = 0;
   isWell = true;
+  picks = 0;
+  const pick = () => {
+    picks += 1;
+    return node;
+  };
   const random = { fraction: () => 0, bytes: (length: number) => new Uint8Array(length) };
-  pin = new WritePin({ pick: () => node, isWell: () => isWell, random });
+  pin = new WritePin({ pick, isWell: () => isWell, random });
 });
 
 /** @returns the share of them that were pinned */
@@ -31,10 +37,54 @@ test("a burst of a second is not pinned, and a steady load is", () => {
   expect(write({ seconds: 10 })).toBeGreaterThan(0.99);
 });
 
+const oneAtATime = { everyMs: 4, unpinnedMs: 4, pinnedMs: 3 };
+
+test("a client that writes one file after the other is pinned", () => {
+  write({ seconds: 2, ...oneAtATime });
+  expect(write({ seconds: 10, ...oneAtATime })).toBe(1);
+});
+
 test.each([
-  ["few writes in flight", { unpinnedMs: 4, pinnedMs: 4 }],
+  ["grows", oneAtATime, {}],
+  ["shrinks", {}, oneAtATime],
+])("the load %s: the client measures again without the pin, and returns to the same node", (_case, before, after) => {
+  write({ seconds: 5, ...before });
+  expect(write({ seconds: 2, ...after })).toBeCloseTo(0.5, 1);
+  expect(write({ seconds: 10, ...after })).toBe(1);
+  expect(picks).toBe(1);
+});
+
+test("a pin that helped under a heavy load is given up if it does harm under a light one", () => {
+  write({ seconds: 5 });
+  expect(write({ seconds: 20, ...oneAtATime, pinnedMs: 6 })).toBeLessThan(0.6);
+});
+
+test("writes pile up at the same rate: that counts against the pin, and another node is picked", () => {
+  write({ seconds: 5 });
+  write({ seconds: 1, pinnedMs: 25 });
+  expect(write({ seconds: 1 })).toBe(0);
+  write({ seconds: 2 });
+  expect(picks).toBe(2);
+});
+
+test("a node that is no longer well does not get the pin back after the load has changed", () => {
+  write({ seconds: 5 });
+  write({ seconds: 1, ...oneAtATime });
+  isWell = false;
+  write({ seconds: 1, ...oneAtATime });
+  expect(picks).toBe(2);
+});
+
+test("where a pin does harm and the load keeps changing, trials still become rare", () => {
+  const alternate = () => write({ pinnedMs: 13 }) + write({ ...oneAtATime, pinnedMs: 6 });
+  const shares = Array.from({ length: 900 }, alternate).slice(300);
+  expect(shares.reduce((sum, share) => sum + share) / (2 * shares.length)).toBeLessThan(0.02);
+});
+
+test.each([
+  ["mostly no write in flight", { unpinnedMs: 0.4, pinnedMs: 0.4 }],
   ["enough writes to fill the frames of several nodes", { unpinnedMs: 200, pinnedMs: 200 }],
-  ["few writes a second", { everyMs: 3, unpinnedMs: 18, pinnedMs: 18 }],
+  ["few writes a second", { everyMs: 8, unpinnedMs: 18, pinnedMs: 18 }],
 ])("%s: no pin, and an earlier one ends", (_case, load) => {
   write({ seconds: 3 });
   write({ seconds: 1, ...load });
