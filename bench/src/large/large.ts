@@ -8,11 +8,12 @@ import { describeMachine } from "../machine.js";
 import { idleMemory, type ProcessMemory } from "../memory.js";
 import { cpuMicroseconds, residentMemory } from "../proc.js";
 import { writeResults } from "../results-file.js";
-import { ClientProcess } from "./client-process.js";
+import { profileOptions } from "../server-process.js";
+import { TaskProcess } from "../task-process.js";
 import { type DiskRate, diskRate } from "./disk-rate.js";
 import { PeakMemory } from "./peak-memory.js";
 import { aimLines, head, type LargeResults, type Line, lineText, replicas } from "./report.js";
-import type { FilesTask, Task } from "./tasks.js";
+import type { FilesTask, Task, TaskDone } from "./tasks.js";
 
 const usage = `npm run bench -- large [options]
 
@@ -38,6 +39,9 @@ const appends = 32;
 const firstBytes = 100;
 const warmUpBytes = 64 * mebi;
 const settleMs = 1_000;
+
+/** The same heap options that `quorumfs` uses. */
+const heapOptions = ["--max-semi-space-size=4", "--initial-old-space-size=64"];
 
 export async function benchLarge(args: readonly string[]): Promise<void> {
   const { values } = parseArgs({
@@ -239,4 +243,18 @@ class Bench implements AsyncDisposable {
 
 function at(sorted: readonly number[], fraction: number): number {
   return sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * fraction))] ?? 0;
+}
+
+/** The process that transfers files. */
+class ClientProcess extends TaskProcess<Task, TaskDone> {
+  /** Resolves when it is connected to the cluster. */
+  static async start(endpoint: string, profile: string | undefined): Promise<ClientProcess> {
+    const client = new ClientProcess({
+      name: "client",
+      module: new URL("./client.js", import.meta.url),
+      execArgv: [...heapOptions, ...profileOptions("client", profile)],
+    });
+    await client.run({ kind: "connect", endpoint });
+    return client;
+  }
 }

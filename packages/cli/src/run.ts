@@ -1,13 +1,12 @@
-import { type Clock, exitCodeOf, QuorumError, silentLog } from "@quorumfs/core";
 import { connect, parseLogin, type QuorumFs } from "@quorumfs/client";
+import { type Clock, exitCodeOf, QuorumError, silentLog } from "@quorumfs/core";
 import { followSuperNodes } from "./adapters/logins.js";
 import { type CommandLine, parseCommandLine } from "./adapters/parse-command-line.js";
 import { readText } from "./adapters/read-text.js";
 import { beforeDoubleDash } from "./command.js";
 import type { Context } from "./context.js";
-import { retryNotices } from "./output/retry-notices.js";
 import { Printer } from "./output/printer.js";
-import { verboseLog } from "./output/verbose-log.js";
+import { retryNotices, verboseLog } from "./output/sdk-log.js";
 import type { ClusterAddress, CommonConfig } from "./settings.js";
 import { OutputClosed, type Terminal } from "./terminal.js";
 import { Reported } from "./transfer/for-each-file.js";

@@ -7,4 +7,4 @@ export { openAuditFiles } from "./observe/audit/adapters/open-audit-files.js";
 export type { AuditFiles } from "./observe/audit/audit-files.js";
 export { requestFromWire } from "./vote/replica/wire.js";
 export { voteRowChecks } from "./store/records/row-checks.js";
-export { isStoreUseless } from "./cluster/store-fault.js";
+export { isStoreUseless } from "./cluster/identity.js";

@@ -4,7 +4,7 @@
  */
 import { type Log, noop, QuorumError } from "@quorumfs/core";
 import type { EarlierEvent } from "./observe/event-outbox.js";
-import { isStoreUseless } from "./cluster/store-fault.js";
+import { isStoreUseless } from "./cluster/identity.js";
 
 /** One run of a DataNode on one store. */
 export interface NodeRun {

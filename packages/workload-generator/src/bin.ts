@@ -1,8 +1,7 @@
-import { systemRandom, installedVersion } from "@quorumfs/platform";
+import { installedVersion, systemRandom } from "@quorumfs/platform";
 import { runBinary } from "@quorumfs/service/process";
 import { startWorkload } from "./adapters/run-workload.js";
-import { settings, workloadConfig } from "./config.js";
-import { withoutOldForm } from "./plan/old-form.js";
+import { settings, withoutOldForm, workloadConfig } from "./config.js";
 
 const version = installedVersion();
 

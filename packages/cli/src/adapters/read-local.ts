@@ -1,3 +1,4 @@
+import { createHash } from "node:crypto";
 import type { Stats } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
 import { invalidArgument, QuorumError } from "@quorumfs/core";
@@ -119,4 +120,16 @@ export class LocalReading {
 async function hasHiddenSize(handle: FileHandle): Promise<boolean> {
   const { bytesRead } = await handle.read(Buffer.alloc(1), 0, 1, 0);
   return bytesRead > 0 && (await handle.stat()).size === 0;
+}
+
+/** The SHA-256 of a local file in hexadecimal, which is what its etag would be. @throws QuorumError */
+export async function hashLocal(path: string): Promise<string> {
+  const reading = await LocalReading.open(path);
+  try {
+    const hash = createHash("sha256");
+    for await (const bytes of reading.bytes()) hash.update(bytes);
+    return hash.digest("hex");
+  } finally {
+    await reading.close();
+  }
 }

@@ -1,7 +1,10 @@
-import { localError } from "@quorumfs/platform";
-import { readSmallStream, smallFileBytesMax } from "@quorumfs/platform";
+import { invalidArgument } from "@quorumfs/core";
+import { localError, readSmallStream, smallFileBytesMax } from "@quorumfs/platform";
 import { readTextFile } from "@quorumfs/service/settings";
 import type { Terminal } from "../terminal.js";
+
+/** Far more than a secret needs, so naming the wrong file by mistake gives an error. */
+const secretBytesMax = 4096;
 
 /**
  * Text from a local file, or for `-` from standard input.
@@ -20,4 +23,16 @@ export async function readText(
   } catch (error) {
     throw localError(`cannot read ${path}`, error);
   }
+}
+
+/**
+ * Reads a one-line secret from a file, or from standard input for `-`, and strips the line ending.
+ *
+ * @throws QuorumError `invalid_argument`, and what reading a local file throws
+ */
+export async function readSecret(path: string, terminal: Pick<Terminal, "input">): Promise<string> {
+  const text = await readText(path, terminal, secretBytesMax);
+  const secret = text.replace(/\r?\n$/, "");
+  if (secret !== "" && !secret.includes("\n")) return secret;
+  throw invalidArgument(`${path === "-" ? "standard input" : path} must hold the secret key alone, on one line`);
 }

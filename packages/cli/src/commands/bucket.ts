@@ -2,7 +2,7 @@ import type { AuditSetting, BucketInfo } from "@quorumfs/client";
 import { invalidArgument, QuorumError } from "@quorumfs/core";
 import { command, group } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
-import { allOption } from "../options/all-option.js";
+import { allOption } from "../options/shared-options.js";
 import { tableText } from "../output/table.js";
 import { timeText } from "../output/wording.js";
 

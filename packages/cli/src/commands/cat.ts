@@ -1,6 +1,6 @@
 import { QuorumError } from "@quorumfs/core";
 import { command } from "../command.js";
-import { literalOption } from "../options/literal-option.js";
+import { literalOption } from "../options/shared-options.js";
 import { downloadToOutput } from "../transfer/download.js";
 import { findEach } from "../transfer/remote-files.js";
 import { forEachFile } from "../transfer/for-each-file.js";

@@ -1,8 +1,7 @@
 import { formatBytes } from "@quorumfs/core";
 import { command } from "../command.js";
+import { literalOption, wholeNumber } from "../options/shared-options.js";
 import { filterOf, filterOptions } from "../options/filter-options.js";
-import { literalOption } from "../options/literal-option.js";
-import { wholeNumber } from "../options/whole-number.js";
 import { printable } from "../output/wording.js";
 import { type SearchHit, searchRemote, searchRoots } from "../transfer/search-remote.js";
 

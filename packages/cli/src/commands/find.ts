@@ -4,7 +4,7 @@ import type { Settings } from "@quorumfs/service/settings";
 import type { InferredOptionTypes } from "yargs";
 import { command } from "../command.js";
 import { filterOf, filterOptions } from "../options/filter-options.js";
-import { literalOption } from "../options/literal-option.js";
+import { literalOption } from "../options/shared-options.js";
 import { parseMoment } from "../options/moment.js";
 import { listingLine, printable } from "../output/wording.js";
 import { nameMatcher } from "../transfer/path-filter.js";

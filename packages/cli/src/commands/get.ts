@@ -4,19 +4,18 @@ import { formatBytes, invalidArgument } from "@quorumfs/core";
 import { isDirectory } from "../adapters/find-local.js";
 import { NameGuard } from "../adapters/name-guard.js";
 import { directoryInTheWay } from "../adapters/part-file.js";
-import { type ByteRange, locateRange, parseByteRange } from "../options/byte-range.js";
 import { command } from "../command.js";
 import { type Context, readOptions } from "../context.js";
-import { explainOption } from "../options/explain-option.js";
-import { literalOption } from "../options/literal-option.js";
+import { explainOption, literalOption } from "../options/shared-options.js";
+import { type ByteRange, locateRange, parseByteRange } from "../options/byte-range.js";
+import { filterOf, filterOptions } from "../options/filter-options.js";
+import { printable } from "../output/wording.js";
 import { download, downloadResumably, downloadToOutput, makeMarkedDirectory } from "../transfer/download.js";
 import { dryRunOption } from "../transfer/dry-run.js";
+import { preserveOption } from "../transfer/file-metadata.js";
+import { forEachFile } from "../transfer/for-each-file.js";
 import { checkDirectoryMarker, isDirectoryMarker, placeBelow } from "../transfer/local-place.js";
 import { findRemote, type RemoteFile, type Selection, selectRemote, splitRemote } from "../transfer/remote-files.js";
-import { forEachFile } from "../transfer/for-each-file.js";
-import { printable } from "../output/wording.js";
-import { filterOf, filterOptions } from "../options/filter-options.js";
-import { preserveOption } from "../transfer/file-metadata.js";
 
 export const get = command({
   names: ["get", "download"],

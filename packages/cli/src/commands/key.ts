@@ -1,6 +1,6 @@
 import type { AccessKeyInfo, AccessKeyPairInfo, NewAccessKey } from "@quorumfs/client";
 import { invalidArgument, parseDuration } from "@quorumfs/core";
-import { readSecret } from "../adapters/read-secret.js";
+import { readSecret } from "../adapters/read-text.js";
 import { command, group } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
 import { tableText } from "../output/table.js";

@@ -1,8 +1,7 @@
 import { connect, logIn, type Login, parseLogin } from "@quorumfs/client";
 import { invalidArgument, type KeyPair, parseEndpoint, QuorumError } from "@quorumfs/core";
 import { forgetLogin, saveLogin, useCluster } from "../adapters/logins.js";
-import { readSecret } from "../adapters/read-secret.js";
-import { readText } from "../adapters/read-text.js";
+import { readSecret, readText } from "../adapters/read-text.js";
 import { command } from "../command.js";
 import type { Context } from "../context.js";
 

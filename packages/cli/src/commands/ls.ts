@@ -1,8 +1,10 @@
 import type { ListEntry } from "@quorumfs/client";
 import { command } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
-import { allOption } from "../options/all-option.js";
-import { literalOption } from "../options/literal-option.js";
+import { allOption, literalOption } from "../options/shared-options.js";
+import { filterOf, filterOptions } from "../options/filter-options.js";
+import { listingLine, printable } from "../output/wording.js";
+import type { PathFilter } from "../transfer/path-filter.js";
 import {
   directoryOf,
   filesUnder,
@@ -12,11 +14,8 @@ import {
   splitRemote,
 } from "../transfer/remote-files.js";
 import type { RemoteGlob } from "../transfer/remote-glob.js";
-import { listingLine, printable } from "../output/wording.js";
-import { listBuckets } from "./bucket.js";
-import { filterOf, filterOptions } from "../options/filter-options.js";
-import type { PathFilter } from "../transfer/path-filter.js";
 import { fileNamed } from "../transfer/search-remote.js";
+import { listBuckets } from "./bucket.js";
 
 export const ls = command({
   names: ["ls", "list"],

@@ -1,22 +1,21 @@
-import { formatBytes, invalidArgument, QuorumError } from "@quorumfs/core";
 import type { PutOptions, PutResult } from "@quorumfs/client";
+import { formatBytes, invalidArgument, QuorumError } from "@quorumfs/core";
 import { LocalReading } from "../adapters/read-local.js";
 import { command } from "../command.js";
-import { absentOption, conditionOptions, conditionsOf, requireOneFile } from "../options/condition-options.js";
 import { type Context, operationOptions } from "../context.js";
-import { literalTargetOption } from "../options/literal-option.js";
-import { explainOption } from "../options/explain-option.js";
-import { checkTarget, dryRunOption, requireBucket } from "../transfer/dry-run.js";
-import { splitRemote } from "../transfer/remote-files.js";
-import { linksOption } from "../transfer/local-file.js";
-import type { FileMeter } from "../transfer/transfer-meter.js";
-import { forEachFile } from "../transfer/for-each-file.js";
-import { pipedInput } from "../transfer/piped-input.js";
-import { isResumable, checkpointBytesMin, upload } from "../transfer/upload.js";
-import { isOneFile, type UploadItem, uploadsOf } from "../transfer/upload-plan.js";
-import { fileBlock, fileLine, printable } from "../output/wording.js";
+import { explainOption, literalTargetOption } from "../options/shared-options.js";
+import { absentOption, conditionOptions, conditionsOf, requireOneFile } from "../options/condition-options.js";
 import { filterOf, filterOptions } from "../options/filter-options.js";
+import { fileBlock, fileLine, printable } from "../output/wording.js";
+import { checkTarget, dryRunOption, requireBucket } from "../transfer/dry-run.js";
 import { preserveOption } from "../transfer/file-metadata.js";
+import { forEachFile } from "../transfer/for-each-file.js";
+import { linksOption } from "../transfer/local-file.js";
+import { pipedInput } from "../transfer/piped-input.js";
+import { splitRemote } from "../transfer/remote-files.js";
+import type { FileMeter } from "../transfer/transfer-meter.js";
+import { isOneFile, type UploadItem, uploadsOf } from "../transfer/upload-plan.js";
+import { checkpointBytesMin, isResumable, upload } from "../transfer/upload.js";
 
 interface Sent extends PutResult {
   readonly resumedBytes?: number;

@@ -1,16 +1,15 @@
 import { QuorumError } from "@quorumfs/core";
 import { command } from "../command.js";
-import { conditionOptions, conditionsOf, requireOneFile } from "../options/condition-options.js";
 import { operationOptions } from "../context.js";
-import { explainOption } from "../options/explain-option.js";
-import { literalOption } from "../options/literal-option.js";
+import { explainOption, literalOption } from "../options/shared-options.js";
+import { conditionOptions, conditionsOf, requireOneFile } from "../options/condition-options.js";
+import { filterOf, filterOptions } from "../options/filter-options.js";
+import { printable } from "../output/wording.js";
 import { commonSettings } from "../settings.js";
 import { confirmBuckets, confirmMany, manyFiles } from "../transfer/confirm-deletion.js";
 import { checkTarget, dryRunOption } from "../transfer/dry-run.js";
-import { findEach, mayLackPath, selectRemote } from "../transfer/remote-files.js";
 import { forEachFile } from "../transfer/for-each-file.js";
-import { printable } from "../output/wording.js";
-import { filterOf, filterOptions } from "../options/filter-options.js";
+import { findEach, mayLackPath, selectRemote } from "../transfer/remote-files.js";
 
 // Deletions hold neither content nor open files, and spend most of their time waiting for round trips and disks. With more than
 // this from one client, DataNodes begin to refuse some, and it is no faster.

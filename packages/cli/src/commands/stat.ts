@@ -1,10 +1,9 @@
 import { command } from "../command.js";
 import { readOptions } from "../context.js";
-import { explainOption } from "../options/explain-option.js";
-import { literalOption } from "../options/literal-option.js";
-import { findRemote, selectRemote } from "../transfer/remote-files.js";
-import { forEachFile } from "../transfer/for-each-file.js";
+import { explainOption, literalOption } from "../options/shared-options.js";
 import { fileBlock } from "../output/wording.js";
+import { forEachFile } from "../transfer/for-each-file.js";
+import { findRemote, selectRemote } from "../transfer/remote-files.js";
 
 export const stat = command({
   names: ["stat"],

@@ -2,7 +2,7 @@ import type { FileState, StateOptions, StateQuery, StateSummary } from "@quorumf
 import { formatBytes, invalidArgument, parseBytes } from "@quorumfs/core";
 import { command } from "../command.js";
 import type { Context } from "../context.js";
-import { allOption } from "../options/all-option.js";
+import { allOption } from "../options/shared-options.js";
 import { splitRemote } from "../transfer/remote-files.js";
 import { nodesText, printable } from "../output/wording.js";
 

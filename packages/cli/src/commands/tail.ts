@@ -1,7 +1,7 @@
 import { parseBytes, parseFileName, pause, QuorumError } from "@quorumfs/core";
 import { command } from "../command.js";
 import type { Context } from "../context.js";
-import { wholeNumber } from "../options/whole-number.js";
+import { wholeNumber } from "../options/shared-options.js";
 import { FileTail } from "../transfer/file-tail.js";
 import { parseInterval } from "../options/moment.js";
 

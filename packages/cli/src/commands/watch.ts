@@ -2,7 +2,7 @@ import type { FileChange } from "@quorumfs/client";
 import type { Webhook, WebhookOptions } from "@quorumfs/connectors";
 import { formatBytes, type QuorumError } from "@quorumfs/core";
 import { localError, privateFile, smallFileBytesMax } from "@quorumfs/platform";
-import { readSecret } from "../adapters/read-secret.js";
+import { readSecret } from "../adapters/read-text.js";
 import { command } from "../command.js";
 import type { Context } from "../context.js";
 import { Printer } from "../output/printer.js";

@@ -5,15 +5,15 @@ import {
   Replication,
   ReplicationFile,
   type ReplicationOptions,
+  type ReplicationStatus,
   s3CredentialsOf,
 } from "@quorumfs/connectors";
-import { invalidArgument, QuorumError } from "@quorumfs/core";
+import { durationText, formatBytes, invalidArgument, QuorumError } from "@quorumfs/core";
 import type { Context } from "../context.js";
 import { parseInterval } from "../options/moment.js";
 import { reporterOf } from "../output/reporter.js";
 import { partialSuccess, Reported } from "../transfer/for-each-file.js";
 import { serveMetrics } from "./metrics.js";
-import { lagText, statusText } from "./status-text.js";
 import { parseBucketPrefix, parseTarget, urlOf } from "./target-address.js";
 
 /** The operands and flags of `quorumfs replicate`. */
@@ -99,4 +99,14 @@ async function showStatus({ clock, printer }: Context, stateFile: ReplicationFil
   const lagSeconds = Math.max(0, clock.wallMs() - completeUntilMs(checkpoint)) / 1000;
   const status = { lagSeconds, pending: checkpoint.pending.length, comparing: checkpoint.pass !== undefined };
   await printer.one(status, `${lagText(status)}${status.comparing ? "; not all files have been compared yet" : ""}`);
+}
+
+function lagText({ lagSeconds, pending }: Pick<ReplicationStatus, "lagSeconds" | "pending">): string {
+  return `lag ${lagSeconds < 10 ? `${lagSeconds.toFixed(1)} s` : durationText(lagSeconds)}, ${pending} pending`;
+}
+
+function statusText(status: ReplicationStatus): string {
+  const { state, failing, copied, bytes, deleted, unchanged } = status;
+  const totals = `${copied} copied (${formatBytes(bytes)}), ${deleted} deleted, ${unchanged} unchanged`;
+  return `${state}: ${lagText(status)}${failing > 0 ? `, ${failing} failing` : ""}; ${totals}`;
 }

@@ -1,6 +1,6 @@
 import { isContentHash } from "@quorumfs/core";
 import { consuming, hashStream } from "@quorumfs/platform";
-import { hashLocal } from "../adapters/hash-local.js";
+import { hashLocal } from "../adapters/read-local.js";
 import { type Context, readOptions } from "../context.js";
 import type { RemoteTreeFile, TreeFile } from "./tree.js";
 

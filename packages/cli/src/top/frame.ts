@@ -1,10 +1,15 @@
 /** Renders the live view, as a pure function of the data, the user's choices and the screen size. */
+import stringWidth from "string-width";
 import { shortEventLine } from "../events/event-text.js";
+import { graphemes } from "../output/columns.js";
 import type { Paint } from "../output/paint.js";
-import { cutPainted } from "./cut-painted.js";
 import { summaryLines } from "./summary-lines.js";
-import { type Table, tableOf } from "./views.js";
 import { type TopChoice, type TopData, topViews } from "./top-state.js";
+import { type Table, tableOf } from "./views.js";
+
+// No colours, and one column for each character.
+const plainAscii = /^[ -~]*$/;
+const colourCodes = /(\x1b\[\d*m)/;
 
 export interface FrameOptions {
   readonly columns: number;
@@ -93,4 +98,25 @@ function footer({ view, held }: TopChoice, paint: Paint): string {
     ),
   ];
   return parts.map(({ text, style }) => paint(style, text)).join("  ");
+}
+
+/** Truncates coloured text to a width, and resets any colour that is still active. */
+export function cutPainted(text: string, columns: number): string {
+  if (plainAscii.test(text)) return text.slice(0, columns);
+  let width = 0;
+  let isOn = false;
+  let shown = "";
+  for (const [index, piece] of text.split(colourCodes).entries()) {
+    if (index % 2 === 1) {
+      isOn = piece !== "\x1b[0m";
+      shown += piece;
+      continue;
+    }
+    for (const { segment } of graphemes(piece)) {
+      width += stringWidth(segment);
+      if (width > columns) return isOn ? `${shown}\x1b[0m` : shown;
+      shown += segment;
+    }
+  }
+  return shown;
 }

@@ -5,7 +5,7 @@ import type { Settings } from "@quorumfs/service/settings";
 import type { Input } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
 import { absentOption, conditionOptions, conditionsOf, requireOneFile } from "../options/condition-options.js";
-import { explainOption } from "../options/explain-option.js";
+import { explainOption } from "../options/shared-options.js";
 import { filterOf, filterOptions } from "../options/filter-options.js";
 import { fileBlock, printable } from "../output/wording.js";
 import { planCopies } from "./copy-plan.js";

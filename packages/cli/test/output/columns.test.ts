@@ -1,7 +1,7 @@
 import { describe, expect, it } from "@jest/globals";
 import { columnLines, cut, fitted } from "../../src/output/columns.js";
 import { paintWith } from "../../src/output/paint.js";
-import { cutPainted } from "../../src/top/cut-painted.js";
+import { cutPainted } from "../../src/top/frame.js";
 
 const plain = paintWith(false);
 

@@ -9,10 +9,9 @@ import type { ReplicationFile } from "./adapters/replication-file.js";
 import { type Checkpoint, completeUntilMs, startingPoint } from "./checkpoint.js";
 import { type BucketPrefix, ClusterBucket } from "./cluster-bucket.js";
 import { clusterTarget } from "./cluster-target.js";
-import { Replicator, type ReplicatorOptions } from "./replicator.js";
+import { type ReplicationStatus, Replicator, type ReplicatorOptions } from "./replicator.js";
 import { Retries } from "./retries.js";
 import { s3Target } from "./s3-target.js";
-import type { ReplicationStatus } from "./status.js";
 import type { Target } from "./target.js";
 
 // After kill -9, up to this much work is repeated.

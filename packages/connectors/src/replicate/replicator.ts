@@ -10,7 +10,6 @@ import { type Checkpoint, completeUntilMs, type Pass, requireSameSource } from "
 import { comparedPaths } from "./compared-paths.js";
 import { reconcile, type Sides } from "./reconcile.js";
 import { attemptsOnce, isOutage, type Retries } from "./retries.js";
-import type { ReplicationStatus } from "./status.js";
 import { hasFiles } from "./target.js";
 
 // An idle feed answers every two seconds. Within this time, silence means that nothing has changed.
@@ -18,6 +17,21 @@ const feedSilenceMs = 3000;
 const passCheckMs = 500;
 // Keeps the workers from running through the whole backlog against a side that is down.
 const outagePauseMs = 250;
+
+export interface ReplicationStatus {
+  readonly state: "connecting" | "comparing" | "behind" | "failing" | "in sync";
+  /** The target has every change that is older than this. */
+  readonly lagSeconds: number;
+  /** Files that are known to need work; more may wait in the feed. */
+  readonly pending: number;
+  /** Pending files whose last attempt failed. */
+  readonly failing: number;
+  /** Files and bytes since this process started. */
+  readonly copied: number;
+  readonly deleted: number;
+  readonly unchanged: number;
+  readonly bytes: number;
+}
 
 export interface ReplicatorOptions extends Sides {
   readonly once: boolean;

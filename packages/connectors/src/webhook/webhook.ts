@@ -1,11 +1,10 @@
 /** Posts changes to a URL, in order. A request is retried until it is accepted: the feed itself is the queue. */
 import { createHmac } from "node:crypto";
 import type { FileChange } from "@quorumfs/client";
-import { BackOff, type Clock, invalidArgument, pause, QuorumError } from "@quorumfs/core";
+import { BackOff, type Clock, invalidArgument, pause, QuorumError, s3FactsOf } from "@quorumfs/core";
 import { systemRandom } from "@quorumfs/platform";
 import type { Reporter } from "../reporter.js";
 import { postJson } from "./adapters/post-json.js";
-import { s3EventRecord } from "./s3-event.js";
 
 export interface WebhookOptions {
   readonly url: string;
@@ -81,4 +80,30 @@ export class Webhook {
     const signature = createHmac("sha256", secret).update(`${timestamp}.${body}`).digest("hex");
     return { ...headers, "quorumfs-timestamp": timestamp, "quorumfs-signature": `sha256=${signature}` };
   }
+}
+
+/** A change as a record of an S3 event notification. The feed does not know who made a change, so those fields are empty. */
+function s3EventRecord(change: FileChange): object {
+  const nobody = { principalId: "" };
+  return {
+    eventVersion: "2.1",
+    eventSource: "aws:s3",
+    awsRegion: "us-east-1",
+    eventTime: change.modifiedAt.toISOString(),
+    eventName: change.type === "put" ? "ObjectCreated:Put" : "ObjectRemoved:Delete",
+    userIdentity: nobody,
+    requestParameters: { sourceIPAddress: "" },
+    responseElements: { "x-amz-request-id": "", "x-amz-id-2": "" },
+    s3: {
+      s3SchemaVersion: "1.0",
+      configurationId: "quorumfs",
+      bucket: { name: change.bucket, ownerIdentity: nobody, arn: `arn:aws:s3:::${change.bucket}` },
+      object: {
+        // S3 encodes keys like form values, but leaves the slashes.
+        key: encodeURIComponent(change.path).replaceAll("%20", "+").replaceAll("%2F", "/"),
+        ...(change.type === "put" && { size: change.size, eTag: s3FactsOf(change).etag }),
+        sequencer: change.version.toString(16).toUpperCase().padStart(16, "0"),
+      },
+    },
+  };
 }

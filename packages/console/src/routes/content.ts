@@ -10,10 +10,9 @@ import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import type { QuorumFs, ReadResult } from "@quorumfs/client";
 import { invalidArgument, QuorumError, Semaphore } from "@quorumfs/core";
-import type { DeletedFile, StoredFile } from "../api.js";
 import { piecesOf, Refusal } from "@quorumfs/service/http";
+import type { DeletedFile, StoredFile } from "../api.js";
 import { fileView, voteView } from "../views/file-view.js";
-import { parseByteRange } from "./byte-range.js";
 import type { Exchange, Routes } from "./route.js";
 
 /** A client buffers at most 24 MiB across all its uploads, so more concurrent uploads would only share that. */
@@ -23,6 +22,12 @@ export const downloadsMax = 16;
 const retryAfterMs = 2_000;
 /** For larger uploads, the condition is also checked up front, so that it does not fail only after gigabytes. */
 const lookFirstBytes = 1024 * 1024;
+
+/** A parsed Range header. */
+type ByteRange =
+  | { readonly from: number; readonly length: number | undefined }
+  /** A number of bytes at the end. */
+  | { readonly last: number };
 
 export function contentRoutes(): Routes {
   const uploads = transfers(uploadsMax);
@@ -206,4 +211,19 @@ export function attachment(path: string): string {
     (each) => `%${each.charCodeAt(0).toString(16).toUpperCase()}`,
   );
   return `attachment; filename="${plain}"; filename*=UTF-8''${whole}`;
+}
+
+/** @returns undefined for several ranges or an invalid one; the whole file is then sent (RFC 9110, 14.1.2) */
+function parseByteRange(header: string | undefined): ByteRange | undefined {
+  const match = /^bytes=(\d*)-(\d*)$/.exec((header ?? "").trim());
+  if (!match) return undefined;
+  const [from, to] = [numberIn(match[1]), numberIn(match[2])];
+  if (from === undefined) return to === undefined ? undefined : { last: to };
+  if (to === undefined) return { from, length: undefined };
+  return to < from ? undefined : { from, length: to - from + 1 };
+}
+
+function numberIn(digits: string | undefined): number | undefined {
+  const value = digits === undefined || digits === "" ? NaN : Number(digits);
+  return Number.isSafeInteger(value) ? value : undefined;
 }

@@ -2,13 +2,12 @@
  * The entry point for every console request: authenticates, routes, sets the security headers, and formats errors.
  * `serveHttp` has already rejected foreign hosts, foreign origins and oversized requests.
  */
-import type { IncomingMessage, ServerResponse } from "node:http";
+import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
 import { type Clock, type Log, QuorumError } from "@quorumfs/core";
 import { type HttpHandler, Query, Refusal, sendError } from "@quorumfs/service/http";
 import type { Exchange, Route, Routes } from "../routes/route.js";
 import type { Viewer } from "../viewer.js";
 import type { Authentication, Session } from "./authentication.js";
-import { requireOwnPage } from "./own-page.js";
 import type { Page } from "./page.js";
 import { sendCompressed, setSecurityHeaders } from "./replies.js";
 
@@ -16,6 +15,9 @@ import { sendCompressed, setSecurityHeaders } from "./replies.js";
 const requestsMax = 400;
 /** How long a browser that is still uploading gets to notice the response. */
 const lingerMs = 5_000;
+
+/** Required on requests that change something. */
+const changeHeader = "x-quorumfs-console";
 
 export interface FrontOptions {
   readonly authentication: Authentication;
@@ -166,4 +168,24 @@ function discardRest(request: IncomingMessage, response: ServerResponse, clock: 
   request.resume();
   const cancel = clock.after(lingerMs, () => request.destroy());
   request.once("close", cancel);
+}
+
+/**
+ * Protects against cross-site request forgery: rejects requests from other sites' pages, and changes that an HTML form
+ * could have sent.
+ *
+ * @throws Refusal 403
+ */
+function requireOwnPage(method: string, headers: IncomingHttpHeaders): void {
+  // Browsers treat another port on this machine as the same site, so require the same origin.
+  const from = headers["sec-fetch-site"];
+  if (from !== undefined && from !== "same-origin" && from !== "none") {
+    throw new Refusal(403, "permission_denied", "the request comes from a page on another site");
+  }
+  if (method === "GET" || method === "HEAD" || headers[changeHeader] !== undefined) return;
+  throw new Refusal(
+    403,
+    "permission_denied",
+    "requests that change something must have the header X-QuorumFS-Console: 1",
+  );
 }

@@ -7,19 +7,28 @@ import {
   QuorumError,
   type Random,
   type Route,
+  unaryRoute,
 } from "@quorumfs/core";
-import type { RecordAuditHeadRequest } from "@quorumfs/proto";
-import { NodeAccess, type NodeAccessOptions } from "./access/node-access.js";
+import { MaintenanceServiceService, type RecordAuditHeadRequest } from "@quorumfs/proto";
 import type { LaneMeter } from "../observe/lane-meter.js";
+import { NodeAccess, type NodeAccessOptions } from "./access/node-access.js";
 import { Buckets } from "./buckets.js";
+import type { ClusterStore } from "./cluster-store.js";
+import type { Identity } from "./identity.js";
 import { JoinGate } from "./join-gate.js";
+import type { LocalNode } from "./local-node.js";
 import type { LocalState } from "./local-state.js";
 import { Membership, type MembershipOptions } from "./membership.js";
-import { memoryRoutes } from "./memory-routes.js";
 import type { ClusterSources, PeerSources } from "./metrics.js";
-import { Peers } from "./peers.js";
 import { PeerViews } from "./peer-views.js";
+import { Peers } from "./peers.js";
 import { SuperNode } from "./super-node.js";
+
+interface MemoryRoutesOptions {
+  readonly storeId: Identity["storeId"];
+  readonly self: LocalNode;
+  readonly store: ClusterStore;
+}
 
 export interface ClusterOptions {
   readonly local: LocalState;
@@ -155,4 +164,21 @@ export class Cluster {
   close(): void {
     this.peers.close();
   }
+}
+
+/**
+ * MaintenanceService: GetMemory. Always answered, without authentication, because the SuperNode that asks has lost its
+ * credentials.
+ */
+function memoryRoutes({ storeId, self, store }: MemoryRoutesOptions): readonly Route[] {
+  return [
+    unaryRoute(MaintenanceServiceService.getMemory, async () => {
+      const { cluster } = store;
+      if (!cluster || !self.member) {
+        throw new QuorumError({ code: "unavailable", message: "this DataNode has never joined a cluster" });
+      }
+      const { clusterId, nodeId } = self.member;
+      return { clusterId, nodeId, storeId, incarnation: self.incarnation, cluster };
+    }),
+  ];
 }

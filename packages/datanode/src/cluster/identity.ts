@@ -1,4 +1,4 @@
-import { type Disk, type NodeId, QuorumError, type Random, type StoreFault, nodeId } from "@quorumfs/core";
+import { type Disk, type NodeId, nodeId, QuorumError, type Random, type StoreFault } from "@quorumfs/core";
 import { SealedTable } from "@quorumfs/storage";
 
 /** The identity of this DataNode, stored on its disk: a different disk is a different node. */
@@ -114,4 +114,15 @@ function corrupt(what: string): QuorumError {
     code: "corrupt",
     message: `the ${what} in this DataNode's store is damaged; start it with an empty data directory, as a new node`,
   });
+}
+
+/**
+ * Whether a DataNode failed to start because its store is permanently unusable and no longer needed. If so, set the
+ * store aside and start with an empty one, which joins as a new node. A SuperNode that is outdated or belongs to
+ * another cluster never causes this.
+ *
+ * @param thrown by `startDataNode`
+ */
+export function isStoreUseless(thrown: unknown): boolean {
+  return thrown instanceof QuorumError && isFinalFault(thrown.details.storeFault);
 }

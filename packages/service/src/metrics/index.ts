@@ -1,6 +1,6 @@
 export { processMetrics, type ProcessMetricsOptions } from "./adapters/process-metrics.js";
 export type { HistogramSample, Sample } from "./collected.js";
-export type { Counter } from "./counter.js";
+export type { Counter } from "./metrics.js";
 export { type Labels, otherLabel, seriesMax } from "./family.js";
 export { exponentialBounds, Histogram } from "./histogram.js";
 export { latencySecondsBounds, latencySecondsCounts } from "./latency-seconds.js";

@@ -1,5 +1,4 @@
 import { assert, type Log, QuorumError } from "@quorumfs/core";
-import * as prom from "prom-client";
 import {
   CollectedCounter,
   CollectedGauge,
@@ -8,9 +7,9 @@ import {
   type Sample,
   type Shape,
 } from "./collected.js";
-import { Counter } from "./counter.js";
 import { Family, type Labels } from "./family.js";
 import { Histogram } from "./histogram.js";
+import * as prom from "prom-client";
 
 export type MetricType = "counter" | "gauge" | "histogram";
 
@@ -155,4 +154,18 @@ function samplesOf(read: number | undefined | Iterable<Sample>): Iterable<Sample
 export async function metricsText(all: readonly Metrics[]): Promise<string> {
   const texts = await Promise.all(all.map((metrics) => metrics.text()));
   return texts.join("\n");
+}
+
+/** A monotonic counter. An update is one addition and takes a few nanoseconds; prom-client's takes 170 ns. */
+export class Counter {
+  #value = 0;
+
+  get value(): number {
+    return this.#value;
+  }
+
+  add(count = 1): void {
+    assert(count >= 0, "a counter went down");
+    this.#value += count;
+  }
 }

@@ -1,6 +1,6 @@
 import { expect, test } from "@jest/globals";
 import { exitCodeOf } from "@quorumfs/core";
-import { listenError } from "../../src/http/listen-error.js";
+import { listenError } from "../../src/http/adapters/serve-http.js";
 
 test.each([
   ["EADDRNOTAVAIL", 5],

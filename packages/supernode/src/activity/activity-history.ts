@@ -2,12 +2,19 @@
  * The cluster's activity over the last 15 minutes, kept across restarts and changes of leader. The heartbeats of each
  * second are added up into one sample, which all watchers share.
  */
-import type { CancelTimer, Clock, Disk, Log, NodeId } from "@quorumfs/core";
+import {
+  type CancelTimer,
+  type Clock,
+  type Disk,
+  latencyBuckets,
+  type Log,
+  type NodeId,
+  pathBytesMax,
+} from "@quorumfs/core";
 import { type Activity, ActivitySample, type Load, type Node, type NodeSample } from "@quorumfs/proto";
 import { RowQueue } from "../cluster/row-queue.js";
 import { News } from "../news.js";
 import { addActivity } from "./add-activity.js";
-import { boundedActivity } from "./activity-bounds.js";
 
 export const historySecondsMax = 900;
 
@@ -18,6 +25,12 @@ const sampleMs = 1000;
  * holds 15 minutes for 14 nodes, and less for more.
  */
 const historyBytesMax = 3 * 1024 * 1024;
+
+// Limits on a DataNode's activity report, since it is stored and sent to all watchers.
+const kindsMax = 5;
+const bucketsMax = 101;
+const hotFilesMax = 10;
+const nameLengthMax = 64;
 
 export interface ActivityHistoryOptions {
   /** All members with their current loads. */
@@ -133,4 +146,17 @@ function forHistory({ load, activity, ...rest }: NodeSample): NodeSample {
     load: load && { ...load, damage: undefined, sync: undefined },
     activity: activity && { ...activity, buckets: [], hotFiles: [] },
   };
+}
+
+/** Drops the details of a report that exceeds the limits. */
+function boundedActivity(activity: Activity): Activity {
+  const { operations, buckets, hotFiles } = activity;
+  const isBounded =
+    operations.length <= kindsMax &&
+    buckets.length <= bucketsMax &&
+    hotFiles.length <= hotFilesMax &&
+    operations.every(({ latencyCounts }) => latencyCounts.length <= latencyBuckets) &&
+    buckets.every(({ bucket }) => bucket.length <= nameLengthMax) &&
+    hotFiles.every(({ bucket, path }) => bucket.length <= nameLengthMax && path.length <= pathBytesMax);
+  return isBounded ? activity : { ...activity, operations: [], buckets: [], hotFiles: [] };
 }

@@ -1,14 +1,23 @@
-import { type CallContext, type CancelSignal, type Route, serverStreamRoute, unaryRoute } from "@quorumfs/core";
+import {
+  type CallContext,
+  type CancelSignal,
+  invalidArgument,
+  type Route,
+  serverStreamRoute,
+  unaryRoute,
+} from "@quorumfs/core";
 import {
   AdminServiceService,
+  type Event,
+  EventFilter,
   type ListEventsRequest,
   type ListEventsResponse,
+  Severity,
   type WatchEventsRequest,
   type WatchEventsResponse,
 } from "@quorumfs/proto";
 import { checkCallersCluster } from "../caller.js";
 import type { Watchers } from "../watchers.js";
-import { eventFilter } from "./event-filter.js";
 import type { EventLog } from "./event-log.js";
 
 const limitMax = 1000;
@@ -16,6 +25,9 @@ const limitDefault = 100;
 
 /** Keeps a message of a watch to a few hundred KiB. */
 const eventsPerMessageMax = 500;
+
+/** More than twice the number of kinds that exist. */
+const kindsMax = 100;
 
 export interface EventRoutesOptions {
   readonly events: EventLog;
@@ -74,4 +86,17 @@ async function* watchEvents(
   } finally {
     for (const signal of signals) signal.removeEventListener("abort", end);
   }
+}
+
+/** Turns a filter into a predicate. @throws QuorumError `invalid_argument` */
+function eventFilter(filter: EventFilter | undefined): (event: Event) => boolean {
+  const { kinds, node, severity } = filter ?? EventFilter.fromPartial({});
+  if (kinds.length > kindsMax) {
+    throw invalidArgument(`a filter can name at most ${kindsMax} kinds`);
+  }
+  const least = severity === Severity.UNRECOGNIZED ? Severity.SEVERITY_UNSPECIFIED : severity;
+  return (event) =>
+    (node === 0 || event.node === node) &&
+    event.severity >= least &&
+    (kinds.length === 0 || kinds.some((kind) => event.kind === kind || event.kind.startsWith(`${kind}.`)));
 }

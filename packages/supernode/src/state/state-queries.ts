@@ -18,19 +18,17 @@ import {
   QuorumError,
   Semaphore,
 } from "@quorumfs/core";
-import type { Bucket, GetFileSystemStateResponse, StateSummary } from "@quorumfs/proto";
+import type { Bucket, FilePage, FileState, GetFileSystemStateResponse, StateSummary } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { requireLayout } from "../cluster/forming.js";
 import type { SuperNodeInstruments } from "../metrics.js";
 import type { DataNodes } from "./data-nodes.js";
-import { fileMessages } from "./file-messages.js";
 import { rowsOf } from "./file-rows.js";
 import { QueryTurn } from "./query-turn.js";
 import type { StateQuery } from "./state-query.js";
-import { Totals } from "./totals.js";
-import { countWindow, type PageOptions, pagesOf } from "./window-pages.js";
-import { WindowSize } from "./window-size.js";
 import { wholeBucket } from "./whole-bucket.js";
+import { countWindow, type PageOptions, pagesOf, Totals } from "./window-pages.js";
+import { WindowSize } from "./window-size.js";
 import { type ComparedWindow, Windows, type WindowsOptions } from "./windows.js";
 
 // Each query occupies every DataNode's disk; more at a time would only make all of them slower.
@@ -41,6 +39,9 @@ const waitingMax = 256;
 const progressEveryMs = 500;
 
 const nothing = { files: [], summary: undefined, page: undefined, progress: undefined };
+
+/** A file takes at most 1.2 KiB, mostly its path, so this is well below the message size limit. */
+const filesPerMessageMax = 1000;
 
 export interface StateQueriesOptions {
   readonly state: ClusterState;
@@ -241,4 +242,21 @@ const anyFile: StateQuery = {
 
 function summaryOf({ totals, unreachable, isTruncated }: Run): StateSummary {
   return totals.summary({ unreachable, truncated: isTruncated });
+}
+
+/** Converts a page into batches of one message per file, for callers that do not support columns. */
+export function* fileMessages({ bucket, files, placements, placementOf }: FilePage): Generator<FileState[]> {
+  const places = new DataView(placementOf.buffer, placementOf.byteOffset, placementOf.length);
+  let messages: FileState[] = [];
+  let index = 0;
+  for (const { path, version, size, etag, modifiedAtMs } of files ? rowsOf(files) : []) {
+    const place = placements[places.byteLength === 0 ? 0 : places.getUint16(index * 2, true)];
+    const { holders = [], behind = [] } = place ?? {};
+    messages.push({ bucket, path, version, size, etag, holders, behind, modifiedAtMs });
+    index += 1;
+    if (messages.length < filesPerMessageMax) continue;
+    yield messages;
+    messages = [];
+  }
+  if (messages.length > 0) yield messages;
 }

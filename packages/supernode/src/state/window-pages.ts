@@ -2,12 +2,12 @@
  * Turns the replicas' answers for a window into pages for the caller. Usually all replicas are equal and one of them
  * sent all rows, so its columns are passed on unchanged; otherwise the rows are merged. Pure.
  */
-import type { FileColumns, FilePage } from "@quorumfs/proto";
+import type { NodeId } from "@quorumfs/core";
+import type { FileColumns, FilePage, StateSummary } from "@quorumfs/proto";
 import { byPath, columnsOf, type FileRow, partitionsOf, rowsOf, totalSize } from "./file-rows.js";
 import { Placements } from "./placements.js";
 import type { StateQuery } from "./state-query.js";
 import { eachCount } from "./tallies.js";
-import type { Totals } from "./totals.js";
 import { isUnderReplicated, type PartitionView, type WindowPlan } from "./window-plan.js";
 import type { ComparedWindow } from "./windows.js";
 
@@ -123,4 +123,31 @@ function pageOf(bucket: string, rows: readonly FileRow[]): FilePage {
   const placements = new Placements();
   for (const row of rows) placements.add(row);
   return { bucket, files: columnsOf(rows), placements: placements.list, placementOf: placements.encoded() };
+}
+
+/** The running totals of a state query. */
+export class Totals {
+  #files = 0;
+  #bytes = 0;
+  #underReplicated = 0;
+
+  get files(): number {
+    return this.#files;
+  }
+
+  add(found: { readonly files: number; readonly bytes: number; readonly underReplicated: number }): void {
+    this.#files += found.files;
+    this.#bytes += found.bytes;
+    this.#underReplicated += found.underReplicated;
+  }
+
+  summary(options: { readonly unreachable: ReadonlySet<NodeId>; readonly truncated: boolean }): StateSummary {
+    return {
+      files: this.#files,
+      bytes: this.#bytes,
+      underReplicated: this.#underReplicated,
+      unreachable: [...options.unreachable].sort((a, b) => a - b),
+      truncated: options.truncated,
+    };
+  }
 }

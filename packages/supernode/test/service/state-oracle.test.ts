@@ -11,7 +11,7 @@ import {
 } from "@quorumfs/proto";
 import fc from "fast-check";
 import { layoutFromWire } from "../../src/cluster/layout-wire.js";
-import { fileMessages } from "../../src/state/file-messages.js";
+import { fileMessages } from "../../src/state/state-queries.js";
 import type { FakeFile } from "../support/fake-data-node.js";
 import { Fixture } from "./fixture.js";
 

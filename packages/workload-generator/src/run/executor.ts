@@ -5,12 +5,19 @@ import type { Ending, Sample } from "../measure/measurements.js";
 import type { OperationKind } from "../plan/mix.js";
 import type { PlannedOperation } from "../plan/plan.js";
 import type { FileSpace } from "./file-space.js";
-import type { KnownFiles } from "./known-files.js";
-import { type Attempt, type Recorder } from "./recorder.js";
+import type { Attempt, Recorder } from "./recorder.js";
 import type { Target } from "./target.js";
 
 /** Entries that a `list` of a state-query run asks for. */
 const listEntriesMax = 100;
+
+/** The last state of a file that this process saw; conditional writes are based on it. */
+interface KnownFile {
+  /** The content's stamp. */
+  readonly value: string;
+  readonly version: number;
+  readonly etag: string;
+}
 
 export interface ExecutorOptions {
   readonly target: Target;
@@ -193,5 +200,24 @@ async function exhaust(entries: AsyncIterable<unknown>, most: number): Promise<v
   for await (const _ of entries) {
     count += 1;
     if (count >= most) return;
+  }
+}
+
+/** Keyed by file number. A file without an entry was absent when last seen, or has not been seen. */
+export class KnownFiles {
+  readonly #files = new Map<number, KnownFile>();
+
+  get(file: number): KnownFile | undefined {
+    return this.#files.get(file);
+  }
+
+  /** Replies can arrive out of version order, so keep the highest version. */
+  saw(file: number, known: KnownFile): void {
+    const before = this.#files.get(file);
+    if (!before || before.version < known.version) this.#files.set(file, known);
+  }
+
+  sawAbsent(file: number): void {
+    this.#files.delete(file);
   }
 }

@@ -1,4 +1,4 @@
-import { inlineBytesMax, type Clock, QuorumError } from "@quorumfs/core";
+import { type Clock, inlineBytesMax, QuorumError } from "@quorumfs/core";
 import { UniqueContent } from "../content/unique-content.js";
 import { LiveCounts, type LiveSnapshot } from "../measure/live-counts.js";
 import { type Ending, Measurements } from "../measure/measurements.js";
@@ -8,9 +8,8 @@ import { Plan } from "../plan/plan.js";
 import { seededDraw } from "../plan/seeded-random.js";
 import { chooseSize } from "../plan/size-range.js";
 import { type Drive, drive } from "./drive.js";
-import { Executor } from "./executor.js";
+import { Executor, KnownFiles } from "./executor.js";
 import { FileSpace } from "./file-space.js";
-import { KnownFiles } from "./known-files.js";
 import { Recorder } from "./recorder.js";
 import type { Session, SessionProgress, SessionResult } from "./session.js";
 import { concurrencyOf, operationsOf, rateOf, type Share } from "./share.js";

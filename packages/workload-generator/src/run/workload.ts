@@ -1,11 +1,12 @@
 import type { Clock } from "@quorumfs/core";
 import type { WorkloadConfig } from "../config.js";
+import { checkLinearizable } from "../history/check.js";
+import type { Operation } from "../history/operation.js";
 import { addSnapshots, type LiveSnapshot } from "../measure/live-counts.js";
 import { Measurements } from "../measure/measurements.js";
 import { type Plot, plotsOf } from "../report/plots.js";
-import { groupLatencies, makeReport, type Report } from "../report/report.js";
+import { groupLatencies, makeReport, type Report, type Verification } from "../report/report.js";
 import type { Session, SessionProgress } from "./session.js";
-import { verify } from "./verify.js";
 
 export interface WorkloadOptions {
   readonly config: WorkloadConfig;
@@ -74,4 +75,17 @@ export class Workload {
       failed: counted.reduce((sum, { failed }) => sum + failed, 0),
     };
   }
+}
+
+/** Checks the merged history of all processes for linearizability. */
+function verify(history: readonly Operation[], clock: Clock): Verification {
+  const startedAt = clock.nowMs();
+  const verdict = checkLinearizable(history);
+  return {
+    verdict,
+    operations: history.length,
+    files: new Set(history.map(({ file }) => file)).size,
+    unknown: history.filter(({ outcome }) => outcome.kind === "unknown").length,
+    tookMs: clock.nowMs() - startedAt,
+  };
 }

@@ -1,24 +1,41 @@
-import type { Clock, Log, NodeId, Random, Rates, Route } from "@quorumfs/core";
-import { SyncState, type SyncStatus } from "@quorumfs/proto";
-import type { ChunkStore } from "../../store/chunks/chunk-store.js";
+import {
+  type Clock,
+  type Log,
+  type NodeId,
+  type Random,
+  type Rates,
+  type Route,
+  serverStreamRoute,
+  unaryRoute,
+} from "@quorumfs/core";
+import { SyncServiceService, SyncState, type SyncStatus } from "@quorumfs/proto";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
-import type { LargeContent } from "../../serve/large-files/large-content.js";
-import type { Coordinator } from "../../vote/coordinator/coordinator.js";
 import type { Peers } from "../../cluster/peers.js";
-import type { VoteLinks } from "../../vote/coordinator/vote-links.js";
-import type { RebalanceStatus } from "../rebalance/rebalance.js";
-import type { LocalReplica } from "../../vote/replica/local-replica.js";
 import type { ConditionWatch } from "../../observe/condition-watch.js";
+import type { LargeContent } from "../../serve/large-files/large-content.js";
+import type { ChunkStore } from "../../store/chunks/chunk-store.js";
+import type { Coordinator } from "../../vote/coordinator/coordinator.js";
+import type { VoteLinks } from "../../vote/coordinator/vote-links.js";
+import { votingCaller } from "../../vote/replica/caller.js";
+import type { LocalReplica } from "../../vote/replica/local-replica.js";
 import type { ReplicaContext } from "../../vote/replica/replica-context.js";
+import type { RebalanceStatus } from "../rebalance/rebalance.js";
 import { CatchUp, type CatchUpOptions } from "./catch-up.js";
 import { ChunkCatchUp } from "./chunk-catch-up.js";
+import { answerComparison, type ComparisonSource } from "./compare-digests.js";
 import type { Digests } from "./digests.js";
 import { LargeFiles } from "./large-files.js";
 import type { PartitionGate } from "./partition-gate.js";
 import { type FetchOutcome, RecordCatchUp } from "./record-catch-up.js";
 import { RecordSource } from "./record-source.js";
-import { resyncRoutes } from "./resync-routes.js";
 import { TransferPace } from "./transfer-pace.js";
+
+interface ResyncRoutesOptions {
+  readonly context: ReplicaContext;
+  readonly gate: PartitionGate;
+  readonly digests: ComparisonSource;
+  readonly records: RecordSource;
+}
 
 export interface ResyncOptions {
   readonly digests: Digests;
@@ -108,4 +125,18 @@ export class Resync {
   async close(): Promise<void> {
     await Promise.all([this.#catchUp.close(), this.#largeFiles.close(), this.#options.digests.close()]);
   }
+}
+
+/** SyncService: CompareDigests, PullRecords. */
+export function resyncRoutes({ context, gate, digests, records }: ResyncRoutesOptions): readonly Route[] {
+  return [
+    unaryRoute(SyncServiceService.compareDigests, (request, call) => {
+      votingCaller(call, context);
+      return answerComparison(request, { digests, gate });
+    }),
+    serverStreamRoute(SyncServiceService.pullRecords, (request, call) => {
+      votingCaller(call, context);
+      return records.pull(request, call.signal);
+    }),
+  ];
 }

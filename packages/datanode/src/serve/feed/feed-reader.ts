@@ -19,10 +19,9 @@ import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { BucketView, ClusterView } from "../../cluster/cluster-view.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
 import type { ClusterLogs } from "./cluster-logs.js";
-import { coversAllWrites } from "./coverage.js";
 import { currentChange } from "./current-change.js";
 import { waitMsMax } from "./local-log.js";
-import { advanceCursor, hasLostWrites, type LogPages, mergePages } from "./log-merge.js";
+import { advanceCursor, coversAllWrites, hasLostWrites, type LogPages, mergePages } from "./log-merge.js";
 
 export interface FeedReaderOptions {
   readonly store: ClusterStore;

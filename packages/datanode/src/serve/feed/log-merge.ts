@@ -1,7 +1,13 @@
 /** Merges one page of each node's log into a list of files to read, and moves the cursor past those that were read. */
-import type { NodeId } from "@quorumfs/core";
+import { assignmentsOf, type NodeId } from "@quorumfs/core";
 import type { ChangeLogEntry, FeedCursor, ReadChangeLogResponse } from "@quorumfs/proto";
-import { coversAllWrites, type FeedScope } from "./coverage.js";
+import type { BucketView, ClusterView } from "../../cluster/cluster-view.js";
+
+interface FeedScope {
+  readonly view: Pick<ClusterView, "layout" | "layoutNumber" | "nodes" | "formerNodeCount">;
+  readonly bucket: Pick<BucketView, "read" | "write">;
+  readonly cursor: FeedCursor;
+}
 
 /** Pages from the nodes that responded. */
 export type LogPages = ReadonlyMap<NodeId, ReadChangeLogResponse>;
@@ -52,4 +58,17 @@ export function advanceCursor(
 
 function hasGap(cursor: FeedCursor, pages: LogPages, node: NodeId): boolean {
   return cursor.gaps.includes(node) || pages.get(node)?.gap === true;
+}
+
+/**
+ * Whether the logs of some nodes contain every write since a reader last caught up (PROTOCOL.md, "The change feed").
+ */
+export function coversAllWrites({ view, bucket, cursor }: FeedScope, counts: (node: NodeId) => boolean): boolean {
+  const missing = [...view.nodes.keys()].filter((node) => !counts(node)).length;
+  // Under layouts that the reader has not seen, any W nodes may have been a write quorum, even nodes that have left.
+  const departed = view.formerNodeCount - cursor.formerNodes;
+  if (view.layoutNumber > cursor.layout + 1 && missing + departed >= bucket.write) return false;
+  if (missing === 0) return true;
+  const hasReadQuorum = (group: readonly NodeId[]) => group.length === 0 || group.filter(counts).length >= bucket.read;
+  return assignmentsOf(view.layout).every(({ nodes, joining }) => hasReadQuorum(nodes) && hasReadQuorum(joining));
 }

@@ -21,7 +21,7 @@ import {
   type PullSelection,
 } from "../../../src/maintain/resync/pull-records.js";
 import { RecordSource } from "../../../src/maintain/resync/record-source.js";
-import { resyncRoutes } from "../../../src/maintain/resync/resync-routes.js";
+import { resyncRoutes } from "../../../src/maintain/resync/resync.js";
 import { accept, ask, ballot, context, files, layout, openReplica, tombstoneOf } from "../../vote/replica/fixture.js";
 import { MemoryDisk } from "../../support/memory-disk.js";
 import { MemoryNetwork } from "../../support/memory-network.js";

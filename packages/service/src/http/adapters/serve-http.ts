@@ -1,11 +1,10 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
-import { type Log, QuorumError, type TlsSource } from "@quorumfs/core";
-import { listenError } from "../listen-error.js";
+import { addressOf, type Log, QuorumError, type TlsSource } from "@quorumfs/core";
 import { foreignness, isLoopback } from "../own-host.js";
-import { isEncrypted, allowsPlaintextDefault, type PlaintextRequest, refusePlaintext } from "../plaintext.js";
+import { allowsPlaintextDefault, isEncrypted, type PlaintextRequest, refusePlaintext } from "../plaintext.js";
 import { sendError } from "../replies.js";
 import type { HttpHandler } from "../routes.js";
-import { type SortedConnections, sortConnections } from "./sort-connections.js";
+import { sortConnections, type SortedConnections } from "./sort-connections.js";
 
 export interface HttpLimits {
   /** Connections beyond this limit are closed at once. */
@@ -223,4 +222,19 @@ function bracketed(host: string): string {
 function reachable(host: string): string {
   if (host === "0.0.0.0") return "127.0.0.1";
   return host === "::" ? "[::1]" : bracketed(host);
+}
+
+/**
+ * The error for a failure to listen, other than a port in use. A condition that may clear up, such as a network that is
+ * not up yet, is `unavailable`, so that the service gets restarted.
+ */
+export function listenError(
+  cause: NodeJS.ErrnoException,
+  { host, port }: { readonly host: string; readonly port: number },
+): QuorumError {
+  return new QuorumError({
+    code: cause.code === "EACCES" ? "invalid_argument" : "unavailable",
+    message: `cannot listen on ${addressOf(host, port)}: ${cause.message}`,
+    cause,
+  });
 }

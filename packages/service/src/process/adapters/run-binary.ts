@@ -1,8 +1,10 @@
 import { exitCodeOf, QuorumError } from "@quorumfs/core";
 import type { InferredOptionTypes } from "yargs";
-import type { Settings } from "../../settings/settings.js";
-import { exitWithParent } from "./exit-with-parent.js";
 import { type ParseOptions, parseSettings } from "../../settings/adapters/parse-settings.js";
+import type { Settings } from "../../settings/settings.js";
+
+/** Set by a parent that holds the other end of our stdin. Not meant for users, so it has no flag. */
+const exitWithParentVariable = "QUORUMFS_EXIT_WITH_PARENT";
 
 /** A handle to the service that a binary has started. */
 export interface Running {
@@ -119,4 +121,14 @@ async function closeInTime(running: Running): Promise<void> {
 
 function print(text: string): void {
   process.stdout.write(text.endsWith("\n") ? text : `${text}\n`);
+}
+
+/**
+ * Exits with the parent process, if the parent asked for that. When the parent dies, even by kill -9, our stdin pipe
+ * closes, which is treated as SIGTERM.
+ */
+function exitWithParent(): void {
+  if (process.env[exitWithParentVariable] !== "1") return;
+  const end = () => process.kill(process.pid, "SIGTERM");
+  process.stdin.once("end", end).once("error", end).resume();
 }

@@ -18,13 +18,12 @@ import {
   type SuperNodeParty,
   superNodeParty,
 } from "@quorumfs/local-cluster";
-import { type Connection, ConnectingProcesses } from "../adapters/connecting-process.js";
+import { ConnectingProcesses, type Connection } from "../adapters/connecting-process.js";
 import { LinkProxy } from "../adapters/link-proxy.js";
 import { copyContents, emptyDirectory, readAdminLogin, writeEncryptionKey } from "../adapters/node-files.js";
 import { mountVolume, unmountVolume } from "../adapters/volumes.js";
 import type { Watchdog } from "../adapters/watchdog.js";
 import { type Access, grantAccess } from "./access.js";
-import type { BedNode } from "./bed-node.js";
 import { Links } from "./links.js";
 
 const host = "127.0.0.1";
@@ -34,6 +33,16 @@ const volumeBytes = 512 * 2 ** 20;
 
 /** A process that exits unexpectedly is restarted after this delay, as a service manager would do. */
 const restartDelayMs = 500;
+
+/** One process of the cluster under test, and its proxy. */
+interface BedNode {
+  readonly member: ProcessMember;
+  readonly proxy: LinkProxy;
+  /** `host:port` under which all others reach it. */
+  readonly address: string;
+  /** Whether its data is on a small volume of its own. */
+  readonly hasVolume: boolean;
+}
 
 export interface TestBedOptions {
   /** Initial number of DataNodes. */

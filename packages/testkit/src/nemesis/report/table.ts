@@ -1,5 +1,4 @@
 import type { NemesisConfig } from "../options.js";
-import { formatTable } from "./columns.js";
 import type { FaultRow, NemesisReport } from "./report.js";
 
 const count = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
@@ -121,4 +120,15 @@ function troubles({ records }: NemesisReport): readonly string[] {
 
 function seconds(ms: number): string {
   return ms < 1_000 ? `${Math.round(ms)} ms` : `${(ms / 1_000).toFixed(1)} s`;
+}
+
+/** Formats a table with columns sized to fit: the first left-aligned, the others right-aligned. */
+function formatTable(head: readonly string[], rows: readonly (readonly string[])[]): string {
+  const widths = head.map((title, column) => Math.max(title.length, ...rows.map((row) => row[column]?.length ?? 0)));
+  const line = (cells: readonly string[]): string =>
+    cells
+      .map((cell, column) => (column === 0 ? cell.padEnd(widths[column] ?? 0) : cell.padStart(widths[column] ?? 0)))
+      .join("  ")
+      .trimEnd();
+  return [line(head), line(widths.map((width) => "-".repeat(width))), ...rows.map(line)].join("\n");
 }

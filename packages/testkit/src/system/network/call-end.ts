@@ -1,8 +1,9 @@
 import { Buffer } from "node:buffer";
 import { type CancelSignal, QuorumError, type ServedDuplex } from "@quorumfs/core";
-import { formatMessage } from "../world/format-message.js";
+import { ErrorDetail } from "@quorumfs/proto";
+import { errorFromDetail, errorToDetail } from "@quorumfs/rpc";
+import { formatMessage } from "../world/simulated-log.js";
 import type { Connection, Side } from "./connection.js";
-import { overTheWire } from "./wire-error.js";
 
 /** What travels on a stream. */
 export type Frame =
@@ -282,4 +283,13 @@ function bytesOf(frame: Frame): number {
 /** Copies as late as possible, so that a sender that reuses its buffer too early visibly corrupts the message. */
 function joined(pieces: readonly Uint8Array[]): Uint8Array {
   return Buffer.concat(pieces);
+}
+
+/** Converts a handler's exception to the error that the caller receives. Unexpected exceptions lose their details. */
+function overTheWire(thrown: unknown): QuorumError {
+  const error =
+    thrown instanceof QuorumError
+      ? thrown
+      : new QuorumError({ code: "internal", message: "the server failed; its log says why", cause: thrown });
+  return errorFromDetail(ErrorDetail.decode(ErrorDetail.encode(errorToDetail(error)).finish()));
 }

@@ -1,14 +1,16 @@
 /** One file's metadata and the vote on it. */
 import type { FileStat } from "../../../../src/api.js";
-import { api, type FileName, RequestError } from "../../api.js";
+import { api, describeError, type FileName, RequestError } from "../../api.js";
 import { linkTo } from "../../router.js";
+import { confirm } from "../../ui/confirm.js";
 import { slot } from "../../ui/dynamic.js";
 import { enumerate, formatBytes, formatCount, formatTime } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
 import { icon } from "../../ui/icons.js";
 import { loaded } from "../../ui/loaded.js";
+import { shownName } from "../../ui/shown-name.js";
 import { shape } from "../../ui/state.js";
-import { deleteFile } from "./delete-file.js";
+import { toast } from "../../ui/toast.js";
 import { explainPanel } from "./explain.js";
 import { previewPanel } from "./preview.js";
 import { trail } from "./trail.js";
@@ -92,4 +94,26 @@ function inOrder(ids: readonly number[]): readonly number[] {
 
 function fact(name: string, value: string | Node): readonly Node[] {
   return [h("dt", {}, name), h("dd", {}, value)];
+}
+
+/** Deletes a file after asking, and only the version that was shown. @returns whether it is gone */
+async function deleteFile(file: FileName, version: number): Promise<boolean> {
+  const name = shownName(file.path);
+  const sure = await confirm({
+    title: "Delete this file?",
+    text: [
+      h("code", {}, `${file.bucket}/${name}`),
+      ` is deleted for everyone, provided it is still at version ${version}.`,
+    ],
+    action: "Delete",
+  });
+  if (!sure) return false;
+  try {
+    await api.deleteFile(file, version);
+    toast("good", `Deleted ${name}`);
+    return true;
+  } catch (error) {
+    toast("error", `Could not delete ${name}: ${describeError(error)}`);
+    return false;
+  }
 }

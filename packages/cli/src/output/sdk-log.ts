@@ -1,0 +1,37 @@
+import type { Clock, Log, LogFields } from "@quorumfs/core";
+
+// After this long, a user starts to wonder what is happening.
+const retryNoticeAfterMs = 2000;
+const retryNoticeEveryMs = 5000;
+
+/** A log that prints nothing, except the reason for retries once a command has been waiting for a while. */
+export function retryNotices(clock: Clock, say: (line: string) => void): Log {
+  const startedAtMs = clock.nowMs();
+  let saidAtMs = -Infinity;
+  const log: Log = {
+    debug(event: string, fields?: LogFields) {
+      const nowMs = clock.nowMs();
+      if (
+        event !== "operation.retried" ||
+        nowMs - startedAtMs < retryNoticeAfterMs ||
+        nowMs - saidAtMs < retryNoticeEveryMs
+      )
+        return;
+      saidAtMs = nowMs;
+      say(`quorumfs: still trying to ${String(fields?.operation)}: ${String(fields?.error)}`);
+    },
+    info: () => undefined,
+    warn: () => undefined,
+    error: () => undefined,
+    child: () => log,
+  };
+  return log;
+}
+
+/** Turns all that the SDK logs, such as retries and lost connections, into lines for `--verbose`. */
+export function verboseLog(say: (line: string) => void): Log {
+  const write = (event: string, fields: LogFields = {}): void =>
+    say([event, ...Object.entries(fields).map(([name, value]) => `${name}=${JSON.stringify(value)}`)].join(" "));
+  const log: Log = { debug: write, info: write, warn: write, error: write, child: () => log };
+  return log;
+}
