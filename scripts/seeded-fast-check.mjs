@@ -1,4 +1,4 @@
-// What tests get when they import fast-check. Left alone, it draws a new seed for each run, so that a test could fail by chance.
+// Stands in for fast-check in tests. By default it draws a new seed for each run, so that a test could fail by chance.
 // The import names the file, because Jest maps the package's name to this module.
 import fc from "../node_modules/fast-check/lib/fast-check.js";
 

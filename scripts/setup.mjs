@@ -12,14 +12,14 @@ export const root = fileURLToPath(new URL("..", import.meta.url));
 const installStamp = join(root, "node_modules/.quorumfs-install");
 const buildStamp = join(root, "node_modules/.quorumfs-build");
 
-/** Folders of workspace packages; `packages/*` among them. */
+/** The folders of all workspace packages. */
 const workspace = () => [
   ...["packages", "compat"].flatMap((home) => readdirSync(join(root, home)).map((name) => join(home, name))),
   ...["bench", "deploy", "scripts"],
 ];
 
 /** Installs and builds what is missing or stale. Ends the process with code 1 when that fails.
- *  @param options.quiet no line for what succeeds. */
+ *  @param options.quiet print nothing unless a step fails. */
 export async function setUp({ quiet = false } = {}) {
   // Matches `engines` in package.json. Node.js 21 and early 22 lack parts of node:zlib and node:crypto.
   const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);

@@ -1,4 +1,4 @@
-// `npm start`: set-up, then the local cluster in this same process, so that a signal has one process to reach.
+// `npm start`: runs the set-up and then the local cluster in one process, so that signals need no forwarding.
 import { fileURLToPath } from "node:url";
 import { setUp } from "./setup.mjs";
 

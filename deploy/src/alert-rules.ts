@@ -1,4 +1,4 @@
-/** The alerts as a file of Prometheus rules, and as the chapter that their runbook links lead to. */
+/** Renders the alerts as a Prometheus rules file, and as the runbook that the rules link to. */
 import { stringify } from "yaml";
 import type { Alert } from "./alerts.js";
 import { anchorOf } from "./markdown.js";
@@ -27,7 +27,7 @@ export function rulesYaml(alerts: readonly Alert[]): string {
   return header + stringify({ groups: [{ name: "quorumfs", rules }] }, { lineWidth: 0 });
 }
 
-/** One heading for each alert: when it comes, what it means, what to do. */
+/** One section for each alert: when it fires, what it means, and what to do. */
 export function alertsChapter(alerts: readonly Alert[]): string {
   return alerts
     .map((alert) => {

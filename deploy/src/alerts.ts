@@ -1,24 +1,24 @@
 /**
- * What is worth calling a person for, or showing one. Each alert is an entry of alerts.yml and a chapter of
- * docs/ALERTS.md. Few, and each with something to do: what heals by itself is an event, no alert, until it takes too long.
+ * The alerts, from which alerts.yml and docs/ALERTS.md are generated. There are few, and each calls for an action.
+ * A problem that heals by itself is only an event, unless it lasts too long.
  */
 
 export interface Alert {
-  /** Without `QuorumFS`, with which all begin. */
+  /** Without the common prefix `QuorumFS`. */
   readonly name: string;
-  /** `critical`: clients are hurt, or one more failure hurts them. `warning`: look at it today. */
+  /** `critical`: clients are affected, or will be after one more failure. `warning`: look at it today. */
   readonly severity: "critical" | "warning";
-  /** True while something is wrong; each series that it yields is one alert. */
+  /** PromQL. Each series that it returns is one firing alert. */
   readonly expr: string;
-  /** How long it has to be true, like `1m`; without: at once. */
+  /** How long the condition must hold, such as `1m`. Default: the alert fires at once. */
   readonly forAtLeast?: string;
-  /** One line, with labels: what is wrong. */
+  /** One line that says what is wrong. It may use labels. */
   readonly summary: string;
-  /** The next line, with the value. */
+  /** A second line, which includes the measured value. */
   readonly description: string;
-  /** For the document: what it means for clients and files. */
+  /** For the runbook: what it means for clients and files. */
   readonly meaning: string;
-  /** For the document: what to do. */
+  /** For the runbook: what to do. */
   readonly todo: string;
 }
 

@@ -3,7 +3,7 @@
 interface SqlPanel {
   readonly title: string;
   readonly type: "stat" | "timeseries" | "table";
-  /** In tables, columns whose names end in "bytes" are shown as such. */
+  /** In tables, columns whose names end in "bytes" are formatted as sizes. */
   readonly unit?: "bytes" | "s" | "short";
   readonly sql: string;
 }

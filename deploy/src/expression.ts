@@ -1,14 +1,14 @@
-/** What a PromQL expression names. No parser: enough to tell that a metric or label is misspelt. Prometheus itself checks the rest. */
+/** Finds the metrics and labels in PromQL, to catch misspellings. It is not a parser; Prometheus checks the syntax. */
 
 export interface Selector {
   readonly metric: string;
-  /** Labels that it is chosen by. */
+  /** The labels that the selector filters by. */
   readonly labels: readonly string[];
 }
 
 const strings = /"(?:[^"\\]|\\.)*"/g;
 
-/** Names of metrics, with the labels in braces behind each. */
+/** The metrics in an expression, each with the labels in its braces. */
 export function selectorsOf(expression: string): readonly Selector[] {
   const found = expression
     .replaceAll(strings, '""')
@@ -27,7 +27,7 @@ export function groupingLabelsOf(expression: string): readonly string[] {
     .filter((label) => label !== "");
 }
 
-/** The metric that a series belongs to: of a histogram there are `_bucket`, `_sum` and `_count`. */
+/** The metric that a series belongs to, without a histogram's suffix `_bucket`, `_sum` or `_count`. */
 export function familyOf(series: string, histograms: ReadonlySet<string>): string {
   const family = series.replace(/_(?:bucket|sum|count)$/, "");
   return histograms.has(family) ? family : series;

@@ -11,7 +11,7 @@ import { registries } from "./registries.js";
 import { binaries, clone, settingsOf, settingsTable } from "./settings-reference.js";
 
 export interface GeneratedFile {
-  /** From the top of the clone. */
+  /** Relative to the root of the repository. */
   readonly path: string;
   readonly content: string;
 }
@@ -35,7 +35,7 @@ export function generated(): readonly GeneratedFile[] {
   ];
 }
 
-/** A page that people write, with its generated parts replaced. */
+/** A hand-written page, with its generated sections brought up to date. */
 function withParts(path: string, parts: readonly (readonly [name: string, content: string])[]): GeneratedFile {
   const page = readFileSync(clone + path, "utf8");
   return { path, content: parts.reduce((text, [name, content]) => withPart(text, name, content), page) };

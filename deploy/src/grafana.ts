@@ -1,4 +1,4 @@
-/** Dashboards in the JSON of Grafana 10 and later. */
+/** Converts dashboards to the JSON format of Grafana 10 and later. */
 import type { Dashboard, Panel, Row, Variable } from "./dashboards/dashboard.js";
 
 const columns = 24;
@@ -34,7 +34,7 @@ export function grafanaJson({ id, title, variables, rows }: Dashboard): unknown 
   };
 }
 
-/** Alerts are marked in every chart, so that one sees what was wrong when a line bends. */
+/** Marks alerts in every chart, so that a change in a graph can be matched with its cause. */
 const alertsAsMarks = {
   name: "Alerts",
   datasource,
@@ -64,7 +64,7 @@ function variableJson({ name, series }: Variable): unknown {
   };
 }
 
-/** From left to right, and in the next line where there is no more room. */
+/** Lays panels out from left to right, and wraps when a line is full. */
 function placed(rows: readonly Row[]): readonly unknown[] {
   const all: unknown[] = [];
   let y = 0;

@@ -1,6 +1,6 @@
 /**
- * `npm run docs`: writes what the code knows better than people remember: the references in docs/, the dashboards, the alert
- * rules. With `--check` it writes nothing, and fails where something is not current.
+ * `npm run docs`: generates the reference pages in docs/, the dashboards and the alert rules from the code.
+ * With `--check` it writes nothing, and fails if a file is out of date.
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { format } from "oxfmt";
@@ -31,7 +31,7 @@ function read(path: string): string | undefined {
   }
 }
 
-/** As the rest of the clone is (.oxfmtrc.json), so that the lint step has nothing to say. */
+/** Formats a file like the rest of the repository (.oxfmtrc.json), so that it passes the lint step. */
 async function formatted(path: string, content: string): Promise<string> {
   const proseWrap = path.endsWith(".md") ? "always" : "preserve";
   const { code } = await format(path, content, { printWidth: 120, proseWrap });

@@ -1,4 +1,4 @@
-/** Tables, and parts of a document that are written by a program between two comments. */
+/** Markdown tables, and generated sections between two marker comments. */
 
 export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
   const line = (cells: readonly string[]) => `| ${cells.join(" | ")} |`;
@@ -11,7 +11,7 @@ function inCell(text: string): string {
 
 /**
  * @returns the document with `content` between `<!-- NAME:begin -->` and `<!-- NAME:end -->`
- * @throws Error when the document has no such place
+ * @throws Error if the document lacks these markers
  */
 export function withPart(document: string, name: string, content: string): string {
   const begin = `<!-- ${name}:begin -->`;
@@ -22,7 +22,7 @@ export function withPart(document: string, name: string, content: string): strin
   return `${document.slice(0, from + begin.length)}\n\n${content}\n\n${document.slice(to)}`;
 }
 
-/** The anchors that its headings get, as forges make them. */
+/** The anchors of a document's headings, as GitHub derives them. */
 export function anchorsOf(document: string): readonly string[] {
   return [...document.matchAll(/^#{1,6} (.+)$/gm)].map(([, heading = ""]) => anchorOf(heading));
 }

@@ -1,4 +1,4 @@
-/** All metrics that there are, as the packages declare them. Nothing is read of them here. */
+/** All metrics, as the packages declare them. Their values are never read here. */
 import { dataNodeMetrics } from "@quorumfs/datanode";
 import { gatewayMetrics } from "@quorumfs/s3-gateway";
 import { declareGroup, declareReadings, superNodeInstruments } from "@quorumfs/supernode";
@@ -6,7 +6,7 @@ import { Metrics, processMetrics } from "@quorumfs/service/metrics";
 import { workloadMetrics } from "@quorumfs/workload-generator";
 import type { Registry } from "./metrics-reference.js";
 
-/** Declared once in a run: the metrics of a process watch it for good. */
+/** Declared only once, because process metrics install observers that are never removed. */
 let declared: readonly Registry[] | undefined;
 
 export function registries(): readonly Registry[] {

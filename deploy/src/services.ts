@@ -1,4 +1,4 @@
-/** What the files in deploy/ run: commands with their flags and their environment. */
+/** Reads the commands, flags and environment from the compose file and the systemd units. */
 import { readFileSync } from "node:fs";
 import { parse } from "yaml";
 import { binaries, type Binary, clone } from "./settings-reference.js";
@@ -8,7 +8,7 @@ export interface Service {
   readonly binary: Binary;
   readonly args: readonly string[];
   readonly environment: Readonly<Record<string, string>>;
-  /** Which port the health check of a container asks. */
+  /** The port that the container's health check calls. */
   readonly healthPort?: number;
 }
 
@@ -24,7 +24,7 @@ export function readText(path: string): string {
   return readFileSync(clone + path, "utf8");
 }
 
-/** What a variable of the shell that compose.yaml asks for may hold: a token, say. */
+/** A sample value for the shell variables that compose.yaml uses, such as a token. */
 const fromShell = "0123456789abcdef0123456789abcdef";
 
 function parseCompose(): Readonly<Record<string, ComposeService>> {
@@ -45,7 +45,7 @@ export function composeBuilds(): readonly string[] {
   return Object.entries(parseCompose()).flatMap(([name, { build }]) => (build === undefined ? [] : [name]));
 }
 
-/** Of compose.yaml, those that are servers of ours. */
+/** The services of compose.yaml that run a QuorumFS server. */
 export function composeServices(): readonly Service[] {
   const services = parseCompose();
   return Object.entries(services).flatMap(([name, { command = [], environment = {}, healthcheck }]) => {
@@ -55,7 +55,7 @@ export function composeServices(): readonly Service[] {
   });
 }
 
-/** A unit, with the file that `/etc/quorumfs` gets. `%i` is its port. */
+/** A systemd unit together with its file in `/etc/quorumfs`. `%i` stands for its port. */
 export function unitService(options: { unit: string; settings: string; instance?: string }): Service {
   const unit = readText(`deploy/systemd/${options.unit}`).replaceAll("%i", options.instance ?? "");
   const own = [...unit.matchAll(/^Environment=(\w+)=(.*)$/gm)];
@@ -67,7 +67,7 @@ export function unitService(options: { unit: string; settings: string; instance?
   return { name: options.unit, binary, args: [], environment };
 }
 
-/** What a unit says; empty if nothing. */
+/** The value of a key in a unit file; empty if it is not set. */
 export function valueIn(unit: string, key: string): string {
   return new RegExp(`^${key}=(.*)$`, "m").exec(unit)?.[1] ?? "";
 }

@@ -1,4 +1,4 @@
-/** The settings of the binaries, as `--help` tells them: what stands in the document is what a user is told. */
+/** Builds the settings reference from each binary's `--help`, so that the two cannot disagree. */
 import { execFileSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { table } from "./markdown.js";
@@ -22,7 +22,7 @@ export const binaries: readonly Binary[] = ["quorumfs-supernode", "quorumfs-data
 
 export const clone = fileURLToPath(new URL("../../", import.meta.url));
 
-/** Runs a binary as built, and returns what it prints. Settings of the surroundings do not count. */
+/** Runs a built binary without inherited settings, and returns what it prints. */
 export function run(
   binary: Binary,
   args: readonly string[],
@@ -33,14 +33,14 @@ export function run(
   return execFileSync(process.execPath, [clone + scripts[binary], ...args], { encoding: "utf8", env });
 }
 
-/** Of all that can be set: not `--config`, `--print-config`, `--help` and `--version`, which only flags can say. */
+/** A binary's settings. `--config`, `--print-config`, `--help` and `--version` are only flags, so they are left out. */
 export function settingsOf(binary: Binary): readonly Setting[] {
   return parseHelp(run(binary, ["--help"]));
 }
 
 const notSettings = ["config", "print-config", "version", "help"];
 
-/** Of a help text that is not wrapped, as it is where no terminal is. */
+/** Parses a help text. It must not be wrapped, which holds when the output is not a terminal. */
 export function parseHelp(help: string): readonly Setting[] {
   // The default of a list has brackets of its own: [default: ["*"]].
   const line =

@@ -1,28 +1,28 @@
-/** A dashboard as people think of it; grafana.ts makes of it what Grafana wants. */
+/** A compact description of a dashboard, which grafana.ts converts to Grafana's JSON. */
 
 export interface Query {
-  /** PromQL; `$__rate_interval` is Grafana's, `$node` and `$bucket` are what the reader has chosen. */
+  /** PromQL. Grafana fills in `$__rate_interval`, and the viewer chooses `$node` and `$bucket`. */
   readonly expr: string;
-  /** Of each line: `{{node}}`. */
+  /** The legend template, such as `{{node}}`. */
   readonly legend: string;
 }
 
-/** As Grafana names them. */
+/** Grafana's unit ids. */
 export type Unit = "bytes" | "Bps" | "ops" | "percentunit" | "s" | "short" | "dateTimeFromNow";
 
 export interface Panel {
   readonly title: string;
-  /** A sentence where the title does not say it all. */
+  /** A sentence, if the title is not enough. */
   readonly description?: string;
-  /** `lines` over time, one number now, a table of what is now, or how values are spread over time. */
+  /** A time series, a single current value, a table of current values, or a heatmap. */
   readonly kind: "lines" | "stacked" | "number" | "table" | "heatmap";
   readonly unit: Unit;
   readonly queries: readonly Query[];
-  /** Of 24; default 8. */
+  /** In columns of Grafana's 24-column grid; default 8. */
   readonly width?: number;
-  /** There may be nothing to show while all is well. */
+  /** The panel may be empty in a healthy cluster. */
   readonly quiet?: boolean;
-  /** Numbers turn red from here on, or, with `below`, below here. */
+  /** The threshold at which numbers turn red. With `below`, lower numbers are the red ones. */
   readonly bad?: { readonly from: number } | { readonly below: number };
 }
 
@@ -33,7 +33,7 @@ export interface Row {
 
 export interface Variable {
   readonly name: "node" | "bucket";
-  /** Series that have this label. */
+  /** The series whose label values the viewer chooses from. */
   readonly series: string;
 }
 
@@ -45,7 +45,7 @@ export interface Dashboard {
   readonly rows: readonly Row[];
 }
 
-/** Per second, over what Grafana finds fit for the span that is shown. */
+/** The rate per second, over the interval that Grafana picks for the time range. */
 export function rate(series: string): string {
   return `rate(${series}[$__rate_interval])`;
 }

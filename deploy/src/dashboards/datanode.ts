@@ -6,13 +6,13 @@ const at = `{${chosen}}`;
 const metric = (name: string): string => `quorumfs_datanode_${name}`;
 const rated = (name: string, by: string): string => `sum by (${by}) (${rate(metric(name) + at)})`;
 
-/** A gauge of each node as it is. @param labels those of its own */
+/** A query for a gauge, by node. @param labels the gauge's own labels */
 function plain(title: string, name: string, unit: Unit, labels: readonly string[] = []): Panel {
   const legend = ["node {{node}}", ...labels.map((label) => `{{${label}}}`)].join(" ");
   return { title, kind: "lines", unit, queries: [{ expr: metric(name) + at, legend }] };
 }
 
-/** How fast a counter of each node grows. */
+/** A query for the rate of a counter, by node. */
 function growth(title: string, name: string, unit: Unit, labels: readonly string[] = []): Panel {
   const legend = ["node {{node}}", ...labels.map((label) => `{{${label}}}`)].join(" ");
   return { title, kind: "lines", unit, queries: [{ expr: rated(name, ["node", ...labels].join(", ")), legend }] };

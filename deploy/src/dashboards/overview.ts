@@ -2,7 +2,7 @@ import { type Dashboard, percentile, rate } from "./dashboard.js";
 
 const operations = "quorumfs_datanode_operations_total";
 
-/** What an operator looks at first: is it well, what do clients ask, who is behind. */
+/** The first dashboard to look at: health, client traffic, and nodes that are behind. */
 export const overview: Dashboard = {
   id: "overview",
   title: "overview",

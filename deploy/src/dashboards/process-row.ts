@@ -1,6 +1,6 @@
 import { percentile, type Row, rate } from "./dashboard.js";
 
-/** What every process tells of itself. @param where labels that choose processes: `process="datanode", node=~"$node"` */
+/** The panels that all processes share. @param where a label filter: `process="datanode", node=~"$node"` */
 export function processRow(where: string, legend: string): Row {
   const at = `{${where}}`;
   return {

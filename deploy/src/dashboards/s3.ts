@@ -4,7 +4,7 @@ import { processRow } from "./process-row.js";
 const metric = (name: string): string => `quorumfs_s3_${name}`;
 const total = (name: string, by: string): string => `sum by (${by}) (${rate(metric(name))})`;
 
-/** What S3 clients get from the gateways, and what those are busy with. */
+/** S3 traffic, and the load of the gateways. */
 export const s3: Dashboard = {
   id: "s3",
   title: "S3",

@@ -7,7 +7,7 @@ function plain(title: string, name: string, unit: Unit, legend: string): Panel {
   return { title, kind: "lines", unit, queries: [{ expr: metric(name), legend }] };
 }
 
-/** Members, layout and events: what the SuperNode decides and keeps. */
+/** The SuperNode's members, layout and events. */
 export const supernode: Dashboard = {
   id: "supernode",
   title: "SuperNode",

@@ -3,7 +3,7 @@ import { processRow } from "./process-row.js";
 
 const metric = (name: string): string => `quorumfs_workload_${name}`;
 
-/** What a run of the generator sees of a cluster; empty while none runs. */
+/** The workload generator's measurements; empty unless it is running. */
 export const workload: Dashboard = {
   id: "workload",
   title: "workload",

@@ -3,7 +3,7 @@ providers:
   - name: QuorumFS
     folder: QuorumFS
     type: file
-    # They are written by `npm run docs`; a change is made there.
+    # `npm run docs` generates the dashboards; change them in deploy/src.
     allowUiUpdates: false
     options:
       path: /var/lib/grafana/dashboards

@@ -1,12 +1,12 @@
 apiVersion: 1
 datasources:
   - name: Prometheus
-    # The dashboards ask for it by this.
+    # The dashboards refer to the data source by this id.
     uid: prometheus
     type: prometheus
     access: proxy
     url: http://prometheus:9090
     isDefault: true
     jsonData:
-      # As in prometheus.yml: how far apart samples are decides how short a rate can be.
+      # Must match the scrape interval in prometheus.yml, which limits how short a rate's interval can be.
       timeInterval: 5s

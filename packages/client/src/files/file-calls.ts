@@ -1,4 +1,4 @@
-/** Single calls about files: names and options in, one operation each, results back. */
+/** The file calls that take a single operation: validates their names and options, and converts their results. */
 import { checkManifest, type Manifest, parseFileName, QuorumError } from "@quorumfs/core";
 import { Consistency, type Mutation } from "@quorumfs/proto";
 import { decodeManifest } from "@quorumfs/rpc";

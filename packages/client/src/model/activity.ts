@@ -8,7 +8,7 @@ import { type WallDate, wallDate } from "../adapters/wall-date.js";
 import { addBuckets, addFigures, addHotFiles, addOperations, kindsFrom, latencyOf } from "./activity-totals.js";
 import { type NodeInfo, type NodeLoadInfo, toLoadInfo, toNodeState } from "./node.js";
 
-/** What clients ask of DataNodes. */
+/** The kinds of operations that DataNodes count. */
 export const operationKinds = ["get", "stat", "put", "delete", "list"] as const;
 export type OperationKind = (typeof operationKinds)[number];
 

@@ -48,7 +48,7 @@ export class ChunkWrite {
     });
     const { isBulk = false } = this.#stream;
     this.#pieceBytes = isBulk && peer.isFast ? bulkPieceBytesMax : pieceBytesMax;
-    // A chunk of one piece is not worth a round trip to ask whether it is wanted.
+    // A chunk that fits in one piece is sent at once, without first asking whether the replica needs it.
     const isEager = isBulk && bytes.length <= this.#pieceBytes;
     this.#stream.write({ part: { $case: "header", value: isEager ? { ...header, eager: true } : header } });
     if (isEager) this.#send();

@@ -62,7 +62,7 @@ export class S3Probe {
       await this.#s3.put(`${directory}ordinary`, Buffer.alloc(0));
       return false;
     } finally {
-      // A key may lack the right to delete.
+      // The access key may lack the right to delete.
       await this.#clear(directory, keys).catch(() => undefined);
     }
   }

@@ -31,7 +31,7 @@ export interface CallOptions {
   readonly signal?: CancelSignal;
 }
 
-/** One direction of messages out, one in; ordered and reliable until `onEnd` is called, exactly once. */
+/** A two-way stream of messages; ordered and reliable until `onEnd` is called, exactly once. */
 export interface Duplex<Out, In> {
   /** Whether the call has a bulk connection to itself (PROTOCOL.md, "Bulk connections"). */
   readonly isBulk?: boolean;
@@ -62,7 +62,7 @@ export interface ServedDuplex<Out, In> extends Duplex<Out, In> {
   reuse?(bytes: Uint8Array): void;
 }
 
-/** A way to one peer. Connects when first used, reconnects by itself. */
+/** A connection to one peer. Connects when first used, reconnects by itself. */
 export interface Channel {
   readonly address: string;
   unary<Request, Response>(
@@ -84,9 +84,9 @@ export interface Channel {
 export interface CallContext {
   /** Address of the caller, for logs only. */
   readonly peer: string;
-  /** What the caller's `ConnectOptions` said of it: text that proves nothing by itself. */
+  /** The identity that the caller claims in its `ConnectOptions`; it is not verified. */
   readonly identity: ReadonlyMap<string, string>;
-  /** What TLS has proved; undefined: the connection is plaintext. */
+  /** The identity verified by TLS; undefined for a plaintext connection. */
   readonly proved?: ProvedCaller | undefined;
   /** The caller's identity and rights; set for every call that the server's guard has admitted. */
   readonly principal?: Principal | undefined;
@@ -154,7 +154,7 @@ export interface ConnectOptions {
   readonly purpose: "votes" | "files" | "bulk" | "control";
   /** Sent with every call: cluster id, node id and the like (lower-case keys). */
   readonly identity: ReadonlyMap<string, string>;
-  /** The same, but made anew for each call: what proves an access key is only good for some minutes. */
+  /** Headers that are computed for each call, because the proof of an access key expires within minutes. */
   readonly credentials?: (() => ReadonlyMap<string, string>) | undefined;
   /** The identity that the server must prove over TLS. Undefined: plaintext. */
   readonly server?: ExpectedServer | undefined;

@@ -18,7 +18,7 @@ import { type Party, partyName } from "../faults/party.js";
 import { poweredClock, poweredContentFiles, poweredDisk } from "../faults/powered-ports.js";
 import { Power } from "../faults/power.js";
 
-/** What all members share. */
+/** The dependencies that all members share. */
 export interface Surroundings {
   readonly network: Network;
   readonly clock: Clock;

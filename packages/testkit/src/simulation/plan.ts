@@ -54,7 +54,7 @@ export type PlannedFault = { readonly atMs: number } & (
    */
   | { readonly kind: "half_round"; readonly node: number; readonly to: number; readonly above: number }
   | { readonly kind: "super_node_crash"; readonly forMs: number }
-  /** A node compares what it holds with another. */
+  /** A node resyncs with another node. */
   | { readonly kind: "catch_up"; readonly node: number; readonly other: number }
 );
 

@@ -19,7 +19,7 @@ const mutants: readonly (readonly [string, SourcePatch, ScenarioName, RegExp])[]
     /lost|twice/,
   ],
   [
-    "a difference applies only to its base",
+    "a delta is applied only to the value that it is based on",
     patch("group/voter.ts", "accept.base && !sameBallot(accept.base, accepted)", "false"),
     "laggard",
     /still forming|same state/,
@@ -85,7 +85,7 @@ const mutants: readonly (readonly [string, SourcePatch, ScenarioName, RegExp])[]
     /ran twice/,
   ],
   [
-    "no new cluster lives at a member's address",
+    "a new cluster cannot start at a member's address",
     patch("group/voter.ts", "id === 0 && ControlStore", "false && ControlStore"),
     "founder",
     /empty cluster/,

@@ -67,7 +67,7 @@ const rules: readonly {
     holds: (feed) => isBehind(feed, scopeOf(), pagesOf([1, 4, 5])) && !isBehind(feed, scopeOf(), pagesOf([1, 2])),
   },
   {
-    rule: "a moving partition needs one in both groups",
+    rule: "a moving partition needs a read quorum of logs in both groups",
     without: ["coverage", "hasReadQuorum(joining)", "true"],
     holds: (feed) => isBehind(feed, scopeOf({ number: 2, joining: [1, 4, 5] }), pagesOf([1, 2, 3])),
   },

@@ -6,19 +6,19 @@ import { type Mutant, laidOutPlans, mutants } from "./mutants/mutants.js";
 
 // Seeds that are slow to find are played first. If such a seed no longer shows the fault, the test searches for another one.
 const knownSeeds: Readonly<Record<string, number>> = {
-  "known: by a hint of this ballot, not of a higher one": 561,
-  "floor: taken from what was promised, not from what was accepted": 1_000,
-  "retry: a collected tombstone may have taken its mark along": 982,
-  "known: a floor is no vote for a tombstone": 1_103,
+  "chosen value: is recognized by a hint of its own ballot, not of a higher one": 561,
+  "floor: follows the promised ballot, not the accepted one": 1_000,
+  "retry: its mark may have been erased with a collected tombstone": 982,
+  "chosen value: a floor does not count as a vote for a tombstone": 1_103,
   "mutation: a version's counter is above its predecessor's": 1_187,
-  "PREPARE: every promise quorum meets every other": 1_289,
-  "joining: begins with nothing": 2_435,
+  "PREPARE: any two promise quorums intersect": 1_289,
+  "joining: a node first drops what it held of the partition": 2_435,
   "takeover: R of the old group are asked, not one": 2_666,
-  "retry: every attempt makes a version above the one that its client names": 8_741,
-  "ceiling: raised with promises, not with votes only": 7_638,
-  "ballot: the incarnation grows at every start, where promise quorums do not meet": 8_675,
-  "read: who has erased since vouches for nothing older": 13_863,
-  "condition: refused only when no vote of ours is out": 21_725,
+  "retry: every attempt creates a version above the one that its client has seen": 8_741,
+  "ceiling: promises raise it as well as votes": 7_638,
+  "ballot: the incarnation grows at every start, if promise quorums do not intersect": 8_675,
+  "read: a replica that has erased the file does not confirm an older value": 13_863,
+  "condition: fails only if no earlier proposal of this mutation may have a vote": 21_725,
 };
 
 // Each rule of the protocol prevents a failure in some history. These tests find that history.

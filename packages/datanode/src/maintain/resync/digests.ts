@@ -71,7 +71,7 @@ export interface DigestsOptions {
   readonly partitions: () => number | undefined;
   /** Records that are counted in one piece. */
   readonly stepRecords?: number;
-  /** As `DigestLogOptions` has it. */
+  /** See `DigestLogOptions`. */
   readonly rowsMax?: number;
 }
 

@@ -51,7 +51,7 @@ export const creationMutants: readonly Mutant[] = [
     seedsMax,
   },
   {
-    rule: "CREATE: a damaged record is not taken for none",
+    rule: "CREATE: a damaged record does not count as absent",
     patches: [{ file: replica, find: "if (request.creates) return { reply: corrupt };", replace: "" }],
     plan: creationPlans.racing,
     seedsMax,
@@ -81,7 +81,7 @@ export const creationMutants: readonly Mutant[] = [
     seedsMax,
   },
   {
-    rule: "CREATE: the condition holds of an absent file",
+    rule: "CREATE: only if the condition holds for an absent file",
     patches: [{ file: creation, find: "if (!conditionHolds(condition, undefined)) return false;", replace: "" }],
     plan: guessing("3/2/2", retrying),
     seedsMax,

@@ -111,7 +111,7 @@ export const mutants: readonly Mutant[] = [
     seedsMax: 30_000,
   },
   {
-    rule: "PREPARE: every promise quorum meets every other",
+    rule: "PREPARE: any two promise quorums intersect",
     patches: promiseByR,
     plan: drawn("5/2/4", duelling),
     seedsMax: 30_000,
@@ -145,7 +145,7 @@ export const mutants: readonly Mutant[] = [
     seedsMax: 30_000,
   },
   {
-    rule: "damaged record: replaced by a vote above the ceiling only",
+    rule: "damaged record: only a vote above the ceiling replaces it",
     patches: [
       {
         file: `${register}/replica.ts`,
@@ -157,7 +157,7 @@ export const mutants: readonly Mutant[] = [
     seedsMax: 30_000,
   },
   {
-    rule: "damaged record: a ballot at the ceiling is not above it",
+    rule: "damaged record: a ballot equal to the ceiling is refused",
     patches: [
       {
         file: `${register}/replica.ts`,
@@ -190,7 +190,7 @@ export const mutants: readonly Mutant[] = [
     seedsMax: 30_000,
   },
   {
-    rule: "damaged record: who abstains has promised nothing",
+    rule: "damaged record: an abstention does not count as a promise",
     patches: [
       {
         file: `${register}/mutation.ts`,
@@ -203,13 +203,13 @@ export const mutants: readonly Mutant[] = [
     seedsMax: 30_000,
   },
   {
-    rule: "ceiling: raised with promises, not with votes only",
+    rule: "ceiling: promises raise it as well as votes",
     options: { replicaRules: { ...replicaRules, ceilingCoversPromises: false } },
     plan: drawn("3/2/2", decaying),
     seedsMax: 30_000,
   },
   {
-    rule: "floor: no ballot at or below it without a record",
+    rule: "floor: without a record, ballots up to the floor are refused",
     patches: [
       {
         file: `${register}/replica.ts`,
@@ -221,7 +221,7 @@ export const mutants: readonly Mutant[] = [
     seedsMax: 30_000,
   },
   {
-    rule: "floor: taken from what was promised, not from what was accepted",
+    rule: "floor: follows the promised ballot, not the accepted one",
     patches: [
       {
         file: `${register}/replica.ts`,
@@ -240,7 +240,7 @@ export const mutants: readonly Mutant[] = [
     seedsMax: 30_000,
   },
   {
-    rule: "ERASE: only what is still at the collected ballot",
+    rule: "ERASE: only if the record is still at the collected ballot",
     patches: [
       {
         file: `${register}/replica.ts`,
@@ -252,7 +252,7 @@ export const mutants: readonly Mutant[] = [
     seedsMax: 30_000,
   },
   {
-    rule: "collection: all N have voted, not W",
+    rule: "collection: needs the votes of all N replicas, not only W",
     patches: [
       {
         file: `${register}/collection.ts`,
@@ -270,7 +270,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     // Intersecting promise quorums also limit a ballot to one operation, so both rules must be removed.
-    rule: "ballot: unique by node and incarnation, where promise quorums do not meet",
+    rule: "ballot: unique by node and incarnation, if promise quorums do not intersect",
     patches: [
       ...promiseByR,
       {
@@ -288,7 +288,7 @@ export const mutants: readonly Mutant[] = [
     seedsMax: 30_000,
   },
   {
-    rule: "ballot: the incarnation grows at every start, where promise quorums do not meet",
+    rule: "ballot: the incarnation grows at every start, if promise quorums do not intersect",
     patches: promiseByR,
     options: { coordinatorRules: { ...coordinatorRules, countsIncarnations: false } },
     plan: drawn("5/2/4", {
@@ -307,7 +307,7 @@ export const mutants: readonly Mutant[] = [
     seedsMax: 30_000,
   },
   {
-    rule: "known: by W votes, not R",
+    rule: "chosen value: is recognized by W votes, not R",
     patches: [
       {
         file: `${register}/known.ts`,
@@ -319,7 +319,7 @@ export const mutants: readonly Mutant[] = [
     seedsMax: 30_000,
   },
   {
-    rule: "known: by a hint of this ballot, not of a higher one",
+    rule: "chosen value: is recognized by a hint of its own ballot, not of a higher one",
     patches: [
       {
         file: `${register}/known.ts`,
@@ -339,7 +339,7 @@ export const mutants: readonly Mutant[] = [
     seedsMax: 30_000,
   },
   {
-    rule: "known: a floor is no vote for a tombstone",
+    rule: "chosen value: a floor does not count as a vote for a tombstone",
     patches: [
       {
         file: `${register}/known.ts`,
@@ -360,7 +360,7 @@ export const mutants: readonly Mutant[] = [
     seedsMax: 30_000,
   },
   {
-    rule: "read: what is not known is written back",
+    rule: "read: a value that is not known to be chosen is written back",
     patches: [
       {
         file: `${register}/reading.ts`,
@@ -372,7 +372,7 @@ export const mutants: readonly Mutant[] = [
     seedsMax: 30_000,
   },
   {
-    rule: "read: who has erased since vouches for nothing older",
+    rule: "read: a replica that has erased the file does not confirm an older value",
     patches: [
       {
         file: `${register}/known.ts`,
@@ -395,7 +395,7 @@ export const mutants: readonly Mutant[] = [
     seedsMax: 30_000,
   },
   {
-    rule: "read: a NACK is no vote",
+    rule: "read: a NACK does not count as a vote",
     patches: [
       {
         file: `${register}/reading.ts`,
@@ -419,7 +419,7 @@ export const mutants: readonly Mutant[] = [
     seedsMax: 30_000,
   },
   {
-    rule: "mutation: a NACK is no vote",
+    rule: "mutation: a NACK does not count as a vote",
     patches: [
       {
         file: `${register}/mutation.ts`,
@@ -460,7 +460,7 @@ export const mutants: readonly Mutant[] = [
     seedsMax: 30_000,
   },
   {
-    rule: "mutation: COMMIT only what W voted for",
+    rule: "mutation: COMMIT is sent only after W votes",
     patches: [
       {
         file: `${register}/mutation.ts`,
@@ -473,7 +473,7 @@ export const mutants: readonly Mutant[] = [
     seedsMax: 30_000,
   },
   {
-    rule: "kept promise: good for proposing, not for refusing",
+    rule: "kept promise: may be used to propose, but not to refuse a condition",
     patches: [
       {
         file: `${register}/mutation.ts`,
@@ -486,7 +486,7 @@ export const mutants: readonly Mutant[] = [
     seedsMax: 30_000,
   },
   {
-    rule: "kept promise: not for a retry",
+    rule: "kept promise: is not used for a retry",
     patches: [
       shortRing,
       {
@@ -499,7 +499,7 @@ export const mutants: readonly Mutant[] = [
     seedsMax: 30_000,
   },
   {
-    rule: "condition: refused only on a known value",
+    rule: "condition: fails only against a value that is known to be chosen",
     patches: [
       {
         file: `${register}/mutation.ts`,
@@ -511,7 +511,7 @@ export const mutants: readonly Mutant[] = [
     seedsMax: 30_000,
   },
   {
-    rule: "condition: refused only when no vote of ours is out",
+    rule: "condition: fails only if no earlier proposal of this mutation may have a vote",
     patches: [
       {
         file: `${register}/mutation.ts`,
@@ -531,7 +531,7 @@ export const mutants: readonly Mutant[] = [
     seedsMax: 30_000,
   },
   {
-    rule: "condition: a refusal is marked for the other attempts",
+    rule: "condition: a failure leaves a mark that other attempts can find",
     patches: [
       {
         file: `${register}/mutation.ts`,
@@ -552,7 +552,7 @@ export const mutants: readonly Mutant[] = [
     seedsMax: 30_000,
   },
   {
-    rule: "retry: looks for its mark",
+    rule: "retry: looks for the mark of an earlier attempt",
     patches: [
       {
         file: `${register}/mutation.ts`,
@@ -577,7 +577,7 @@ export const mutants: readonly Mutant[] = [
     seedsMax: 30_000,
   },
   {
-    rule: "retry: a first attempt that comes late proves that no other has run",
+    rule: "retry: a delayed first attempt must rule out that another attempt has run",
     patches: [
       shortRing,
       {
@@ -599,7 +599,7 @@ export const mutants: readonly Mutant[] = [
     seedsMax: 30_000,
   },
   {
-    rule: "retry: a collected tombstone may have taken its mark along",
+    rule: "retry: its mark may have been erased with a collected tombstone",
     patches: [
       {
         file: `${register}/request-ring.ts`,
@@ -611,7 +611,7 @@ export const mutants: readonly Mutant[] = [
     seedsMax: 30_000,
   },
   {
-    rule: "retry: every attempt makes a version above the one that its client names",
+    rule: "retry: every attempt creates a version above the one that its client has seen",
     patches: [
       shortRing,
       {
@@ -627,7 +627,7 @@ export const mutants: readonly Mutant[] = [
     seedsMax: 30_000,
   },
   {
-    rule: "outcome: unknown, not failed, once a vote of ours is out",
+    rule: "outcome: is unknown, not failed, once the proposal may have a vote",
     patches: [
       {
         file: `${register}/mutation.ts`,
@@ -694,13 +694,13 @@ export const mutants: readonly Mutant[] = [
     seedsMax: 3_000,
   },
   {
-    rule: "vote: one of a newer layout waits until that is followed",
+    rule: "vote: under a newer layout, waits until the replica has adopted it",
     options: { replicaRules: { ...replicaRules, waitsForNewerLayouts: false } },
     plan: drawn("3/1/3", sweeping),
     seedsMax: 10_000,
   },
   {
-    rule: "joining: begins with nothing",
+    rule: "joining: a node first drops what it held of the partition",
     options: { replicaRules: { ...replicaRules, joinsWithNothing: false } },
     plan: drawn("4/3/2", sweeping),
     firstSeed: 2_400,
@@ -719,13 +719,13 @@ export const mutants: readonly Mutant[] = [
     seedsMax: 5_000,
   },
   {
-    rule: "end of a move: what was taken over for another move does not count",
+    rule: "end of a move: a takeover for another move does not count",
     options: { superNodeRules: { ...superNodeRules, asksForWhich: false } },
     plan: drawn("3/2/2", moving),
     seedsMax: 5_000,
   },
   {
-    rule: "transfer round: promises of the old group",
+    rule: "transfer round: needs promises from the old group",
     patches: [
       {
         file: "core/src/quorum/electorate.ts",
@@ -737,7 +737,7 @@ export const mutants: readonly Mutant[] = [
     seedsMax: 3_000,
   },
   {
-    rule: "transfer round: promises and votes of the new group",
+    rule: "transfer round: needs promises and votes from the new group",
     patches: [
       {
         file: "core/src/quorum/electorate.ts",
@@ -786,13 +786,13 @@ export const mutants: readonly Mutant[] = [
     seedsMax: 3_000,
   },
   {
-    rule: "takeover: what is handed over is told by who is fenced",
+    rule: "takeover: only fenced nodes report what they hold",
     options: { replicaRules: { ...replicaRules, tellsWhenFenced: false } },
     plan: lateNews,
     seedsMax: 100,
   },
   {
-    rule: "takeover: only what is known to be chosen is copied",
+    rule: "takeover: copies only values that are known to be chosen",
     patches: [
       {
         file: `${register}/takeover.ts`,
@@ -846,13 +846,13 @@ export const mutants: readonly Mutant[] = [
     seedsMax: 100,
   },
   {
-    rule: "layout: followed once it is durable",
+    rule: "layout: is adopted only once it is durable",
     options: { layoutRules: { ...layoutRules, followsWhenDurable: false } },
     plan: forgottenLayout,
     seedsMax: 300,
   },
   {
-    rule: "collection: not while the partition moves, by the votes of all of the old group",
+    rule: "collection: while the partition moves, the votes of the old group are not enough",
     patches: [
       {
         file: `${register}/collection.ts`,

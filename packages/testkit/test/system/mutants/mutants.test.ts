@@ -15,7 +15,7 @@ interface SystemMutant {
 
 const mutants: readonly SystemMutant[] = [
   {
-    rule: "a replica answers when its vote is on the disk, not before",
+    rule: "a replica answers only once its vote is on disk",
     patches: [
       {
         file: "datanode/src/store/records/vote-batches.ts",
@@ -27,7 +27,7 @@ const mutants: readonly SystemMutant[] = [
     seedsMax: 20,
   },
   {
-    rule: "a node that joins a partition has its records before it says so",
+    rule: "a node that joins a partition fetches its records before it reports the takeover",
     patches: [
       {
         file: "datanode/src/maintain/rebalance/record-takeover.ts",
@@ -51,7 +51,7 @@ const mutants: readonly SystemMutant[] = [
     seedsMax: 5,
   },
   {
-    rule: "a node whose disk is older than what the cluster knows of it does not vote",
+    rule: "a node whose disk was rolled back does not vote",
     patches: [
       {
         file: "supernode/src/cluster/joining.ts",
@@ -75,7 +75,7 @@ const mutants: readonly SystemMutant[] = [
     seedsMax: 3,
   },
   {
-    rule: "an upload that no version has named is looked after when its lease is over",
+    rule: "an upload that no version references is collected when its lease expires",
     patches: [
       {
         file: "datanode/src/serve/large-files/retention/owner-checks.ts",
@@ -87,7 +87,7 @@ const mutants: readonly SystemMutant[] = [
     seedsMax: 5,
   },
   {
-    rule: "an append takes effect only if nobody was faster",
+    rule: "an append takes effect only if the file has not changed meanwhile",
     patches: [
       {
         file: "client/src/transfer/file-append.ts",
