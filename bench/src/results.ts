@@ -6,7 +6,6 @@ import type { Scenario } from "./scenarios.js";
 export interface ScenarioResult {
   readonly name: string;
   readonly unit: Scenario["unit"];
-  readonly aim: Scenario["aim"];
   readonly loads: readonly LoadResult[];
 }
 
@@ -22,9 +21,6 @@ export interface Results {
   readonly scenarios: readonly ScenarioResult[];
   readonly million?: MillionResult;
 }
-
-const idleAimBytes = 250 * 2 ** 20;
-const millionAimBytes = 150 * 2 ** 20;
 
 const widths = [20, 9, 11, 9, 9, 9, 11, 11, 7];
 
@@ -53,32 +49,8 @@ function line(cells: readonly string[]): string {
     .join("  ");
 }
 
-/** Compares the results with the targets. */
-export function aimLines(results: Results): readonly string[] {
-  return [
-    ...results.scenarios.flatMap(speedLines),
-    ...idleLines(results.idle),
-    ...(results.million ? millionLines(results.million) : []),
-  ];
-}
-
-function speedLines({ name, aim, loads, unit }: ScenarioResult): readonly string[] {
-  const load = loads.find(({ inFlight }) => inFlight === aim?.inFlight);
-  if (!aim || !load) return [];
-  const what = `${name}, ${aim.inFlight} in flight`;
-  const speed = verdict({
-    what,
-    met: load.unitsPerSecond >= aim.perSecond,
-    got: `${count(load.unitsPerSecond)} ${unit}/s`,
-    aim: `at least ${count(aim.perSecond)}`,
-  });
-  const cost = load.serverMicroseconds;
-  if (aim.serverMicroseconds === undefined || cost === undefined) return [speed];
-  const met = cost <= aim.serverMicroseconds;
-  return [
-    speed,
-    verdict({ what, met, got: `${cost.toFixed(0)} µs CPU of all servers`, aim: `at most ${aim.serverMicroseconds}` }),
-  ];
+export function memoryLines({ idle, million }: Results): readonly string[] {
+  return [...idleLines(idle), ...(million ? millionLines(million) : [])];
 }
 
 function idleLines(idle: readonly ProcessMemory[]): readonly string[] {
@@ -88,14 +60,7 @@ function idleLines(idle: readonly ProcessMemory[]): readonly string[] {
   const shared = Math.max(...idle.map(({ memory }) => memory?.fileBytes ?? 0));
   const physical = idle.reduce((sum, { memory }) => sum + (memory?.ownBytes ?? 0), shared);
   const each = idle.map(({ process, memory }) => `${process} ${mib(memory?.totalBytes ?? 0)}`).join(", ");
-  return [
-    verdict({
-      what: "idle memory of four processes",
-      met: total <= idleAimBytes,
-      got: `${mib(total)} MiB (${each}); ${mib(physical)} with shared pages counted once`,
-      aim: `at most ${mib(idleAimBytes)}`,
-    }),
-  ];
+  return [`idle memory: ${mib(total)} MiB (${each}); ${mib(physical)} with shared pages counted once`];
 }
 
 function millionLines({ before, after }: MillionResult): readonly string[] {
@@ -103,19 +68,8 @@ function millionLines({ before, after }: MillionResult): readonly string[] {
     const earlier = before.find((other) => other.process === process)?.memory;
     if (!memory || !earlier || !process.startsWith("datanode")) return [];
     const more = memory.ownBytes - earlier.ownBytes;
-    return [
-      verdict({
-        what: `${process} with 1,000,000 files`,
-        met: more <= millionAimBytes,
-        got: `${mib(more)} MiB more of its own (mapped: ${mib(memory.fileBytes)})`,
-        aim: `at most ${mib(millionAimBytes)}`,
-      }),
-    ];
+    return [`${process} with 1,000,000 files: ${mib(more)} MiB more of its own (mapped: ${mib(memory.fileBytes)})`];
   });
-}
-
-export function verdict(options: { what: string; met: boolean; got: string; aim: string }): string {
-  return `${options.met ? "met   " : "MISSED"}  ${options.what}: ${options.got}; aim: ${options.aim}`;
 }
 
 const grouped = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });

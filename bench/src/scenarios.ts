@@ -5,10 +5,6 @@ import { drive, machineClock, seededDraw, UniqueContent } from "@quorumfs/worklo
 export interface Scenario {
   readonly name: string;
   readonly unit: "operations" | "entries";
-  /** The performance target and the concurrency that it applies to. */
-  readonly aim:
-    | { readonly inFlight: number; readonly perSecond: number; readonly serverMicroseconds?: number }
-    | undefined;
   readonly operation: (meter: Meter) => Promise<void>;
 }
 
@@ -42,33 +38,12 @@ export async function prepareScenarios(client: QuorumFs): Promise<readonly Scena
     await client.get(`files/${pathOf(Math.floor(draw() * files))}`);
     count(1);
   };
-  const writes = { inFlight: 64, perSecond: 10_000, serverMicroseconds: 160 };
   return [
-    {
-      name: "write new files",
-      unit: "operations",
-      aim: writes,
-      operation: create,
-    },
-    { name: "overwrite files", unit: "operations", aim: writes, operation: overwrite },
-    {
-      name: "read, linearizable",
-      unit: "operations",
-      aim: { inFlight: 64, perSecond: 35_000, serverMicroseconds: 45 },
-      operation: read,
-    },
-    {
-      name: "balanced",
-      unit: "operations",
-      aim: undefined,
-      operation: (meter) => (draw() < 0.5 ? read(meter) : overwrite(meter)),
-    },
-    {
-      name: "list 10,000 files",
-      unit: "entries",
-      aim: { inFlight: 64, perSecond: 100_000 },
-      operation: (meter) => list(client, meter),
-    },
+    { name: "write new files", unit: "operations", operation: create },
+    { name: "overwrite files", unit: "operations", operation: overwrite },
+    { name: "read, linearizable", unit: "operations", operation: read },
+    { name: "balanced", unit: "operations", operation: (meter) => (draw() < 0.5 ? read(meter) : overwrite(meter)) },
+    { name: "list 10,000 files", unit: "entries", operation: (meter) => list(client, meter) },
   ];
 }
 

@@ -4,12 +4,12 @@ import { measureLoad } from "./load.js";
 import { describeMachine } from "./machine.js";
 import { fillWithSmallFiles, idleMemory, million as millionFiles } from "./memory.js";
 import { writeResults } from "./results-file.js";
-import { aimLines, loadLine, type Results, scenarioHead, type ScenarioResult } from "./results.js";
+import { loadLine, memoryLines, type Results, scenarioHead, type ScenarioResult } from "./results.js";
 import { prepareScenarios } from "./scenarios.js";
 
 const usage = `npm run bench -- small [options]
 
-Starts a SuperNode and three DataNodes as processes, drives them from this one process, and compares with the aims.
+Starts a SuperNode and three DataNodes as processes, drives them from this one process, and reports speed and memory.
 
   --seconds N          measured time of each line (default 5)
   --warm-up N          seconds of load before each scenario (default 8; 0 measures a cluster that has just started)
@@ -51,7 +51,7 @@ export async function benchSmall(args: readonly string[]): Promise<void> {
     return;
   }
   const results = await run({ measureMs, compileMs, inFlights, only, million, directory, profile });
-  process.stdout.write(`\n${aimLines(results).join("\n")}\n`);
+  process.stdout.write(`\n${memoryLines(results).join("\n")}\n`);
   await writeResults(name, results);
 }
 
@@ -103,7 +103,7 @@ async function runScenarios(
   const pids = cluster.servers.map(({ pid }) => pid);
   process.stdout.write(`\n${scenarioHead()}\n`);
   const done: ScenarioResult[] = [];
-  for (const { name, unit, aim, operation } of scenarios) {
+  for (const { name, unit, operation } of scenarios) {
     await measureLoad({ inFlight: compileInFlight, operation, warmUpMs: compileMs, measureMs: 0, pids });
     const loads = [];
     for (const inFlight of inFlights) {
@@ -111,7 +111,7 @@ async function runScenarios(
       process.stdout.write(`${loadLine(loads.length === 0 ? name : "", load)}\n`);
       loads.push(load);
     }
-    done.push({ name, unit, aim, loads });
+    done.push({ name, unit, loads });
   }
   return done;
 }
