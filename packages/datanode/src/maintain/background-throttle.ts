@@ -12,6 +12,7 @@ export class BackgroundThrottle {
   readonly #clock: Clock;
   readonly #isBusy: () => boolean;
   #workedSinceMs: number;
+  #statedMs = 0;
 
   constructor(options: { readonly clock: Clock; readonly isBusy: () => boolean }) {
     this.#clock = options.clock;
@@ -21,13 +22,24 @@ export class BackgroundThrottle {
 
   /** Call this regularly during work. Waits while the node is busy, up to four times as long as the work took. */
   async yieldToClients(signal: CancelSignal): Promise<void> {
-    const startMs = this.#clock.nowMs();
-    const workedMs = startMs - this.#workedSinceMs;
+    const workedMs = this.#clock.nowMs() - this.#workedSinceMs;
     if (workedMs < pieceMsMin) return;
-    const untilMs = startMs + workedMs * slowdownMax;
+    await this.#waitWhileBusy(workedMs, signal);
+    this.#workedSinceMs = this.#clock.nowMs();
+  }
+
+  /** Like {@link yieldToClients}, for a caller that states how long its work counts instead of having it measured. */
+  async yieldAfter(workedMs: number, signal: CancelSignal): Promise<void> {
+    this.#statedMs += workedMs;
+    if (this.#statedMs < pieceMsMin) return;
+    await this.#waitWhileBusy(this.#statedMs, signal);
+    this.#statedMs = 0;
+  }
+
+  async #waitWhileBusy(workedMs: number, signal: CancelSignal): Promise<void> {
+    const untilMs = this.#clock.nowMs() + workedMs * slowdownMax;
     while (this.#isBusy() && this.#clock.nowMs() < untilMs && !signal.aborted) {
       await pause(this.#clock, lookEveryMs, signal);
     }
-    this.#workedSinceMs = this.#clock.nowMs();
   }
 }

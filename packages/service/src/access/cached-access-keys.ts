@@ -10,21 +10,13 @@ import {
   QuorumError,
   type Random,
 } from "@quorumfs/core";
+import type { PrivateFile } from "@quorumfs/platform";
 import { accessKeysText, parseAccessKeysText } from "./access-keys-text.js";
-
-/** Durable storage for one string. */
-export interface KeysFile {
-  /** For messages. */
-  readonly path: string;
-  /** Returns undefined if nothing has been written yet. */
-  read(): Promise<string | undefined>;
-  write(text: string): Promise<void>;
-}
 
 export interface CachedAccessKeysOptions {
   /** Yields the cluster's keys at once and after each change. Called again whenever the stream ends or fails. */
   readonly watch: (signal: AbortSignal) => AsyncIterable<AccessKeySet>;
-  readonly file: KeysFile;
+  readonly file: PrivateFile;
   /** Called after the keys have changed. */
   readonly onChange?: () => void;
   readonly clock: Clock;

@@ -1,2 +1,2 @@
-export { privateFile } from "./adapters/private-file.js";
-export { CachedAccessKeys, type CachedAccessKeysOptions, type KeysFile } from "./cached-access-keys.js";
+export { privateFile } from "@quorumfs/platform";
+export { CachedAccessKeys, type CachedAccessKeysOptions } from "./cached-access-keys.js";

@@ -1,4 +1,4 @@
-import { type NodeId, type PartitionAssignment, nodeId } from "@quorumfs/core";
+import { type NodeId, nodeId, noop, type PartitionAssignment } from "@quorumfs/core";
 import type { Coverage } from "./coverage.js";
 import type { EventQueue } from "./event-queue.js";
 import { FollowedLayout, type LayoutRules, layoutRules } from "./followed-layout.js";
@@ -94,7 +94,7 @@ export class SimulatedCluster {
         const deliver = () => {
           if (!this.superNode.isAway) this.#tell(index);
         };
-        network.send({ from: index, to: superNodeIndex, deliver, lost: nothing });
+        network.send({ from: index, to: superNodeIndex, deliver, lost: noop });
       },
     });
   }
@@ -169,9 +169,9 @@ export class SimulatedCluster {
       followed.offer(published);
       const synced = this.#takeovers[index]?.synced;
       const report = { node: nodeId(index + 1), follows: followed.view.layout, synced };
-      network.send({ from: index, to: superNodeIndex, deliver: () => this.superNode.hear(report), lost: nothing });
+      network.send({ from: index, to: superNodeIndex, deliver: () => this.superNode.hear(report), lost: noop });
     };
-    network.send({ from: superNodeIndex, to: index, deliver, lost: nothing });
+    network.send({ from: superNodeIndex, to: index, deliver, lost: noop });
   }
 
   /** Whether this node believes that the file is being moved. */
@@ -242,5 +242,3 @@ export class SimulatedCluster {
     }
   }
 }
-
-function nothing(): void {}

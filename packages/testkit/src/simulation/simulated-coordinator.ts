@@ -1,18 +1,4 @@
-import {
-  type CollectionOutcome,
-  type Condition,
-  type Effects,
-  type Electorate,
-  type Intent,
-  type Kept,
-  type MutationOutcome,
-  type NodeId,
-  type PartitionAssignment,
-  type ReadingOutcome,
-  type RegisterOperation,
-  type ReplicaReply,
-  type ReplicaRequest,
-} from "@quorumfs/core";
+import { type CollectionOutcome, type Condition, type Effects, type Electorate, type Intent, type Kept, type MutationOutcome, type NodeId, noop, type PartitionAssignment, type ReadingOutcome, type RegisterOperation, type ReplicaReply, type ReplicaRequest } from "@quorumfs/core";
 import type { Coverage } from "./coverage.js";
 import type { EventQueue } from "./event-queue.js";
 import type { FollowedLayout } from "./followed-layout.js";
@@ -210,7 +196,7 @@ export class SimulatedCoordinator {
           nowMs: Math.trunc(queue.nowMs),
         });
       this.#operate<ReadingOutcome>(
-        { machineFor, inDoubt: nothing, mayHaveRun: false, deadlineMs, gone },
+        { machineFor, inDoubt: noop, mayHaveRun: false, deadlineMs, gone },
         (outcome, run) => {
           if (outcome.kind === "found") ledger.expectChosen(outcome.value);
           if (outcome.kind === "found" || outcome.kind === "not_found") {
@@ -241,7 +227,7 @@ export class SimulatedCoordinator {
           nowMs: Math.trunc(queue.nowMs),
         });
       this.#operate<CollectionOutcome>(
-        { machineFor, inDoubt: nothing, mayHaveRun: false, deadlineMs, gone: nothing },
+        { machineFor, inDoubt: noop, mayHaveRun: false, deadlineMs, gone: noop },
         (outcome) => {
           coverage.count(`collection ${outcome.kind.replaceAll("_", " ")}`);
         },
@@ -257,7 +243,7 @@ export class SimulatedCoordinator {
       if (queue.nowMs > deadlineMs) return;
       const machineFor = (voters: Electorate) => this.#identity(voters, { what, orTombstone });
       this.#operate<MutationOutcome>(
-        { machineFor, inDoubt: nothing, mayHaveRun: false, deadlineMs, gone: nothing },
+        { machineFor, inDoubt: noop, mayHaveRun: false, deadlineMs, gone: noop },
         (outcome) => {
           this.#onSettled(what, outcome);
           end(outcome);
@@ -273,7 +259,7 @@ export class SimulatedCoordinator {
       const { to, counterHint, deadlineMs } = options;
       const { view } = followed;
       const machine = this.#identity(protocol.votersOf(view, plan.quorum), { what: "half", counterHint });
-      this.#run(machine, { view, deadlineMs, gone: nothing, votesOnlyTo: to }, () => undefined);
+      this.#run(machine, { view, deadlineMs, gone: noop, votesOnlyTo: to }, () => undefined);
     });
   }
 
@@ -286,7 +272,7 @@ export class SimulatedCoordinator {
       if (followed.view.layout !== layout) return;
       const voters = protocol.transferVoters(protocol.votersOf(followed.view, plan.quorum));
       const machine = this.#identity(voters, { what: "transfer", transfer: true });
-      this.#run(machine, { view: followed.view, deadlineMs, gone: nothing }, (outcome) => {
+      this.#run(machine, { view: followed.view, deadlineMs, gone: noop }, (outcome) => {
         this.#options.coverage.count(`transfer round: ${outcome.kind.replaceAll("_", " ")}`);
         end(outcome);
       });
@@ -536,5 +522,3 @@ export interface SettleOptions {
   readonly deadlineMs: number;
   readonly orTombstone?: boolean;
 }
-
-function nothing(): void {}

@@ -1,4 +1,5 @@
 import type { QuorumFs } from "@quorumfs/client";
+import { noop } from "@quorumfs/core";
 import { checkLinearizable, formatTimeline } from "@quorumfs/workload-generator";
 import { Coverage } from "../simulation/coverage.js";
 import { BallotWatch } from "./check/ballot-watch.js";
@@ -191,7 +192,7 @@ class SystemRun {
     });
   }
 
-  async #newUser(place: number, onProcess: (process: SimulatedProcess) => void = ignore): Promise<SimulatedUser> {
+  async #newUser(place: number, onProcess: (process: SimulatedProcess) => void = noop): Promise<SimulatedUser> {
     const { buckets, filesPerBucket, largeShare, thinkMs } = this.#plan;
     this.#clientsSoFar += 1;
     const name = `c${this.#clientsSoFar}`;
@@ -223,5 +224,3 @@ class SystemRun {
     this.#begin(place, this.#plan.operations >> 1);
   }
 }
-
-function ignore(): void {}

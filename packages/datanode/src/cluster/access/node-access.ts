@@ -8,9 +8,10 @@ import {
   type Random,
   type Route,
 } from "@quorumfs/core";
+import type { PrivateFile } from "@quorumfs/platform";
 import { AccessServiceService } from "@quorumfs/proto";
 import { accessKeySetOf, Callers, Guard, type OnRefused } from "@quorumfs/security";
-import { CachedAccessKeys, type KeysFile } from "@quorumfs/service/access";
+import { CachedAccessKeys } from "@quorumfs/service/access";
 import { SealedTable } from "@quorumfs/storage";
 import type { ClusterStore } from "../cluster-store.js";
 import type { LocalNode } from "../local-node.js";
@@ -136,7 +137,7 @@ export class NodeAccess {
 }
 
 /** A text in the node's own store. */
-function storedText(disk: Disk, key: string): KeysFile {
+function storedText(disk: Disk, key: string): PrivateFile {
   const table = new SealedTable(disk.table("access"));
   const rowKey = new TextEncoder().encode(key);
   return {

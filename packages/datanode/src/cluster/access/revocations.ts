@@ -3,11 +3,11 @@
  * forwards it to the others. The SuperNode is informed as soon as it is back.
  */
 import { type Clock, type Log, mayInCluster, notAllowed, QuorumError, type Route, unaryRoute } from "@quorumfs/core";
+import type { PrivateFile } from "@quorumfs/platform";
 import { AccessServiceService } from "@quorumfs/proto";
-import type { KeysFile } from "@quorumfs/service/access";
 
 export interface RevocationsOptions {
-  readonly file: KeysFile;
+  readonly file: PrivateFile;
   /** Applies the revocation locally. @returns whether it was new */
   readonly revoke: (name: string, atMs: number) => boolean;
   /** Tells the other DataNodes. */

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { type Log, type LogFields, QuorumError } from "@quorumfs/core";
+import { type Log, type LogFields, noop, QuorumError } from "@quorumfs/core";
 import winston from "winston";
 import DailyRotateFile from "winston-daily-rotate-file";
 import { type LogLevel, logLevels } from "../log-flags.js";
@@ -50,12 +50,11 @@ export function createLog(options: ProcessLogOptions): ProcessLog {
 
 /** Drops what is below the level before winston spends anything on it. */
 function wrap(logger: winston.Logger, levelIndex: number): Log {
-  const nothing = () => undefined;
   return {
     error: (event, fields) => void logger.error(event, fields),
-    warn: levelIndex >= 1 ? (event, fields) => void logger.warn(event, fields) : nothing,
-    info: levelIndex >= 2 ? (event, fields) => void logger.info(event, fields) : nothing,
-    debug: levelIndex >= 3 ? (event, fields) => void logger.debug(event, fields) : nothing,
+    warn: levelIndex >= 1 ? (event, fields) => void logger.warn(event, fields) : noop,
+    info: levelIndex >= 2 ? (event, fields) => void logger.info(event, fields) : noop,
+    debug: levelIndex >= 3 ? (event, fields) => void logger.debug(event, fields) : noop,
     child: (fields) => wrap(logger.child(fields), levelIndex),
   };
 }
