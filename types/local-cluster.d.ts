@@ -289,7 +289,7 @@ declare class FaultTable {
   watch(listener: () => void): () => void;
 }
 /** What all members share. */
-interface Surroundings {
+interface MemberDeps {
   readonly network: Network;
   readonly clock: Clock;
   readonly random: Random;
@@ -321,7 +321,7 @@ interface MemberOptions {
   readonly directory: string;
   /** The store's folder in `directory`. The binary uses the same one, so either can open the other's data. */
   readonly store: "control" | "records";
-  readonly surroundings: Surroundings;
+  readonly deps: MemberDeps;
   readonly start: (ports: ServicePorts) => Promise<Service>;
 }
 /** A running SuperNode or DataNode. */
@@ -402,7 +402,7 @@ type ReplacedDisk =
       readonly snapshot: DiskSnapshot;
     };
 interface ClusterParts {
-  readonly surroundings: Surroundings;
+  readonly deps: MemberDeps;
   readonly superNodes: readonly Member[];
   readonly dataNodes: readonly Member[];
   /** Creates another DataNode with this number, on its own port. */

@@ -1,5 +1,5 @@
 # promtool test rules deploy/prometheus/alerts-of-weeks.test.yml
-# Apart from the others: rules are not looked at every few seconds here.
+# A separate file, because these tests span weeks and evaluate the rules less often.
 rule_files:
   - alerts.yml
 evaluation_interval: 12h

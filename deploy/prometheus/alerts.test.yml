@@ -12,7 +12,7 @@ tests:
         values: 1x120
       - series: up{job="quorumfs", process="datanode", node="2", zone="b", instance="n2:7101"}
         values: 1x12 0x108
-      # Load is generated now and then only.
+      # The workload generator runs only occasionally.
       - series: up{job="quorumfs-workload", process="workload", instance="127.0.0.1:7190"}
         values: 0x120
     alert_rule_test:

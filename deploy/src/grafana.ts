@@ -29,13 +29,13 @@ export function grafanaJson({ id, title, variables, rows }: Dashboard): unknown 
       },
     ],
     templating: { list: variables.map(variableJson) },
-    annotations: { list: [alertsAsMarks] },
+    annotations: { list: [alertAnnotations] },
     panels: placed(rows),
   };
 }
 
 /** Marks alerts in every chart, so that a change in a graph can be matched with its cause. */
-const alertsAsMarks = {
+const alertAnnotations = {
   name: "Alerts",
   datasource,
   enable: true,
@@ -113,11 +113,11 @@ function panelJson(panel: Panel, id: number, gridPos: { x: number; y: number; w:
       ...(instant && { instant: true, range: false, format: "table" }),
       ...(panel.kind === "heatmap" && { format: "heatmap" }),
     })),
-    ...looksOf(panel),
+    ...displayOptionsOf(panel),
   };
 }
 
-function looksOf(panel: Panel): object {
+function displayOptionsOf(panel: Panel): object {
   const { kind, unit } = panel;
   switch (kind) {
     case "lines":

@@ -36,7 +36,7 @@ describe("key source", () => {
     ["hexadecimal text", `${hex}\n`],
     ["hexadecimal text in capitals", hex.toUpperCase()],
     ["base64 text", `${base64}\r\n`],
-    ["base64 text for addresses", key.toString("base64url")],
+    ["base64url text", key.toString("base64url")],
   ])("reads a key file with %s", async (_what, content) => {
     expect(Buffer.from(await readKey(await fileWith(content))).equals(key)).toBe(true);
   });

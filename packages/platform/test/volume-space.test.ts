@@ -2,8 +2,8 @@ import { expect, test } from "@jest/globals";
 import { spaceOf } from "../src/adapters/volume-space.js";
 
 test.each([
-  ["blocks are counted in frsize, not in what a transfer is best made of", { bsize: 1_048_576, frsize: 4096 }],
-  ["bsize has to do where Node.js does not tell frsize", { bsize: 4096 }],
+  ["blocks are counted in frsize, not in the preferred transfer size", { bsize: 1_048_576, frsize: 4096 }],
+  ["bsize is used if Node.js does not report frsize", { bsize: 4096 }],
 ])("space of a volume: %s", (_what, sizes) => {
   expect(spaceOf({ ...sizes, bavail: 10, blocks: 100 })).toEqual({ freeBytes: 40_960, totalBytes: 409_600 });
 });

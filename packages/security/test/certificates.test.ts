@@ -74,8 +74,8 @@ describe("a login", () => {
   });
 
   test.each([
-    ["no JSON", "a secret"],
-    ["half of it", formatLogin(login).slice(0, -9)],
+    ["invalid JSON", "a secret"],
+    ["truncated text", formatLogin(login).slice(0, -9)],
     ["no secret", formatLogin({ ...login, key: { accessKey: "A", secretKey: "" } })],
     ["no endpoints", formatLogin({ ...login, endpoints: [] })],
   ])("with %s is rejected without revealing secrets", (_what, text) => {

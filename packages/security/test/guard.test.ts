@@ -194,7 +194,7 @@ describe("a certificate", () => {
   test.each([
     ["of another cluster", withCertificate({ clusterId: "c2" }, { claims: "2" })],
     [
-      "that is not believed",
+      "that is not trusted",
       callFrom({ proved: { name: undefined, issuedAtMs: 0, fault: "its certificate has expired" } }),
     ],
     ["of a client", withCertificate({ role: "client", id: "ci" }, { claims: "2" })],

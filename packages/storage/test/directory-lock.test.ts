@@ -36,7 +36,7 @@ describe("directory lock", () => {
 
   test.each([
     ["a process that does not exist", `${nobody} 1\n`],
-    ["an id that was given again to another process", `${process.ppid} 1\n`],
+    ["a process whose id was reused", `${process.ppid} 1\n`],
     ["this process's own id, from before a restart of the machine", `${process.pid} 1\n`],
     ["nothing", ""],
   ])("is taken over when left behind by %s", async (_what, content) => {

@@ -61,9 +61,9 @@ describe("a sealed table", () => {
   });
 
   describe.each([
-    ["of its own", () => new Uint8Array(0)],
-    ["encoded from no text", () => new TextEncoder().encode("")],
-    ["over no memory", () => Buffer.from(new ArrayBuffer(0))],
+    ["in its own buffer", () => new Uint8Array(0)],
+    ["encoded from an empty string", () => new TextEncoder().encode("")],
+    ["as a view of an empty buffer", () => Buffer.from(new ArrayBuffer(0))],
   ])("an empty value, %s", (_, empty) => {
     beforeEach(() => disk.commit([sealed.write(key, empty())]));
 

@@ -67,7 +67,7 @@ export const get = command({
     const isTrial = values["dry-run"];
     if (local === "-" && !isTrial) return toOutput(context, selection, range);
     const targetOf = local === "-" ? () => "-" : await localTargets(selection, local);
-    if (isTrial) return tellDownloads(context, { selection, targetOf, range });
+    if (isTrial) return printDownloads(context, { selection, targetOf, range });
     const rows = context.printer.rows({ line: lineOf });
     const guard = new NameGuard();
     try {
@@ -92,7 +92,7 @@ export const get = command({
 });
 
 /** Prints what would be downloaded, and where to. */
-async function tellDownloads(
+async function printDownloads(
   context: Context,
   options: { selection: Selection; targetOf: (file: RemoteFile) => string; range: ByteRange | undefined },
 ): Promise<void> {

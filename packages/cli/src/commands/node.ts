@@ -41,12 +41,12 @@ const lostOption = {
   },
 } as const;
 
-const howItGoes =
+const changeHelp =
   "The name of a machine, in place of an id, stands for all its DataNodes.\n\n" +
   "Shows what would move, asks for confirmation, and follows the change. Ctrl-C only stops following it: see it again with\n" +
   "quorumfs layout show --follow, or stop the change with quorumfs layout stop.";
 
-const whatLostMeans =
+const lostHelp =
   "--lost is for a node that is gone for good: the cluster no longer waits for writes that only this node may have, and they\n" +
   "are lost. Never use it for a node that could run again. If the node does come back, it is refused, and can join as a new\n" +
   "node without any files.";
@@ -56,7 +56,7 @@ const drain = command({
   operands: "<id..>",
   shape: "ID...",
   describe: "Move all files off DataNodes, and keep them in the cluster",
-  details: howItGoes,
+  details: changeHelp,
   options: changeOptions,
   examples: [
     ["$0 node drain 3 --plan", "See what would move, and how long it would take"],
@@ -73,7 +73,7 @@ const activate = command({
   operands: "<id..>",
   shape: "ID...",
   describe: "Give drained DataNodes their share of the files again",
-  details: howItGoes,
+  details: changeHelp,
   options: changeOptions,
   examples: [["$0 node activate 3", "After the maintenance of node 3"]],
   run: ({ operands, values }, context) =>
@@ -85,7 +85,7 @@ const remove = command({
   operands: "<id..>",
   shape: "ID...",
   describe: "Move all files off DataNodes, and remove them from the cluster",
-  details: `${howItGoes}\n\n${whatLostMeans}`,
+  details: `${changeHelp}\n\n${lostHelp}`,
   options: { ...changeOptions, ...lostOption },
   examples: [
     ["$0 node remove 3", "Node 3 hands over its files and leaves"],
@@ -105,7 +105,7 @@ const replace = command({
   describe: "Move everything from one DataNode to another, and remove the old one from the cluster",
   details:
     "Start NEW first, with an empty data directory: it joins by itself. Nothing else moves, so this is the quickest way to\n" +
-    `replace a failed machine or disk.\n\n${howItGoes}\n\n${whatLostMeans}`,
+    `replace a failed machine or disk.\n\n${changeHelp}\n\n${lostHelp}`,
   options: { ...changeOptions, ...lostOption },
   examples: [
     ["$0 node replace 2 4", "Node 4 takes the place of node 2, which may be up or down"],

@@ -111,7 +111,7 @@ export const put = command({
     });
     if (values["dry-run"]) {
       await requireBucket(context, splitRemote(target).bucket);
-      return requireAny(context, await tellUploads(context, { uploads, options, append }));
+      return requireAny(context, await printUploads(context, { uploads, options, append }));
     }
     const rows = context.printer.rows({ line: isSingle ? fileBlock : fileLine });
     try {
@@ -136,7 +136,7 @@ function requireAny({ stopping }: Context, files: number): void {
   if (files === 0 && !stopping.aborted) throw invalidArgument("found no files to upload");
 }
 
-interface ToldUpload {
+interface ReportedUpload {
   readonly name: string;
   /** Undefined: standard input. */
   readonly local: string | undefined;
@@ -147,12 +147,12 @@ interface ToldUpload {
 }
 
 /** Prints what would be uploaded and replaced. @returns the number of files */
-async function tellUploads(
+async function printUploads(
   context: Context,
   job: { uploads: AsyncIterable<UploadItem>; options: PutOptions; append: boolean },
 ): Promise<number> {
   const { uploads, options, append } = job;
-  const rows = context.printer.rows<ToldUpload>({
+  const rows = context.printer.rows<ReportedUpload>({
     line: ({ name, local = "-", size, replaces }) =>
       [
         `would ${append ? "append" : "upload"}  ${printable(local)} -> ${printable(name)}`,

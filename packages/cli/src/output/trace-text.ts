@@ -4,7 +4,7 @@ import { ballotText } from "./explanation-text.js";
 import { printable } from "./wording.js";
 
 const timeWidth = 9;
-const tellerWidth = 12;
+const reporterWidth = 12;
 
 export function traceText({ operationId, steps, leftOut }: OperationTrace): string {
   return [
@@ -17,8 +17,8 @@ export function traceText({ operationId, steps, leftOut }: OperationTrace): stri
 function lineOf(step: TraceStep): string {
   const { atMs, coordinator } = step;
   const time = `${atMs.toFixed(1)} ms`.padStart(timeWidth + 3);
-  const teller = (coordinator === undefined ? "client" : `DataNode ${coordinator}`).padEnd(tellerWidth);
-  return `${time}  ${teller}  ${printable(stepText(step))}`;
+  const reporter = (coordinator === undefined ? "client" : `DataNode ${coordinator}`).padEnd(reporterWidth);
+  return `${time}  ${reporter}  ${printable(stepText(step))}`;
 }
 
 function stepText({ kind, node, tookMs, ballot, detail }: TraceStep): string {

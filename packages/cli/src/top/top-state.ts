@@ -46,7 +46,7 @@ export const firstChoice: TopChoice = {
   isHelp: false,
 };
 
-export interface Surroundings {
+export interface CommandEnvironment {
   readonly data: TopData;
   /** The number of columns in the current view. */
   readonly columns: number;
@@ -56,7 +56,7 @@ export interface Surroundings {
 }
 
 /** @returns the choices after a key press, or `quit` */
-export function afterKey(key: string, choice: TopChoice, around: Surroundings): TopChoice | "quit" {
+export function afterKey(key: string, choice: TopChoice, around: CommandEnvironment): TopChoice | "quit" {
   if (key === "q" || key === "ctrl-c" || key === "ctrl-d") return "quit";
   if (choice.isHelp) return { ...choice, isHelp: false };
   const { view, sortings } = choice;

@@ -48,11 +48,23 @@ afterEach(() => bench.close());
 
 describe("bucket create --if-absent", () => {
   it.each([
-    ["there is none", ["other"], 0, /^other\n/, ""],
-    ["there is one", ["files"], 0, /^files already exists\n$/, ""],
-    ["there is the same", ["files", "-R", "2", "-W", "2", "--durability", "fsync"], 0, /^files already exists\n$/, ""],
-    ["there is one that is not audited", ["files", "--audit", "writes"], 4, /^$/, "quorumfs bucket audit files writes"],
-    ["there is another one", ["files", "-W", "3"], 4, /^$/, "already exists, with R=2, W=2 and durability fsync"],
+    ["it does not exist", ["other"], 0, /^other\n/, ""],
+    ["it exists", ["files"], 0, /^files already exists\n$/, ""],
+    [
+      "it exists with the same settings",
+      ["files", "-R", "2", "-W", "2", "--durability", "fsync"],
+      0,
+      /^files already exists\n$/,
+      "",
+    ],
+    ["it exists, but is not audited", ["files", "--audit", "writes"], 4, /^$/, "quorumfs bucket audit files writes"],
+    [
+      "it exists with other settings",
+      ["files", "-W", "3"],
+      4,
+      /^$/,
+      "already exists, with R=2, W=2 and durability fsync",
+    ],
   ])("%s", async (_, args, code, out, err) => {
     expect(await bench.run(["bucket", "create", ...args, "--if-absent"])).toEqual({
       code,

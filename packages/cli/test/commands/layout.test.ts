@@ -176,8 +176,8 @@ describe("layout apply", () => {
     });
 
     it.each([
-      ["it goes on with the drain: followed to its end", "draining" as const, 0, "done: 2 of 2"],
-      ["it was to the contrary: exit code 9", "active" as const, 9, "done: 2 of 2"],
+      ["the new change continues the drain: follows it to its end", "draining" as const, 0, "done: 2 of 2"],
+      ["the new change reverses the drain: exit code 9", "active" as const, 9, "done: 2 of 2"],
     ])("%s", async (_, role, code, text) => {
       const nodes = await cluster.nodes();
       cluster.nodes = async () => nodes.map((node) => ({ ...node, role: role as "active" }));

@@ -184,7 +184,11 @@ describe("put", () => {
 
   it.each([
     ["shrinks", (path: string) => truncate(path, 1024 * 1024), "it shrank"],
-    ["is written anew, and longer,", (path: string) => writeFile(path, `new ${large.toString()}`), "it was written to"],
+    [
+      "is rewritten with longer content",
+      (path: string) => writeFile(path, `new ${large.toString()}`),
+      "it was written to",
+    ],
     ["is written to", (path: string) => writeFile(path, "x", { flag: "r+" }), "it was written to"],
   ])("stores nothing if the file %s during the read", async (_, change, how) => {
     await bench.write({ "a.bin": large });

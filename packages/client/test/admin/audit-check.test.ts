@@ -77,7 +77,7 @@ describe("detects tampering", () => {
       ["edited", 2, 3, "entry 4 is not as it was written"],
     ],
     [
-      "an edit with all hashes computed anew",
+      "an edit with all hashes recomputed",
       write([blocks[0] ?? [], [["x"], [], ["e", "f"]], [["g"]]]).files,
       ["edited", 2, 3, "entries were changed or removed, and the hashes after them computed anew"],
     ],
@@ -122,7 +122,7 @@ describe("an accepted finding", () => {
     ["the end is missing", [first, second]],
     ["the whole log is missing", []],
     ["an entry was edited", [first.replace('"c"', '"x"'), second, third]],
-    ["the log was written anew", write([[["a", "b"], ["x"]], [["d"], [], ["e", "f"]], [["g"]]]).files],
+    ["the log was rewritten", write([[["a", "b"], ["x"]], [["d"], [], ["e", "f"]], [["g"]]]).files],
   ])("is not reported again: %s", (_what, texts) => {
     const { messages, accepted } = run(texts, { heads });
     expect(messages).toHaveLength(1);

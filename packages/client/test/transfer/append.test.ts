@@ -56,12 +56,12 @@ describe("append", () => {
   });
 
   it.each([
-    ["a record grows into chunks", 100 * kibibyte, 50 * kibibyte],
-    ["a record gets more than a chunk", 100 * kibibyte, 5 * mebibyte],
-    ["an absent file gets more than a chunk", 0, 9 * mebibyte],
-    ["chunks get a little", 5 * mebibyte, 1],
-    ["chunks get as much as the last has", 5 * mebibyte, mebibyte],
-    ["chunks get more than a chunk", 5 * mebibyte, 9 * mebibyte],
+    ["an inline file grows into chunks", 100 * kibibyte, 50 * kibibyte],
+    ["more than a chunk is appended to an inline file", 100 * kibibyte, 5 * mebibyte],
+    ["more than a chunk is appended to an absent file", 0, 9 * mebibyte],
+    ["a few bytes are appended to a chunked file", 5 * mebibyte, 1],
+    ["the append is as large as the last chunk", 5 * mebibyte, mebibyte],
+    ["more than a chunk is appended to a chunked file", 5 * mebibyte, 9 * mebibyte],
     ["exactly a chunk", chunkBytes, chunkBytes],
   ])("%s", async (_what, before, added) => {
     const { fs, settle } = bench;
@@ -212,8 +212,8 @@ describe("tail of an append", () => {
 
   it.each([
     ["a full chunk is never touched", [extent({ chunks: 2, last: chunkBytes })], chunkBytes, 0, 1],
-    ["a larger one is left", [extent({ chunks: 2, last: 1001 })], 1000, 0, 1],
-    ["one of the same size is merged", [extent({ chunks: 2, last: 1000 })], 1000, 1000, 1],
+    ["a larger chunk is left alone", [extent({ chunks: 2, last: 1001 })], 1000, 0, 1],
+    ["a chunk of the same size is merged", [extent({ chunks: 2, last: 1000 })], 1000, 1000, 1],
     [
       "a chain is merged as a whole",
       [extent({ chunks: 1, last: 2000 }), extent({ chunks: 1, last: 1000 })],

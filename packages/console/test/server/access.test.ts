@@ -21,7 +21,7 @@ describe("access: on loopback, without a token", () => {
   afterAll(() => page.close());
 
   test.each([
-    ["another name, as of DNS rebinding", { Host: "evil.example" }],
+    ["another name, as in DNS rebinding", { Host: "evil.example" }],
     ["another name with our port", { Host: "evil.example:7080" }],
     ["a name that begins with ours", { Host: "localhost.evil.example" }],
     ["another machine's address", { Host: "10.0.0.1:7080" }],
@@ -195,7 +195,7 @@ describe("access: settings", () => {
     ["no token on another machine's address", { host: "192.0.2.1", port: 0 }],
     ["a token that can be guessed", { port: 0, token: "short" }],
     ["a token with a space", { port: 0, token: "0123456789 0123456789" }],
-    ["a port that is none", { port: 70_000 }],
+    ["an invalid port", { port: 70_000 }],
   ])("rejects %s", (_what, config) => {
     expect(() => checkConsoleConfig(config)).toThrow(isQuorumErrorOf("invalid_argument"));
   });

@@ -98,11 +98,11 @@ describe("api: buckets", () => {
   test.each([
     ["R + W not above N", { name: "weak", readQuorum: 1, writeQuorum: 1 }, 400],
     ["no name", {}, 400],
-    ["a name that is none", { name: "../etc" }, 400],
-    ["a field that there is not", { name: "abc", quorum: 2 }, 400],
-    ["R that is no number", { name: "abc", readQuorum: "2" }, 400],
-    ["a durability that there is not", { name: "abc", durability: "tape" }, 400],
-    ["no object", [], 400],
+    ["an invalid name", { name: "../etc" }, 400],
+    ["an unknown field", { name: "abc", quorum: 2 }, 400],
+    ["an R that is not a number", { name: "abc", readQuorum: "2" }, 400],
+    ["an unknown durability", { name: "abc", durability: "tape" }, 400],
+    ["a body that is not an object", [], 400],
     ["a bucket that exists", { name: "files" }, 412],
   ])("rejects %s", async (_what, body, status) => {
     const answer = await askJson(url, "/api/buckets", "POST", body);
@@ -172,8 +172,8 @@ describe("api: files", () => {
     ["markup", '<img src=x onerror="alert(1)">.html'],
     ["quotes, backslashes and percent signs", `a"b'c\\d%2e%2e;filename=x`],
     ["other scripts and emoji", "пример/例/🙂 file.txt"],
-    ["the longest name there is", "x".repeat(1024)],
-    ["names of JavaScript's own", "__proto__/constructor"],
+    ["the maximum length", "x".repeat(1024)],
+    ["names of built-in JavaScript properties", "__proto__/constructor"],
     ["a line break", "a\r\nSet-Cookie: x=y"],
     ["segments ..", "../../etc/passwd"],
     ["a slash at its end", "a//"],

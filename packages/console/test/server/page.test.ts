@@ -47,8 +47,8 @@ describe("page", () => {
   test.each([
     ["br", "gzip, deflate, br", "br"],
     ["gzip", "gzip", "gzip"],
-    ["neither, where that is not wanted", "gzip;q=0, br;q=0.0", undefined],
-    ["neither, where nothing is said", "", undefined],
+    ["nothing if the client declines compression", "gzip;q=0, br;q=0.0", undefined],
+    ["nothing without Accept-Encoding", "", undefined],
   ])("compresses with %s", async (_what, wanted, encoding) => {
     const { headers, text } = await askRaw(page.url, "/", { headers: { "Accept-Encoding": wanted } });
     expect(headers["content-encoding"]).toBe(encoding);

@@ -120,7 +120,7 @@ class Draft {
   fill(): void {
     for (const [partition, members] of this.#members.entries()) {
       while (members.length < this.#replicas) {
-        const best = this.#mostWanting(partition, this.#leastCrowdedZones(partition));
+        const best = this.#furthestBelowShare(partition, this.#leastCrowdedZones(partition));
         // Waiting for a node that should get nothing new is better than having a replica too few.
         const node = best ?? this.#nodes.findIndex((_, index) => this.#isMachineFree(index, partition));
         assert(node >= 0, "fewer machines than replicas");
@@ -161,7 +161,7 @@ class Draft {
    * Orders each partition's nodes: first replicas stay first where they can, and are spread as evenly as replicas are.
    */
   ordered(rebalance: boolean): Targets {
-    const firsts = new Firsts({
+    const firsts = new FirstReplicas({
       members: this.#members.map((members, partition) => this.#inOrder(partition, members)),
       counts: this.#counts,
       isFree: (partition) => !this.#firstStays[partition] || this.#isMoving(partition),
@@ -229,7 +229,7 @@ class Draft {
   }
 
   /** Of the nodes that can take the partition, the one furthest below its share. Ties are broken by hash. */
-  #mostWanting(partition: number, zones?: ReadonlySet<number>): number | undefined {
+  #furthestBelowShare(partition: number, zones?: ReadonlySet<number>): number | undefined {
     let best: number | undefined;
     let bestWant = -Infinity;
     for (const [node, zone] of this.#zoneOf.entries()) {
@@ -249,7 +249,7 @@ class Draft {
     if (crowded.size === 0 && bare.size === 0) return false;
     const givers = crowded.size > 0 ? crowded : beyond("min", (count, min) => count > min);
     const takers = bare.size > 0 ? bare : beyond("max", (count, max) => count < max);
-    const to = this.#mostWanting(partition, takers);
+    const to = this.#furthestBelowShare(partition, takers);
     const from = (this.#members[partition] ?? [])
       .filter((node) => givers.has(this.#zoneOf[node] ?? -1))
       .sort((a, b) => this.#excess(b) - this.#excess(a) || a - b)[0];
@@ -302,7 +302,7 @@ class Draft {
 }
 
 /** The first replica of each partition, which coordinates most of its operations. */
-class Firsts {
+class FirstReplicas {
   readonly members: number[][];
   readonly #isFree: (partition: number) => boolean;
   readonly #first: Set<number>[];

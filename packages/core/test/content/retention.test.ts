@@ -19,12 +19,12 @@ describe("retention rules", () => {
   const kept: UploadStanding = { kind: "kept" };
 
   test.each<[string, boolean, UploadStanding, boolean, number, string]>([
-    ["named, never named before", true, leased, false, 0, "keep"],
-    ["named, lease over", true, leased, true, 99, "keep"],
-    ["not named, named before", false, kept, false, 0, "retire"],
-    ["not named, never before, lease running", false, leased, true, 49, "leave"],
-    ["not named, never before, lease over, no identity round", false, leased, false, 99, "leave"],
-    ["not named, never before, lease over, identity round", false, leased, true, 50, "retire"],
+    ["referenced for the first time", true, leased, false, 0, "keep"],
+    ["referenced, lease expired", true, leased, true, 99, "keep"],
+    ["no longer referenced", false, kept, false, 0, "retire"],
+    ["never referenced, lease running", false, leased, true, 49, "leave"],
+    ["never referenced, lease expired, no identity round", false, leased, false, 99, "leave"],
+    ["never referenced, lease expired, after an identity round", false, leased, true, 50, "retire"],
   ])("%s", (_, named, upload, afterIdentityRound, nowMs, fate) => {
     expect(fateOf({ named, upload, afterIdentityRound, nowMs })).toBe(fate);
   });

@@ -13,9 +13,9 @@ describe("attributes", () => {
   });
 
   test.each([
-    ["one more", attributes(attributesMax + 1, 3), "at most 128 attributes, got 129"],
-    ["one byte more", new Map([["é", "x".repeat(16 * 1024 - 1)]]), "at most 16384 bytes in total, got 16385"],
-    ["one without a name", new Map([["", "x"]]), "must have a name"],
+    ["one attribute too many", attributes(attributesMax + 1, 3), "at most 128 attributes, got 129"],
+    ["one byte too many", new Map([["é", "x".repeat(16 * 1024 - 1)]]), "at most 16384 bytes in total, got 16385"],
+    ["an attribute without a name", new Map([["", "x"]]), "must have a name"],
   ])("rejects %s", (_, many, message) => {
     expect(refusal(() => checkAttributes(many))).toContain(message);
   });

@@ -297,7 +297,7 @@ describe("replica", () => {
     ["PREPARE of 0", { kind: "prepare", ballot: ballot(0) }, true],
     ["PREPARE of a fraction", { kind: "prepare", ballot: ballot(6.5) }, true],
     ["PREPARE beyond 2^53", { kind: "prepare", ballot: ballot(2 ** 53) }, true],
-    ["PREPARE of no number", { kind: "prepare", ballot: ballot(NaN) }, true],
+    ["PREPARE of NaN", { kind: "prepare", ballot: ballot(NaN) }, true],
     ["ACCEPT too far", { kind: "accept", ballot: ballot(6 + jump), value }, true],
     ["ACCEPT with a next ballot too far", { kind: "accept", ballot: ballot(6), value, next: ballot(8) }, true],
   ] satisfies [string, ReplicaRequest, boolean][])("counter jump: %s", (_, request, isRefused) => {

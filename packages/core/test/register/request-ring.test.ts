@@ -85,8 +85,8 @@ describe("request ring", () => {
     ["a short ring, collected since", counters(6, 7), 5, 5, true],
     ["a short ring that reaches back, collected since", counters(3, 7), 100, 5, false],
     ["a full ring that does not reach back", counters(6, 7, 8, 9, 10, 11, 12, 13), 0, 5, true],
-    ["a ring full of refusals, nothing made since", valueAfter(refusals, 4), 0, 5, false],
-    ["a ring full of refusals, something made since", valueAfter(refusals, 5), 0, 5, true],
+    ["a ring full of refusals, no new version since", valueAfter(refusals, 4), 0, 5, false],
+    ["a ring full of refusals, a new version since", valueAfter(refusals, 5), 0, 5, true],
     ["a full ring that does", counters(5, 7, 8, 9, 10, 11, 12, 13), 0, 5, false],
   ])("%s", (_, value, erased, lowest, expected) => {
     expect(mayBeForgotten({ value, erased, lowest })).toBe(expected);

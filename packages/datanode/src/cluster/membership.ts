@@ -15,10 +15,10 @@ import { Refusals, type RefusalsOptions } from "./refusals.js";
 import { superNodeRetry, type SuperNode } from "./super-node.js";
 
 // A live SuperNode answers within milliseconds, and a dead one must not delay serving for long.
-const firstWordMs = 1000;
+const firstReplyTimeoutMs = 1000;
 
 // A live SuperNode answers within milliseconds, and a dead one must not block shutdown.
-const lastWordsMs = 500;
+const flushTimeoutMs = 500;
 
 export interface MembershipOptions
   extends
@@ -94,7 +94,7 @@ export class Membership {
     if (fault !== undefined) throw await this.#refusals.whenDispensable(refusedBefore(fault), signal);
     while (!signal.aborted) {
       try {
-        await this.#join(self.member ? firstWordMs : undefined);
+        await this.#join(self.member ? firstReplyTimeoutMs : undefined);
         return;
       } catch (thrown) {
         const error = QuorumError.from(thrown);
@@ -120,7 +120,7 @@ export class Membership {
 
   /** Sends heartbeats and watches the layout until `close`. */
   start(): void {
-    this.#loops = [this.#beatForever(), this.#watch.run(this.#stop.signal)];
+    this.#loops = [this.#heartbeatLoop(), this.#watch.run(this.#stop.signal)];
   }
 
   /**
@@ -140,18 +140,18 @@ export class Membership {
   /** Idempotent. */
   async close(): Promise<void> {
     this.#unsubscribe();
-    await this.#sayLastWords();
+    await this.#flushEvents();
     this.#stop.abort();
     await Promise.all(this.#loops);
     this.#options.superNode.close();
   }
 
   /** Flushes pending events, which may explain why this node is stopping. */
-  async #sayLastWords(): Promise<void> {
+  async #flushEvents(): Promise<void> {
     const { events } = this.#options;
     if (!this.#heartbeats.isOpen || this.#stop.signal.aborted || events.undelivered === 0) return;
     this.hurry();
-    await events.allDelivered(lastWordsMs);
+    await events.allDelivered(flushTimeoutMs);
   }
 
   async #join(timeoutMs?: number): Promise<void> {
@@ -199,7 +199,7 @@ export class Membership {
     log.info("membership.joined", { node: given.nodeId, cluster: given.clusterId, incarnation: self.incarnation });
   }
 
-  async #beatForever(): Promise<void> {
+  async #heartbeatLoop(): Promise<void> {
     const { log } = this.#options;
     const { signal } = this.#stop;
     while (!signal.aborted) {

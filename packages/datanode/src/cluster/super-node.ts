@@ -21,7 +21,7 @@ import type { LocalNode } from "./local-node.js";
 const callTimeoutMs = 5000;
 
 // A live SuperNode answers within milliseconds, and a dead one must not block shutdown.
-const lastWordsMs = 500;
+const flushTimeoutMs = 500;
 
 /** Retry delays. A SuperNode restarts within a second or two, and one try a second is cheap if it never returns. */
 export const superNodeRetry = { firstMs: 100, longestMs: 1000 } as const;
@@ -117,7 +117,7 @@ export class SuperNode {
   async recordLastAuditHead(request: RecordAuditHeadRequest): Promise<void> {
     const channel = this.#channelOf();
     try {
-      await channel.unary(AuditServiceService.recordAuditHead, request, { timeoutMs: lastWordsMs });
+      await channel.unary(AuditServiceService.recordAuditHead, request, { timeoutMs: flushTimeoutMs });
     } finally {
       channel.close();
     }

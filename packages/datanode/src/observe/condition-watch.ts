@@ -87,13 +87,13 @@ export class ConditionWatch {
   /** Once a second. */
   look(): void {
     const nowMs = this.#options.clock.nowMs();
-    this.#lookAtDamage(nowMs);
-    this.#lookAtRoom(nowMs);
-    this.#lookAtRefusals(nowMs);
-    this.#lookAtSync(nowMs);
+    this.#checkDamage(nowMs);
+    this.#checkDiskSpace(nowMs);
+    this.#checkRefusals(nowMs);
+    this.#checkSync(nowMs);
   }
 
-  #lookAtDamage(nowMs: number): void {
+  #checkDamage(nowMs: number): void {
     const { events } = this.#options;
     for (const kind of ["record", "chunk"] as const) {
       const found = this.#found[kind].due(nowMs);
@@ -109,7 +109,7 @@ export class ConditionWatch {
     }
   }
 
-  #lookAtRoom(nowMs: number): void {
+  #checkDiskSpace(nowMs: number): void {
     const { events, isFull } = this.#options;
     if (isFull()) {
       this.#hasRoomSinceMs = undefined;
@@ -124,7 +124,7 @@ export class ConditionWatch {
     events.notice("node.has-room", "the disk has space again; accepting new content");
   }
 
-  #lookAtRefusals(nowMs: number): void {
+  #checkRefusals(nowMs: number): void {
     const { events, meter } = this.#options;
     const refusedInAll = operationKinds.reduce((sum, kind) => sum + meter.kind(kind).refused, 0);
     const refused = refusedInAll - this.#refusedBefore;
@@ -145,7 +145,7 @@ export class ConditionWatch {
     }
   }
 
-  #lookAtSync(nowMs: number): void {
+  #checkSync(nowMs: number): void {
     const { events, sync } = this.#options;
     const { state, behindRecords, behindBytes, behindChunks } = sync();
     if (state === SyncState.SYNC_STATE_CATCHING_UP) this.fetching();

@@ -45,11 +45,11 @@ function clusterOf(given: {
 describe("node 1 is dispensable", () => {
   it.each([
     ["the others are up", { up: [2, 3], partitions: [{ nodes: [1, 2, 3] }] }, true],
-    ["that it is up itself does not count", { up: [1, 2], partitions: [{ nodes: [1, 2, 3] }] }, false],
+    ["the node itself does not count", { up: [1, 2], partitions: [{ nodes: [1, 2, 3] }] }, false],
     ["it holds nothing", { up: [], partitions: [{ nodes: [2, 3, 4] }] }, true],
-    ["one partition lacks somebody", { up: [2, 3], partitions: [{ nodes: [1, 2, 3] }, { nodes: [1, 3, 4] }] }, false],
-    ["the new group lacks somebody", { up: [2, 3], partitions: [{ nodes: [4, 2, 3], joining: [1, 4, 5] }] }, false],
-    ["both groups are there", { up: [2, 3, 4, 5], partitions: [{ nodes: [1, 2, 3], joining: [1, 4, 5] }] }, true],
+    ["one partition lacks a replica", { up: [2, 3], partitions: [{ nodes: [1, 2, 3] }, { nodes: [1, 3, 4] }] }, false],
+    ["the new group lacks a replica", { up: [2, 3], partitions: [{ nodes: [4, 2, 3], joining: [1, 4, 5] }] }, false],
+    ["both groups are up", { up: [2, 3, 4, 5], partitions: [{ nodes: [1, 2, 3], joining: [1, 4, 5] }] }, true],
     ["5/3/3: two away", { up: [2, 3, 4], partitions: [{ nodes: [1, 2, 3, 4, 5] }], replicas: 5 }, true],
     ["5/3/3: three away", { up: [2, 3], partitions: [{ nodes: [1, 2, 3, 4, 5] }], replicas: 5 }, false],
     ["1/1/1", { up: [2], partitions: [{ nodes: [1] }], replicas: 1 }, false],

@@ -7,7 +7,7 @@ import type { DelayOptions, DropOptions, Fault } from "../faults/fault-table.js"
 import { FaultyNetwork } from "../faults/faulty-network.js";
 import { type Party, partyName, type SuperNodeParty, superNodeParty } from "../faults/party.js";
 import { Power } from "../faults/power.js";
-import type { Member, Surroundings } from "./member.js";
+import type { Member, MemberDeps } from "./member.js";
 import type { ClusterConsoleOptions } from "./start-cluster.js";
 import { waitUntil } from "./wait-until.js";
 
@@ -61,7 +61,7 @@ export interface DiskSnapshot {
 export type ReplacedDisk = "empty" | { readonly snapshot: DiskSnapshot };
 
 export interface ClusterParts {
-  readonly surroundings: Surroundings;
+  readonly deps: MemberDeps;
   readonly superNodes: readonly Member[];
   readonly dataNodes: readonly Member[];
   /** Creates another DataNode with this number, on its own port. */
@@ -148,7 +148,7 @@ export class LocalCluster implements AsyncDisposable {
 
   /** Opens a client that is closed with the cluster. Faults that name "client" apply to it. */
   async client(options: Omit<ConnectOptions, "endpoints" | "network"> = {}): Promise<QuorumFs> {
-    const { network: inner, clock, log, faults, parties } = this.#parts.surroundings;
+    const { network: inner, clock, log, faults, parties } = this.#parts.deps;
     const network = new FaultyNetwork({ inner, self: "client", parties, faults, clock, power: this.#clientPower });
     const client = await connect({ log, ...options, endpoints: this.endpoints, network });
     this.#clients.push(client);
@@ -216,7 +216,7 @@ export class LocalCluster implements AsyncDisposable {
    * "client" stands for all clients, "supernode", "supernode-2" and so on for a SuperNode, a number for a DataNode.
    */
   partition(groupA: readonly Party[], groupB: readonly Party[], options: PartitionOptions = {}): Fault {
-    const { faults } = this.#parts.surroundings;
+    const { faults } = this.#parts.deps;
     const there = faults.cut({ from: groupA, to: groupB });
     if (options.oneWay) return there;
     const back = faults.cut({ from: groupB, to: groupA });
@@ -233,17 +233,17 @@ export class LocalCluster implements AsyncDisposable {
 
   /** Drops individual messages (requests, responses, stream frames) while connections stay up. */
   dropMessages(options: DropOptions): Fault {
-    return this.#parts.surroundings.faults.drop(options);
+    return this.#parts.deps.faults.drop(options);
   }
 
   /** Delays messages. Order within a stream is preserved. */
   delayMessages(options: DelayOptions): Fault {
-    return this.#parts.surroundings.faults.delay(options);
+    return this.#parts.deps.faults.delay(options);
   }
 
   /** Removes all network faults. Does not restart killed members. */
   heal(): void {
-    this.#parts.surroundings.faults.heal();
+    this.#parts.deps.faults.heal();
   }
 
   /**
@@ -252,7 +252,7 @@ export class LocalCluster implements AsyncDisposable {
    * @throws QuorumError `unavailable` after `timeoutMs` (default 10,000), with `what` in its message
    */
   waitUntil(what: string, condition: () => boolean | Promise<boolean>, timeoutMs = 10_000): Promise<void> {
-    return waitUntil({ what, condition, timeoutMs, clock: this.#parts.surroundings.clock });
+    return waitUntil({ what, condition, timeoutMs, clock: this.#parts.deps.clock });
   }
 
   /** How many DataNodes report holding the newest version of a file; 0 if none has the file. */

@@ -19,7 +19,7 @@ import { poweredClock, poweredContentFiles, poweredDisk } from "../faults/powere
 import { Power } from "../faults/power.js";
 
 /** The dependencies that all members share. */
-export interface Surroundings {
+export interface MemberDeps {
   readonly network: Network;
   readonly clock: Clock;
   readonly random: Random;
@@ -53,7 +53,7 @@ export interface MemberOptions {
   readonly directory: string;
   /** The store's folder in `directory`. The binary uses the same one, so either can open the other's data. */
   readonly store: "control" | "records";
-  readonly surroundings: Surroundings;
+  readonly deps: MemberDeps;
   readonly start: (ports: ServicePorts) => Promise<Service>;
 }
 
@@ -163,14 +163,14 @@ export class Member {
 
   /** Like the binary, sets an unusable store aside and starts as a new node. */
   async #bootOnAnyStore(): Promise<Running> {
-    const { directory, store, surroundings } = this.#options;
+    const { directory, store, deps } = this.#options;
     for (let setAside = 0; ; setAside += 1) {
       try {
         return await this.#boot();
       } catch (error) {
         if (!isStoreUseless(error) || setAside === setAsideMax) throw error;
         const to = setStoreAside({ dataDirectory: directory, store }).directory;
-        surroundings.log.error("member.store-set-aside", { member: partyName(this.party), to });
+        deps.log.error("member.store-set-aside", { member: partyName(this.party), to });
       }
     }
   }
@@ -189,13 +189,13 @@ export class Member {
   }
 
   async #boot(): Promise<Running> {
-    const { party, directory, store, surroundings, start } = this.#options;
-    const { clock, random, faults, parties } = surroundings;
+    const { party, directory, store, deps, start } = this.#options;
+    const { clock, random, faults, parties } = deps;
     const power = new Power();
     this.#starting = new AbortController();
     this.#failure = undefined;
-    const network = new FaultyNetwork({ inner: surroundings.network, self: party, parties, faults, clock, power });
-    const log = surroundings.log.child({ member: partyName(party) });
+    const network = new FaultyNetwork({ inner: deps.network, self: party, parties, faults, clock, power });
+    const log = deps.log.child({ member: partyName(party) });
     const onFatal = (error: QuorumError): void => {
       log.error("member.failed", { error });
       if (error.details.storeFault !== undefined) void this.#inTurn(() => this.#reboot());

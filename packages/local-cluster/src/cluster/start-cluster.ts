@@ -14,7 +14,7 @@ import { temporaryDirectory } from "../adapters/temporary-directory.js";
 import { FaultTable } from "../faults/fault-table.js";
 import { type SuperNodeParty, superNodeParty } from "../faults/party.js";
 import { type AddNodeOptions, LocalCluster } from "./local-cluster.js";
-import { Member, type Surroundings } from "./member.js";
+import { Member, type MemberDeps } from "./member.js";
 import { seededRandom } from "./seeded-random.js";
 
 export interface StartClusterOptions {
@@ -82,7 +82,7 @@ export async function startCluster(options: StartClusterOptions = {}): Promise<L
   const seed = options.seed ?? Math.floor(random.fraction() * 2 ** 32);
   const temporary = options.dataDir === undefined ? await temporaryDirectory("quorumfs-cluster-") : undefined;
   const dataDir = options.dataDir ?? temporary?.path ?? "";
-  const surroundings: Surroundings = {
+  const deps: MemberDeps = {
     network: grpcNetwork({ log: options.log ?? silentLog }),
     clock: systemClock(),
     random,
@@ -99,7 +99,7 @@ export async function startCluster(options: StartClusterOptions = {}): Promise<L
     superNodeMember({
       party: superNodeParty(index),
       newMetrics: () => (metrics[index] = new Metrics()),
-      surroundings,
+      deps,
       dataDir,
       port,
       replicas,
@@ -112,7 +112,7 @@ export async function startCluster(options: StartClusterOptions = {}): Promise<L
     const placed = { ...options.dataNode, ...(zone !== undefined && { zone }), ...own };
     const { tracer } = options;
     return dataNodeMember({
-      surroundings,
+      deps,
       dataDir,
       port,
       id,
@@ -124,7 +124,7 @@ export async function startCluster(options: StartClusterOptions = {}): Promise<L
   const dataNodes = Array.from({ length: nodes }, (_, index) => makeNode(index + 1, basePort + index + 1));
   const wantedConsole = options.console === true ? {} : options.console;
   const cluster = new LocalCluster({
-    surroundings,
+    deps,
     superNodes,
     dataNodes,
     makeNode: async (id, own) => makeNode(id, await freePorts({ host, count: 1, random }), own),
@@ -132,10 +132,10 @@ export async function startCluster(options: StartClusterOptions = {}): Promise<L
       startConsole({
         config: { port: 0, token },
         endpoints,
-        network: surroundings.network,
-        clock: surroundings.clock,
+        network: deps.network,
+        clock: deps.clock,
         random,
-        log: surroundings.log,
+        log: deps.log,
         version,
         metrics: () => [metrics.find((_, index) => superNodes[index]?.isLeader) ?? metrics[0] ?? new Metrics()],
         ...(pageDirectory !== undefined && { pageDirectory }),
@@ -161,20 +161,20 @@ function superNodeMember(options: {
   party: SuperNodeParty;
   /** Metrics start from zero at each SuperNode restart, as in a real process. */
   newMetrics: () => Metrics;
-  surroundings: Surroundings;
+  deps: MemberDeps;
   dataDir: string;
   port: number;
   replicas: number;
   initialNodes: number;
   settings: StartClusterOptions["superNode"];
 }): Member {
-  const { party, newMetrics, surroundings, dataDir, port, replicas, initialNodes, settings } = options;
+  const { party, newMetrics, deps, dataDir, port, replicas, initialNodes, settings } = options;
   return new Member({
     party,
     address: `${host}:${port}`,
     directory: join(dataDir, party),
     store: "control",
-    surroundings,
+    deps,
     start: (ports) =>
       startSuperNode({
         ...ports,
@@ -187,7 +187,7 @@ function superNodeMember(options: {
 }
 
 function dataNodeMember(options: {
-  surroundings: Surroundings;
+  deps: MemberDeps;
   dataDir: string;
   port: number;
   id: number;
@@ -195,13 +195,13 @@ function dataNodeMember(options: {
   settings: StartClusterOptions["dataNode"];
   tracer: Tracer | undefined;
 }): Member {
-  const { surroundings, dataDir, port, id, superNode, settings, tracer } = options;
+  const { deps, dataDir, port, id, superNode, settings, tracer } = options;
   return new Member({
     party: id,
     address: `${host}:${port}`,
     directory: join(dataDir, `datanode-${id}`),
     store: "records",
-    surroundings,
+    deps,
     start: ({ openContent, ...ports }) =>
       startDataNode({
         ...ports,

@@ -6,20 +6,20 @@ import {
   type Method,
   QuorumError,
 } from "@quorumfs/core";
-import { Crossing, type CrossingOptions } from "./crossing.js";
+import { FaultyLink, type FaultyLinkOptions } from "./faulty-link.js";
 import { FaultyDuplex } from "./faulty-duplex.js";
 import { type Power, forever } from "./power.js";
 
 /** A channel that applies the faults between its two ends to every call. */
 export class FaultyChannel implements Channel {
   readonly #inner: Channel;
-  readonly #crossing: () => CrossingOptions;
+  readonly #link: () => FaultyLinkOptions;
   readonly #power: Power;
   readonly #offPower: () => void;
 
-  constructor(inner: Channel, crossing: () => CrossingOptions, power: Power) {
+  constructor(inner: Channel, link: () => FaultyLinkOptions, power: Power) {
     this.#inner = inner;
-    this.#crossing = crossing;
+    this.#link = link;
     this.#power = power;
     this.#offPower = power.onCut(() => inner.close());
   }
@@ -37,21 +37,21 @@ export class FaultyChannel implements Channel {
     return new Promise((resolve, reject) => {
       const finish = (settle: () => void): void => {
         cancelTimer();
-        crossing.close();
+        link.close();
         unlink();
         offPower();
         stop.abort();
         settle();
       };
       const fail = (error: unknown): void => finish(() => reject(QuorumError.from(error)));
-      const crossing = new Crossing(this.#crossing(), fail);
+      const link = new FaultyLink(this.#link(), fail);
       const cancelTimer = this.#deadline(options.timeoutMs, fail);
       const unlink = onAbort(options.signal, () => fail(cancelled()));
       const offPower = this.#power.onCut(() => finish(() => undefined));
-      crossing.there.send(() => {
+      link.there.send(() => {
         this.#inner.unary(method, request, { ...options, signal: stop.signal }).then(
-          (response) => crossing.back.send(() => finish(() => resolve(response))),
-          (error: unknown) => crossing.back.send(() => fail(error)),
+          (response) => link.back.send(() => finish(() => resolve(response))),
+          (error: unknown) => link.back.send(() => fail(error)),
         );
       });
     });
@@ -65,7 +65,7 @@ export class FaultyChannel implements Channel {
     const stop = new AbortController();
     let broken: QuorumError | undefined;
     let onBroken: (error: QuorumError) => void = () => undefined;
-    const crossing = new Crossing(this.#crossing(), (error) => {
+    const link = new FaultyLink(this.#link(), (error) => {
       broken = error;
       onBroken(error);
     });
@@ -76,13 +76,13 @@ export class FaultyChannel implements Channel {
         if (broken) reject(broken);
         else start(resolve, reject);
       });
-    const cross = (passage: Crossing["there"]): Promise<void> =>
-      unlessBroken((resolve) => passage.send(resolve, { essential: true }));
+    const cross = (pipe: FaultyLink["there"]): Promise<void> =>
+      unlessBroken((resolve) => pipe.send(resolve, { essential: true }));
 
     const unlink = onAbort(options.signal, () => stop.abort());
     const offPower = this.#power.onCut(() => stop.abort());
     try {
-      await cross(crossing.there);
+      await cross(link.there);
       const stream = this.#inner.serverStream(method, request, { ...options, signal: stop.signal });
       const iterator = stream[Symbol.asyncIterator]();
       for (;;) {
@@ -90,7 +90,7 @@ export class FaultyChannel implements Channel {
           iterator.next().then(resolve, reject);
         });
         if (this.#power.off) await forever();
-        await cross(crossing.back);
+        await cross(link.back);
         if (next.done) return;
         yield next.value;
       }
@@ -98,7 +98,7 @@ export class FaultyChannel implements Channel {
       if (this.#power.off) await forever();
       throw error;
     } finally {
-      crossing.close();
+      link.close();
       unlink();
       offPower();
       stop.abort();
@@ -106,7 +106,7 @@ export class FaultyChannel implements Channel {
   }
 
   duplex<Request, Response>(method: Method<Request, Response>, options: CallOptions): Duplex<Request, Response> {
-    return new FaultyDuplex(this.#inner.duplex(method, options), this.#crossing(), this.#power);
+    return new FaultyDuplex(this.#inner.duplex(method, options), this.#link(), this.#power);
   }
 
   close(): void {
@@ -116,7 +116,7 @@ export class FaultyChannel implements Channel {
 
   #deadline(timeoutMs: number | undefined, fail: (error: QuorumError) => void): () => void {
     if (timeoutMs === undefined) return () => undefined;
-    return this.#crossing().clock.after(timeoutMs, () => {
+    return this.#link().clock.after(timeoutMs, () => {
       const message = `no answer from ${this.address} within ${timeoutMs} ms`;
       fail(new QuorumError({ code: "unavailable", message, details: { mayHaveRun: true } }));
     });

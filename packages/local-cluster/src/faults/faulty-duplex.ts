@@ -1,11 +1,11 @@
 import type { Duplex } from "@quorumfs/core";
-import { Crossing, type CrossingOptions } from "./crossing.js";
+import { FaultyLink, type FaultyLinkOptions } from "./faulty-link.js";
 import type { Power } from "./power.js";
 
 /** A stream whose messages are dropped, delayed or blocked according to the fault table. */
 export class FaultyDuplex<Out, In> implements Duplex<Out, In> {
   readonly #inner: Duplex<Out, In>;
-  readonly #crossing: Crossing;
+  readonly #link: FaultyLink;
   readonly #offPower: () => void;
   readonly #held: In[] = [];
   #messageListener: (message: In) => void = () => undefined;
@@ -17,21 +17,21 @@ export class FaultyDuplex<Out, In> implements Duplex<Out, In> {
   /** Set if the stream ended while earlier messages were still held back. */
   #heldEnd: { readonly error: Error | undefined } | undefined;
 
-  constructor(inner: Duplex<Out, In>, options: CrossingOptions, power: Power) {
+  constructor(inner: Duplex<Out, In>, options: FaultyLinkOptions, power: Power) {
     this.#inner = inner;
-    this.#crossing = new Crossing(options, (error) => {
+    this.#link = new FaultyLink(options, (error) => {
       this.#finish(error);
       inner.cancel();
     });
     this.#offPower = power.onCut(() => {
       this.#ended = true;
-      this.#crossing.close();
+      this.#link.close();
       inner.cancel();
     });
     inner.onEnd((error) => {
       // A local cancellation does not wait for the other side.
       if (this.#givenUp) this.#finish(error);
-      else this.#crossing.back.send(() => this.#deliverEnd(error), { essential: true });
+      else this.#link.back.send(() => this.#deliverEnd(error), { essential: true });
     });
   }
 
@@ -42,14 +42,14 @@ export class FaultyDuplex<Out, In> implements Duplex<Out, In> {
   write(message: Out): boolean {
     if (this.#ended) return true;
     let goOn = true;
-    this.#crossing.there.send(() => {
+    this.#link.there.send(() => {
       goOn = this.#inner.write(message);
     });
     return goOn;
   }
 
   end(): void {
-    this.#crossing.there.send(() => this.#inner.end(), { essential: true });
+    this.#link.there.send(() => this.#inner.end(), { essential: true });
   }
 
   cancel(): void {
@@ -76,7 +76,7 @@ export class FaultyDuplex<Out, In> implements Duplex<Out, In> {
 
   onMessage(listener: (message: In) => void): void {
     this.#messageListener = listener;
-    this.#inner.onMessage((message) => this.#crossing.back.send(() => this.#deliver(message)));
+    this.#inner.onMessage((message) => this.#link.back.send(() => this.#deliver(message)));
   }
 
   onDrain(listener: () => void): void {
@@ -106,7 +106,7 @@ export class FaultyDuplex<Out, In> implements Duplex<Out, In> {
     if (this.#ended) return;
     this.#ended = true;
     this.#endedWith = error;
-    this.#crossing.close();
+    this.#link.close();
     this.#offPower();
     this.#endListener?.(error);
   }

@@ -38,8 +38,8 @@ export class FaultyNetwork implements Network {
 
   connect(options: ConnectOptions): Channel {
     const { inner, self, parties, faults, clock, power } = this.#options;
-    const crossing = () => ({ self, peer: parties.get(options.address), faults, clock });
-    return new FaultyChannel(inner.connect(options), crossing, power);
+    const link = () => ({ self, peer: parties.get(options.address), faults, clock });
+    return new FaultyChannel(inner.connect(options), link, power);
   }
 
   async listen(options: ListenOptions): Promise<Listener> {

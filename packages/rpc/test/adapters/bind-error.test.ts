@@ -10,7 +10,7 @@ describe("cannot listen", () => {
     ["the name cannot be resolved yet", "ENOTFOUND", restartable],
     ["the name server does not answer yet", "EAI_AGAIN", restartable],
     ["the port is in use", "EADDRINUSE", restartable],
-    ["the port needs a right", "EACCES", 8],
+    ["the port is privileged", "EACCES", 8],
   ])("%s (%s): exit code %i", (_why, code, exitCode) => {
     const cause = Object.assign(new Error(`listen ${code}`), { code });
     expect(exitCodeOf(bindError(cause, "node-1", 7001).code)).toBe(exitCode);

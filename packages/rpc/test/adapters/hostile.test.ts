@@ -138,7 +138,7 @@ describe("garbage", () => {
     ["text of another protocol", Buffer.from("GET / HTTP/1.1\r\nHost: x\r\n\r\n")],
     ["zeros", Buffer.alloc(64 * 1024)],
     [
-      "a right preface and then noise",
+      "a valid preface followed by noise",
       Buffer.concat([Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"), Buffer.alloc(999, 0xa5)]),
     ],
   ])("%s: the connection is closed, and the server keeps running", async (_, bytes) => {

@@ -62,7 +62,7 @@ describe("policy of a form", () => {
     ["a field that is not in the policy", document, { "x-amz-meta-foo": "bar" }, 403],
     ["a field that only the policy has", withConditions(["starts-with", "$x-amz-meta-foo", "bar"]), {}, 403],
     ["a field of another value", withConditions(["eq", "$x-amz-meta-foo", ""]), { "x-amz-meta-foo": "barclamp" }, 403],
-    ["no word of the bucket", { ...document, conditions: conditions.slice(1) }, {}, 403],
+    ["no condition on the bucket", { ...document, conditions: conditions.slice(1) }, {}, 403],
     [
       "another bucket",
       { ...document, conditions: [{ bucket: "other" }, ...conditions.slice(1)] },
@@ -74,9 +74,9 @@ describe("policy of a form", () => {
     ["no expiration", { EXPIRATION: document.expiration, conditions }, {}, 400],
     ["no conditions", { expiration: document.expiration, CONDITIONS: conditions }, {}, 400],
     ["an empty condition", { ...document, conditions: [{}] }, {}, 400],
-    ["a size without an end", withConditions(["content-length-range", 0]), {}, 400],
+    ["a size range without a maximum", withConditions(["content-length-range", 0]), {}, 400],
     ["a negative size", withConditions(["content-length-range", -1, 0]), {}, 400],
-    ["no JSON", "hello", {}, 400],
+    ["invalid JSON", "hello", {}, 400],
   ])("%s", (_, policy, change, status) => {
     expect(outcome(policy, change)).toBe(status);
   });

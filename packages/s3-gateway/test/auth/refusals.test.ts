@@ -39,7 +39,11 @@ describe("SigV4 in the header", () => {
     ["another host", { Host: "h" }, "SignatureDoesNotMatch 403"],
     ["another host, by a proxy", { Host: "inner", "X-Forwarded-Host": "h:9000" }, "example"],
     ["another port, by a proxy", { Host: "i", "X-Forwarded-Host": "h", "X-Forwarded-Port": "9000" }, "example"],
-    ["a letter less", { Authorization: signed.Authorization.slice(0, -1) }, "SignatureDoesNotMatch 403"],
+    [
+      "a signature that is one character short",
+      { Authorization: signed.Authorization.slice(0, -1) },
+      "SignatureDoesNotMatch 403",
+    ],
     ["an unknown key", { Authorization: signed.Authorization.replace("AKIA", "AKIB") }, "InvalidAccessKeyId 403"],
     [
       "another day",
@@ -58,7 +62,7 @@ describe("SigV4 in the header", () => {
     ],
     ["only the algorithm", { Authorization: "AWS4-HMAC-SHA256" }, "AuthorizationHeaderMalformed 400"],
     [
-      "headers that are none",
+      "invalid signed headers",
       { Authorization: signed.Authorization.replace("host;", "__proto__;constructor;host;") },
       "SignatureDoesNotMatch 403",
     ],
@@ -141,11 +145,11 @@ describe("presigned", () => {
   it.each([
     ["as it was signed", presign(), "example"],
     ["another parameter", `${presign()}&versionId=1`, "SignatureDoesNotMatch 403"],
-    ["for no time", presign({ "X-Amz-Expires": "0" }), "AccessDenied 403"],
-    ["for less than no time", presign({ "X-Amz-Expires": "-7" }), "AccessDenied 403"],
+    ["valid for 0 seconds", presign({ "X-Amz-Expires": "0" }), "AccessDenied 403"],
+    ["a negative validity", presign({ "X-Amz-Expires": "-7" }), "AccessDenied 403"],
     ["for a week", presign({ "X-Amz-Expires": "604800" }), "example"],
     ["for more than a week", presign({ "X-Amz-Expires": "604801" }), "AccessDenied 403"],
-    ["for some time", presign({ "X-Amz-Expires": "some" }), "AuthorizationQueryParametersError 400"],
+    ["a validity that is not a number", presign({ "X-Amz-Expires": "some" }), "AuthorizationQueryParametersError 400"],
     ["no date", presign().replace(/X-Amz-Date=[^&]*&/, ""), "AuthorizationQueryParametersError 400"],
     ["a date of another format", presign({ "X-Amz-Date": "2013-05-24" }), "AuthorizationQueryParametersError 400"],
     ["no key", presign({ "X-Amz-Credential": "x" }), "AuthorizationQueryParametersError 400"],
@@ -187,7 +191,7 @@ describe("SigV2", () => {
       "example",
     ],
     [
-      "an x-amz header more",
+      "an extra x-amz header",
       { date, "x-amz-acl": "a", authorization: authorization(`GET\n\n\n${date}\n/b/k?acl`) },
       "SignatureDoesNotMatch 403",
     ],

@@ -85,9 +85,9 @@ describe("chunked bodies", () => {
 
   it.each([
     ["no framing at all", "hello world", "IncompleteBody"],
-    ["a size that is none", "xyz\r\n", "InvalidRequest"],
+    ["an invalid size", "xyz\r\n", "InvalidRequest"],
     ["an endless first line", "1".repeat(300), "InvalidRequest"],
-    ["a size beyond all files", "fffffffffffffffff\r\n", "InvalidRequest"],
+    ["a size above the largest file", "fffffffffffffffff\r\n", "InvalidRequest"],
     ["a chunk that is longer than it says", "2\r\nhello\r\n0\r\n\r\n", "InvalidRequest"],
     ["no last chunk", "5\r\nhello\r\n", "IncompleteBody"],
     ["an endless trailer", `0\r\n${"a:b\r\n".repeat(2000)}`, "InvalidRequest"],

@@ -95,7 +95,7 @@ const trailer = ["x-amz-checksum-crc32:NhCmhg=="];
 
 describe.each(["whole", "pieces"] as const)("a body, read as %s", (way) => {
   it.each<[string, Sent, string]>([
-    ["as it should be", hello, "hello"],
+    ["a valid body", hello, "hello"],
     ["no body", {}, ""],
     ["of unknown length", { headers: { "Transfer-Encoding": "chunked" }, body: "5\r\nhello\r\n0\r\n\r\n" }, "hello"],
     ["its MD5", withHeaders({ "Content-MD5": "XUFAKrxLKna5cZ2REBfFkg==" }), "hello"],
@@ -111,11 +111,15 @@ describe.each(["whole", "pieces"] as const)("a body, read as %s", (way) => {
       withHeaders({ "x-amz-checksum-crc32": "NhCmhg==", "x-amz-checksum-sha1": "x" }),
       "InvalidRequest",
     ],
-    ["a checksum here and there", withHeaders({ "x-amz-checksum-crc32": "NhCmhg==", ...crc32 }), "InvalidRequest"],
+    [
+      "a checksum in both header and trailer",
+      withHeaders({ "x-amz-checksum-crc32": "NhCmhg==", ...crc32 }),
+      "InvalidRequest",
+    ],
     ["an unknown checksum", withHeaders({ "x-amz-checksum-md4": "x" }), "InvalidRequest"],
     ["an unknown algorithm", withHeaders({ "x-amz-sdk-checksum-algorithm": "MD4" }), "InvalidRequest"],
     [
-      "settings are no checksums",
+      "checksum settings do not count as checksums",
       withHeaders({ "x-amz-checksum-mode": "ENABLED", "x-amz-checksum-type": "x" }),
       "hello",
     ],

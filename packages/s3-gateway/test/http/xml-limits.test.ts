@@ -23,13 +23,13 @@ describe("the XML of a request", () => {
 
   test.each([
     ["another root", "<Other/>"],
-    ["no end", "<Delete><Object></Delete>"],
-    ["two ends", "<Delete></Delete></Delete>"],
-    ["text behind the end", "<Delete></Delete>more"],
+    ["an unclosed root", "<Delete><Object></Delete>"],
+    ["a root that is closed twice", "<Delete></Delete></Delete>"],
+    ["text after the root", "<Delete></Delete>more"],
     ["an open tag", "<Delete"],
     ["an open comment", "<Delete><!-- </Delete>"],
-    ["entities of its own", '<!DOCTYPE d [<!ENTITY a "aaaa">]><Delete>&a;</Delete>'],
-    ["elements that nest without end", "<a>".repeat(1000)],
+    ["custom entities", '<!DOCTYPE d [<!ENTITY a "aaaa">]><Delete>&a;</Delete>'],
+    ["elements nested too deeply", "<a>".repeat(1000)],
     ["more elements than any request needs", `<Delete>${"<a/>".repeat(200_000)}</Delete>`],
   ])("rejects %s", (_, text) => {
     expect(() => parse(text)).toThrow(malformed);

@@ -25,9 +25,9 @@ describe("S3 content facts", () => {
   });
 
   test.each([
-    ["no JSON", "{"],
-    ["no object", "null"],
-    ["an ETag that would begin a header", JSON.stringify({ of: etag.slice(-16), etag: "a\r\nSet-Cookie: b" })],
+    ["not JSON", "{"],
+    ["not an object", "null"],
+    ["an ETag that would inject a header", JSON.stringify({ of: etag.slice(-16), etag: "a\r\nSet-Cookie: b" })],
   ])("are ignored if the attribute is %s", (_, attribute) => {
     expect(factsOf({ etag, attributes: { "s3:content": attribute } })).toEqual({ etag: `${etag.slice(-32)}-1` });
   });

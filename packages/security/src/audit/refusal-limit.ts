@@ -10,7 +10,7 @@ const windowMs = 60_000;
 /** At about 200 bytes per entry, 17 MB a day. */
 const entriesPerWindow = 60;
 /** Keeps the entries of unauthenticated callers small. */
-const strangerPathCharsMax = 256;
+const anonymousPathCharsMax = 256;
 /** No file has a longer path. */
 const pathCharsMax = 1024;
 
@@ -37,7 +37,7 @@ export class RefusalLimit {
     this.#cancelTimer ??= this.#clock.after(windowMs, () => this.endWindow());
     const count = (this.#counts.get(key) ?? 0) + 1;
     this.#counts.set(key, count);
-    if (count <= entriesPerWindow) return path.slice(0, key === "" ? strangerPathCharsMax : pathCharsMax);
+    if (count <= entriesPerWindow) return path.slice(0, key === "" ? anonymousPathCharsMax : pathCharsMax);
     const name = `${bucket}/${key}`;
     this.#omitted.set(name, { bucket, key, count: (this.#omitted.get(name)?.count ?? 0) + 1 });
     return undefined;

@@ -11,7 +11,7 @@ import {
 export class AdmittedCall implements CallContext {
   readonly #context: CallContext;
   /** Returns the caller's current identity. Throws once its credentials are no longer valid. */
-  readonly #whoNow: () => Principal;
+  readonly #currentPrincipal: () => Principal;
   /** Throws when the caller may not make this call any more. */
   readonly #allow: (principal: Principal) => void;
   readonly #onCut: (error: QuorumError) => void;
@@ -22,16 +22,16 @@ export class AdmittedCall implements CallContext {
   constructor(
     context: CallContext,
     options: {
-      readonly whoNow: () => Principal;
+      readonly currentPrincipal: () => Principal;
       readonly allow: (principal: Principal) => void;
       readonly onCut: (error: QuorumError) => void;
     },
   ) {
     this.#context = context;
-    this.#whoNow = options.whoNow;
+    this.#currentPrincipal = options.currentPrincipal;
     this.#allow = options.allow;
     this.#onCut = options.onCut;
-    this.#principal = options.whoNow();
+    this.#principal = options.currentPrincipal();
   }
 
   /** The caller with its current rules, which may change while a stream is open. */
@@ -66,7 +66,7 @@ export class AdmittedCall implements CallContext {
   recheck(): void {
     if (this.#refusal) return;
     try {
-      this.#principal = this.#whoNow();
+      this.#principal = this.#currentPrincipal();
       this.#allow(this.#principal);
     } catch (thrown) {
       this.#refusal = QuorumError.from(thrown);

@@ -153,7 +153,7 @@ export class Guard {
     const { path } = route.method;
     if (!context.proved) this.#plaintext.note(context, path);
     const { allow, onCut = () => undefined } = terms;
-    const call = new AdmittedCall(context, { whoNow: this.#callers.identify(context), allow, onCut });
+    const call = new AdmittedCall(context, { currentPrincipal: this.#callers.identify(context), allow, onCut });
     this.#open.set(call, path);
     return call;
   }

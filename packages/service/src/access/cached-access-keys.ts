@@ -46,7 +46,7 @@ export class CachedAccessKeys {
   #becomeReady: () => void = () => undefined;
   #installed: Pick<AccessKeySet, "clusterId" | "revision"> | undefined;
   /** The last logged reason why the keys may be stale; undefined while they are up to date. */
-  #trouble: string | undefined;
+  #problem: string | undefined;
   /** Undefined while the watch is live, so that any change would arrive at once. */
   #unconfirmedSinceMs: number | undefined;
 
@@ -157,8 +157,8 @@ export class CachedAccessKeys {
       this.#warn("access.keys-kept", { reason });
       return;
     }
-    if (this.#trouble !== undefined) log.info("access.followed", { revision: set.revision });
-    this.#trouble = undefined;
+    if (this.#problem !== undefined) log.info("access.followed", { revision: set.revision });
+    this.#problem = undefined;
     this.#unconfirmedSinceMs = undefined;
     // Day keys are refreshed before they run out, without a change of revision.
     if (known?.revision === set.revision && !set.credentials.some(({ dayKeys }) => dayKeys)) return;
@@ -180,8 +180,8 @@ export class CachedAccessKeys {
   /** Logs each kind of problem once, however many retries follow. */
   #warn(event: string, fields: { readonly reason: string }): void {
     this.#unconfirmedSinceMs ??= this.#options.clock.nowMs();
-    if (this.#trouble === event) return;
-    this.#trouble = event;
+    if (this.#problem === event) return;
+    this.#problem = event;
     this.#options.log.warn(event, fields);
   }
 }

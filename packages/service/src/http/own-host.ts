@@ -7,7 +7,7 @@ import { isLoopback } from "@quorumfs/core";
 
 export { isLoopback };
 
-export interface AskedOf {
+export interface HostHeaders {
   /** The headers as received. */
   readonly host: string | undefined;
   readonly origin: string | undefined;
@@ -18,8 +18,8 @@ export interface AskedOf {
  *   accepted
  * @returns a human-readable reason to reject the request; undefined if it is acceptable
  */
-export function foreignness(
-  { host, origin }: AskedOf,
+export function foreignRequestReason(
+  { host, origin }: HostHeaders,
   server: { readonly listensOn: string; readonly names: readonly string[] },
 ): string | undefined {
   if (host === undefined) return "the request has no Host header";

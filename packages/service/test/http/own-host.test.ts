@@ -1,5 +1,5 @@
 import { describe, expect, test } from "@jest/globals";
-import { foreignness, isLoopback } from "../../src/http/own-host.js";
+import { foreignRequestReason, isLoopback } from "../../src/http/own-host.js";
 
 describe("Host and Origin checks", () => {
   test.each(["localhost", "127.0.0.1", "127.8.9.10", "::1", "[::1]", "LOCALHOST"])("loopback: %s", (host) => {
@@ -26,7 +26,7 @@ describe("Host and Origin checks", () => {
     ["a name that was given", "console.example.com", "https://console.example.com", named],
     ["loopback where names were given", "localhost:7080", undefined, named],
   ])("accepts: %s", (_what, host, origin, server) => {
-    expect(foreignness({ host, origin }, server)).toBeUndefined();
+    expect(foreignRequestReason({ host, origin }, server)).toBeUndefined();
   });
 
   test.each([
@@ -38,9 +38,9 @@ describe("Host and Origin checks", () => {
     ["another Origin where it listens everywhere", "node-1:7080", "http://evil.example", everywhere],
     ["another port's Origin", "127.0.0.1:7080", "http://127.0.0.1:3000", local],
     ["an opaque Origin", "127.0.0.1:7080", "null", local],
-    ["a Host that is none", "a b:x", undefined, local],
+    ["an invalid Host", "a b:x", undefined, local],
     ["a name that was not given", "other.example.com", undefined, named],
   ])("rejects: %s", (_what, host, origin, server) => {
-    expect(foreignness({ host, origin }, server)).not.toBeUndefined();
+    expect(foreignRequestReason({ host, origin }, server)).not.toBeUndefined();
   });
 });

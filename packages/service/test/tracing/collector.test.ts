@@ -8,7 +8,7 @@ const endpoint = { OTEL_EXPORTER_OTLP_ENDPOINT: "http://127.0.0.1:4318" };
 describe("collector settings", () => {
   test.each([
     ["nothing is set", {}],
-    ["it is set to nothing", { OTEL_EXPORTER_OTLP_ENDPOINT: " " }],
+    ["the endpoint is empty", { OTEL_EXPORTER_OTLP_ENDPOINT: " " }],
     ["the SDK is disabled", { ...endpoint, OTEL_SDK_DISABLED: "true" }],
     ["traces are not exported", { ...endpoint, OTEL_TRACES_EXPORTER: "none" }],
   ])("tracing is off when %s", (_, environment) => {

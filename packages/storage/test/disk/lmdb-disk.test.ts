@@ -29,8 +29,8 @@ describe("LMDB", () => {
   });
 
   test.each([
-    ["something else", Buffer.from("not a database ".repeat(1000))],
-    ["the beginning of a store", Buffer.alloc(100)],
+    ["a file that is not a store", Buffer.from("not a database ".repeat(1000))],
+    ["a truncated store", Buffer.alloc(100)],
     ["nothing but zeros", Buffer.alloc(8192)],
   ])("open refuses %s and releases the directory", async (_what, content) => {
     const directory = await temporaryDirectory();

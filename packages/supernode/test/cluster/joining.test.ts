@@ -124,7 +124,7 @@ describe("join", () => {
       "declared lost",
     ],
     [
-      "fewer commits than were heard of",
+      "a store with fewer commits than it has reported",
       request({ nodeId: 1, storeId: store(1), incarnation: 6, commits: 99 }),
       "rolled_back",
       "has made 100 commits",

@@ -272,11 +272,17 @@ describe("a change is refused", () => {
   test.each([
     ["too few would be left", { 1: "leaving", 2: "draining" }, {}, "precondition_failed", "only 2 would be left"],
     ["an unknown node", { 9: "leaving" }, {}, "not_found", "no DataNode 9"],
-    ["lost, and up", { 1: "lost" }, {}, "precondition_failed", "DataNode 1 is up"],
-    ["replaced by who has its partitions already", { 1: "leaving" }, { replacedBy: 2 }, "precondition_failed", "twice"],
+    ["declared lost while it is up", { 1: "lost" }, {}, "precondition_failed", "DataNode 1 is up"],
+    [
+      "replaced by a node that already has its partitions",
+      { 1: "leaving" },
+      { replacedBy: 2 },
+      "precondition_failed",
+      "twice",
+    ],
     ["replaced by itself", { 1: "leaving" }, { replacedBy: 1 }, "precondition_failed", "is not active"],
     ["replaced, and staying", { 1: "draining" }, { replacedBy: 2 }, "invalid_argument", "leaves or is lost"],
-    ["another layout by now", {}, { baseLayout: 7 }, "precondition_failed", "plan again"],
+    ["the layout has changed meanwhile", {}, { baseLayout: 7 }, "precondition_failed", "plan again"],
   ] as const)("%s", async (_what, roles, given, code, message) => {
     await expect(fixture.apply(roles, given)).rejects.toMatchObject({
       code,

@@ -64,7 +64,7 @@ export class Driver {
       (["passing", "lasting"] as const).flatMap((lane) => {
         const own = kinds.filter((kind) => kind.lane === lane);
         if (own.length === 0) return [];
-        const bag = new Bag(own, this.#options.tools.dice);
+        const bag = new WeightedShuffle(own, this.#options.tools.dice);
         return Array.from({ length: lanes[lane] }, () => this.#runLane(bag));
       }),
     );
@@ -87,7 +87,7 @@ export class Driver {
     return signal.aborted || this.#isDegraded || (this.#isTimeUp && kinds.every(({ name }) => this.#done.has(name)));
   }
 
-  async #runLane(bag: Bag): Promise<void> {
+  async #runLane(bag: WeightedShuffle): Promise<void> {
     const { tools } = this.#options;
     const lane = {};
     while (!this.#isOver) {
@@ -215,7 +215,7 @@ function isDestructive(name: Fault["name"]): boolean {
 }
 
 /** Yields fault kinds in random order: each once in the first round, then as often as its weight says. */
-class Bag {
+class WeightedShuffle {
   readonly #kinds: readonly FaultKind[];
   readonly #dice: FaultTools["dice"];
   #left: FaultKind[];

@@ -1,4 +1,19 @@
-import { type CollectionOutcome, type Condition, type Effects, type Electorate, type Intent, type Kept, type MutationOutcome, type NodeId, noop, type PartitionAssignment, type ReadingOutcome, type RegisterOperation, type ReplicaReply, type ReplicaRequest } from "@quorumfs/core";
+import {
+  type CollectionOutcome,
+  type Condition,
+  type Effects,
+  type Electorate,
+  type Intent,
+  type Kept,
+  type MutationOutcome,
+  type NodeId,
+  noop,
+  type PartitionAssignment,
+  type ReadingOutcome,
+  type RegisterOperation,
+  type ReplicaReply,
+  type ReplicaRequest,
+} from "@quorumfs/core";
 import type { Coverage } from "./coverage.js";
 import type { EventQueue } from "./event-queue.js";
 import type { FollowedLayout } from "./followed-layout.js";

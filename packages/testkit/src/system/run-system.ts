@@ -5,7 +5,7 @@ import { Coverage } from "../simulation/coverage.js";
 import { BallotWatch } from "./check/ballot-watch.js";
 import { untilOnlyNamedChunks } from "./check/chunks.js";
 import { LayoutWatch } from "./check/layout-watch.js";
-import { untilLevel } from "./check/level.js";
+import { untilInSync } from "./check/in-sync.js";
 import { SimulatedCluster } from "./cluster/simulated-cluster.js";
 import { FaultRunner } from "./faults/fault-runner.js";
 import type { SystemPlan } from "./plan/system-plan.js";
@@ -29,7 +29,7 @@ export interface SystemResult {
 }
 
 /** Shortens leases and other periods of hours or days to seconds, so that they expire within a run. */
-const hastyTimes = { uploadLeaseMs: 12_000, retireAfterMs: 3_000, scrubPeriodMs: 15_000, tombstoneGraceMs: 4_000 };
+const shortenedTimes = { uploadLeaseMs: 12_000, retireAfterMs: 3_000, scrubPeriodMs: 15_000, tombstoneGraceMs: 4_000 };
 
 /** A DataNode that is down this long is replaced, if enough others are up. */
 const deadAfterMs = 20_000;
@@ -88,7 +88,7 @@ class SystemRun {
     this.#history = new History(world, this.#contents);
     const { nodes, partitions, buckets, hasty } = plan;
     const replicas = buckets[0]?.replicas ?? 3;
-    const times = { compareEveryMs: 10_000, ...(hasty ? hastyTimes : {}) };
+    const times = { compareEveryMs: 10_000, ...(hasty ? shortenedTimes : {}) };
     this.#cluster = new SimulatedCluster({
       world,
       nodes,
@@ -136,27 +136,27 @@ class SystemRun {
       void cluster.addDataNode().supervise();
     }
     await Promise.race([work, this.#world.sleep(60_000)]);
-    await this.#convalesce(client);
+    await this.#checkRecovery(client);
   }
 
   /** After healing, everything must work and every acknowledged write must be present. */
-  async #convalesce(admin: QuorumFs): Promise<void> {
+  async #checkRecovery(admin: QuorumFs): Promise<void> {
     const inUse = () => this.#cluster.dataNodes.flatMap(({ latest }) => (latest ? [latest.nodeId] : []));
-    const level = untilLevel({ world: this.#world, admin, withinMs: healingMs, inUse });
+    const level = untilInSync({ world: this.#world, admin, withinMs: healingMs, inUse });
     const user = await this.#newUser(this.#plan.clients);
     const names = this.#files;
     const reads = Promise.all(names.map((name) => user.readAtLast(name, healingMs)));
     const writes = Promise.all(names.slice(0, 2).map((name) => user.writeAtLast(name, healingMs)));
     await Promise.all([level, reads, writes]);
     while (this.#working.size > 0) await Promise.all(this.#working);
-    await untilLevel({ world: this.#world, admin, withinMs: healingMs, inUse });
+    await untilInSync({ world: this.#world, admin, withinMs: healingMs, inUse });
     await Promise.all(names.map((name) => user.readAtLast(name, healingMs)));
     await untilOnlyNamedChunks({
       cluster: this.#cluster,
       admin,
       coverage: this.coverage,
       files: names,
-      daysGoBy: !this.#plan.hasty,
+      skipsDays: !this.#plan.hasty,
       withinMs: healingMs + (this.#plan.hasty ? 0 : lingeringMs),
     });
   }

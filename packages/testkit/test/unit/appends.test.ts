@@ -43,8 +43,8 @@ describe("appends in a history", () => {
     ["lost", ["a", "c"]],
     ["doubled", ["a", "b", "b", "c"]],
     ["doubled at the end", ["a", "b", "c", "c"]],
-    ["out of its place", ["a", "c", "b"]],
-    ["what it was appended to is gone", ["b", "c"]],
+    ["out of order", ["a", "c", "b"]],
+    ["the earlier content is missing", ["b", "c"]],
   ])("rejects a read with a wrong piece: %s", (_, seen) => {
     expect(history({ seen })).toBe(false);
     expect(history({ seen, byEtag: true })).toBe(false);

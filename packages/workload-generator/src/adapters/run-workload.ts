@@ -54,7 +54,7 @@ export function startWorkload(config: WorkloadConfig, version: string): Running 
       if (config.report !== undefined) await writePage(config.report, result);
       requireLinearizable(result.report);
     }
-    await leaveTidy(config, new FileSpace({ bucket: config.bucket, runId, files: config.files }), stopped);
+    await cleanUpUnlessStopped(config, new FileSpace({ bucket: config.bucket, runId, files: config.files }), stopped);
   }
 
   const ended = run().finally(() => {
@@ -116,7 +116,7 @@ function requireLinearizable({ verification, config, runId }: Report): void {
 }
 
 /** A user who stops a run does not want to wait for thousands of deletes, and the measurements do not need them. */
-async function leaveTidy(config: WorkloadConfig, files: FileSpace, stopped: boolean): Promise<void> {
+async function cleanUpUnlessStopped(config: WorkloadConfig, files: FileSpace, stopped: boolean): Promise<void> {
   const left = `the files were kept; to delete them: quorumfs rm -r ${files.bucket}/${files.prefix}\n`;
   if (config.keep || stopped) {
     process.stderr.write(left);

@@ -3,7 +3,7 @@
  * in what can be deduced without searching.
  */
 import { type MutationOperation, type Operation, type ReadOperation, type WriteOperation } from "./operation.js";
-import { type Change, type Sight, type Test, absent } from "./register-state.js";
+import { type Change, type Observed, type Test, absent } from "./register-state.js";
 
 interface Interval {
   readonly startedAt: number;
@@ -14,7 +14,7 @@ interface Interval {
 /** An operation that is known to have taken effect, and so must be linearized. */
 export type Piece = Interval &
   (
-    | { readonly kind: "sight"; readonly sight: Sight }
+    | { readonly kind: "sight"; readonly sight: Observed }
     | {
         readonly kind: "change";
         readonly change: Change;
@@ -27,7 +27,7 @@ export type Piece = Interval &
  * A group of changes of unknown outcome that differ only in their start times, sorted by those. A search that needs one
  * of them can always use the earliest.
  */
-export interface Maybes {
+export interface UncertainChanges {
   readonly change: Change;
   readonly startsAt: readonly number[];
 }
@@ -35,7 +35,7 @@ export interface Maybes {
 export interface Puzzle {
   /** In order of start. */
   readonly pieces: readonly Piece[];
-  readonly maybes: readonly Maybes[];
+  readonly maybes: readonly UncertainChanges[];
   /**
    * For each value: whether only one operation wrote it. Once overwritten, it never comes back.
    */
@@ -64,7 +64,7 @@ export function makePuzzle(operations: readonly Operation[]): Puzzle | undefined
   const maybes = new Map<string, { change: Change; startsAt: number[] }>();
   for (const operation of operations) {
     const { startedAt, endedAt } = operation;
-    const sight = sightOf(operation, numberOf);
+    const sight = observedBy(operation, numberOf);
     if (sight) {
       pieces.push({ kind: "sight", sight, startedAt, endedAt });
       continue;
@@ -76,7 +76,7 @@ export function makePuzzle(operations: readonly Operation[]): Puzzle | undefined
     if (operation.kind === "delete") {
       const change = { test, content: absent, version };
       if (outcome.kind === "done") pieces.push({ kind: "change", change, plain: false, startedAt, endedAt });
-      else addMaybe(maybes, `delete ${keyOf(test)}`, change, startedAt);
+      else addUncertainChange(maybes, `delete ${keyOf(test)}`, change, startedAt);
       continue;
     }
     const { value } = operation;
@@ -88,7 +88,7 @@ export function makePuzzle(operations: readonly Operation[]): Puzzle | undefined
     } else if (read.has(value) && values.get(value)?.length === 1) {
       // The outcome is unknown, but a read saw the value, so the write took effect.
       pieces.push({ kind: "change", change, plain: false, startedAt, endedAt: Infinity });
-    } else addMaybe(maybes, `write ${asked.has(value) ? content : ""} ${keyOf(test)}`, change, startedAt);
+    } else addUncertainChange(maybes, `write ${asked.has(value) ? content : ""} ${keyOf(test)}`, change, startedAt);
   }
   pieces.sort((a, b) => a.startedAt - b.startedAt);
   for (const { startsAt } of maybes.values()) startsAt.sort((a, b) => a - b);
@@ -140,7 +140,7 @@ function versionsRead(
   return versions;
 }
 
-function sightOf(operation: Operation, numberOf: (value: string) => number): Sight | undefined {
+function observedBy(operation: Operation, numberOf: (value: string) => number): Observed | undefined {
   const { outcome } = operation;
   switch (outcome.kind) {
     case "found":
@@ -174,7 +174,7 @@ function keyOf(test: Test): string {
   return test.kind === "value" ? `value ${test.value}` : test.kind;
 }
 
-function addMaybe(
+function addUncertainChange(
   maybes: Map<string, { change: Change; startsAt: number[] }>,
   key: string,
   change: Change,

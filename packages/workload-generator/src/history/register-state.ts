@@ -28,7 +28,7 @@ export type Test =
   | { readonly kind: "value"; readonly value: number };
 
 /** What an operation saw. */
-export type Sight =
+export type Observed =
   | { readonly kind: "absent" }
   | { readonly kind: "found"; readonly value: number; readonly version: number | undefined }
   | { readonly kind: "refused"; readonly test: Test; readonly currentVersion: number | undefined };
@@ -44,7 +44,7 @@ export interface Change {
  * Applies an observation. Returns the same object if the observation fits and adds no information, a narrower state if
  * it reveals or rules out a version, and undefined if it contradicts the state.
  */
-export function look(state: RegisterState, sight: Sight): RegisterState | undefined {
+export function look(state: RegisterState, sight: Observed): RegisterState | undefined {
   switch (sight.kind) {
     case "absent":
       return state.content === absent ? state : undefined;

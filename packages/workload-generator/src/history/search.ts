@@ -142,7 +142,7 @@ class Search {
     }
     if (!this.#demands.forbidsLeaving(state, undefined)) {
       const inVain = this.#taken.length === unusedSince;
-      this.#addMaybes({ state, firstEnd, inVain }, choices);
+      this.#addUncertainChanges({ state, firstEnd, inVain }, choices);
     }
     const possible = choices.filter((choice) => !this.#demands.forbidsEntering(choice.state, choice.piece));
     return possible.length < 2 ? possible : possible.sort((a, b) => a.rank - b.rank);
@@ -167,7 +167,7 @@ class Search {
    * @param from `inVain`: a change of unknown outcome produced the state and no piece has observed it, so only
    *   changes that depend on that state may follow.
    */
-  #addMaybes(from: { state: RegisterState; firstEnd: number; inVain: boolean }, choices: Choice[]): void {
+  #addUncertainChanges(from: { state: RegisterState; firstEnd: number; inVain: boolean }, choices: Choice[]): void {
     const { state, firstEnd, inVain } = from;
     this.#puzzle.maybes.forEach((group, maybe) => {
       const { kind } = group.change.test;

@@ -23,17 +23,17 @@ interface Sketch {
 
 /** @param operations of one file, not linearizable */
 export function shrink(operations: readonly Operation[], fails: Fails): readonly Operation[] {
-  const shrinking = new Shrinking(shortestFailing(operations, fails), fails);
+  const shrinker = new Shrinker(shortestFailing(operations, fails), fails);
   // Start coarsely, because each trial takes time in proportion to what is left.
-  shrinking.leaveOut(() => true, longHistory);
+  shrinker.leaveOut(() => true, longHistory);
   // Then drop reads before writes, which gives shorter counterexamples.
-  shrinking.leaveOut(isRead);
-  shrinking.leaveOut((operation) => !isRead(operation));
-  shrinking.leaveOut(isRead);
-  return withContext(shrinking.sketch);
+  shrinker.leaveOut(isRead);
+  shrinker.leaveOut((operation) => !isRead(operation));
+  shrinker.leaveOut(isRead);
+  return withContext(shrinker.sketch);
 }
 
-class Shrinking {
+class Shrinker {
   sketch: Sketch;
   readonly #fails: Fails;
   #trialsLeft = trialsMax;

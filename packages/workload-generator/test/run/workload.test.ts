@@ -178,7 +178,7 @@ describe("verify", () => {
   });
 
   test.each([
-    ["reads of the past", (operation: string, n: number): Mischief => ({ stale: operation === "get" && n >= 300 })],
+    ["stale reads", (operation: string, n: number): Mischief => ({ stale: operation === "get" && n >= 300 })],
     [
       "a write that took effect though it was reported as failed",
       (operation: string, n: number): Mischief =>

@@ -236,7 +236,7 @@ export class CatchUp {
       const delayMs = await this.#comparison.compare(replica, signal);
       replica.failures = 0;
       replica.dueMs = clock.nowMs() + delayMs;
-      this.#noteIfLevel();
+      this.#noteIfInSync();
     } catch (thrown) {
       if (signal.aborted) return;
       const { code, message: reason } = QuorumError.from(thrown);
@@ -252,7 +252,7 @@ export class CatchUp {
     return backOffMs(failures + 1, retryBounds, this.#options.random);
   }
 
-  #noteIfLevel(): void {
+  #noteIfInSync(): void {
     if (this.#live.length === 0 || !this.#live.every(({ state }) => state === "level")) return;
     this.#comparison.obstacle = "";
     this.#hasCaughtUp = true;

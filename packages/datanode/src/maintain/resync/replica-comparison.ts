@@ -147,7 +147,7 @@ export class ReplicaComparison {
     const lack = await findLacking({ ...this.#options, differences, channel, store, recentOnly, signal });
     if (lack.count === 0 && lack.damaged === 0) {
       if (lack.isPartial) return "unclear";
-      replica.seen.wereVain(differences);
+      replica.seen.markFruitless(differences);
       return "none";
     }
     replica.state = "lacking";

@@ -5,14 +5,14 @@ import type { DigestDifference } from "./compare-digests.js";
 const digestBytes = subRangeDigestsBytes / subRangeCount;
 
 /** About 8 MiB per peer. Beyond that, sub-ranges are occasionally pulled again. */
-const vainMax = 65_536;
+const fruitlessMax = 65_536;
 
 /** Remembers earlier comparisons with one peer, to avoid useless pulls. */
 export class SeenDifferences {
   /** Sub-ranges that differed in the last comparison, by partition. */
   #suspects = new Map<number, SubRangeSet>();
   /** Both sides' digests of the sub-ranges whose pull found nothing missing. */
-  readonly #vain = new Map<number, string>();
+  readonly #fruitless = new Map<number, string>();
 
   /**
    * Selects the differences to pull: those that the previous comparison also found, which rules out writes in flight,
@@ -30,7 +30,7 @@ export class SeenDifferences {
     let pending = false;
     for (const difference of differences) {
       const { partition } = difference;
-      const news = [...difference.subRanges].filter((subRange) => !this.#isVain(difference, subRange));
+      const news = [...difference.subRanges].filter((subRange) => !this.#isFruitless(difference, subRange));
       if (news.length > 0) this.#suspects.set(partition, SubRangeSet.of(news));
       const seen = news.filter((subRange) => options.atOnce || suspects.get(partition)?.has(subRange) === true);
       if (seen.length > 0) confirmed.push({ ...difference, subRanges: SubRangeSet.of(seen) });
@@ -40,11 +40,11 @@ export class SeenDifferences {
   }
 
   /** Records that pulling these found nothing missing: the peer is behind, or holds obsolete records. */
-  wereVain(differences: readonly DigestDifference[]): void {
+  markFruitless(differences: readonly DigestDifference[]): void {
     for (const difference of differences) {
       for (const subRange of difference.subRanges) {
-        if (this.#vain.size >= vainMax) this.#vain.clear();
-        this.#vain.set(keyOf(difference, subRange), digestsOf(difference, subRange));
+        if (this.#fruitless.size >= fruitlessMax) this.#fruitless.clear();
+        this.#fruitless.set(keyOf(difference, subRange), digestsOf(difference, subRange));
       }
     }
   }
@@ -52,11 +52,11 @@ export class SeenDifferences {
   /** Call this when the layout changes or the peer restarts. */
   forget(): void {
     this.#suspects.clear();
-    this.#vain.clear();
+    this.#fruitless.clear();
   }
 
-  #isVain(difference: DigestDifference, subRange: number): boolean {
-    return this.#vain.get(keyOf(difference, subRange)) === digestsOf(difference, subRange);
+  #isFruitless(difference: DigestDifference, subRange: number): boolean {
+    return this.#fruitless.get(keyOf(difference, subRange)) === digestsOf(difference, subRange);
   }
 }
 

@@ -74,7 +74,7 @@ export class DataIntegrity {
       encode: ({ bucket, path }) => recordKey(bucket, path).bytes,
       decode: fileOfKey,
       describe: ({ bucket, path }) => ({ bucket, path }),
-      onRepaired: (file) => this.#tellRepaired("record", this.#nameOf(file)),
+      onRepaired: (file) => this.#reportRepaired("record", this.#nameOf(file)),
       repair: (file) => recordRepair.repair(file),
     });
     this.#chunks = new RepairQueue<ChunkKey>({
@@ -87,7 +87,7 @@ export class DataIntegrity {
       encode: chunkKeyBytes,
       decode: chunkKeyOf,
       describe: describeChunk,
-      onRepaired: (key) => this.#tellRepaired("chunk", this.#nameOfChunk(key)),
+      onRepaired: (key) => this.#reportRepaired("chunk", this.#nameOfChunk(key)),
       repair: (key, signal) => chunkRepair.repair(key, signal),
     });
     // The store has logged it.
@@ -119,7 +119,7 @@ export class DataIntegrity {
       },
     });
     this.#unsubscribe = options.cluster.onInstalled((view, before) => {
-      if (hasNewHope(view, before)) this.#retryRepairs();
+      if (isWorthRetrying(view, before)) this.#retryRepairs();
     });
     this.routes = maintenanceRoutes({ scrub: this.#scrub, damage: () => ledger.counts });
   }
@@ -158,7 +158,7 @@ export class DataIntegrity {
     await Promise.all([this.#scrub.close(), this.#records.close(), this.#chunks.close()]);
   }
 
-  #tellRepaired(kind: DamagedKind, what: string): void {
+  #reportRepaired(kind: DamagedKind, what: string): void {
     this.#options.conditions.repaired(kind, what);
   }
 
@@ -178,7 +178,7 @@ export class DataIntegrity {
 }
 
 /** Whether a node has come up or the layout has changed, so that a failed repair may now succeed. */
-function hasNewHope(view: ClusterView, before: ClusterView): boolean {
+function isWorthRetrying(view: ClusterView, before: ClusterView): boolean {
   if (view.layoutNumber !== before.layoutNumber) return true;
   return [...view.nodes.values()].some(({ id, state }) => state === "up" && before.nodes.get(id)?.state !== "up");
 }

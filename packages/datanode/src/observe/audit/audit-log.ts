@@ -33,7 +33,7 @@ export interface AuditLogOptions extends AuditRetention {
 }
 
 /** The durable position of the log. */
-export interface AuditStand extends AuditPoint {
+export interface AuditPosition extends AuditPoint {
   readonly log: string;
 }
 
@@ -78,7 +78,7 @@ export class AuditLog {
   }
 
   /** Undefined: nothing was ever recorded. */
-  get stand(): AuditStand | undefined {
+  get stand(): AuditPosition | undefined {
     return this.#segments.length === 0 ? undefined : { log: this.#name, ...this.#point };
   }
 

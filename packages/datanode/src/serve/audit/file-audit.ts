@@ -133,7 +133,7 @@ export class FileAudit {
     return (
       `{"at":${this.#options.clock.wallMs()},${caller.text(actsFor)}"op":"${$case}","bucket":"${value.bucket}",` +
       `"path":${JSON.stringify(path)},"outcome":"${result ? "ok" : QuorumError.from(error).code}"` +
-      `${result ? madeOf(result) : ""}${id.length === 0 ? "" : `,"request":"${hex(id)}"`}}`
+      `${result ? versionTextOf(result) : ""}${id.length === 0 ? "" : `,"request":"${hex(id)}"`}}`
     );
   }
 }
@@ -183,7 +183,7 @@ function isRecorded({ audit }: BucketView, operation: FileOperationMessage["$cas
 }
 
 /** The version that was written or read. */
-function madeOf(result: FileResult): string {
+function versionTextOf(result: FileResult): string {
   switch (result.$case) {
     case "put":
     case "get":

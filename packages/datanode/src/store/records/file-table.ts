@@ -19,7 +19,7 @@ import type { FileState } from "./file-state.js";
 import { GenerationCache } from "./generation-cache.js";
 import { type MisplacedRow, misplacedRows } from "./misplaced-row.js";
 import { encodePromise, openPromise } from "./promise-row.js";
-import { nobodyListens, type RecordChanges } from "./record-changes.js";
+import { noRecordListener, type RecordChanges } from "./record-changes.js";
 import { keySeed, type RecordKey, recordKey } from "./record-key.js";
 import { encodeRecord, openRecord, type ValuedRegister } from "./record.js";
 import { RecordedValue } from "./recorded-value.js";
@@ -70,7 +70,7 @@ export class FileTable {
     this.#promiseCount = this.promises.count();
     this.#ceiling = options.ceiling;
     this.#onDamage = options.onDamage;
-    this.#changes = options.changes ?? nobodyListens;
+    this.#changes = options.changes ?? noRecordListener;
   }
 
   /** The cached state of a file. */

@@ -14,7 +14,7 @@ export interface RecordChanges {
   emptied(partitions: ReadonlySet<number>): void;
 }
 
-export const nobodyListens: RecordChanges = Object.freeze({
+export const noRecordListener: RecordChanges = Object.freeze({
   changed: () => undefined,
   unsettled: () => undefined,
   emptied: () => undefined,

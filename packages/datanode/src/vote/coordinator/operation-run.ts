@@ -167,7 +167,7 @@ export class OperationRun<Outcome> {
     // Ask one replica for the content, and the others only if it fails.
     const atOnce = withContent ? 1 : Math.max(0, readersFirst(voters) - wave.asked);
     let asked = 0;
-    for (const node of links.readiestFirst(to)) {
+    for (const node of links.fastestFirst(to)) {
       if (this.#ended) return;
       if (asked < atOnce) wave.ask(node, vote);
       else wave.hold(node, vote);

@@ -63,7 +63,7 @@ export class VoteLinks {
   }
 
   /** Orders nodes by expected response time, given their latency and load, with this node first. */
-  readiestFirst(nodes: readonly NodeId[]): readonly NodeId[] {
+  fastestFirst(nodes: readonly NodeId[]): readonly NodeId[] {
     const [first, second] = nodes;
     if (first === undefined || second === undefined) return nodes;
     const nowMs = this.#options.clock.nowMs();

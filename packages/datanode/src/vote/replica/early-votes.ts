@@ -48,7 +48,7 @@ export class EarlyVotes {
       this.#waiting -= 1;
       this.#bytes -= bytes;
       if (isThere) decide();
-      else refuse(notHeardOf(layout));
+      else refuse(unknownLayoutError(layout));
     });
   }
 }
@@ -62,6 +62,6 @@ function overloaded(layout: number): QuorumError {
   return new QuorumError({ code: "unavailable", message });
 }
 
-function notHeardOf(layout: number): QuorumError {
+function unknownLayoutError(layout: number): QuorumError {
   return new QuorumError({ code: "unavailable", message: `this node does not know layout ${layout} yet` });
 }

@@ -60,7 +60,7 @@ export class ReplicaState {
       onDurable: (batch) => this.#onDurable(batch),
       onFailure: (error) => this.#onDiskFailure(error),
     });
-    this.#mendBounds();
+    this.#repairBounds();
     for (const [partition, floor] of this.floors.all) this.erasures.noteAny(partition, floor);
   }
 
@@ -116,7 +116,7 @@ export class ReplicaState {
   }
 
   /** Restores a damaged ceiling or floor from what is intact on this node. */
-  #mendBounds(): void {
+  #repairBounds(): void {
     const { disk, log } = this.#options;
     const ceiling = this.ceiling.counter;
     for (const partition of this.floors.damaged) log.error("replica.floor-damaged", { partition, ceiling });

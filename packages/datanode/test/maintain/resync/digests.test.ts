@@ -219,8 +219,8 @@ describe("a start loads the previous run's digests", () => {
   });
 
   test.each([
-    ["a run that kept none came in between: an older release", 3],
-    ["the run is no later one", 1],
+    ["an older release, which stores no digests, ran in between", 3],
+    ["the incarnation has not increased", 1],
   ])("but not if %s", async (_name, run) => {
     const before = await new Subject(new MemoryDisk(), partitionCount, 1).counted();
     await ask(before.replica, "a", accept(1));

@@ -273,7 +273,7 @@ describe("callers", () => {
   test.each([
     ["a client", {}],
     ["another cluster's node", { ...member, "quorumfs-cluster": "other" }],
-    ["no member", { ...member, "quorumfs-node": "9" }],
+    ["a node that is not a member", { ...member, "quorumfs-node": "9" }],
     ["the SuperNode", { ...member, "quorumfs-node": "0" }],
   ])("%s is refused", async (_name, identity) => {
     const subject = await started();

@@ -48,11 +48,11 @@ describe("a digest difference", () => {
 
   test("whose pull found nothing is not pulled again until it changes", () => {
     const seen = new SeenDifferences();
-    seen.wereVain([difference(3, [1, 2])]);
+    seen.markFruitless([difference(3, [1, 2])]);
     expect(shown(seen.confirm([difference(3, [1, 2])], { atOnce: true }))).toEqual({ confirmed: [], pending: false });
     const changed = seen.confirm([difference(3, [1, 2], 5)], { atOnce: true });
     expect(shown(changed)).toEqual({ confirmed: [[3, 1, 2]], pending: false });
-    seen.wereVain([difference(3, [1])]);
+    seen.markFruitless([difference(3, [1])]);
     seen.forget();
     expect(shown(seen.confirm([difference(3, [1])], { atOnce: true }))).toEqual({
       confirmed: [[3, 1]],

@@ -269,8 +269,8 @@ describe("scrub: pause and restart", () => {
   });
 
   test.each([
-    ["one flipped bit is put right, and the pass goes on", 1, [7, 8, 9]],
-    ["what is worse is forgotten, and the pass begins anew", 3, [0, 1, 2, 3, 4, 5, 6, 7, 8, 9]],
+    ["one flipped bit is corrected, and the pass continues", 1, [7, 8, 9]],
+    ["worse damage discards it, and the pass starts over", 3, [0, 1, 2, 3, 4, 5, 6, 7, 8, 9]],
   ])("damaged progress: %s", async (_what, bytes, order) => {
     const clock = new StepClock();
     const disk = new MemoryDisk();

@@ -28,12 +28,17 @@ function stateWith(
 test.each([
   ["a replica that stays", { nodes: [n1, n2, n3], joining: [n1, n2, n4] }, false, CopyState.COPY_STATE_GOOD],
   [
-    "one that joins and lacks something",
+    "a joining replica that is missing data",
     { nodes: [n2, n3, n4], joining: [n1, n2, n3] },
     false,
     CopyState.COPY_STATE_ARRIVING,
   ],
-  ["one that joins and has all", { nodes: [n2, n3, n4], joining: [n1, n2, n3] }, true, CopyState.COPY_STATE_GOOD],
+  [
+    "a joining replica that has everything",
+    { nodes: [n2, n3, n4], joining: [n1, n2, n3] },
+    true,
+    CopyState.COPY_STATE_GOOD,
+  ],
 ] as const)("%s", async (_, groups, isSynced, expected) => {
   expect(await stateWith(groups, isSynced)).toBe(expected);
 });

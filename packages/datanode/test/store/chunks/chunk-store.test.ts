@@ -109,7 +109,7 @@ describe("store and read", () => {
   });
 
   test.each([
-    ["a checksum that lies", 5000, { checksum: 1 }, 5000, "corrupt"],
+    ["a wrong checksum", 5000, { checksum: 1 }, 5000, "corrupt"],
     ["too few bytes", 5000, {}, 4999, "corrupt"],
     ["too many bytes", 5000, {}, 5001, "invalid_argument"],
   ])("%s: is refused and leaves nothing behind", async (_, size, change, sent, code) => {

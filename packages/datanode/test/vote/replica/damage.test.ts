@@ -303,7 +303,7 @@ describe("a flipped bit in a row's key", () => {
 
   test.each([
     ["of the path", 7, 1],
-    ["that makes it no text", 9, 0x80],
+    ["that makes it invalid UTF-8", 9, 0x80],
     ["of the bucket", 2, 4],
   ])("%s: the record is put back, and nothing is left where it was", async (_what, byte, mask) => {
     const disk = await store.reopen();

@@ -1,6 +1,6 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { addressOf, type Log, QuorumError, type TlsSource } from "@quorumfs/core";
-import { foreignness, isLoopback } from "../own-host.js";
+import { foreignRequestReason, isLoopback } from "../own-host.js";
 import { allowsPlaintextDefault, isEncrypted, type PlaintextRequest, refusePlaintext } from "../plaintext.js";
 import { sendError } from "../replies.js";
 import type { HttpHandler } from "../routes.js";
@@ -127,7 +127,7 @@ async function answer(
   response.on("error", () => undefined);
   try {
     if (target.length > urlBytesMax) return refuse(response, 414, "the URL is too long");
-    const foreign = foreignness({ host: headers.host, origin: headers.origin }, { listensOn: host, names });
+    const foreign = foreignRequestReason({ host: headers.host, origin: headers.origin }, { listensOn: host, names });
     if (foreign !== undefined) return refuse(response, 403, foreign);
     if (!target.startsWith("/") || !URL.canParse(`http://localhost${target}`)) {
       return refuse(response, 400, "the URL is not valid");

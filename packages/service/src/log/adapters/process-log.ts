@@ -64,7 +64,7 @@ function fileOf({ component, id }: ProcessLogOptions, directory: string): DailyR
   try {
     const file = rotated(name, directory);
     // A full disk or a deleted directory must not crash the process.
-    const fault = (error: unknown): void => complainOnce(directory, error);
+    const fault = (error: unknown): void => reportOnce(directory, error);
     file.on("error", fault);
     file.logStream.on("error", fault);
     return file;
@@ -76,7 +76,7 @@ function fileOf({ component, id }: ProcessLogOptions, directory: string): DailyR
 
 const complained = new Set<string>();
 
-function complainOnce(directory: string, error: unknown): void {
+function reportOnce(directory: string, error: unknown): void {
   if (complained.has(directory)) return;
   complained.add(directory);
   process.stderr.write(`cannot write logs to ${directory}: ${String(error)}\n`);

@@ -10,9 +10,9 @@ export const diskFull: FaultKind = {
   name: "disk-full",
   lane: "passing",
   weight: 3,
-  plan: (tools, moment) => {
+  plan: (tools, targets) => {
     const { dice, bed, pace } = tools;
-    const node = pickSound(tools, moment);
+    const node = pickSound(tools, targets);
     if (node === undefined || !bed.node(node).hasVolume) return undefined;
     const { directory } = bed.node(node).member;
     // A nearly full node rejects new content. A completely full one rejects every write and may exit.
@@ -40,9 +40,9 @@ export const bitFlip: FaultKind = {
   name: "bit-flip",
   lane: "lasting",
   weight: 4,
-  plan: (tools, moment) => {
+  plan: (tools, targets) => {
     const { dice, bed, disks, health, pace } = tools;
-    const node = pickSound(tools, moment);
+    const node = pickSound(tools, targets);
     if (node === undefined) return undefined;
     const { directory } = bed.node(node).member;
     const stopped = dice.chance(0.6);
@@ -76,9 +76,9 @@ export const loseDisk: FaultKind = {
   name: "lose-disk",
   lane: "lasting",
   weight: 2,
-  plan: (tools, moment) => {
+  plan: (tools, targets) => {
     const { dice, bed, clock, health, pace } = tools;
-    const node = pickSound(tools, moment);
+    const node = pickSound(tools, targets);
     if (node === undefined) return undefined;
     const { address } = bed.node(node);
     const rolledBack = dice.chance(0.5);

@@ -51,7 +51,7 @@ export interface FaultTools {
 }
 
 /** Which nodes a new fault may hit right now. */
-export interface Moment {
+export interface FaultTargets {
   /** DataNodes that no fault impairs now. */
   readonly sound: readonly number[];
   /** How many more of them may be impaired. */
@@ -68,5 +68,5 @@ export interface FaultKind {
   /** How often, relative to the others of its lane. */
   readonly weight: number;
   /** Returns undefined if the fault is not possible right now. */
-  plan(tools: FaultTools, moment: Moment): Fault | undefined;
+  plan(tools: FaultTools, targets: FaultTargets): Fault | undefined;
 }

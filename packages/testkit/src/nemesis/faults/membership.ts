@@ -34,10 +34,10 @@ export const drain: FaultKind = {
   name: "drain",
   lane: "lasting",
   weight: 4,
-  plan: ({ bed, dice, health, nodesAtFirst, replicas }, moment) => {
+  plan: ({ bed, dice, health, nodesAtFirst, replicas }, targets) => {
     // One more than N, so that another one may fail meanwhile.
     const least = Math.max(nodesAtFirst - drift, replicas + 1);
-    const node = dice.pick(moment.sound);
+    const node = dice.pick(targets.sound);
     if (bed.dataNodes.length <= least || node === undefined) return undefined;
     return {
       name: "drain",

@@ -1,16 +1,16 @@
 /** Network faults: links between processes break, stall or slow down. */
 import type { Party } from "@quorumfs/local-cluster";
 import type { LinkRule } from "../bed/links.js";
-import type { Fault, FaultKind, FaultTools, Moment } from "./fault.js";
+import type { Fault, FaultKind, FaultTools, FaultTargets } from "./fault.js";
 import { namesOf, pickSound } from "./processes.js";
 
 export const partition: FaultKind = {
   name: "partition",
   lane: "passing",
   weight: 4,
-  plan: (tools, moment) => {
+  plan: (tools, targets) => {
     const { dice, bed } = tools;
-    const few = dice.shuffled(moment.sound).slice(0, moment.most);
+    const few = dice.shuffled(targets.sound).slice(0, targets.most);
     if (few.length === 0) return undefined;
     const others = bed.dataNodes.filter((party) => !few.includes(party));
     // Cut off from the other DataNodes, from everything, from the SuperNodes or from the clients.
@@ -40,9 +40,9 @@ export const oneWay: FaultKind = {
   name: "one-way",
   lane: "passing",
   weight: 3,
-  plan: (tools, moment) => {
+  plan: (tools, targets) => {
     const { dice, bed } = tools;
-    const node = pickSound(tools, moment);
+    const node = pickSound(tools, targets);
     if (node === undefined) return undefined;
     const others = bed.dataNodes.filter((party) => party !== node);
     const partners = dice.pick<readonly Party[]>([
@@ -67,10 +67,10 @@ export const slow: FaultKind = {
   name: "slow",
   lane: "passing",
   weight: 2,
-  plan: (tools, moment: Moment) => {
+  plan: (tools, targets: FaultTargets) => {
     const { dice, bed } = tools;
     // A slow node does not count as impaired. Pick a healthy one, since the delay would not show on an impaired one.
-    const node = dice.pick(moment.sound);
+    const node = dice.pick(targets.sound);
     if (node === undefined) return undefined;
     const all: readonly Party[] = [...bed.dataNodes.filter((party) => party !== node), ...bed.superNodes, "client"];
     const how = dice.chance(0.6)

@@ -1,6 +1,6 @@
 /** Process faults: kills and pauses. */
 import { type Party, partyName } from "@quorumfs/local-cluster";
-import type { Fault, FaultKind, FaultTools, Moment } from "./fault.js";
+import type { Fault, FaultKind, FaultTools, FaultTargets } from "./fault.js";
 import { leaderFault } from "./leader.js";
 
 /** Share of kills that hit a client instead of a DataNode. */
@@ -10,7 +10,7 @@ export const kill: FaultKind = {
   name: "kill",
   lane: "passing",
   weight: 8,
-  plan: (tools, moment) => {
+  plan: (tools, targets) => {
     const { crew, dice, clients, pace } = tools;
     const holdMs = pace * dice.between(100, 4_000);
     if (dice.chance(clientShare)) {
@@ -21,7 +21,7 @@ export const kill: FaultKind = {
         heal: async () => crew.replace(place),
       };
     }
-    const victims = dice.shuffled(moment.sound).slice(0, moment.most);
+    const victims = dice.shuffled(targets.sound).slice(0, targets.most);
     return victims.length === 0 ? undefined : killOf(tools, "kill", victims, holdMs);
   },
 };
@@ -30,9 +30,9 @@ export const pause: FaultKind = {
   name: "pause",
   lane: "passing",
   weight: 4,
-  plan: (tools, moment) => {
+  plan: (tools, targets) => {
     const { dice, pace } = tools;
-    const victims = dice.shuffled(moment.sound).slice(0, moment.most);
+    const victims = dice.shuffled(targets.sound).slice(0, targets.most);
     // Short pauses go unnoticed; long ones exceed every vote and membership timeout.
     const holdMs = pace * (dice.chance(0.4) ? dice.between(50, 600) : dice.between(600, 7_000));
     return victims.length === 0 ? undefined : pauseOf(tools, "pause", victims, holdMs);
@@ -87,6 +87,6 @@ export function namesOf(parties: readonly Party[]): string {
   return parties.map(partyName).join(" and ");
 }
 
-export function pickSound({ dice }: FaultTools, moment: Moment): number | undefined {
-  return moment.most === 0 ? undefined : dice.pick(moment.sound);
+export function pickSound({ dice }: FaultTools, targets: FaultTargets): number | undefined {
+  return targets.most === 0 ? undefined : dice.pick(targets.sound);
 }

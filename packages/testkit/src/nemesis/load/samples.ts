@@ -7,7 +7,7 @@ export interface Window {
 }
 
 /** What clients experienced during some time windows, for files that need only a majority. */
-export interface Experience {
+export interface ClientImpact {
   readonly answered: number;
   readonly failed: number;
   /** The longest that an operation took, answered or not. */
@@ -58,7 +58,7 @@ export class Samples {
   }
 
   /** Summarises the operations that overlap any of these windows. */
-  experience(windows: readonly Window[]): Experience {
+  experience(windows: readonly Window[]): ClientImpact {
     let [answered, failed, slowestMs] = [0, 0, 0];
     for (const { startedAt, endedAt, failure, needsAll } of this.#samples) {
       if (needsAll || !windows.some(({ fromMs, toMs }) => startedAt < toMs && endedAt > fromMs)) continue;

@@ -2,7 +2,7 @@
 import type { Copies } from "../audit/final-state.js";
 import { type Violation, type ViolationKind } from "../audit/violations.js";
 import type { ControlReport } from "../load/control-load.js";
-import type { Experience, Failures, Samples, Window } from "../load/samples.js";
+import type { ClientImpact, Failures, Samples, Window } from "../load/samples.js";
 import { faultNames, type FaultName, type NemesisConfig } from "../options.js";
 import type { FaultRecord, Note } from "../timeline.js";
 
@@ -13,9 +13,9 @@ export interface FaultRow {
   readonly injected: number;
   readonly violations: Readonly<Record<ViolationKind, number>>;
   /** What clients experienced while this was the only fault and all files kept their quorums; undefined if never. */
-  readonly alone: Experience | undefined;
+  readonly alone: ClientImpact | undefined;
   /** The same, regardless of other faults. */
-  readonly together: Experience;
+  readonly together: ClientImpact;
   /** The longest time from healing until every file was served, when this was the only fault. */
   readonly serveMs: number | undefined;
   /** Until every file was on all its replicas again. */

@@ -26,7 +26,7 @@ export interface ChunkCheckOptions {
   /** Every file that may exist. */
   readonly files: readonly string[];
   /** Leases last hours, so each check advances all wall clocks by a day. Nodes are also told to scrub once. */
-  readonly daysGoBy: boolean;
+  readonly skipsDays: boolean;
   readonly withinMs: number;
 }
 
@@ -49,10 +49,10 @@ interface NamedChunks {
  * @throws Error on timeout, describing the mismatch
  */
 export async function untilOnlyNamedChunks(options: ChunkCheckOptions): Promise<void> {
-  const { cluster, admin, coverage, files, daysGoBy, withinMs } = options;
+  const { cluster, admin, coverage, files, skipsDays, withinMs } = options;
   const { world } = cluster;
   const endMs = world.nowMs + withinMs;
-  let hasScrubbed = !daysGoBy;
+  let hasScrubbed = !skipsDays;
   for (let looks = 1; ; looks += 1) {
     const stores = cluster.dataNodes.flatMap(({ machine, latest, volume, hasLeft }): readonly Store[] =>
       latest && !hasLeft ? [{ name: machine.name, nodeId: latest.nodeId, volume }] : [],
@@ -64,7 +64,7 @@ export async function untilOnlyNamedChunks(options: ChunkCheckOptions): Promise<
       return;
     }
     if (world.nowMs > endMs) throw new Error(`${withinMs} ms after all was level: ${fault}`);
-    if (daysGoBy) for (const machine of cluster.machines) machine.jump(dayMs);
+    if (skipsDays) for (const machine of cluster.machines) machine.jump(dayMs);
     // Anything that time has not fixed was missed by a node or is damaged, and the next scheduled scrub is weeks away.
     if (!hasScrubbed && looks > 1) {
       await admin.scrub.start({ bytesPerSecond: scrubBytesPerSecond, restart: true });

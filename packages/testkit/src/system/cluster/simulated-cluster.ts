@@ -69,7 +69,7 @@ export class SimulatedCluster {
     const machine = this.#machine(`node${this.dataNodes.length + 1}`);
     const supernode = this.endpoints.join(",");
     const server = new SimulatedServer<DataNode>({
-      surroundings: { world, network, logs },
+      deps: { world, network, logs },
       machine,
       isStoreUseless,
       program: ({ process, volume, onFatal, onLeft }) =>
@@ -122,7 +122,7 @@ export class SimulatedCluster {
     const { world, network, logs } = this;
     const machine = this.#machine(this.superNodes.length === 0 ? "super" : `super${this.superNodes.length + 1}`);
     const server = new SimulatedServer<SuperNode>({
-      surroundings: { world, network, logs },
+      deps: { world, network, logs },
       machine,
       program: ({ process, volume, onFatal, onLeft }) =>
         startSuperNode({

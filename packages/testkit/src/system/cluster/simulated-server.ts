@@ -10,7 +10,7 @@ import type { World } from "../world/world.js";
 const restartAfterMs = 1_000;
 
 /** What all machines of a run share. */
-export interface Surroundings {
+export interface ServerDeps {
   readonly world: World;
   readonly network: SimulatedNetwork;
   readonly logs: LogBook;
@@ -22,7 +22,7 @@ interface Service {
 }
 
 export interface ServerOptions<Running extends Service> {
-  readonly surroundings: Surroundings;
+  readonly deps: ServerDeps;
   readonly machine: Machine;
   readonly program: (run: ProgramRun) => Promise<Running>;
   /** Whether the error means that the store is unusable, so that the program must restart with an empty one. */
@@ -58,8 +58,8 @@ export class SimulatedServer<Running extends Service> {
   constructor(options: ServerOptions<Running>) {
     this.#options = options;
     this.machine = options.machine;
-    this.volume = new Volume(options.surroundings.world.random.fork());
-    options.surroundings.network.addMachine(options.machine);
+    this.volume = new Volume(options.deps.world.random.fork());
+    options.deps.network.addMachine(options.machine);
   }
 
   get process(): SimulatedProcess | undefined {
@@ -90,7 +90,7 @@ export class SimulatedServer<Running extends Service> {
 
   /** Restarts the program shortly after every exit, like `systemd`. Never returns. */
   async supervise(): Promise<never> {
-    const { world } = this.#options.surroundings;
+    const { world } = this.#options.deps;
     for (;;) {
       if (!this.isAlive && !this.#hasLeft && world.nowMs >= this.#heldUntilMs) void this.start();
       await world.sleep(200);
@@ -109,8 +109,8 @@ export class SimulatedServer<Running extends Service> {
 
   /** Starts the program and resolves when it is ready or has failed. Never resolves if it is killed first. */
   async start(): Promise<void> {
-    const { surroundings, machine, program, isStoreUseless } = this.#options;
-    const { world } = surroundings;
+    const { deps, machine, program, isStoreUseless } = this.#options;
+    const { world } = deps;
     this.#starts += 1;
     machine.isOn = true;
     const process = new SimulatedProcess({ name: `${machine.name}.${this.#starts}`, machine, world });
@@ -151,7 +151,7 @@ export class SimulatedServer<Running extends Service> {
 
   /** Stops the program gracefully. */
   async stop(): Promise<void> {
-    const { world } = this.#options.surroundings;
+    const { world } = this.#options.deps;
     const process = this.#process;
     if (!process || process.isDead) return;
     world.say(() => `${process.name} is stopped`);

@@ -7,7 +7,7 @@ import type { World } from "../world/world.js";
  * copies.
  * @throws Error on timeout, describing what is missing
  */
-export async function untilLevel(options: {
+export async function untilInSync(options: {
   readonly world: World;
   readonly admin: QuorumFs;
   readonly withinMs: number;
@@ -19,14 +19,14 @@ export async function untilLevel(options: {
   for (;;) {
     const missing = await whatIsMissing(admin);
     if (missing === undefined) return;
-    await removeTheLost(admin, inUse());
+    await removeLostNodes(admin, inUse());
     if (world.nowMs > endMs) throw new Error(`${withinMs} ms after everything was put right: ${missing}`);
     await world.sleep(1_000);
   }
 }
 
 /** Removes node ids that will never return because their machines have new ids, as an operator would. */
-async function removeTheLost(admin: QuorumFs, inUse: readonly number[]): Promise<void> {
+async function removeLostNodes(admin: QuorumFs, inUse: readonly number[]): Promise<void> {
   try {
     for (const { id, state } of await admin.nodes()) {
       if (state === "down" && !inUse.includes(id)) await admin.layout.remove(id, { lost: true });

@@ -8,12 +8,12 @@
 import { type CancelTimer, type Clock, QuorumError } from "@quorumfs/core";
 import type { FaultTable } from "./fault-table.js";
 import { type Party, partyName } from "./party.js";
-import { Passage } from "./passage.js";
+import { FaultyPipe } from "./faulty-pipe.js";
 
 /** A cut connection breaks after this long. Real keepalives take 13 s, which would only slow tests down. */
 export const breakAfterMs = 1_500;
 
-export interface CrossingOptions {
+export interface FaultyLinkOptions {
   readonly self: Party;
   /** Undefined for a peer outside the cluster, to which no fault applies. */
   readonly peer: Party | undefined;
@@ -21,28 +21,28 @@ export interface CrossingOptions {
   readonly clock: Clock;
 }
 
-export class Crossing {
-  readonly there: Passage;
-  readonly back: Passage;
-  readonly #options: CrossingOptions;
+export class FaultyLink {
+  readonly there: FaultyPipe;
+  readonly back: FaultyPipe;
+  readonly #options: FaultyLinkOptions;
   readonly #onBroken: (error: QuorumError) => void;
   readonly #unwatch: () => void;
   #cancelTimer: CancelTimer | undefined;
   #closed = false;
 
   /** @param onBroken called at most once, and never from within this constructor or after `close()`. */
-  constructor(options: CrossingOptions, onBroken: (error: QuorumError) => void) {
+  constructor(options: FaultyLinkOptions, onBroken: (error: QuorumError) => void) {
     this.#options = options;
     this.#onBroken = onBroken;
     const { self, peer, faults, clock } = options;
-    const passage = (from: Party | undefined, to: Party | undefined): Passage =>
-      new Passage({
+    const pipe = (from: Party | undefined, to: Party | undefined): FaultyPipe =>
+      new FaultyPipe({
         clock,
         judge: () => (from === undefined || to === undefined ? { kind: "pass" } : faults.judge(from, to)),
         onStall: () => this.#update(),
       });
-    this.there = passage(self, peer);
-    this.back = passage(peer, self);
+    this.there = pipe(self, peer);
+    this.back = pipe(peer, self);
     this.#unwatch = peer === undefined ? () => undefined : faults.watch(() => this.#update());
     this.#update();
   }

@@ -4,7 +4,7 @@ import type { Verdict } from "./fault-table.js";
 /** A stream with more delayed messages than this counts as broken. A real connection buffers about as many bytes. */
 const delayedMax = 65_536;
 
-export interface PassageOptions {
+export interface FaultyPipeOptions {
   readonly clock: Clock;
   readonly judge: () => Verdict;
   /** Called once, when a message is blocked. No later message gets through either. */
@@ -12,14 +12,14 @@ export interface PassageOptions {
 }
 
 /** One direction of one call. Preserves the order of the messages that it delivers. */
-export class Passage {
-  readonly #options: PassageOptions;
+export class FaultyPipe {
+  readonly #options: FaultyPipeOptions;
   readonly #delayed: (() => void)[] = [];
   #lastDueMs = 0;
   #stalled = false;
   #closed = false;
 
-  constructor(options: PassageOptions) {
+  constructor(options: FaultyPipeOptions) {
     this.#options = options;
   }
 
