@@ -63,22 +63,22 @@ const rules: readonly {
 }[] = [
   {
     rule: "catching up takes the logs of a read quorum",
-    without: ["coverage", ">= bucket.read", ">= 1"],
+    without: ["log-merge", ">= bucket.read", ">= 1"],
     holds: (feed) => isBehind(feed, scopeOf(), pagesOf([1, 4, 5])) && !isBehind(feed, scopeOf(), pagesOf([1, 2])),
   },
   {
     rule: "a moving partition needs a read quorum of logs in both groups",
-    without: ["coverage", "hasReadQuorum(joining)", "true"],
+    without: ["log-merge", "hasReadQuorum(joining)", "true"],
     holds: (feed) => isBehind(feed, scopeOf({ number: 2, joining: [1, 4, 5] }), pagesOf([1, 2, 3])),
   },
   {
     rule: "after layouts that the reader has not seen, fewer than W logs may be missing",
-    without: ["coverage", "missing + departed", "departed"],
+    without: ["log-merge", "missing + departed", "departed"],
     holds: (feed) => isBehind(feed, scopeOf({ number: 3 }), pagesOf([1, 2, 3])),
   },
   {
     rule: "nodes that have left count as missing",
-    without: ["coverage", "missing + departed", "missing"],
+    without: ["log-merge", "missing + departed", "missing"],
     holds: (feed) => feed.hasLostWrites(scopeOf({ number: 3, formerNodes: [6, 7] }), pagesOf([1, 2, 3, 4, 5])),
   },
   {
@@ -107,7 +107,7 @@ const rules: readonly {
 ];
 
 test.each(rules)("$rule", async ({ without: [file, find, replace], holds }) => {
-  const entry = `${folder}/${file === "coverage" ? "log-merge" : file}.ts`;
+  const entry = `${folder}/${file}.ts`;
   const mutant = (await loadPatched(entry, [{ file: `${folder}/${file}.ts`, find, replace }])) as Partial<Feed>;
   expect(await holds(real)).toBe(true);
   expect(await holds({ ...real, ...mutant })).toBe(false);
