@@ -60,7 +60,7 @@ export class LargeContent {
     const check = new UploadCheck({ durability, pages, current });
     const largePuts = new LargePuts({ coordinator, check, clock });
     const fetch = (this.fetch = new ChunkFetch({ peers, places, isLocal }));
-    this.#notices = new KeepNotices({ peers, store, log });
+    this.#notices = new KeepNotices({ peers, store, clock, log });
     this.#missing = new MissingChunks({ ...options, fetch });
     this.changes = new FileChanges({ coordinator, largePuts, notices: this.#notices, chunks });
     const walks = (this.ownerWalks = new OwnerWalks({ ...options, current, notices: this.#notices }));

@@ -2,7 +2,16 @@
  * Tells DataNodes which chunks the chosen version of a file references (PROTOCOL.md, KEEP). A notice is only a hint,
  * since the owner checks make up for lost ones. So notices are never resent, and are dropped when the queue is full.
  */
-import { type Ballot, type ChunkRange, compareBallots, type Log, type NodeId, QuorumError } from "@quorumfs/core";
+import {
+  type Ballot,
+  type ChunkRange,
+  type Clock,
+  compareBallots,
+  type Log,
+  type NodeId,
+  pause,
+  QuorumError,
+} from "@quorumfs/core";
 import type { FileOwner } from "../../../store/chunks/chunk-key.js";
 import type { ClusterStore } from "../../../cluster/cluster-store.js";
 import type { ChunkPeers } from "../chunk-peers.js";
@@ -18,8 +27,10 @@ export interface KeepNotice {
 const waitingMax = 1024;
 // Limit on the ranges queued for one node: about 8 MiB.
 const rangesMax = 65_536;
-// Concurrent notices share a commit on the receiver.
-const underWayMax = 4;
+// The notices of a batch share a message and a commit. A receiver takes a batch from each of 64 nodes at once.
+const batchMax = 16;
+// While files are written concurrently, notices are collected for this long, so that they cost few commits.
+const gatherMs = 200;
 
 export class KeepNotices {
   readonly #options: KeepNoticesOptions;
@@ -49,6 +60,7 @@ export class KeepNotices {
     let queue = this.#queues.get(node);
     if (!queue) {
       queue = new NoticeQueue({
+        clock: this.#options.clock,
         send: ({ owner, version, ranges }) => this.#options.peers.keep(node, owner, version, ranges),
         onDropped: (dropped, reason) => this.#onDropped(node, dropped, reason),
       });
@@ -74,10 +86,12 @@ export class KeepNotices {
 export interface KeepNoticesOptions {
   readonly peers: Pick<ChunkPeers, "keep">;
   readonly store: Pick<ClusterStore, "view">;
+  readonly clock: Clock;
   readonly log: Log;
 }
 
 interface QueueOptions {
+  readonly clock: Clock;
   readonly send: (notice: KeepNotice) => Promise<void>;
   readonly onDropped: (notice: KeepNotice, reason: string) => void;
 }
@@ -87,7 +101,7 @@ class NoticeQueue {
   readonly #options: QueueOptions;
   readonly #waiting = new Map<string, KeepNotice>();
   #ranges = 0;
-  #underWay = 0;
+  #isSending = false;
 
   constructor(options: QueueOptions) {
     this.#options = options;
@@ -104,7 +118,7 @@ class NoticeQueue {
     }
     this.#waiting.set(name, notice);
     this.#ranges = ranges;
-    this.#sendOn();
+    if (!this.#isSending) void this.#sendAll();
   }
 
   close(): void {
@@ -112,14 +126,25 @@ class NoticeQueue {
     this.#ranges = 0;
   }
 
-  #sendOn(): void {
+  async #sendAll(): Promise<void> {
+    this.#isSending = true;
+    while (this.#waiting.size > 0) {
+      const batch = this.#takeBatch();
+      await Promise.all(batch.map((notice) => this.#send(notice)));
+      // A lone notice is never delayed, and neither is a backlog.
+      if (batch.length > 1 && this.#waiting.size < batchMax) await pause(this.#options.clock, gatherMs);
+    }
+    this.#isSending = false;
+  }
+
+  #takeBatch(): readonly KeepNotice[] {
+    const batch: KeepNotice[] = [];
     for (const [name, notice] of this.#waiting) {
-      if (this.#underWay >= underWayMax) return;
       this.#waiting.delete(name);
       this.#ranges -= notice.ranges.length;
-      this.#underWay += 1;
-      void this.#send(notice);
+      if (batch.push(notice) === batchMax) break;
     }
+    return batch;
   }
 
   async #send(notice: KeepNotice): Promise<void> {
@@ -128,7 +153,5 @@ class NoticeQueue {
     } catch (thrown) {
       this.#options.onDropped(notice, QuorumError.from(thrown).message);
     }
-    this.#underWay -= 1;
-    this.#sendOn();
   }
 }

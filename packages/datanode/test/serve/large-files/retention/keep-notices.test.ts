@@ -2,7 +2,7 @@ import { afterEach, describe, expect, test } from "@jest/globals";
 import { type ChunkRange, type NodeId, nodeId, QuorumError, silentLog } from "@quorumfs/core";
 import type { FileOwner } from "../../../../src/store/chunks/chunk-key.js";
 import { KeepNotices } from "../../../../src/serve/large-files/retention/keep-notices.js";
-import { settle } from "../../../support/step-clock.js";
+import { settle, StepClock } from "../../../support/step-clock.js";
 import { clusterOf, owner, upload } from "../fixture.js";
 
 interface Sent {
@@ -14,6 +14,7 @@ interface Sent {
 /** Sends notices to nodes that accept them only when the test says so. */
 class Subject {
   readonly sent: Sent[] = [];
+  readonly clock = new StepClock();
   readonly notices: KeepNotices;
   readonly #open: (() => void)[] = [];
   held = false;
@@ -23,6 +24,7 @@ class Subject {
     this.notices = new KeepNotices({
       peers: { keep: (node, { path }, { counter }) => this.#take({ node, path, counter }) },
       store: { view: clusterOf(3, down).view },
+      clock: this.clock,
       log: silentLog,
     });
   }
@@ -31,6 +33,11 @@ class Subject {
     if (this.failing) throw this.failing;
     this.sent.push(sent);
     if (this.held) await new Promise<void>((resolve) => this.#open.push(resolve));
+  }
+
+  tellFiles(from: number, to: number): void {
+    for (let index = from; index < to; index += 1)
+      this.notices.tell(first, noticeOf(1, { ...owner, path: `${index}` }));
   }
 
   release(): void {
@@ -59,7 +66,7 @@ describe("KEEP notices", () => {
   test("are merged per file while queued, keeping the newest", async () => {
     subject = new Subject();
     subject.held = true;
-    for (let index = 0; index < 4; index += 1) subject.notices.tell(first, noticeOf(1, { ...owner, path: `${index}` }));
+    subject.tellFiles(0, 4);
     for (const counter of [5, 7, 6]) subject.notices.tell(first, noticeOf(counter));
     subject.release();
     await settle();
@@ -67,24 +74,44 @@ describe("KEEP notices", () => {
     expect(subject.sent).toHaveLength(5);
   });
 
-  test("are limited to four in flight per node", async () => {
+  test("are sent at once when they come one by one", async () => {
+    subject = new Subject();
+    for (const counter of [1, 2, 3]) {
+      subject.notices.tell(first, noticeOf(counter));
+      await settle();
+      expect(subject.sent).toHaveLength(counter);
+    }
+  });
+
+  test("are collected into batches while files are written concurrently", async () => {
+    subject = new Subject();
+    subject.tellFiles(0, 3);
+    await settle();
+    subject.tellFiles(3, 8);
+    await subject.clock.pass(199);
+    expect(subject.sent).toHaveLength(3);
+    await subject.clock.pass(1);
+    expect(subject.sent).toHaveLength(8);
+  });
+
+  test("leave a backlog sixteen at a time, without a pause", async () => {
     subject = new Subject();
     subject.held = true;
-    for (let index = 0; index < 9; index += 1) subject.notices.tell(first, noticeOf(1, { ...owner, path: `${index}` }));
+    subject.tellFiles(0, 49);
+    subject.release();
+    subject.held = true;
     await settle();
-    expect(subject.sent).toHaveLength(4);
+    expect(subject.sent).toHaveLength(17);
     subject.release();
     await settle();
-    expect(subject.sent).toHaveLength(9);
+    expect(subject.sent).toHaveLength(49);
   });
 
   test("are dropped and counted when the queue is full", async () => {
     subject = new Subject();
     subject.held = true;
-    for (let index = 0; index < 2000; index += 1) {
-      subject.notices.tell(first, noticeOf(1, { ...owner, path: `${index}` }));
-    }
-    expect(subject.notices.dropped).toBe(2000 - 4 - 1024);
+    subject.tellFiles(0, 2000);
+    expect(subject.notices.dropped).toBe(2000 - 1 - 1024);
     subject.release();
     await settle();
   });
@@ -93,13 +120,13 @@ describe("KEEP notices", () => {
     subject = new Subject();
     subject.held = true;
     const many = Array.from({ length: 40_000 }, () => ({ upload: upload(1), first: 0, count: 1 }));
-    for (let index = 0; index < 7; index += 1) {
+    for (let index = 0; index < 4; index += 1) {
       subject.notices.tell(first, { ...noticeOf(1, { ...owner, path: `${index}` }), ranges: many });
     }
     expect(subject.notices.dropped).toBe(2);
     subject.release();
     await settle();
-    expect(subject.sent).toHaveLength(5);
+    expect(subject.sent).toHaveLength(2);
   });
 
   test("are dropped and counted if sending fails, without blocking the next one", async () => {
