@@ -12,7 +12,7 @@ import type { Lifetime } from "./lifetime.js";
 export const uploadBytesMax = 6 * chunkBytesMax;
 export const stragglingBytesMax = uploadBytesMax / 2;
 // Small files take little, so that more of them can be under way.
-const capacities = [256 * 1024, 1024 * 1024, chunkBytesMax] as const;
+const capacities = [16, 8, 4, 2, 1].map((share) => chunkBytesMax / share);
 // A replica that is late by less is not slow.
 const straggleMs = 200;
 // Buffers are kept between uploads, for programs that store one file after another. All are kept briefly, since freed

@@ -3,8 +3,8 @@ import { alignedBuffers, isAligned, pageBytes } from "@quorumfs/platform";
 import { type OpenFile, writeAll } from "./file-system.js";
 import { systemCodeOf } from "./system-error.js";
 
-/** Less than this is not worth a direct write of its own. */
-const directBytesMin = 128 * 1024;
+/** Less than this is not worth a second descriptor and a write of its own: a small file takes one write in all. */
+const directBytesMin = 512 * 1024;
 
 export interface DirectWritingOptions {
   /** A new, empty file. */

@@ -11,7 +11,7 @@ import { cachedBytes, testCache } from "../page-cache.js";
 
 const systemError = (code: string) => Object.assign(new Error(code), { code });
 
-describe("a file of 2 MiB and 10 bytes", () => {
+describe("the writes of a new file", () => {
   const mebi = 2 ** 20;
   const content = alignedBuffer(2 * mebi + 10);
 
@@ -53,6 +53,10 @@ describe("a file of 2 MiB and 10 bytes", () => {
 
   test("aligned bytes are written directly without a copy, except for the tail", async () => {
     expect(await writesOf(content)).toEqual([`direct 0+${2 * mebi}`, end]);
+  });
+
+  test("a small file is written in one call, through the page cache", async () => {
+    expect(await writesOf(content.subarray(0, 300_000))).toEqual(["cached copy 0+300000"]);
   });
 
   test("unaligned bytes are copied into an aligned buffer first", async () => {

@@ -32,7 +32,8 @@ export class ChunkReader {
     pieceBytes: number,
   ): AsyncGenerator<StoredPiece, void, undefined> {
     const keyBytes = chunkKeyBytes(key);
-    const { size, place } = this.#rowOf(key, keyBytes);
+    const chunk = { key, keyBytes, row: this.#rowOf(key, keyBytes) };
+    const { size, place } = chunk.row;
     if (range.offset >= size) {
       const message = `the chunk has ${size} bytes, so it has none at offset ${range.offset}`;
       throw invalidArgument(message);
@@ -42,12 +43,12 @@ export class ChunkReader {
     // At the start of a file and after a seek, the reader waits for the first bytes, and may not want the rest.
     const isStreaming = key.index > 0 && start === 0 && end >= bulkPieceBytesMax;
     const mode = { pieceBytes, bypassCache: isStreaming && this.#history.isFirstRead(place) };
-    let next: Promise<StoredPiece> | undefined = this.#piece(key, keyBytes, { start, end, mode });
+    let next: Promise<StoredPiece> | undefined = this.#piece(chunk, { start, end, mode });
     try {
       while (next) {
         const piece: StoredPiece = await next;
         start += piece.data.length;
-        next = start < end ? this.#piece(key, keyBytes, { start, end, mode }) : undefined;
+        next = start < end ? this.#piece(chunk, { start, end, mode }) : undefined;
         // Avoid an unhandled rejection if it fails before it is awaited.
         next?.catch(() => undefined);
         yield piece;
@@ -95,17 +96,19 @@ export class ChunkReader {
     return row;
   }
 
+  /** Moves `chunk.row` on if a repair has replaced the file. */
   async #piece(
-    key: ChunkKey,
-    keyBytes: Buffer,
+    chunk: { readonly key: ChunkKey; readonly keyBytes: Buffer; row: ChunkRow },
     { start, end, mode }: { readonly start: number; readonly end: number; readonly mode: ReadMode },
   ): Promise<StoredPiece> {
     const { reader, damage } = this.#options;
+    const { key, keyBytes } = chunk;
     for (;;) {
-      const row = this.#rowOf(key, keyBytes);
+      const { row } = chunk;
       const piece = await reader.piece({ keyBytes, row }, start, end, mode);
       if (piece) return piece;
-      if (!isReplaced(row, this.#rowOf(key, keyBytes))) throw damage.tell(key, keyBytes);
+      chunk.row = this.#rowOf(key, keyBytes);
+      if (!isReplaced(row, chunk.row)) throw damage.tell(key, keyBytes);
     }
   }
 }

@@ -3,6 +3,9 @@ import { blockBytes, chunkBytesMax, type Clock, type ContentFiles, type Disk, Qu
 /** Querying the file system takes a few microseconds, and every client write checks for space. */
 const sampleMs = 100;
 
+/** With more room than this, what was written since the last sample is subtracted instead of measured. */
+const exactBelowBytes = 1024 ** 3;
+
 const retryAfterMs = 1000;
 
 /** The file of the largest chunk: its footer is smaller than a block. */
@@ -68,7 +71,8 @@ export class DiskRoom {
       if (!kept) return;
       kept = false;
       this.#promised -= bytes;
-      this.#sampledAtMs = -Infinity;
+      this.#spareBytes -= bytes;
+      if (this.#spareBytes < exactBelowBytes) this.#sampledAtMs = -Infinity;
     };
   }
 
