@@ -88,6 +88,8 @@ function takeStreams(
   const others = http2Server.listeners("stream");
   http2Server.removeAllListeners("stream");
   http2Server.on("stream", (stream: ServerHttp2Stream, headers: IncomingHttpHeaders, flags: number) => {
+    // The caller may reset the stream before a handler has it, even in the packet that opens it.
+    stream.on("error", () => undefined);
     const path = headers[":path"] ?? "";
     const handler = isGrpc(headers) ? handlers.get(path) : undefined;
     if (handler) return handler(stream, headers);
@@ -96,8 +98,6 @@ function takeStreams(
     };
     const loading = loadFor(path);
     if (!loading) return passOn();
-    // The caller may reset the stream while it waits.
-    stream.on("error", () => undefined);
     void loading.then(() => {
       if (!stream.closed && !stream.destroyed) passOn();
     });

@@ -7,6 +7,7 @@ import {
 } from "node:http2";
 import type { IncomingHttpHeaders } from "node:http";
 import { connect as connectTcp, type Socket } from "node:net";
+import { Duplex } from "node:stream";
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
 import { duplexRoute, type Listener, unaryRoute } from "@quorumfs/core";
 import { grpcNetwork, serveLane } from "../../src/index.js";
@@ -254,6 +255,20 @@ describe("resources", () => {
       }
       await expectAlive();
     }
+  });
+
+  test("a stream whose session fails in the packet that opens it does no harm", async () => {
+    // A server that was paused reads in one piece what a client sent before it gave up.
+    const sent: Buffer[] = [];
+    const recorder = new Duplex({ read() {}, write: (bytes: Buffer, _encoding, done) => done(void sent.push(bytes)) });
+    const session = connectHttp2("http://localhost", { createConnection: () => recorder });
+    closers.push(() => session.destroy());
+    post(session, exchange.path).write(frame(Buffer.from('{"text":"last"}')));
+    while (!Buffer.concat(sent).includes("last")) await new Promise(setImmediate);
+    const goAwayWithInternalError = Buffer.from("000008" + "07" + "00" + "00000000" + "00000000" + "00000002", "hex");
+    const socket = tcp().end(Buffer.concat([...sent, goAwayWithInternalError]));
+    await new Promise((resolve) => socket.resume().once("close", resolve));
+    await expectAlive();
   });
 
   test("a lane's peer that never reads is held back, then cut off", async () => {
