@@ -5,11 +5,11 @@ interface ContentDraft {
   /** Appends; resolves when the bytes may be reused by the caller. One write at a time. */
   write(bytes: Uint8Array): Promise<void>;
   /**
-   * Makes the file durable under its final name: fsync, rename, fsync of the directory; drafts that are published at the
-   * same time share what can be shared. Nothing is ever replaced or truncated.
+   * Makes the file durable under its final name: fsync, rename, fsync of the directory; drafts that are published at
+   * the same time share fsyncs where possible. Nothing is ever replaced or truncated.
    *
-   * @returns where it lies, for {@link ContentFiles.read} and {@link ContentFiles.remove}
-   * @throws QuorumError `internal` if an fsync failed: nobody knows what the disk holds then, and the process must go
+   * @returns its location, for {@link ContentFiles.read} and {@link ContentFiles.remove}
+   * @throws QuorumError `internal` if an fsync failed: the state of the disk is then unknown, and the process must exit
    */
   publish(): Promise<string>;
   /** Drops what was written. Does nothing after `publish`. Never throws. */
@@ -43,13 +43,15 @@ interface ContentFiles {
   readonly allocate?: (bytes: number) => Uint8Array;
   /** Bytes of the file; undefined if there is none. */
   size(place: string): Promise<number | undefined>;
-  /** Removes files; those that are not there are no error. Not durable at once: after a crash they may be there again. */
+  /** Removes files; missing ones are ignored. Not durable at once: after a crash they may be there again. */
   remove(places: readonly string[]): Promise<void>;
-  /** Takes a damaged file out of the way, under `quarantine/`, for people to look at; bounded, the oldest go first. */
+  /**
+   * Moves a damaged file to `quarantine/` for inspection. That folder is bounded: its oldest files are deleted first.
+   */
   quarantine(place: string): Promise<void>;
   /** Every published file, in no order; leftovers of unpublished drafts were removed when the store was opened. */
   list(): AsyncIterable<string>;
-  /** Bytes free and in all on the volume. */
+  /** Free and total bytes of the volume. */
   space(): {
     readonly freeBytes: number;
     readonly totalBytes: number;
@@ -90,7 +92,7 @@ interface Table {
     readonly key: Uint8Array;
     readonly value: Uint8Array;
   }>;
-  /** Number of keys; cheap enough for every second. */
+  /** Number of keys; cheap enough to call every second. */
   count(): number;
 }
 /**
@@ -192,7 +194,7 @@ interface Console extends AsyncDisposable {
   /** Ends all connections, and any running workload. Idempotent. */
   close(): Promise<void>;
 }
-/** What a SuperNode can be told. */
+/** A SuperNode's settings. */
 interface SuperNodeConfig {
   readonly host: string;
   /** 0 takes any free port. */
@@ -205,21 +207,21 @@ interface SuperNodeConfig {
   readonly spare?: boolean;
   /** With `reseedFrom`, after a majority of several SuperNodes was lost: the generation of the new group. */
   readonly generation?: number;
-  /** N, how many DataNodes hold a file: fixed when the cluster is made. 0: what it was made with, 3 for a new one. */
+  /** N, the number of DataNodes that hold each file; fixed at creation. 0: the stored value, or 3 for a new cluster. */
   readonly replicas: number;
-  /** How many partitions the files are spread over: fixed when the cluster is made. Fewer cost less, and spread worse. */
+  /** The number of partitions; fixed at creation. Fewer are cheaper, but spread the files less evenly. */
   readonly partitions: number;
   /** DataNodes that must have joined before files are spread over them; 0: as many as replicas. */
   readonly initialNodes: number;
-  /** A DataNode that has not been heard for so long is suspect. */
+  /** A DataNode that is silent for this long is suspect. */
   readonly suspectAfterMs: number;
-  /** A DataNode that has not been heard for so long is down. */
+  /** A DataNode that is silent for this long is down. */
   readonly downAfterMs: number;
-  /** A DataNode that is down for so long is planned out of the layout, if enough others live; 0: never. */
+  /** A DataNode that is down for this long is removed from the layout, if enough others are up; 0: never. */
   readonly deadAfterMs: number;
-  /** host:port of DataNodes from whose memory the store is made anew, if it knows less than they do; empty: not at all. */
+  /** host:port of DataNodes to rebuild the store from, if it is behind their view of the cluster; empty: never. */
   readonly reseedFrom: readonly string[];
-  /** How often watchers hear of loads. */
+  /** How often watchers are sent the nodes' load. */
   readonly loadsEveryMs: number;
   /** How long deleting a bucket waits for the DataNodes to learn of it. */
   readonly deletionTimeoutMs: number;
@@ -288,7 +290,7 @@ declare class FaultTable {
   /** Calls `listener` after every change. Returns a function that unsubscribes. */
   watch(listener: () => void): () => void;
 }
-/** What all members share. */
+/** The dependencies that all members share. */
 interface MemberDeps {
   readonly network: Network;
   readonly clock: Clock;

@@ -494,11 +494,11 @@ interface Method<Request, Response> {
   responsePieces?(message: Response): readonly Uint8Array[];
 }
 interface CallOptions {
-  /** The call fails with `unavailable` when it took longer. Streams that are meant to stay open leave it out. */
+  /** The call fails with `unavailable` if it takes longer. Omit it for streams that are meant to stay open. */
   readonly timeoutMs?: number;
   readonly signal?: CancelSignal;
 }
-/** One direction of messages out, one in; ordered and reliable until `onEnd` is called, exactly once. */
+/** A two-way stream of messages; ordered and reliable until `onEnd` is called, exactly once. */
 interface Duplex<Out, In> {
   /** Whether the call has a bulk connection to itself (PROTOCOL.md, "Bulk connections"). */
   readonly isBulk?: boolean;
@@ -506,14 +506,14 @@ interface Duplex<Out, In> {
   write(message: Out): boolean;
   /** Half-closes: nothing more is written, replies still arrive. */
   end(): void;
-  /** Gives the stream up at once, in both directions. */
+  /** Aborts the stream at once, in both directions. */
   cancel(): void;
   /** Stops and resumes the delivery of messages, holding back the sender by flow control. */
   pause(): void;
   resume(): void;
   onMessage(listener: (message: In) => void): void;
   onDrain(listener: () => void): void;
-  /** `error` is a QuorumError if the stream broke, and undefined when it ended in order. */
+  /** `error` is a QuorumError if the stream broke, and undefined if it ended normally. */
   onEnd(listener: (error: Error | undefined) => void): void;
 }
 /** The server's end of a stream. */
@@ -522,12 +522,12 @@ interface ServedDuplex<Out, In> extends Duplex<Out, In> {
    * @param onSent called when the message's memory may be reused; never, if the stream breaks first
    */
   write(message: Out, onSent?: () => void): boolean;
-  /** Ends the stream with what went wrong, which the caller is told just as with an ordinary call. */
+  /** Ends the stream with an error, which reaches the caller as in a unary call. */
   fail(error: unknown): void;
-  /** Returns the memory of the message that brought these bytes to its pool; otherwise it is garbage-collected. */
+  /** Returns the buffer of the message that contained these bytes to its pool; otherwise it is garbage-collected. */
   reuse?(bytes: Uint8Array): void;
 }
-/** A way to one peer. Connects when first used, reconnects by itself. */
+/** A connection to one peer. Connects when first used, reconnects by itself. */
 interface Channel {
   readonly address: string;
   unary<Request, Response>(
@@ -548,9 +548,9 @@ interface Channel {
 interface CallContext {
   /** Address of the caller, for logs only. */
   readonly peer: string;
-  /** What the caller's `ConnectOptions` said of it: text that proves nothing by itself. */
+  /** The identity that the caller claims in its `ConnectOptions`; it is not verified. */
   readonly identity: ReadonlyMap<string, string>;
-  /** What TLS has proved; undefined: the connection is plaintext. */
+  /** The identity verified by TLS; undefined for a plaintext connection. */
   readonly proved?: ProvedCaller | undefined;
   /** The caller's identity and rights; set for every call that the server's guard has admitted. */
   readonly principal?: Principal | undefined;
@@ -593,7 +593,7 @@ interface ConnectOptions$1 {
   readonly purpose: "votes" | "files" | "bulk" | "control";
   /** Sent with every call: cluster id, node id and the like (lower-case keys). */
   readonly identity: ReadonlyMap<string, string>;
-  /** The same, but made anew for each call: what proves an access key is only good for some minutes. */
+  /** Headers that are computed for each call, because the proof of an access key expires within minutes. */
   readonly credentials?: (() => ReadonlyMap<string, string>) | undefined;
   /** The identity that the server must prove over TLS. Undefined: plaintext. */
   readonly server?: ExpectedServer | undefined;
@@ -788,7 +788,7 @@ type AuditCheck =
       readonly node: number;
       readonly error: QuorumError;
     };
-/** How many replicas must have a write, and where, before it is acknowledged. */
+/** Where replicas must have a write before they acknowledge it: on disk or in memory. */
 type DurabilityClass = "fsync" | "memory";
 /**
  * What can be stored: bytes in memory (not to be changed until the put has ended), text as UTF-8, a Blob, a web stream, or
@@ -807,7 +807,7 @@ interface FileInfo {
   readonly name: string;
   readonly bucket: string;
   readonly path: string;
-  /** Strictly increasing from write to write of one file, with gaps; deleting and writing anew goes on counting. */
+  /** Strictly increasing from write to write of one file, with gaps; the count continues after a delete. */
   readonly version: number;
   /** Bytes. */
   readonly size: number;
@@ -825,7 +825,7 @@ interface FileInfo {
 interface VoteInfo {
   /** Ids of the DataNodes that held this very version when the answer was given; the others may get it later. */
   readonly acknowledged: readonly number[];
-  /** Ids of the DataNodes that hold the file when all is well. */
+  /** Ids of the DataNodes that hold the file in a healthy cluster. */
   readonly replicas: readonly number[];
   /** `fsync`: on the disks of W replicas before the acknowledgement; `memory`: in their memory only. */
   readonly durability: DurabilityClass;
@@ -1532,7 +1532,7 @@ interface NodeInfo {
   /** Absent until its first heartbeat. */
   readonly load: NodeLoadInfo | undefined;
 }
-/** What clients ask of DataNodes. */
+/** The kinds of operations that DataNodes count. */
 declare const operationKinds: readonly ["get", "stat", "put", "delete", "list"];
 type OperationKind = (typeof operationKinds)[number];
 /** A cluster's activity in one second, or over several seconds combined. */

@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url";
 export const compatDirectory = fileURLToPath(new URL("..", import.meta.url));
 const clone = join(compatDirectory, "..");
 
-/** Of a test, many times what it takes: the machine may be busy with other things, and the build alone may take a minute. */
+/** A test's timeout. It is generous, because the machine may be busy and the build alone may take a minute. */
 export const patienceMs = 300_000;
 
 /** Builds what the processes run, unless that is done already. */

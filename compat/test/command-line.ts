@@ -32,7 +32,7 @@ export function run(words: readonly string[], place: Place): Promise<Ended> {
   const binary = binaries.find((each) => each === name);
   if (binary === undefined) throw new Error(`${name} is none of our binaries`);
   return new Promise((resolve, reject) => {
-    // Optimizing what runs for a moment costs a fifth of its processor time.
+    // In such a short-lived process, V8's optimizer would take a fifth of the CPU time.
     const child = spawn(process.execPath, ["--no-opt", binaryScript(binary), ...args], {
       ...optionsFor(place),
       stdio: ["ignore", "pipe", "pipe"],
@@ -55,7 +55,7 @@ export async function each<T, R>(items: readonly T[], action: (item: T) => Promi
   return results;
 }
 
-/** Runs command lines against one cluster, whose address stands for ENDPOINT in them. */
+/** Runs command lines against one cluster, whose address replaces ENDPOINT in them. */
 export class Commands {
   readonly #place: Place;
   readonly #endpoint: string;
@@ -94,7 +94,7 @@ export class Commands {
   }
 }
 
-/** How a command line ended, and what its results and its error were made of. */
+/** How a command line ended, and the shapes of its results and its error. */
 function outcomeOf({ code, stdout, stderr }: Ended): Shape {
   const result = documentIn(stdout);
   const error = documentIn(stderr);

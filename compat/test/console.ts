@@ -1,7 +1,7 @@
 import type { Request } from "../0.1.0/routes.js";
 import { type ObjectShape, type Shape, shapeOf } from "./shape.js";
 
-/** Sends a request to the console, and says what the answer is made of. */
+/** Sends a request to the console, and returns the shape of the answer. */
 export async function answerTo([route, headers, body]: Request, consoleUrl: string): Promise<Shape> {
   const [method = "", path = ""] = route.split(" ");
   const isJson = typeof body === "object";

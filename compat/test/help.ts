@@ -25,7 +25,7 @@ export function flagsOf(help: string): Readonly<Record<string, Flag>> {
   );
 }
 
-/** Where it is described in words, `size of the volume`, it is none to compare. */
+/** A default that is described in words, such as `size of the volume`, is not compared. */
 function defaultOf(text: string | undefined): { readonly default?: unknown } {
   if (text === undefined) return {};
   try {

@@ -24,7 +24,7 @@ export async function makeSecureStore(release: string): Promise<void> {
   } finally {
     await cluster.close();
   }
-  // A lock names a process of this machine, which on another one may be anybody.
+  // A lock holds a process id, which on another machine may belong to any process.
   const excluded = ["LOCK", "lock.mdb", "./logs"].map((name) => `--exclude=${name}`);
   const archive = join(compatDirectory, release, "store.tar.gz");
   const owners = ["--owner=0", "--group=0", "--numeric-owner"];

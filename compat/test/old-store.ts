@@ -5,7 +5,7 @@ import { join } from "node:path";
 import type { BucketInfo, ClusterEvent, FileInfo, LayoutChange, NodeInfo, NodeShare } from "@quorumfs/client";
 import { compatDirectory } from "./clone.js";
 
-/** What JSON makes of a value: times are text, and what is undefined is missing. */
+/** A value after a round trip through JSON: dates are strings, and undefined fields are missing. */
 export type Told<T> = T extends Date
   ? string
   : T extends readonly (infer Item)[]
@@ -18,7 +18,7 @@ export function told<T>(value: T): Told<T> {
   return JSON.parse(JSON.stringify(value)) as Told<T>;
 }
 
-/** What a cluster of an earlier release said of itself before it was stopped. */
+/** The state that a cluster of an earlier release reported before it was stopped. */
 export interface OldCluster {
   readonly clusterId: string;
   readonly replicas: number;
@@ -45,7 +45,7 @@ export function readExpected(release: string): OldCluster {
   return JSON.parse(readFileSync(join(compatDirectory, release, "expected.json"), "utf8")) as OldCluster;
 }
 
-/** @returns a new directory with the data directories as that release left them, for somebody to start on */
+/** @returns a new directory with a copy of the data directories as that release left them */
 export function unpackStore(release: string): string {
   const directory = mkdtempSync(join(tmpdir(), "quorumfs-compat-"));
   const archive = join(compatDirectory, release, "store.tar.gz");

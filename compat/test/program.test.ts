@@ -1,4 +1,7 @@
-/** Programs written against the releases do what they did. The type check of the clone sees that they still compile. */
+/**
+ * Programs written against the releases still behave the same. The repository's type check ensures that they still
+ * compile.
+ */
 import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";

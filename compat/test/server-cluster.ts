@@ -4,12 +4,12 @@ import { Server } from "./server.js";
 import { until, untilInSync } from "./until.js";
 
 /**
- * Today's processes on data directories below one: `supernode`, `datanode-1` and so on, new or left by others. Each takes any free
- * port, at every start another one: a DataNode is known by its store, not by its address.
+ * Runs the current binaries on the subdirectories `supernode`, `datanode-1` and so on, whether new or existing. Each
+ * start takes any free port, since a DataNode is identified by its store and not by its address.
  */
 export class ServerCluster {
   readonly client: QuorumFs;
-  /** Of the SuperNode: `host:port`. */
+  /** The SuperNode's `host:port`. */
   readonly endpoint: string;
   readonly consoleUrl: string;
   readonly #directory: string;
@@ -54,7 +54,7 @@ export class ServerCluster {
     this.#dataNodes.set(id, node);
   }
 
-  /** Resolves when the others know it. */
+  /** Resolves when the other nodes have noticed. */
   async stopNode(id: number): Promise<void> {
     await this.#dataNodes.get(id)?.stop();
     await until(`DataNode ${id} is down`, async () =>

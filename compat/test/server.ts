@@ -2,14 +2,14 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { type BinaryName, binaryScript, ownEnvironment } from "./clone.js";
 
-// Longer than any server's own grace.
+// Longer than any server's own shutdown grace period.
 const stopTimeoutMs = 20_000;
 
 /** One of our servers, as a process of its own that ends with this one. */
 export class Server {
-  /** What it says behind `ready`: `host:port`. */
+  /** The `host:port` that it prints after `ready`. */
   readonly address: string;
-  /** Of a SuperNode's console. */
+  /** The URL of a SuperNode's console. */
   readonly consoleUrl: string;
   readonly #child: ChildProcess;
 
@@ -19,7 +19,7 @@ export class Server {
     this.address = /^ready (.*)$/m.exec(said)?.[1] ?? "";
   }
 
-  /** Resolves when it serves. @throws Error with what it said instead */
+  /** Resolves when it serves. @throws Error with its output, if it fails to start */
   static async start(binary: BinaryName, args: readonly string[], environment = {}, root?: string): Promise<Server> {
     const child = spawn(process.execPath, [binaryScript(binary, root), ...args], {
       env: { ...ownEnvironment(), QUORUMFS_EXIT_WITH_PARENT: "1", ...environment },

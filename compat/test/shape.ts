@@ -1,6 +1,6 @@
 /**
- * What a value of JSON is made of: `string`, `number` or `boolean`; the fields of an object, with `?` behind those that are not
- * always there; of a list `[shape]`, which holds for all its elements, or nothing if there are none.
+ * The shape of a JSON value. A scalar is `string`, `number` or `boolean`. An object has the shapes of its fields, with
+ * `?` after the optional ones. A list is `[shape]`, which fits all its elements, or `[]` if it is empty.
  */
 export type Shape = string | readonly Shape[] | ObjectShape;
 
@@ -8,7 +8,7 @@ export interface ObjectShape {
   readonly [field: string]: Shape;
 }
 
-/** What is null is left out: it is not known now, and may be another time. */
+/** Null values are left out, since they reveal no type. */
 export function shapeOf(value: unknown): Shape {
   if (Array.isArray(value))
     return value.length === 0 ? [] : listOf(value.map(shapeOf).reduce((a, b) => common(a, b) ?? []));
@@ -34,7 +34,7 @@ export function common(a: Shape, b: Shape): Shape | undefined {
   return Object.fromEntries(fields);
 }
 
-/** Where something is missing that was there, or of another kind. Whatever is new is fine; a list without elements says nothing. */
+/** The places where a field has disappeared or changed its type. New fields and empty lists are fine. */
 export function lost(old: Shape, now: Shape, place: string): readonly string[] {
   if (isList(old) && isList(now)) {
     const [first, second] = [old[0], now[0]];

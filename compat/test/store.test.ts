@@ -33,7 +33,7 @@ afterAll(async () => {
 checkStore(old, () => client);
 
 test.each(old.nodes.map(({ id }) => id))("every file can be read without DataNode %i", async (id) => {
-  // Where R or W is 3, a read may need all three: there it takes one replica's word.
+  // Where R or W is 3, a read may need all three: there, the test reads from a single replica.
   const isMajority = ({ readQuorum, writeQuorum }: (typeof old.buckets)[number]) =>
     readQuorum === 2 && writeQuorum === 2;
   const readable = new Set(old.buckets.filter(isMajority).map(({ name }) => name));

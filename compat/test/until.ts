@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { QuorumFs } from "@quorumfs/client";
 
-// Many times what anything takes here, since the machine may be busy with other things.
+// Generous, since the machine may be busy.
 const patienceMs = 60_000;
 const lookEveryMs = 50;
 
-/** Resolves when the condition holds. One that throws does not hold yet. */
+/** Resolves when the condition holds. A condition that throws counts as false. */
 export async function until(what: string, condition: () => Promise<boolean>): Promise<void> {
   const endMs = performance.now() + patienceMs;
   let cause: unknown;

@@ -20,7 +20,7 @@ interface Exchange {
   readonly resolve: () => void;
   readonly reject: (error: Error) => void;
   expecting: "head" | "body" | "chunk size" | "trailer";
-  /** Of the body or the current chunk. */
+  /** Bytes that remain of the body or the current chunk. */
   missingBytes: number;
   /** The status line and the start of the body, if the request has failed. */
   refusal: string | undefined;

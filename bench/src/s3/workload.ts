@@ -21,7 +21,7 @@ export interface Measurement extends Load {
   /** CPU time per unit: of all servers together, and of the load generator. */
   readonly serverMicroseconds: number;
   readonly clientMicroseconds: number;
-  /** Of all servers, when the measurement ends. */
+  /** The memory of all servers, when the measurement ends. */
   readonly memoryBytes: number;
   readonly failed: number;
   readonly firstError: string | undefined;

@@ -6,7 +6,7 @@ import type { TlsSettings } from "./authority/adapters/open-tls.js";
 import { tlsFlags } from "./authority/tls-setting.js";
 import type { ConsoleSettings } from "./console-settings.js";
 
-/** What a SuperNode can be told. */
+/** A SuperNode's settings. */
 export interface SuperNodeConfig {
   readonly host: string;
   /** 0 takes any free port. */
@@ -19,27 +19,27 @@ export interface SuperNodeConfig {
   readonly spare?: boolean;
   /** With `reseedFrom`, after a majority of several SuperNodes was lost: the generation of the new group. */
   readonly generation?: number;
-  /** N, how many DataNodes hold a file: fixed when the cluster is made. 0: what it was made with, 3 for a new one. */
+  /** N, the number of DataNodes that hold each file; fixed at creation. 0: the stored value, or 3 for a new cluster. */
   readonly replicas: number;
-  /** How many partitions the files are spread over: fixed when the cluster is made. Fewer cost less, and spread worse. */
+  /** The number of partitions; fixed at creation. Fewer are cheaper, but spread the files less evenly. */
   readonly partitions: number;
   /** DataNodes that must have joined before files are spread over them; 0: as many as replicas. */
   readonly initialNodes: number;
-  /** A DataNode that has not been heard for so long is suspect. */
+  /** A DataNode that is silent for this long is suspect. */
   readonly suspectAfterMs: number;
-  /** A DataNode that has not been heard for so long is down. */
+  /** A DataNode that is silent for this long is down. */
   readonly downAfterMs: number;
-  /** A DataNode that is down for so long is planned out of the layout, if enough others live; 0: never. */
+  /** A DataNode that is down for this long is removed from the layout, if enough others are up; 0: never. */
   readonly deadAfterMs: number;
-  /** host:port of DataNodes from whose memory the store is made anew, if it knows less than they do; empty: not at all. */
+  /** host:port of DataNodes to rebuild the store from, if it is behind their view of the cluster; empty: never. */
   readonly reseedFrom: readonly string[];
-  /** How often watchers hear of loads. */
+  /** How often watchers are sent the nodes' load. */
   readonly loadsEveryMs: number;
   /** How long deleting a bucket waits for the DataNodes to learn of it. */
   readonly deletionTimeoutMs: number;
 }
 
-/** More DataNodes than the design aims at; it bounds the cluster that every watcher gets. */
+/** More DataNodes than the design is meant for. It bounds the size of the cluster view that watchers get. */
 export const nodesMax = 1000;
 
 /** N of a new cluster: survives the loss of one node. */
@@ -57,11 +57,11 @@ export function superNodeConfig(given: Partial<SuperNodeConfig> = {}): SuperNode
     replicas: 0,
     partitions: partitionCount,
     initialNodes: 0,
-    // Two beats of half a second, and then some: one late beat is no news.
+    // More than two heartbeats of half a second, so that a single late one changes nothing.
     suspectAfterMs: 1000,
-    // With the time until a beat is missed, a dead node is known within 3 s.
+    // Including the time until a heartbeat is due, a dead node is known within 3 s.
     downAfterMs: 2500,
-    // Long enough for a machine to start anew; what moves meanwhile moves for nothing.
+    // Long enough for a machine to reboot, so that a reboot does not move its data.
     deadAfterMs: 15 * 60_000,
     reseedFrom: [],
     loadsEveryMs: 1000,
@@ -222,7 +222,7 @@ export type SuperNodeFlags = FlagValues<typeof flags>;
 /** The settings of the process, as `--print-config` shows them. */
 export interface BinaryConfig extends LogConfig {
   readonly superNode: SuperNodeConfig;
-  /** Undefined: none, and no metrics either. */
+  /** Undefined: no console, and no metrics either. */
   readonly console: ConsoleSettings | undefined;
   readonly tls: TlsSettings;
   readonly dataDirectory: string;

@@ -1,4 +1,4 @@
-/** ISO 8601 and the like, in ms since 1970; NaN if it is no time. */
+/** ISO 8601 and the like, in ms since 1970; NaN if it cannot be parsed. */
 export function parseTimeMs(text: string): number {
   return Date.parse(text);
 }

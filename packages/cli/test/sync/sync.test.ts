@@ -336,7 +336,7 @@ describe("sync of multipart uploads, which have no SHA-256", () => {
     expect(await sync("files/www", bench.path("site"))).toMatchObject({ download: 1, skip: 0 });
   });
 
-  it("replaces them once if they are the target", async () => {
+  it("uploads over such a file once, and skips it afterwards", async () => {
     expect(await sync(bench.path("site"), "files/www")).toMatchObject({ upload: 1, skip: 0 });
     expect(await sync(bench.path("site"), "files/www")).toMatchObject({ upload: 0, skip: 1 });
   });

@@ -56,7 +56,8 @@ export class AuditChecker {
 
   constructor(proof: AuditProof) {
     const { heads, accepted = [] } = proof;
-    // After an accepted cut the log goes on with other hashes, which those heads would contradict for ever.
+    // After an accepted truncation the log continues with different hashes, which the older heads would always
+    // contradict.
     const isVoid = (head: AuditHead): boolean =>
       accepted.some((gap) => head.atMs <= gap.acceptedAtMs && covers(gap, head, [head.entries, head.entries]));
     this.#proof = { ...proof, heads: heads.filter((head) => !isVoid(head)) };

@@ -13,7 +13,7 @@ import type { StateOptions } from "../options.js";
 import { filesOf } from "../model/file-state.js";
 import { toStateSummary } from "../model/file-state.js";
 
-// A million files take seconds; a stream that takes longer than this hangs.
+// A million files take seconds; a stream that takes longer than this is considered hung.
 const timeoutMsDefault = 10 * 60_000;
 const attemptsMax = 2;
 

@@ -1,6 +1,6 @@
 import { Durability } from "@quorumfs/proto";
 
-/** How many replicas must have a write, and where, before it is acknowledged. */
+/** Where replicas must have a write before they acknowledge it: on disk or in memory. */
 export type DurabilityClass = "fsync" | "memory";
 
 export function toDurability(durability: Durability): DurabilityClass {

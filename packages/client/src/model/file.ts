@@ -24,7 +24,7 @@ export interface FileInfo {
   readonly name: string;
   readonly bucket: string;
   readonly path: string;
-  /** Strictly increasing from write to write of one file, with gaps; deleting and writing anew goes on counting. */
+  /** Strictly increasing from write to write of one file, with gaps; the count continues after a delete. */
   readonly version: number;
   /** Bytes. */
   readonly size: number;
@@ -43,7 +43,7 @@ export interface FileInfo {
 export interface VoteInfo {
   /** Ids of the DataNodes that held this very version when the answer was given; the others may get it later. */
   readonly acknowledged: readonly number[];
-  /** Ids of the DataNodes that hold the file when all is well. */
+  /** Ids of the DataNodes that hold the file in a healthy cluster. */
   readonly replicas: readonly number[];
   /** `fsync`: on the disks of W replicas before the acknowledgement; `memory`: in their memory only. */
   readonly durability: DurabilityClass;

@@ -26,6 +26,6 @@ export interface OperationDeps {
   /** Mutations, by file. */
   readonly turns: FileTurns;
   readonly abortListeners: AbortListeners;
-  /** Operations that sit out a pause, so that closing the client ends them; those under way end with their lane. */
+  /** Operations that are backing off, so that closing the client can end them. Those in flight end with their lane. */
   readonly pausing: Set<{ close(): void }>;
 }

@@ -1,9 +1,9 @@
 import { QuorumError } from "@quorumfs/core";
 
-// A caller that starts so many at once is better off awaiting some of them; each costs memory while it waits.
+// Each waiting operation costs memory. A caller that starts more than this at once should await some of them.
 export const waitingMax = 65_536;
 
-/** Bounds what waits for a turn, over all windows and queues that share it. */
+/** Limits the number of waiting operations, across all windows and queues that share it. */
 export class WaitingRoom {
   #count = 0;
 

@@ -8,7 +8,7 @@ interface Seen {
 
 /**
  * The highest version that this client knows of each file, for `seen_version`: a retry can then tell its own earlier
- * attempt from what is older. Forgetting is harmless: it only makes more outcomes unknown.
+ * attempt from older writes. Forgetting is harmless: it only makes more outcomes unknown.
  *
  * Least recently used names go first, by generations: what was not touched while a whole generation filled up is dropped
  * with its own. That is cheaper than moving an entry at each use.

@@ -1,4 +1,4 @@
-/** The last step of an upload in parts: the vote on a version that names their chunks in the order given. */
+/** The last step of an upload in parts: the vote on a version that references their chunks in the order given. */
 import {
   type ChunkPiece,
   type Extent,
@@ -19,7 +19,7 @@ import { type PartScope, uploadOf } from "./part-scope.js";
 import { etagOfParts } from "./parts-etag.js";
 import type { TransferContext } from "./transfer-context.js";
 
-// Pages take two chunks at most.
+// The number of indices at which the manifest pages may start. They take at most two chunks.
 const firstPages = 2 ** 32 - firstPageIndex - 2;
 
 /** @throws QuorumError as `put`; `invalid_argument` if a part is not stored any more */
@@ -39,7 +39,7 @@ export async function completeUpload(
   const upload = uploadOf(context, scope);
   const attempt = (mutation: Mutation, repair: (own: readonly Extent[]) => Promise<boolean>): Promise<PutResult> => {
     const { timeoutMs, signal } = call;
-    // An attempt that failed may have named other parts, and its pages cannot be written over.
+    // A random index, because a failed attempt with other parts may have left pages that cannot be overwritten.
     const firstPage = firstPageIndex + Math.floor(context.random.fraction() * firstPages);
     const stored = { extents, size, etag, hashState: new Uint8Array(0), attributes, firstPage };
     return commit(context, upload, { ...stored, mutation, timeoutMs, signal, repair });
@@ -52,7 +52,8 @@ export async function completeUpload(
   } catch (thrown) {
     const reason = lost;
     if (!reason) throw thrown;
-    // The upload may have been completed long ago and overwritten since. The file then still has its mark, though the
+    // The upload may have been completed long ago and overwritten since. The file then still remembers the request id,
+    // though the
     // chunks are gone.
     const earlier = attempt({ ...call.mutation, mayHaveRun: true }, () => Promise.reject(reason));
     return earlier.catch(() => Promise.reject(reason));

@@ -1,4 +1,7 @@
-/** A copy is a put whose chunks the DataNodes fetch from each other. The vote and the life of the chunks are those of any put. */
+/**
+ * A copy is a put whose chunks the DataNodes fetch from each other. The vote and the chunks' retention work as in any
+ * put.
+ */
 import { type ChunkPiece, chunksOf, type Extent, parseFileName, QuorumError } from "@quorumfs/core";
 import type { FoundFile } from "../files/file-calls.js";
 import type { PutResult } from "../model/file.js";

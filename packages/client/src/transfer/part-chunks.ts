@@ -10,7 +10,7 @@ import { assert, chunkBytesMax, type Extent, firstPageIndex, type Random } from 
 import type { UploadedPart } from "../model/uploaded-part.js";
 import { notAsStored, partBytesMax, partNumberMax } from "./part-checks.js";
 
-/** Checksums in the description of a part: those of 256 MiB. */
+/** The most checksums that fit in a part's description: enough for 256 MiB. */
 const listedMax = 64;
 const indicesPerPart = Math.floor(firstPageIndex / partNumberMax);
 const chunksPerPartMax = partBytesMax / chunkBytesMax;
@@ -23,7 +23,7 @@ export function firstIndexOf(number: number, random: Random): number {
   return (number - 1) * indicesPerPart + Math.floor(random.fraction() * starts);
 }
 
-/** What a description says: the part's chunks, or where their checksums are. */
+/** A decoded description: the part's chunks, or the location of their checksums. */
 export type PartChunks =
   | { readonly kind: "none" }
   | { readonly kind: "listed"; readonly extent: Extent }

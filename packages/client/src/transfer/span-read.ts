@@ -1,6 +1,6 @@
 /**
- * A part of one chunk, from whichever of its replicas delivers it. One that dies, stalls or sends what does not match its
- * checksums is replaced by another, which goes on where verified bytes end.
+ * A part of one chunk, from whichever of its replicas delivers it. A replica that dies, stalls or sends corrupt data is
+ * replaced by another, which continues after the last verified byte.
  */
 import { assert, type CancelTimer, type ChunkPiece, type NodeFailure, QuorumError } from "@quorumfs/core";
 import type { ChunkReaders } from "../cluster/cluster-view.js";
@@ -26,7 +26,7 @@ export interface SpanReadOptions {
   readonly span: ChunkSpan;
   /** The longest time without a byte. */
   readonly timeoutMs: number;
-  /** There is more to {@link SpanRead.take}, or it has ended or failed. */
+  /** Called when {@link SpanRead.take} has more bytes, or the read has ended or failed. */
   readonly onChange: () => void;
 }
 
@@ -68,7 +68,7 @@ export class SpanRead {
     return this.#views.shift();
   }
 
-  /** Everything was taken. */
+  /** Whether all bytes have been taken. */
   get done(): boolean {
     return this.#over && this.error === undefined && this.#views.length === 0;
   }

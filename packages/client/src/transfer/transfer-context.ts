@@ -13,7 +13,9 @@ export interface TransferContext {
   readonly log: Log;
   readonly calls: FileCalls;
   readonly dataNodes: DataNodes;
-  /** The newest. @throws QuorumError `unavailable` while the cluster is forming, `cancelled` after close */
+  /**
+   * The newest cluster view. @throws QuorumError `unavailable` while the cluster is forming, `cancelled` after close
+   */
   readonly view: () => ClusterView;
   readonly buffers: UploadBuffers;
   readonly readAhead: ReadAhead;

@@ -6,10 +6,18 @@
  * closes.
  */
 import { type ChildProcess, spawn } from "node:child_process";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { createInterface } from "node:readline";
-import type { Login } from "@quorumfs/client";
+import { formatLogin, type Login } from "@quorumfs/client";
 import { commandScript } from "@quorumfs/platform";
-import { temporaryLogin } from "./temporary-login.js";
+
+interface TemporaryLogin {
+  readonly path: string;
+  /** Idempotent. */
+  remove(): void;
+}
 
 export interface WorkloadProcess {
   /** Asks it to stop and report its results so far. */
@@ -81,4 +89,21 @@ function endOf(child: ChildProcess): Promise<{ readonly code: number | null; rea
 /** The environment without this process's own settings. */
 function foreignEnvironment(): NodeJS.ProcessEnv {
   return Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("QUORUMFS_")));
+}
+
+/**
+ * Passes a login to another process in a file that only this user can read, because command lines and environments are
+ * visible to others.
+ */
+function temporaryLogin(login: Login): TemporaryLogin {
+  const directory = mkdtempSync(join(tmpdir(), "quorumfs-login-"));
+  const path = join(directory, "login.json");
+  const remove = (): void => rmSync(directory, { recursive: true, force: true });
+  try {
+    writeFileSync(path, formatLogin(login), { mode: 0o600, flag: "wx" });
+  } catch (error) {
+    remove();
+    throw error;
+  }
+  return { path, remove };
 }

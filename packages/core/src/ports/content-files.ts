@@ -3,11 +3,11 @@ export interface ContentDraft {
   /** Appends; resolves when the bytes may be reused by the caller. One write at a time. */
   write(bytes: Uint8Array): Promise<void>;
   /**
-   * Makes the file durable under its final name: fsync, rename, fsync of the directory; drafts that are published at the
-   * same time share what can be shared. Nothing is ever replaced or truncated.
+   * Makes the file durable under its final name: fsync, rename, fsync of the directory; drafts that are published at
+   * the same time share fsyncs where possible. Nothing is ever replaced or truncated.
    *
-   * @returns where it lies, for {@link ContentFiles.read} and {@link ContentFiles.remove}
-   * @throws QuorumError `internal` if an fsync failed: nobody knows what the disk holds then, and the process must go
+   * @returns its location, for {@link ContentFiles.read} and {@link ContentFiles.remove}
+   * @throws QuorumError `internal` if an fsync failed: the state of the disk is then unknown, and the process must exit
    */
   publish(): Promise<string>;
   /** Drops what was written. Does nothing after `publish`. Never throws. */
@@ -40,13 +40,15 @@ export interface ContentFiles {
   readonly allocate?: (bytes: number) => Uint8Array;
   /** Bytes of the file; undefined if there is none. */
   size(place: string): Promise<number | undefined>;
-  /** Removes files; those that are not there are no error. Not durable at once: after a crash they may be there again. */
+  /** Removes files; missing ones are ignored. Not durable at once: after a crash they may be there again. */
   remove(places: readonly string[]): Promise<void>;
-  /** Takes a damaged file out of the way, under `quarantine/`, for people to look at; bounded, the oldest go first. */
+  /**
+   * Moves a damaged file to `quarantine/` for inspection. That folder is bounded: its oldest files are deleted first.
+   */
   quarantine(place: string): Promise<void>;
   /** Every published file, in no order; leftovers of unpublished drafts were removed when the store was opened. */
   list(): AsyncIterable<string>;
-  /** Bytes free and in all on the volume. */
+  /** Free and total bytes of the volume. */
   space(): { readonly freeBytes: number; readonly totalBytes: number };
   /** Waits for what is under way. Idempotent. */
   close(): Promise<void>;

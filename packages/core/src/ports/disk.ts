@@ -30,7 +30,7 @@ export interface Table {
    * only valid until the next step, so copy it to keep it.
    */
   range(range: TableRange): Iterable<{ readonly key: Uint8Array; readonly value: Uint8Array }>;
-  /** Number of keys; cheap enough for every second. */
+  /** Number of keys; cheap enough to call every second. */
   count(): number;
 }
 

@@ -26,7 +26,7 @@ export interface Method<Request, Response> {
 }
 
 export interface CallOptions {
-  /** The call fails with `unavailable` when it took longer. Streams that are meant to stay open leave it out. */
+  /** The call fails with `unavailable` if it takes longer. Omit it for streams that are meant to stay open. */
   readonly timeoutMs?: number;
   readonly signal?: CancelSignal;
 }
@@ -39,14 +39,14 @@ export interface Duplex<Out, In> {
   write(message: Out): boolean;
   /** Half-closes: nothing more is written, replies still arrive. */
   end(): void;
-  /** Gives the stream up at once, in both directions. */
+  /** Aborts the stream at once, in both directions. */
   cancel(): void;
   /** Stops and resumes the delivery of messages, holding back the sender by flow control. */
   pause(): void;
   resume(): void;
   onMessage(listener: (message: In) => void): void;
   onDrain(listener: () => void): void;
-  /** `error` is a QuorumError if the stream broke, and undefined when it ended in order. */
+  /** `error` is a QuorumError if the stream broke, and undefined if it ended normally. */
   onEnd(listener: (error: Error | undefined) => void): void;
 }
 
@@ -56,9 +56,9 @@ export interface ServedDuplex<Out, In> extends Duplex<Out, In> {
    * @param onSent called when the message's memory may be reused; never, if the stream breaks first
    */
   write(message: Out, onSent?: () => void): boolean;
-  /** Ends the stream with what went wrong, which the caller is told just as with an ordinary call. */
+  /** Ends the stream with an error, which reaches the caller as in a unary call. */
   fail(error: unknown): void;
-  /** Returns the memory of the message that brought these bytes to its pool; otherwise it is garbage-collected. */
+  /** Returns the buffer of the message that contained these bytes to its pool; otherwise it is garbage-collected. */
   reuse?(bytes: Uint8Array): void;
 }
 

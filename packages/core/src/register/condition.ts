@@ -1,6 +1,6 @@
 import type { Value } from "./value.js";
 
-/** What must hold of the current state for a mutation to take effect. */
+/** What the current state must satisfy for a mutation to take effect. */
 export type Condition =
   | { readonly kind: "none" }
   /** The file exists; what a delete asks for. */

@@ -5,7 +5,8 @@
  * others: CREATE is a PREPARE and an ACCEPT in one message, for a replica that has no record of the file. Such a replica
  * completes a promise quorum that has found nothing, so it knows what the coordinator would propose next.
  *
- * The coordinator's own replica votes last. Its promise alone is no quorum: the others may hold a file that it has missed.
+ * The coordinator's own replica votes last. Its promise alone is not a quorum: the others may hold a file that it has
+ * missed.
  */
 import { hasQuorum } from "../quorum/electorate.js";
 import { type Ballot, isZeroBallot } from "./ballot.js";
@@ -18,8 +19,8 @@ export function mayCreate(request: MutationRequest, ballot: Ballot): boolean {
   const { voters, self, intent, condition, mayHaveRun, mayBeRepeated, seenVersion } = request;
   if (intent.kind !== "put") return false;
   if (!conditionHolds(condition, undefined)) return false;
-  // A replica that votes has erased nothing at or above the ballot. Below it, another attempt may have run and been
-  // erased.
+  // A vote only proves that nothing was erased at or above the ballot. Below it, another attempt may have run and been
+  // erased since.
   if ((mayHaveRun || mayBeRepeated) && seenVersion + 1 < ballot.counter) return false;
   const { members } = voters;
   // Where this node's vote alone is a write quorum, the round would wait for it after all others have failed.

@@ -100,7 +100,8 @@ function accept(view: ReplicaView, request: Extract<ReplicaRequest, { kind: "acc
   if (next && next.counter > ballot.counter + 1) return refuseJump(view, next);
   if (isBelowFloor(view, ballot)) return nack(view);
   if (request.creates && view.register) return nack(view);
-  // Already voted for: the vote stands, whatever was promised since, which is all that a write-back needs. With `next`,
+  // This ballot already has our vote, which stands despite later promises. A write-back needs nothing more. With
+  // `next`,
   // the reply would also be a promise, and another coordinator may hold that by now.
   if (!next && sameBallot(ballot, accepted)) return { reply: ok };
   if (compareBallots(ballot, promised) < 0 || compareBallots(ballot, accepted) < 0) return nack(view);

@@ -38,7 +38,7 @@ function shares(placed: readonly (readonly NodeId[])[]): Map<NodeId, number> {
 const anyCluster = fc.record({ count: fc.integer({ min: 1, max: 12 }), replicas: fc.integer({ min: 1, max: 5 }) });
 
 describe("placement", () => {
-  // Not part of the storage format, but a change would move data about in every cluster that is upgraded.
+  // Not part of the storage format, but a change would move data in every cluster that is upgraded.
   test.each([
     [0, [5, 4, 1]],
     [1, [2, 4, 5]],

@@ -3,11 +3,12 @@
  * while its row says `held`:
  *
  *     no row     it has nothing of the partition
- *     held       it has what it was given since it began; `joined` is the layout with which it did, 0 for the cluster's first
+ *     held       it has all that it received since it joined; `joined` is the layout in which it joined (0: the first)
  *     dropping   its data is obsolete, and some may remain
  *
  * A joining node starts empty, because leftover data could bring back a file whose tombstone has been
- * erased meanwhile. So a row changes in the same commit as the view that it follows from, and goes back to `held` only when
+ * erased meanwhile. So a row changes in the same commit as the view that causes the change, and goes back to `held`
+ * only when
  * everything is gone.
  */
 import { Buffer } from "node:buffer";

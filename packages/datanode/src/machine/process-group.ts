@@ -37,8 +37,8 @@ export class ProcessGroup {
   }
 
   /**
-   * New processes wait for the existing ones. The cluster thus learns that those are on this machine before it can give
-   * the new ones a replica, and a start that fails for everybody leaves no new stores behind.
+   * Starts the existing processes before the new ones. That way the cluster learns that they share this machine before
+   * it assigns replicas to the new ones, and a start that fails for all of them leaves no new stores behind.
    *
    * @returns the address of the first process, once all of them serve
    * @throws QuorumError if one cannot start; the others are stopped

@@ -37,7 +37,7 @@ export interface KindCounts {
   readonly seconds: number;
 }
 
-/** What was counted of one bucket, since the start or since it was first heard of. */
+/** One bucket's counters, since the start or since the bucket was first seen. */
 export interface BucketCounts {
   readonly bucket: string;
   readonly bytesRead: number;

@@ -1,7 +1,7 @@
 /** Measures commit latency and the size of commit groups. */
 import { exponentialBounds, Histogram } from "@quorumfs/service/metrics";
 
-/** From a disk that lies about its cache to one that is about to fail. */
+/** The range covers everything from a disk that ignores fsync to one that is about to fail. */
 export const commitSecondsBounds = exponentialBounds({ from: 0.0001, factor: 2, count: 16 });
 export const groupWritesBounds = exponentialBounds({ from: 1, factor: 2, count: 13 });
 

@@ -6,7 +6,7 @@ import { type CancelSignal, type Duplex, duplexRoute, invalidArgument, QuorumErr
 import { ChunkServiceService, ControlServiceService } from "@quorumfs/proto";
 
 const directPaths: ReadonlySet<string> = new Set([
-  // Large writes call these on several nodes, unless a lane carries them.
+  // Large writes make these calls to several nodes, unless they travel on a lane.
   ChunkServiceService.statChunks.path,
   ChunkServiceService.keepChunks.path,
   // An election waits for this one.

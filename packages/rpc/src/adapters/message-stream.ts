@@ -2,10 +2,10 @@ import type { Http2Stream } from "node:http2";
 import { frameHeadBytes, FrameReader } from "./frame-reader.js";
 import { FrameWindow } from "./frame-window.js";
 
-// Up to here one copy is cheaper than a second write; above, the payload goes out as it is.
+// Up to this size, copying the payload is cheaper than a second write. Larger payloads are not copied.
 const copyBytesMax = 32 * 1024;
 
-/** Messages out and in over one HTTP/2 stream, in the framing of gRPC: what client and server have in common. */
+/** Sends and receives gRPC-framed messages on one HTTP/2 stream. Client and server both use it. */
 export class MessageStream {
   readonly #stream: Http2Stream;
   readonly #reader = new FrameReader();

@@ -48,7 +48,7 @@ export interface ServeLaneOptions<
   readonly inFlightMax?: number;
   /** A frame of replies is closed when it has this many bytes. Default {@link batchBytesMaxDefault}. */
   readonly batchBytesMax?: number;
-  /** A peer that reads nothing for so long while replies wait is cut off. Default {@link stallTimeoutMsDefault}. */
+  /** A peer that reads nothing for this long while replies wait is cut off. Default {@link stallTimeoutMsDefault}. */
   readonly stallTimeoutMs?: number;
   /** Called for each frame sent, with its number of responses. */
   readonly onFrame?: (responses: number) => void;
@@ -64,16 +64,16 @@ export interface ServedLane {
 // replies, at most inFlightMax, do not stay in memory forever.
 export const stallTimeoutMsDefault = 15_000;
 
-// A lane of ours sends no more at once than its queue holds. A message with a hundred thousand requests would block the process
-// for a second.
+// Our own lanes never send more than their queue holds. A frame with a hundred thousand requests would block the
+// process for a second.
 const requestsPerFrameMax = 16_384;
 // Reading stops while this many reply bytes wait for a slow peer; otherwise a thousand large replies could pile up.
 const replyBytesMax = 8 * 1024 * 1024;
 
 /**
- * Serves the requests of a `Lane`. Replies of one turn of the event loop leave in one frame, and so do those
- * that come together while the peer is slow to read. A peer that never reads is held back: when the
- * stream takes no more or `inFlightMax` requests are under way, reading stops, and with it, by flow control, the peer.
+ * Serves the requests of a `Lane`. Replies of one turn of the event loop leave in one frame, and so do those that pile
+ * up while the peer reads slowly. A peer that never reads is held back: when the
+ * stream takes no more or `inFlightMax` requests are under way, reading stops, and flow control then stops the peer.
  */
 export function serveLane<Request extends LaneMessage, Response extends LaneMessage, RequestFrame, ResponseFrame>(
   stream: Duplex<ResponseFrame, RequestFrame>,

@@ -59,7 +59,7 @@ export async function appendObject(call: Call, offsetText: string): Promise<Answ
   return { status: 200, headers: { ...describe(file), ...sum } };
 }
 
-/** Throws before the end if the content does not match what the client declared, so that no vote follows. */
+/** If the content does not match what the client declared, this throws before its end, so that nothing is committed. */
 async function* checked(body: RequestBody): AsyncGenerator<Uint8Array, void, undefined> {
   yield* body;
   body.check();

@@ -53,8 +53,8 @@ export const onlyIfDone: ConditionOptions = { ifMatch: "0".repeat(64) };
 /** @throws S3Error `PreconditionFailed`, `NoSuchKey`, `ConditionalRequestConflict`; and what `run` throws */
 export async function runConditional<Result>(call: Call, write: ConditionalWrite<Result>): Promise<Result> {
   const { name, ifMatch, ifNoneMatch, ifSize, ifModifiedSecond, ifEndsAt, mutation, isRepeatable, run } = write;
-  // An earlier attempt's write is found anyway, unless many writes have followed. Demanding certainty would block a
-  // retry forever on an object whose history has been forgotten.
+  // The request id finds an earlier attempt's write unless many writes have followed. With `mayHaveRun`, a retry would
+  // fail forever on an object whose history has been forgotten.
   const terms = { requestId: mutation.requestId, mayHaveRun: false };
   if ((ifMatch ?? ifNoneMatch ?? ifSize ?? ifModifiedSecond ?? ifEndsAt) === undefined) return run(terms);
   if ((ifMatch ?? ifEndsAt) === undefined && ifNoneMatch === "*" && !mutation.mayHaveRun) {

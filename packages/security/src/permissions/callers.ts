@@ -94,7 +94,8 @@ export class Callers {
       case "datanode": {
         const node = nodeOf(certificateId);
         const claimed = identity.get("quorumfs-node");
-        // A member may have a new certificate that is not known here yet. Renewals of certificates claim no id.
+        // A member may have a new certificate that is not known here yet. A request to renew a certificate claims no
+        // node id.
         if (node === undefined || claimed === undefined || claimed === String(node)) {
           return { kind: "datanode", node, certificateId };
         }

@@ -3,7 +3,7 @@
  *
  *     0  u8  1: leaf, 2: branch        1  u32  entries        5  u32  CRC-32 of this and of the entries' keys
  *     9  for each entry: u16 length of the key, u32 length of the value, the key;
- *        where the length is 0xffffffff, as in all of a branch, u48 number of the row that has the value, or is the child
+ *        if the value's length is 0xffffffff (always, in a branch): u48 number of the row with the value or child
  *        the values, one after the other
  *
  * Keys come first and have their own checksum. If multi-bit damage hits only values, the other values stay readable,

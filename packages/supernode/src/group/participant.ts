@@ -20,7 +20,10 @@ export interface ParticipantOptions {
   readonly rejoin: () => Promise<void>;
 }
 
-/** A SuperNode's life in its group: it follows a leader, takes over when that falls silent, and follows again when deposed. */
+/**
+ * Runs a SuperNode's role in its group: it follows a leader, takes over when that falls silent, and follows again when
+ * deposed.
+ */
 export class Participant {
   readonly #options: ParticipantOptions;
   readonly #stop = new AbortController();

@@ -8,7 +8,7 @@ import type { Term } from "./term.js";
 import { beatMs, isolationMs } from "./timing.js";
 import { newMemberId } from "./voter-record.js";
 
-/** A newcomer that needs longer for its copy asks again. */
+/** How long a join waits for the newcomer's copy of the state. If that takes longer, the newcomer asks again. */
 const copyTimeoutMs = 3000;
 
 export interface RosterOptions {

@@ -4,9 +4,8 @@ import { Measurements } from "../../src/measure/measurements.js";
 import { reportAsCsv } from "../../src/report/csv.js";
 import { formatCount, formatMs, formatSeconds } from "../../src/report/figures.js";
 import { reportAsHtml } from "../../src/report/html.js";
-import { reportAsJson } from "../../src/report/json.js";
 import { plotsOf } from "../../src/report/plots.js";
-import { groupLatencies, makeReport, type Report } from "../../src/report/report.js";
+import { groupLatencies, makeReport, type Report, reportAsJson } from "../../src/report/report.js";
 import { reportAsTable } from "../../src/report/table.js";
 
 const config = workloadConfig(

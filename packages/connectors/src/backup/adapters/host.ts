@@ -14,7 +14,7 @@ export function thisProcess(): ProcessName {
   try {
     namespace = `${readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim()} ${readlinkSync("/proc/self/ns/pid")}`;
   } catch {
-    // Not Linux.
+    // Only Linux has these files; elsewhere the host name has to do.
   }
   return { host: hostname(), pid: process.pid, namespace };
 }

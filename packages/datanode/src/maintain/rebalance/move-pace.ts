@@ -13,7 +13,7 @@ export class MovePace {
     this.#isBusy = options.isBusy;
   }
 
-  /** Resolves when one more record or chunk, of so many bytes, may be moved, or when `signal` is aborted. */
+  /** Resolves when one more record or chunk, of this size, may be moved, or when `signal` is aborted. */
   async spend(bytes: number, signal: AbortSignal): Promise<void> {
     if (this.#isBusy()) await this.#limiter.spend(bytes, ratesWhenBusy, signal);
   }

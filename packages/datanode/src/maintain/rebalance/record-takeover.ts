@@ -48,7 +48,7 @@ class Pass {
   readonly open: Map<PartitionId, WindowPartition>;
   readonly blocked = new Map<PartitionId, string>();
   readonly floors = new Map<PartitionId, number>();
-  /** Buckets that the SuperNode, too, does not know. */
+  /** Buckets that are unknown to the SuperNode as well. */
   readonly goneBuckets = new Set<BucketId>();
 
   constructor(partitions: readonly WindowPartition[]) {

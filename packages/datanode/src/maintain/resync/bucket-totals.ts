@@ -7,7 +7,7 @@ import type { WindowRequest } from "../../store/records/window.js";
 /** As `ScanWindowResponse.tallies` is laid out. */
 const tallyBytes = 28;
 
-/** Of one bucket, by partition: 20 KiB. */
+/** One bucket's totals by partition; they take 20 KiB. */
 interface Totals {
   readonly files: Uint32Array;
   readonly bytes: Float64Array;

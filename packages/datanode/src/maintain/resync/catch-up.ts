@@ -1,14 +1,14 @@
 /**
  * Keeps this node up to date with the other replicas of what it holds: compares digests with each of them, pulls what differs,
- * and fetches what it lacks. One peer after another; a peer that fails is tried again later, and holds up no other.
+ * and fetches what it lacks. Peers take turns; one that fails is retried later.
  *
- *     when                                    what differs is pulled
- *     at the start, and when this node was     at once
- *       considered down
- *     when a peer is back                      when it has differed twice, some seconds apart: the peer is catching up itself
- *     when a peer connects                     the same: it could not send its votes here until then
- *     after it has fetched something           the same, until nothing is lacking
- *     once a minute                            the same: writes in flight also show as differences
+ * At the start, and after this node was considered down, differences are pulled at once. All other comparisons pull a
+ * sub-range only if it differs twice, some seconds apart, because writes in flight also show as differences. They run:
+ *
+ * - when a peer has returned (it is still catching up itself),
+ * - when a peer connects (it could not send its votes here until then),
+ * - after a comparison that fetched something, until nothing is missing,
+ * - and once a minute.
  */
 import { setMaxListeners } from "node:events";
 import { assignmentsOf, backOffMs, type CancelTimer, type NodeId, QuorumError } from "@quorumfs/core";
@@ -32,7 +32,7 @@ const connectedEveryMs = 10_000;
 
 const retryBounds = { firstMs: 1000, longestMs: 60_000 };
 
-/** What catching up can say of itself. */
+/** The state of the catch-up, as reported in heartbeats. */
 export interface CatchUpStatus {
   readonly state: SyncState;
   readonly behindRecords: number;

@@ -65,7 +65,8 @@ export async function answerComparison(
 }
 
 /**
- * Compares partitions with another node, which is to vote on all of them, too. What is written meanwhile differs as a rule.
+ * Compares partitions with another node, which must be a replica of all of them. What is written meanwhile differs as a
+ * rule.
  *
  * @returns undefined: one of the two has not counted its records yet
  * @throws QuorumError as an answer's layout does; `unavailable`; `invalid_argument`: the answer makes no sense

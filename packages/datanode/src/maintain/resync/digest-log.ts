@@ -2,8 +2,9 @@
  * The digests on disk, so that a start finds them instead of reading all records.
  *
  * Digest changes go in the same commit, so they match the records after any crash: a dozen bytes for each
- * record, in short rows. When there are many, the digests of the partitions that have changed are written whole, and the
- * rows begin anew. Writing the digest of its sub-range with each record would be simpler, and one more key in LMDB for each
+ * record, in short rows. When there are many, the digests of the partitions that have changed are written whole, and
+ * the rows start over. Writing the digest of its sub-range with each record would be simpler, and one more key in LMDB
+ * for each
  * write.
  *
  *     0          state    the run that keeps them, and the era: a number that grows whenever they are written whole

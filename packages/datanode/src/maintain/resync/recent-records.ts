@@ -5,7 +5,7 @@ import type { FileState } from "../../store/records/file-state.js";
 import { recordKey } from "../../store/records/record-key.js";
 import { openRecord } from "../../store/records/record.js";
 
-/** Some seconds of writes as fast as they can be, minutes of ordinary ones; some 10 MiB with paths of usual length. */
+/** Covers seconds at full load, or minutes at ordinary load. About 10 MiB with typical paths. */
 const changesMax = 65_536;
 
 /**
@@ -14,7 +14,7 @@ const changesMax = 65_536;
  */
 export class RecentRecords {
   readonly #records: Table;
-  /** Of the change with number n, at n modulo {@link changesMax}: the file's name, and its sub-range among those of all partitions. */
+  /** Ring buffers, with change n at n modulo {@link changesMax}: the file's name, and its global sub-range index. */
   readonly #names: string[] = [];
   readonly #places = new Uint32Array(changesMax);
   #next = 0;

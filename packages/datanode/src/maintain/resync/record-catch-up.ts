@@ -99,7 +99,7 @@ export class RecordCatchUp {
     const underWay = new Semaphore({ unitsMax: bytesMax });
     for (const record of records) {
       const { bucket, path, size } = record;
-      // Of a large file, only the manifest comes this way.
+      // For a large file, only the manifest is fetched here.
       const bytes = Math.min(size, inlineBytesMax);
       const leave = await underWay.acquire(Math.max(bytes, bytesMin));
       await pace.spend(bytes, signal);

@@ -18,7 +18,7 @@ export class TransferPace {
     this.#throttle = new BackgroundThrottle(options);
   }
 
-  /** Resolves when a record with so many bytes of content may be fetched, or when `signal` is aborted. */
+  /** Resolves when a record with this much content may be fetched, or when `signal` is aborted. */
   async spend(bytes: number, signal: CancelSignal): Promise<void> {
     await this.yieldToClients(signal);
     await this.#limiter.spend(bytes, this.#rates, signal);

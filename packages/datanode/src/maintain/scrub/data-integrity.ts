@@ -90,7 +90,7 @@ export class DataIntegrity {
       onRepaired: (key) => this.#reportRepaired("chunk", this.#nameOfChunk(key)),
       repair: (key, signal) => chunkRepair.repair(key, signal),
     });
-    // The store has logged it.
+    // No log line here: the store has already logged the damage.
     chunks.onDamage((key) => {
       if (this.#chunks.add(key)) options.conditions.found("chunk", this.#nameOfChunk(key));
     });
@@ -124,7 +124,7 @@ export class DataIntegrity {
     this.routes = maintenanceRoutes({ scrub: this.#scrub, damage: () => ledger.counts });
   }
 
-  /** Since the store was made. */
+  /** The damage found since the store was created. */
   get damage(): DamageCounts {
     return this.#ledger.counts;
   }

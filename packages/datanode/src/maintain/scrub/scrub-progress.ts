@@ -13,7 +13,7 @@ export interface ScrubProgress {
   readonly sinceMs: number;
   /** Wall clock; 0: never. */
   readonly startedAtMs: number;
-  /** Of the last complete pass, wall clock; 0: never. */
+  /** When the last complete pass ended, by the wall clock; 0: never. */
   readonly endedAtMs: number;
   /** The requested rate; 0 spreads a pass over the period. */
   readonly bytesPerSecond: number;

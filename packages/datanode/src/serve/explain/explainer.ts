@@ -13,19 +13,32 @@ import {
   quorumSize,
   readNeeds,
   reasonsOf,
+  type Route,
+  unaryRoute,
   type Value,
   writeNeeds,
 } from "@quorumfs/core";
-import { CopyState, Durability, type ExplainRequest, type ExplainResponse } from "@quorumfs/proto";
+import {
+  CopyState,
+  Durability,
+  type ExplainRequest,
+  type ExplainResponse,
+  FileServiceService,
+  ReplicaServiceService,
+} from "@quorumfs/proto";
 import { decodeManifest } from "@quorumfs/rpc";
 import type { Buckets } from "../../cluster/buckets.js";
 import type { BucketView } from "../../cluster/cluster-view.js";
 import type { LocalNode } from "../../cluster/local-node.js";
-import type { LargeContent } from "../large-files/large-content.js";
 import type { VoteLinks } from "../../vote/coordinator/vote-links.js";
+import { callerOf } from "../../vote/replica/caller.js";
+import type { ReplicaContext } from "../../vote/replica/replica-context.js";
+import { checkTarget } from "../../vote/replica/wire-check.js";
 import { checkFile } from "../files/requests.js";
+import type { LargeContent } from "../large-files/large-content.js";
 import { type HeldChunks, takeChunkCensus } from "./chunk-census.js";
 import { censusSentence, placeOf, verdictToWire, versionOf, voteOf } from "./explain-response.js";
+import type { Inspector } from "./inspector.js";
 import { type InspectedFile, ReplicaInspection, type ReplicaInspectionOptions } from "./replica-inspection.js";
 
 // Explain is meant for people; more calls at once come from a program that should read the file instead.
@@ -170,3 +183,20 @@ export class Explainer {
 
 const noBytes = new Uint8Array(0);
 const noChunks = { chunks: 0, heldChunks: new Map<NodeId, HeldChunks>(), reasons: [] } as const;
+
+/** `FileService.Explain`, for clients; `ReplicaService.Inspect`, for members of the cluster. */
+export function explainRoutes(options: {
+  readonly explainer: Explainer;
+  readonly inspector: Inspector;
+  readonly context: ReplicaContext;
+}): readonly Route[] {
+  const { explainer, inspector, context } = options;
+  return [
+    unaryRoute(FileServiceService.explain, (request, { signal }) => explainer.explain(request, signal)),
+    unaryRoute(ReplicaServiceService.inspect, async (request, call) => {
+      callerOf(call, context);
+      const target = { ...checkTarget(request.bucket, request.path), layout: request.layout };
+      return { copy: await inspector.inspect(target) };
+    }),
+  ];
+}

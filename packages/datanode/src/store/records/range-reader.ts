@@ -125,7 +125,7 @@ export class RangeReader {
     return this.#walk(range, (row) => (wants(row) ? this.#outline(row) : undefined));
   }
 
-  /** Yields what `pick` makes of the rows of each step. */
+  /** Yields the result of `pick` for the rows of each step. */
   async *#walk<T>(whole: KeyRange, pick: (row: Row) => T | undefined): AsyncGenerator<readonly T[]> {
     for (let range = whole; ;) {
       const found: T[] = [];

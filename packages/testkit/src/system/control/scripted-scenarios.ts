@@ -11,7 +11,7 @@ export async function laggard(bed: ControlBed): Promise<void> {
   await bed.change();
   bed.kill(leader);
   await behind.start();
-  // Both begin to wait for a leader at the same time.
+  // Both followers begin to wait for a leader at the same time.
   other.kill("killed");
   await other.start();
   await bed.change();
@@ -86,7 +86,7 @@ export async function crash(bed: ControlBed): Promise<void> {
   assert(!rows.includes("members"), "DataNodes that had not changed were stored again");
 }
 
-/** A change is on two disks. One of them is restored from a backup while the other is away. */
+/** Two SuperNodes have stored a change. One of them is restored from an older backup while the other is down. */
 export async function backup(bed: ControlBed): Promise<void> {
   const [leader, restored, other] = await bed.startThree();
   const copy = restored.volume.snapshot();
@@ -150,7 +150,7 @@ export async function recovery(bed: ControlBed): Promise<void> {
     return server.running?.isLeader ?? false;
   };
   assert(!(await reseed(survivor)), "a second group was founded beside a working one");
-  // The survivor is behind the DataNodes, or level with them.
+  // The survivor is behind the DataNodes, or as current as they are.
   if (bed.random.chance(0.5)) await bed.change();
   await world.sleep(100);
   bed.cut([first, second]);

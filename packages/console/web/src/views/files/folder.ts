@@ -55,7 +55,7 @@ function keepPlace({ folder, listing, filter, order, rows, current }: FolderStat
   effect(() => {
     if (isRestored || listing.isLoading()) return;
     isRestored = true;
-    // After the rows have been added.
+    // Scroll only after the rows have been added.
     queueMicrotask(() => {
       scrollTo(0, earlierY);
       if (current.peek() !== undefined || document.activeElement?.id === "main") focusCurrentRow();

@@ -64,7 +64,7 @@ describe("an abort", () => {
     expect(await abort()).toEqual({ freedBytes: 0, keptBytes: 100 });
   });
 
-  test("leaves a chunk that is counted while its upload is being recorded as abortable", async () => {
+  test("keeps a chunk that a coordinator counts while its upload is being marked as abortable", async () => {
     await fromClient(keyOf(1, 0));
     node.disk.hold();
     await node.clock.pass(1000);
