@@ -162,15 +162,46 @@ test("a shutdown lets a running call finish", async () => {
   await closed;
 });
 
-describe("a malformed connection is closed, and the server carries on", () => {
-  const frame = (kind: number, body: Uint8Array, length = body.length) => {
-    const head = Buffer.alloc(7, 0).fill(kind, 0, 1);
-    head.writeUInt32BE(length, 1);
-    return Buffer.concat([head, body]);
-  };
-  const callOf = (path: string) => frame(0x51, BulkCall.encode({ path, metadata: new Map() }).finish());
-  const call = callOf(writeChunk.path);
+test("a shutdown still delivers an answer that was written in the same turn", async () => {
+  const { channel, listener } = await start((stream) =>
+    stream.onEnd(() => {
+      stream.end();
+      void listener.close(600_000);
+    }),
+  );
+  expect(await upload(channel).ended).toBeUndefined();
+  channel.close();
+});
 
+function frame(kind: number, body: Uint8Array, length = body.length): Buffer {
+  const head = Buffer.alloc(7, 0).fill(kind, 0, 1);
+  head.writeUInt32BE(length, 1);
+  return Buffer.concat([head, body]);
+}
+
+const callOf = (path: string) => frame(0x51, BulkCall.encode({ path, metadata: new Map() }).finish());
+const call = callOf(writeChunk.path);
+
+test("a client that makes calls without waiting for their answers is disconnected", async () => {
+  let calls = 0;
+  const { port } = await start((stream) => ((calls += 1), stream.end()));
+  const socket = connectTcp(port, "127.0.0.1").on("error", noop).resume();
+  const whole = Buffer.concat([call, frame(0x53, Buffer.alloc(0))]);
+  socket.end(Buffer.concat(Array.from({ length: 10 }, () => whole)));
+  await new Promise((resolve) => socket.once("close", resolve));
+  expect(calls).toBe(2);
+});
+
+test("a client that closes its half of the connection has cancelled its call", async () => {
+  const aborted = deferred();
+  const { port } = await start((_stream, { signal }) => signal.addEventListener("abort", () => aborted.resolve()));
+  const socket = connectTcp({ port, host: "127.0.0.1", allowHalfOpen: true }).on("error", noop).resume();
+  closers.push(() => socket.destroy());
+  socket.end(Buffer.concat([call, frame(0x52, content.subarray(0, 1000), content.length)]));
+  await Promise.all([aborted.promise, once(socket, "end")]);
+});
+
+describe("a malformed connection is closed, and the server carries on", () => {
   test.each([
     ["a call that cannot be decoded", [frame(0x51, Buffer.from([0xff]))]],
     ["a method that is not served there", [callOf(ChunkServiceService.keepChunks.path)]],

@@ -20,6 +20,12 @@ import { FramedSocket, type FrameHandler, type FrameKind, frameKinds } from "./f
 /** Much longer than a client keeps an idle connection, so that it never sends a call on one that is being closed. */
 const idleMs = 6 * bulkIdleMs;
 
+/**
+ * A client starts a call only after it has read the previous answer, whose write may still have to be confirmed here.
+ * One that is further ahead does not read its answers, and they would pile up in memory.
+ */
+const unsentAnswersMax = 1;
+
 // Shared, because a stack trace for each call would be expensive.
 const disconnected = new QuorumError({ code: "unavailable", message: "the caller has disconnected" });
 const over = new QuorumError({ code: "cancelled", message: "the call has ended" });
@@ -67,6 +73,8 @@ class ServedConnection implements FrameHandler {
   #call: ServedCall | undefined;
   /** From a `call` frame until the client's `end` frame. */
   #isReceiving = false;
+  /** Calls that have ended, but whose last frame the system has not taken. */
+  #unsentAnswers = 0;
   #isDraining = false;
   #onClosed: () => void = noop;
 
@@ -80,7 +88,7 @@ class ServedConnection implements FrameHandler {
 
   drain(): Promise<void> {
     this.#isDraining = true;
-    if (this.#frames.isFlushed) this.#closeIfIdle();
+    if (this.#unsentAnswers === 0) this.#closeIfIdle();
     return this.closed;
   }
 
@@ -106,9 +114,17 @@ class ServedConnection implements FrameHandler {
   #begin({ path, metadata }: BulkCall): void {
     const route = this.#routes.get(path);
     if (!route) throw invalidArgument("this call is not served on bulk connections");
+    if (this.#unsentAnswers > unsentAnswersMax) throw invalidArgument("the client does not read its answers");
     const call = new ServedCall(this.#frames, route, {
-      onEnded: () => this.#idleTimer.refresh(),
-      onSent: () => (this.#isDraining ? this.#closeIfIdle() : this.#idleTimer.refresh()),
+      onEnded: () => {
+        this.#unsentAnswers += 1;
+        this.#idleTimer.refresh();
+      },
+      onSent: () => {
+        this.#unsentAnswers -= 1;
+        if (this.#isDraining) void this.drain();
+        else this.#idleTimer.refresh();
+      },
     });
     const { peer, proved } = this.#caller;
     this.#call?.signal.abort(over);
