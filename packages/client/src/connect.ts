@@ -51,8 +51,9 @@ export interface ConnectOptions {
    */
   readonly actsFor?: () => string | undefined;
   /**
-   * Whether a busy client may send its small puts and its reads to one DataNode, which saves the cluster CPU time. If several
-   * clients suddenly start to write the same file many times a second, a pinned put can, rarely, end as `unknown_outcome`.
+   * Whether a busy client may send its small puts, deletes and reads to one DataNode, which saves the cluster CPU
+   * time. If several clients suddenly start to write the same file many times a second, a pinned write can, rarely, end
+   * as `unknown_outcome`.
    * Default: true.
    */
   readonly pinWrites?: boolean;

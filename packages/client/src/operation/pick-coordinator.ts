@@ -58,7 +58,10 @@ export function pickPinnedCoordinator(
 
 /** A condition suggests that other clients write the file too. */
 function mayBePinned(request: Request): boolean {
-  if (request.$case !== "put") return false;
-  const { content, manifest, mutation } = request.value;
-  return content.length <= pinnedBytesMax && manifest.length === 0 && !mutation?.condition && !mutation?.mayHaveRun;
+  if (request.$case !== "put" && request.$case !== "delete") return false;
+  const { mutation } = request.value;
+  if (mutation?.condition || mutation?.mayHaveRun) return false;
+  if (request.$case === "delete") return true;
+  const { content, manifest } = request.value;
+  return content.length <= pinnedBytesMax && manifest.length === 0;
 }

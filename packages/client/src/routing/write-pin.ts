@@ -1,5 +1,5 @@
 /**
- * Decides when a busy client sends its small puts to one DataNode, instead of each to the first replica of its file.
+ * Decides when a busy client sends its small writes to one DataNode, instead of each to the first replica of its file.
  *
  * Frames and fsyncs cost about as much as the writes in them, and one coordinator needs a third as many as three do. Even
  * single writes cost it less, since its code stays compiled and in the CPU's caches. But it also has only one thread. Which
@@ -60,7 +60,10 @@ export class WritePin {
   /** Running mean of the latency without a pin. */
   #unpinnedMs: number | undefined;
   #pin: Pin | undefined;
-  /** The node of a pin that has ended only because the load changed. It is warm, so it gets the next pin too. */
+  /**
+   * The node of a pin that has ended only because the load changed or paused. It gets the next pin too, because it is
+   * warm and has kept promises for the files that it wrote.
+   */
   #warmNode: number | undefined;
   #restUntilMs = -Infinity;
 
@@ -94,7 +97,7 @@ export class WritePin {
     const inFlight = sumMs / (nowMs - startMs);
     const load = { inFlight, writesPerMs: writes / (nowMs - startMs) };
     const isSteady = nowMs - startMs < 2 * periodMs && writes >= writesMin;
-    if (!isSteady || inFlight < inFlightMin || inFlight > pinnedOperationsMax) this.#change(undefined);
+    if (!isSteady || inFlight < inFlightMin || inFlight > pinnedOperationsMax) this.#suspend();
     else if (this.#isSettling) this.#isSettling = false;
     else if (this.#pin) this.#judge(this.#pin, load, nowMs);
     else this.#consider(load, nowMs);
@@ -119,8 +122,7 @@ export class WritePin {
       // Latencies under different loads cannot be compared. A trial that ends this way counts as failed, so that trials
       // become rare if the load keeps changing.
       if (pin.periods < trialPeriods) return this.reject(nowMs);
-      this.#warmNode = pin.node;
-      return this.#change(undefined);
+      return this.#suspend();
     }
     const latencyMs = latencyOf(load);
     pin.periods += 1;
@@ -132,6 +134,11 @@ export class WritePin {
     if (isSlower || !this.#options.isWell(pin.node, nowMs)) return this.reject(nowMs);
     if (isTrialOver) this.#rests.reset();
     if (pin.periods >= pinnedPeriodsMax) this.#change(undefined);
+  }
+
+  #suspend(): void {
+    if (this.#pin) this.#warmNode = this.#pin.node;
+    this.#change(undefined);
   }
 
   #change(pin: Pin | undefined): void {

@@ -64,11 +64,16 @@ test("a burst overflows to the other nodes", async () => {
   expect(nodesOf(await requestsOf(burst))).toHaveLength(3);
 });
 
-test("conditional puts, larger puts and deletes still go to their first replicas", async () => {
+test("deletes go to the same node", async () => {
+  const pinned = nodesOf(await keepBusy());
+  expect(nodesOf(await requestsOf((name) => client.delete(name)))).toEqual(pinned);
+});
+
+test("conditional writes and larger puts still go to their first replicas", async () => {
   await keepBusy();
   expect(nodesOf(await putAll("x", { ifAbsent: true }))).toHaveLength(3);
   expect(nodesOf(await putAll("x".repeat(5000)))).toHaveLength(3);
-  expect(nodesOf(await requestsOf((name) => client.delete(name)))).toHaveLength(3);
+  expect(nodesOf(await requestsOf((name) => client.delete(name, { ifVersion: 7 })))).toHaveLength(3);
 });
 
 test("nodes of an older release are not pinned", async () => {

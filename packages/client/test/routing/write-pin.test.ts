@@ -91,11 +91,13 @@ test.each([
   expect(write({ seconds: 10, ...load })).toBe(0);
 });
 
-test("a pin lapses when the writes stop", () => {
+test("a pin lapses when the writes stop, and returns to the same node", () => {
   write({ seconds: 3 });
   expect(pin.nodeAt(nowMs)).toBe(node);
   nowMs += 1000;
   expect(write({ seconds: 0.5 })).toBe(0);
+  write({ seconds: 2 });
+  expect([pin.nodeAt(nowMs), picks]).toEqual([node, 1]);
 });
 
 test("where a pin makes writes slower, trials soon take 1 % of the time", () => {

@@ -108,7 +108,7 @@ export class Serving {
     this.#files = fileRoutes({
       dispatcher,
       floors: replica.floors,
-      hasOtherWriter: (put) => hasOtherWriter(writers, put),
+      hasOtherWriter: (write) => hasOtherWriter(writers, write),
       audit: fileAudit,
       lanes,
       tracer,

@@ -235,11 +235,14 @@ export interface OtherWritersOptions {
  * Whether other clients seem to write the file too: it is in use, and either has a version that this client has not
  * seen, or another node is preparing one. The vote stays correct if this guess is wrong.
  */
-export function hasOtherWriter({ store, replica, isLocal }: OtherWritersOptions, put: PutRequest): boolean {
-  const bucket = store.view.bucketNamed(put.bucket);
-  const file = bucket && replica.cachedState(bucket.id, put.path);
+export function hasOtherWriter(
+  { store, replica, isLocal }: OtherWritersOptions,
+  write: PutRequest | DeleteRequest,
+): boolean {
+  const bucket = store.view.bucketNamed(write.bucket);
+  const file = bucket && replica.cachedState(bucket.id, write.path);
   if (!file) return false;
   const { record, promise } = file;
   if (typeof promise === "object" && !isLocal(nodeId(promise.node))) return true;
-  return record !== undefined && record.versionCounter > (put.mutation?.seenVersion ?? 0);
+  return record !== undefined && record.versionCounter > (write.mutation?.seenVersion ?? 0);
 }

@@ -12,6 +12,7 @@ import {
   unaryRoute,
 } from "@quorumfs/core";
 import {
+  type DeleteRequest,
   type DeleteResponse,
   type FileInfo,
   type FileRequest,
@@ -38,8 +39,8 @@ export interface FileRoutesOptions {
   readonly lanes: LaneMeter;
   readonly dispatcher: FileDispatcher;
   readonly floors: KnownFloors;
-  /** Decides whether a pinned put is declined. */
-  readonly hasOtherWriter: (put: PutRequest) => boolean;
+  /** Decides whether a pinned put or delete is declined. */
+  readonly hasOtherWriter: (write: PutRequest | DeleteRequest) => boolean;
   readonly audit: FileAudit;
   readonly tracer: Tracer;
   readonly clock: Clock;
@@ -61,7 +62,10 @@ export function fileRoutes(options: FileRoutesOptions): FileRoutes {
   // All calls outside of sessions count as one caller, wherever they come from.
   const deps = { dispatcher, audit, tracer, clock, caller: new Caller() };
   const declines = ({ id, pinned, operation }: FileRequest): boolean =>
-    pinned === true && id !== 0 && operation?.$case === "put" && hasOtherWriter(operation.value);
+    pinned === true &&
+    id !== 0 &&
+    (operation?.$case === "put" || operation?.$case === "delete") &&
+    hasOtherWriter(operation.value);
   const routes = [
     unaryRoute(service.put, (value, context) => once(deps, { $case: "put", value }, context)),
     unaryRoute(service.get, (value, context) => once(deps, { $case: "get", value }, context)),

@@ -73,8 +73,8 @@ export interface FileRequest {
     | string
     | undefined;
   /**
-   * This put comes here to share frames with others, although the node is not the file's first replica. The node declines it
-   * if other clients seem to write the file too.
+   * This put or delete comes here to share frames with others, although the node is not the file's first replica. The node
+   * declines it if other clients seem to write the file too.
    */
   pinned?: boolean | undefined;
 }
@@ -104,7 +104,7 @@ export interface FileResponse {
   trace:
     | OperationTrace
     | undefined;
-  /** Instead of a result, for a pinned put: it has had no effect, and should go to the file's first replica. */
+  /** Instead of a result, for a pinned write: it has had no effect, and should go to the file's first replica. */
   declined?:
     | boolean
     | undefined;

@@ -10,10 +10,18 @@ beforeEach(async () => {
 afterEach(() => cluster.close());
 
 /** Puts `a` in a session with node 1. */
-async function put({ pinned = true, ...more }: PutMore & { pinned?: boolean } = {}): Promise<SessionResponse> {
+function put({ pinned = true, ...more }: PutMore & { pinned?: boolean } = {}): Promise<SessionResponse> {
+  return send({ $case: "put", value: putRequest("a", "pinned", more) }, pinned);
+}
+
+function remove(more: PutMore): Promise<SessionResponse> {
+  const { bucket, path, mutation } = putRequest("a", "", more);
+  return send({ $case: "delete", value: { bucket, path, mutation } }, true);
+}
+
+async function send(operation: FileRequest["operation"], pinned: boolean): Promise<SessionResponse> {
   const stream = cluster.files(0).channel.duplex(FileServiceService.session, {});
   const answer = new Promise<SessionResponse>((resolve) => stream.onMessage(resolve));
-  const operation = { $case: "put", value: putRequest("a", "pinned", more) } as const;
   stream.write({ requests: [FileRequest.fromPartial({ id: 1, pinned, operation })] });
   const frame = await answer;
   stream.cancel();
@@ -56,4 +64,10 @@ it("a put that is not pinned is never declined", async () => {
 
 it("a put is stored if the client has seen the current version", async () => {
   expect(await put({ seenVersion: await overwriteThrough(1) })).toMatchObject(stored);
+});
+
+it("a delete is declined unless the client has seen the current version", async () => {
+  const version = await overwriteThrough(1);
+  expect(await remove({ seenVersion: version - 1 })).toMatchObject(declined);
+  expect(await remove({ seenVersion: version })).toMatchObject({ responses: [{ result: { $case: "delete" } }] });
 });
