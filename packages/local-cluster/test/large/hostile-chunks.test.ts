@@ -78,7 +78,7 @@ describe.each([
     const upload = randomBytes(16);
     const header = caller.header(upload, 0, content);
     expect(await caller.write({ ...header, eager }, pieces)).toBe("stored");
-    expect(await caller.write(header, [])).toBe("held");
+    expect(await (await connect(1)).write(header, [])).toBe("held");
     expect(await caller.sizes(upload, 2)).toEqual([content.length, 0]);
     expect(same(await caller.read(upload, 0), content)).toBe("same");
   });
@@ -114,7 +114,8 @@ describe.each([
     const upload = randomBytes(16);
     expect(await caller.write(caller.header(upload, 0, content), pieces)).toBe("stored");
     const other = sample(mebibyte, 3);
-    expect(await caller.write(caller.header(upload, 0, other), [other.subarray(0, 1000)])).toMatchObject({
+    const second = await connect(3);
+    expect(await second.write({ ...caller.header(upload, 0, other), eager }, [other.subarray(0, 1000)])).toMatchObject({
       code: "invalid_argument",
     });
     expect(same(await caller.read(upload, 0), content)).toBe("same");

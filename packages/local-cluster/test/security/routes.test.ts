@@ -1,3 +1,4 @@
+import { randomBytes } from "node:crypto";
 import { setTimeout } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { Login, QuorumFs } from "@quorumfs/client";
@@ -6,6 +7,7 @@ import * as proto from "@quorumfs/proto";
 import { grpcNetwork } from "@quorumfs/rpc";
 import { enrol, knownAuthority, proveAccess } from "@quorumfs/security";
 import { changesSince } from "../feed/changes.js";
+import { ChunkCaller } from "../large/chunk-caller.js";
 import { buildOnce, buildTimeoutMs } from "../processes/built.js";
 import { SecureCluster } from "./secure-cluster.js";
 
@@ -242,6 +244,34 @@ test("a reader can watch its own prefix, and sees no other names", async () => {
   expect((await changesSince(client, "files", { since, prefix: "public/" })).lines).toEqual(["put public/news"]);
   await expect(changesSince(client, "files", { since })).rejects.toMatchObject({ code: "permission_denied" });
   await expect(client.buckets.setFeed("files", 0)).rejects.toMatchObject({ code: "permission_denied" });
+});
+
+test.each(["key", "certificate"])("a revoked %s is refused on a bulk connection that is already open", async (kind) => {
+  const name = `bulk-${kind}`;
+  const { accessKey, secretKey } = await admin.keys.create(name, { allow: ["write:files"] });
+  const who =
+    kind === "key" ? { ...login, key: { accessKey, secretKey } } : await admin.security.createCertificate(name);
+  const [, node = { address: "" }] = places();
+  const caller = new ChunkCaller({ channel: open(node, who), bucket: 1, path: name });
+  const content = randomBytes(100);
+  const header = () => caller.header(randomBytes(16), 0, content);
+  try {
+    // The DataNode learns of the key a moment after its creation.
+    while ((await caller.write(header(), [content])) !== "stored") await setTimeout(20);
+    const running = caller.begin(header());
+    expect(await running.next()).toBe("proceed");
+
+    await admin.keys.revoke(name);
+
+    const refusal = { code: "permission_denied", message: expect.stringContaining("revoked") };
+    await expect(running.next()).rejects.toMatchObject(refusal);
+    // It reuses the connection of the call that was cut off.
+    const later = caller.begin(header());
+    await expect(later.next()).rejects.toMatchObject(refusal);
+    expect([running.isBulk, later.isBulk]).toEqual([true, true]);
+  } finally {
+    caller.channel.close();
+  }
 });
 
 // Last, because it stops a DataNode.

@@ -320,10 +320,22 @@ describe("WriteChunk and ReadChunk", () => {
   });
 });
 
-describe("stalled callers", () => {
+describe.each([
+  { transport: "gRPC", isBulk: false },
+  { transport: "a bulk connection", isBulk: true },
+])("a slow write over $transport", ({ isBulk }) => {
+  async function openWriter(server: Server): Promise<Writer> {
+    const channel = connect(server);
+    // A channel's first call uses gRPC, and its answer offers bulk connections.
+    if (isBulk) await expect(read(channel)).rejects.toMatchObject({ code: "not_found" });
+    const writer = new Writer(channel);
+    expect(writer.stream.isBulk === true).toBe(isBulk);
+    return writer;
+  }
+
   test("discards the draft and frees the reservation when a caller disconnects", async () => {
     const server = await serve();
-    const writer = new Writer(connect(server));
+    const writer = await openWriter(server);
     writer.stream.write(headerOf(bytesOf(1, 4 * 1024 * kib)));
     await writer.step();
     writer.stream.write(dataOf(bytesOf(1, pieceBytes)));
@@ -334,8 +346,8 @@ describe("stalled callers", () => {
 
   test("disconnects a sender that is silent or trickles single bytes for 30 s", async () => {
     const server = await serve();
-    const silent = new Writer(connect(server));
-    const slow = new Writer(connect(server));
+    const silent = await openWriter(server);
+    const slow = await openWriter(server);
     for (const writer of [silent, slow]) {
       writer.stream.write(headerOf(bytesOf(1, 4 * 1024 * kib)));
       await writer.step();
@@ -352,6 +364,74 @@ describe("stalled callers", () => {
     await expectNothingLeft(server);
   });
 
+  test("keeps a slow sender that is making progress", async () => {
+    const server = await serve();
+    const writer = await openWriter(server);
+    const bytes = bytesOf(1, 640 * kib);
+    writer.stream.write(headerOf(bytes));
+    await writer.step();
+    for (let at = 0; at < bytes.length; at += 64 * kib) {
+      await server.node.clock.pass(20_000);
+      writer.stream.write(dataOf(bytes.subarray(at, at + 64 * kib)));
+      await until("the block came", () => server.node.files.space().freeBytes <= 2 ** 40 - at);
+      await settle();
+    }
+    expect(await writer.ended).toBeUndefined();
+    expect(writer.steps).toEqual(["proceed", "stored"]);
+  });
+
+  test("a slow disk applies backpressure to senders", async () => {
+    const server = await serve();
+    const { files } = server.node;
+    const waiting: (() => void)[] = [];
+    let taken = 0;
+    const create = files.create.bind(files);
+    files.create = (name) => {
+      const draft = create(name);
+      return {
+        ...draft,
+        write: async (bytes) => {
+          await new Promise<void>((resolve) => waiting.push(resolve));
+          taken += bytes.byteLength;
+          await draft.write(bytes);
+        },
+      };
+    };
+    const bytes = bytesOf(1, 4 * 1024 * kib);
+    const writer = await openWriter(server);
+    writer.stream.write(headerOf(bytes));
+    await writer.step();
+    writer.sendAll(bytes);
+    await until("the first write waits", () => waiting.length === 1);
+    // The wait must not count as a stall of the sender.
+    await server.node.clock.pass(60_000);
+    expect([taken, writer.hasEnded]).toEqual([0, false]);
+    while (!writer.hasEnded) {
+      waiting.shift()?.();
+      await settle();
+    }
+    expect(await writer.ended).toBeUndefined();
+    expect(await server.node.store.verify(keyOf(1, 0))).toBe("intact");
+  });
+
+  test("does not time out the sender when an fsync takes minutes", async () => {
+    const server = await serve();
+    server.node.disk.hold();
+    const writer = await openWriter(server);
+    const bytes = bytesOf(1, 1024 * kib);
+    writer.stream.write(headerOf(bytes));
+    await writer.step();
+    writer.sendAll(bytes);
+    await until("the row waits for the disk", () => server.node.disk.heldCommits > 0);
+    await server.node.clock.pass(120_000);
+    expect(writer.hasEnded).toBe(false);
+    server.node.disk.release();
+    expect(await writer.ended).toBeUndefined();
+    expect(writer.steps).toEqual(["proceed", "stored"]);
+  });
+});
+
+describe("stalled callers", () => {
   test("disconnects a caller that never sends anything", async () => {
     const server = await serve();
     const channel = connect(server);
@@ -364,22 +444,6 @@ describe("stalled callers", () => {
     await server.node.clock.pass(31_000);
     expect(await idle.ended).toMatchObject({ code: "unavailable" });
     expect(await new Promise((resolve) => mute.onEnd(resolve))).toMatchObject({ code: "unavailable" });
-  });
-
-  test("keeps a slow sender that is making progress", async () => {
-    const server = await serve();
-    const writer = new Writer(connect(server));
-    const bytes = bytesOf(1, 640 * kib);
-    writer.stream.write(headerOf(bytes));
-    await writer.step();
-    for (let at = 0; at < bytes.length; at += 64 * kib) {
-      await server.node.clock.pass(20_000);
-      writer.stream.write(dataOf(bytes.subarray(at, at + 64 * kib)));
-      await until("the block came", () => server.node.files.space().freeBytes <= 2 ** 40 - at);
-      await settle();
-    }
-    expect(await writer.ended).toBeUndefined();
-    expect(writer.steps).toEqual(["proceed", "stored"]);
   });
 
   test("a stalled reader holds at most 3 MiB, and is disconnected after 30 s", async () => {
@@ -524,56 +588,6 @@ describe("bad disks", () => {
     expect(server.node.failures).toHaveLength(1);
     await expect(write(channel, bytesOf(1, 1000))).rejects.toMatchObject({ code: "unavailable" });
   });
-
-  test("a slow disk applies backpressure to senders", async () => {
-    const server = await serve();
-    const { files } = server.node;
-    const waiting: (() => void)[] = [];
-    let taken = 0;
-    const create = files.create.bind(files);
-    files.create = (name) => {
-      const draft = create(name);
-      return {
-        ...draft,
-        write: async (bytes) => {
-          await new Promise<void>((resolve) => waiting.push(resolve));
-          taken += bytes.byteLength;
-          await draft.write(bytes);
-        },
-      };
-    };
-    const bytes = bytesOf(1, 4 * 1024 * kib);
-    const writer = new Writer(connect(server));
-    writer.stream.write(headerOf(bytes));
-    await writer.step();
-    writer.sendAll(bytes);
-    await until("the first write waits", () => waiting.length === 1);
-    // The wait must not count as a stall of the sender.
-    await server.node.clock.pass(60_000);
-    expect([taken, writer.hasEnded]).toEqual([0, false]);
-    while (!writer.hasEnded) {
-      waiting.shift()?.();
-      await settle();
-    }
-    expect(await writer.ended).toBeUndefined();
-    expect(await server.node.store.verify(keyOf(1, 0))).toBe("intact");
-  });
-});
-
-test("does not time out the sender when an fsync takes minutes", async () => {
-  const server = await serve();
-  server.node.disk.hold();
-  const writer = new Writer(connect(server));
-  const bytes = bytesOf(1, 1024 * kib);
-  writer.stream.write(headerOf(bytes));
-  await writer.step();
-  writer.sendAll(bytes);
-  await until("the row waits for the disk", () => server.node.disk.heldCommits > 0);
-  await server.node.clock.pass(120_000);
-  expect(writer.hasEnded).toBe(false);
-  server.node.disk.release();
-  expect(await writer.ended).toBeUndefined();
-  expect(writer.steps).toEqual(["proceed", "stored"]);
 });
 
 describe("StatChunks and KeepChunks", () => {
