@@ -17,7 +17,7 @@ import type { DataKeys } from "../encryption/data-keys.js";
 import { FrameCipher } from "../encryption/frame-cipher.js";
 import type { Rewritable, RewriteStep } from "../encryption/rewrite-step.js";
 import { GroupCommit } from "../group-commit.js";
-import { encodeFrame, encryptFrame, saltBytes } from "../journal/frame.js";
+import { encodeFrame, encryptFrame, frameBytes, saltBytes } from "../journal/frame.js";
 import { Layer } from "../journal/layer.js";
 import { LayeredTable } from "../journal/layered-table.js";
 import { framesToReplay } from "../journal/recovery.js";
@@ -285,14 +285,16 @@ class JournaledDisk implements Disk, Rewritable {
   }
 
   async #apply(writes: readonly TableWrite[]): Promise<void> {
-    const frame = encodeFrame({ salt: this.#salt, number: this.#number + 1, writes });
-    const stored = this.#cipher ? encryptFrame(frame, this.#cipher) : frame;
-    if (this.#journal.wouldFill(stored.length)) {
+    const bytes = frameBytes(writes);
+    if (this.#journal.wouldFill(bytes)) {
       // Back-pressure: the other segment is still being emptied.
       await this.#settling;
       this.#settle();
     }
+    // The layer that owns the frame's memory stays the upper one until the frame has been added to it.
     this.#isAppending = true;
+    const frame = encodeFrame({ salt: this.#salt, number: this.#number + 1, writes }, this.#upper.allocate(bytes));
+    const stored = this.#cipher ? encryptFrame(frame, this.#cipher) : frame;
     const sinceMs = performance.now();
     await this.#journal.append(stored);
     this.#isAppending = false;
@@ -347,6 +349,7 @@ class JournaledDisk implements Disk, Rewritable {
     await this.#tables.apply([...batch, appliedWrite(this.#meta, number)]);
     this.#lower = undefined;
     this.#updateLayers();
+    layer.release();
   }
 
   #updateLayers(): void {

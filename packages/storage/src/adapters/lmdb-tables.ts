@@ -49,7 +49,7 @@ export interface LmdbWrite {
 /** The on-disk tables, which lag behind the journal. */
 export interface Tables {
   table(name: string): Table;
-  /** Applies the writes atomically, and resolves when they are durable. */
+  /** Applies the writes atomically, and resolves when they are durable. The caller may then reuse their memory. */
   apply(writes: readonly LmdbWrite[]): Promise<void>;
   /** Synchronous version of `apply`. */
   applySync(writes: readonly LmdbWrite[]): void;

@@ -56,14 +56,23 @@ export interface Frame {
   readonly writes: readonly FramedWrite[];
 }
 
-/** @returns the frame with its padding; values are to be read with {@link framedWrites} */
-export function encodeFrame(options: { salt: Uint8Array; number: number; writes: readonly TableWrite[] }): Buffer {
-  const { salt, number, writes } = options;
-  const names = [...new Set(writes.map(({ table }) => table.name))];
+/** The size of a frame with these writes, including its padding. */
+export function frameBytes(writes: readonly TableWrite[]): number {
   let length = headerBytes;
-  for (const name of names) length += 1 + Buffer.byteLength(name);
+  for (const name of tableNames(writes)) length += 1 + Buffer.byteLength(name);
   for (const { key, value } of writes) length += writeHeaderBytes + key.length + (value?.length ?? 0);
-  const frame = Buffer.allocUnsafeSlow(Math.ceil(length / frameAlign) * frameAlign);
+  return Math.ceil(length / frameAlign) * frameAlign;
+}
+
+/**
+ * @param frame the memory to write to, of {@link frameBytes}; it need not be initialized
+ * @returns the frame with its padding; values are to be read with {@link framedWrites}
+ */
+export function encodeFrame(
+  { salt, number, writes }: { salt: Uint8Array; number: number; writes: readonly TableWrite[] },
+  frame: Buffer = Buffer.allocUnsafeSlow(frameBytes(writes)),
+): Buffer {
+  const names = tableNames(writes);
   frame.set(salt);
   frame.writeUIntLE(number, numberOffset, 6);
   frame.writeUInt8(names.length, tablesOffset);
@@ -85,9 +94,15 @@ export function encodeFrame(options: { salt: Uint8Array; number: number; writes:
     if (value) frame.set(value, offset);
     offset += value?.length ?? 0;
   }
-  assert(offset === length, "a frame is as long as was reckoned");
-  finish(frame, length);
+  assert(Math.ceil(offset / frameAlign) * frameAlign === frame.length, "a frame ends in its last block");
+  finish(frame, offset);
   return frame;
+}
+
+function tableNames(writes: readonly TableWrite[]): readonly string[] {
+  const names: string[] = [];
+  for (const { table } of writes) if (!names.includes(table.name)) names.push(table.name);
+  return names;
 }
 
 /** @param frame the output of {@link encodeFrame} */

@@ -1,8 +1,15 @@
 import type { TableRange } from "@quorumfs/core";
+import { BufferPool } from "@quorumfs/platform";
 import { type FramedValue, type FramedWrite, framedWrites, writeCountOf } from "./frame.js";
 
 /** Indexing this many writes takes about two milliseconds of the event loop. */
 const unindexedWritesMax = 4096;
+
+/** The largest size that the buffer pool keeps. */
+const slabBytes = 1024 * 1024;
+
+/** Not shared with the network code: a buffer that was given back too early there must not be able to reach the tables. */
+const slabs = new BufferPool((bytes) => Buffer.allocUnsafeSlow(bytes).buffer);
 
 export interface LayerEntry {
   readonly key: string;
@@ -17,6 +24,9 @@ export interface LayerEntry {
  *
  * Frames are indexed only on a read, or when many have accumulated. Between two commits the index drops out of the
  * CPU's caches, so one large update costs much less than many small ones.
+ *
+ * Frames live long enough to reach V8's old generation, where dead ones would pile up until a full collection. So they
+ * are cut from pooled slabs, which later layers reuse.
  */
 export class Layer {
   readonly #indexed = new Map<string, SortedEntries>();
@@ -24,6 +34,31 @@ export class Layer {
   #unindexedWrites = 0;
   /** Set while the layer is being applied in batches, during which the tables below it change. */
   isSettling = false;
+  readonly #taken: Buffer[] = [];
+  /** The unused end of the last slab. */
+  #free: Buffer = Buffer.alloc(0);
+  #isReleased = false;
+
+  /** Uninitialized memory for a frame, valid until {@link release}. */
+  allocate(bytes: number): Buffer {
+    if (bytes > this.#free.length) {
+      this.#free = slabs.take(Math.max(bytes, slabBytes));
+      this.#taken.push(this.#free);
+    }
+    const frame = this.#free.subarray(0, bytes);
+    this.#free = this.#free.subarray(bytes);
+    return frame;
+  }
+
+  /** Gives up the memory of the frames. The keys stay readable, but the values do not. */
+  release(): void {
+    this.#isReleased = true;
+    for (const slab of this.#taken) slabs.giveBack(slab);
+  }
+
+  get isReleased(): boolean {
+    return this.#isReleased;
+  }
 
   add(writes: Iterable<FramedWrite>): void {
     this.#indexFrames();

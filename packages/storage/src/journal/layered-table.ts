@@ -35,11 +35,20 @@ export class LayeredTable implements Table {
   range(range: TableRange): Iterable<Entry> {
     const { reverse = false } = range;
     const base = this.#base.range(range);
-    const [newer, older] = this.#layers().map((layer) => layer.within(this.name, range));
+    const layers = this.#layers();
+    const [newer, older] = layers.map((layer) => layer.within(this.name, range));
     if (!newer) return base;
     const above = older ? newest(newer, older, reverse) : newer;
     const first = above.next();
-    return first.done === true ? base : merged({ base, first, above, reverse });
+    if (first.done === true) return base;
+    const read = ({ key: text, value: framed }: LayerEntry): Entry | undefined => {
+      if (!framed) return undefined;
+      const key = Buffer.from(text, "latin1");
+      // A scan that pauses may outlast a layer, whose memory then holds other frames.
+      const value = layers.some((layer) => layer.isReleased) ? this.get(key) : bytesOf(framed);
+      return value && { key, value };
+    };
+    return merged({ base, first, above, reverse, read });
   }
 
   /** Looks up each layered key once, or on every call while its layer is being applied: a few thousand at most. */
@@ -71,20 +80,24 @@ function* merged(options: {
   readonly first: Step;
   readonly above: Iterator<LayerEntry, undefined>;
   readonly reverse: boolean;
+  /** Returns undefined if the key has been removed. */
+  readonly read: (entry: LayerEntry) => Entry | undefined;
 }): Generator<Entry> {
-  const { base, first, above, reverse } = options;
+  const { base, first, above, reverse, read } = options;
   let next = first;
   for (const entry of base) {
     const key = latin1(entry.key);
     let isReplaced = false;
     for (; next.done !== true && isDue(next.value.key, key, reverse); next = above.next()) {
       isReplaced ||= next.value.key === key;
-      if (next.value.value) yield entryOf(next.value.key, next.value.value);
+      const layered = read(next.value);
+      if (layered) yield layered;
     }
     if (!isReplaced) yield entry;
   }
   for (; next.done !== true; next = above.next()) {
-    if (next.value.value) yield entryOf(next.value.key, next.value.value);
+    const layered = read(next.value);
+    if (layered) yield layered;
   }
 }
 
@@ -107,10 +120,6 @@ function* newest(
 /** Whether a scan at `position` has reached or passed `key`. */
 function isDue(key: string, position: string, reverse: boolean): boolean {
   return key === position || key < position !== reverse;
-}
-
-function entryOf(key: string, value: FramedValue): Entry {
-  return { key: Buffer.from(key, "latin1"), value: bytesOf(value) };
 }
 
 function bytesOf({ frame, start, end }: FramedValue): Uint8Array {

@@ -113,7 +113,7 @@ export class OrderedTree {
       const bytes = node && encodeNode(node);
       rows.set(id, bytes);
       this.#forget(id);
-      // Decode again, so that the cached node does not pin the buffers that its values came from.
+      // Decode again, because the memory that the values came from will be reused.
       const kept = bytes && decodeNode(bytes);
       if (kept) this.#fresh.set(id, kept);
     }

@@ -2,6 +2,7 @@ import { cp, readFile, rm, truncate, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, expect, test } from "@jest/globals";
 import type { Disk } from "@quorumfs/core";
+import { segmentBytes } from "../../src/adapters/journal-file.js";
 import { type CommittedGroup, openLmdbDisk } from "../../src/adapters/lmdb-disk.js";
 import { type TemporaryDirectory, temporaryDirectory } from "../temporary-directory.js";
 import { testKeys } from "../encryption/test-keys.js";
@@ -178,6 +179,28 @@ describe.each([
       expect(found.subarray(large.length).toString()).toBe(String(index));
     }
     await reopened.close();
+    await directory.remove();
+  });
+
+  test("values and paused scans stay correct after the memory of their commits has been reused", async () => {
+    const { directory, disk, put } = await started();
+    const table = disk.table("t");
+    const names = ["a", "b", "c"];
+    await Promise.all(names.map(put));
+    const kept = table.get(Buffer.from("a"));
+    const scan = table.range({ start: Buffer.from("a") })[Symbol.iterator]();
+    scan.next();
+
+    // After three segments, later frames have overwritten the memory of the first.
+    const filler = { table: disk.table("filler"), key: Buffer.from("k"), value: Buffer.alloc(1_000_000, "-") };
+    for (let count = 0; count < 3 * Math.ceil(segmentBytes / filler.value.length); count += 1)
+      await disk.commit([filler]);
+
+    expect(kept).toEqual(value("a"));
+    const rest = Array.from({ [Symbol.iterator]: () => scan }, (entry) => Buffer.from(entry.value).toString());
+    expect(rest).toEqual([value("b").toString(), value("c").toString()]);
+    expect(names.filter((name) => holds(disk, name))).toEqual(names);
+    await disk.close();
     await directory.remove();
   });
 
