@@ -19,6 +19,7 @@
 import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
 import { assert, type Ballot, type Content, type Register, type RequestMark, type Value } from "@quorumfs/core";
+import { crc32 as bulkCrc32 } from "@quorumfs/platform";
 import { ballotAt, ballotBytes, unboxed, writeBallot } from "./ballot-codec.js";
 import type { RecordKey } from "./record-key.js";
 
@@ -259,9 +260,10 @@ export function encodeRecord(
   return { record: new StoredRecord(bytes), tableContent: inTable ? content : undefined };
 }
 
-/** For empty input, Node's `crc32` returns either the seed or 0, depending on how the array was created. */
 function contentChecksum({ seed }: Pick<RecordKey, "seed">, content: Uint8Array): number {
-  return content.length === 0 ? seed : crc32(content, seed);
+  // For empty input, Node's `crc32` returns either the seed or 0, depending on how the array was created.
+  if (content.length === 0) return seed;
+  return content.length <= contentInRecordBytesMax ? crc32(content, seed) : bulkCrc32(content, seed);
 }
 
 function isCount(value: number): boolean {
