@@ -246,7 +246,7 @@ export class FileTable {
   onSynced(file: FileState): void {
     file.lastBatch = undefined;
     file.unsyncedContent = undefined;
-    if (isLarge(file) || isWrittenOnce(file)) this.#cache.delete(file.name);
+    if (isLarge(file) || isDoneWith(file)) this.#cache.delete(file.name);
   }
 
   #takeBackRecord(owner: FileState, { value, home }: MisplacedRow, writes: TableWrite[]): void {
@@ -352,9 +352,12 @@ function isLarge(file: FileState): boolean {
   return file.record !== undefined && file.record.bytes.length > cachedBytesMax;
 }
 
-/** Most files are written only once. Caching them would evict files in use, and keep the garbage collector busy. */
-function isWrittenOnce(file: FileState): boolean {
-  return file.record?.ringSize === 1 && file.promise === "none";
+/**
+ * Most files are written only once, and most deleted files stay deleted. Caching them would evict files in use, and keep
+ * the garbage collector busy.
+ */
+function isDoneWith({ record, promise }: FileState): boolean {
+  return record !== undefined && (record.ringSize === 1 || record.isTombstone) && promise === "none";
 }
 
 function isValued(register: Register): register is ValuedRegister {

@@ -1,6 +1,6 @@
 import { expect, test } from "@jest/globals";
 import { MemoryDisk } from "../../support/memory-disk.js";
-import { accept, ask, openReplica, read, valueOf } from "./fixture.js";
+import { accept, ask, openReplica, read, tombstoneOf, valueOf } from "./fixture.js";
 
 test("a record stays in memory once it has been read or overwritten, not after its first write", async () => {
   const disk = new MemoryDisk();
@@ -13,4 +13,13 @@ test("a record stays in memory once it has been read or overwritten, not after i
   expect(await ask(replica, "written", read)).toMatchObject({ accepted: { counter: 0 } });
   expect(await ask(replica, "read", read)).toMatchObject({ accepted: { counter: 1 } });
   expect(await ask(replica, "overwritten", read)).toMatchObject({ accepted: { counter: 2 } });
+});
+
+test("a deleted file leaves memory", async () => {
+  const disk = new MemoryDisk();
+  const { replica } = openReplica(disk);
+  await ask(replica, "deleted", accept(1));
+  await ask(replica, "deleted", accept(2, { ...tombstoneOf(2), ring: [...valueOf(1).ring, ...valueOf(2).ring] }));
+  disk.table("records").rows = [];
+  expect(await ask(replica, "deleted", read)).toMatchObject({ accepted: { counter: 0 } });
 });
