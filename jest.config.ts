@@ -1,26 +1,14 @@
 /** @jest-config-loader esbuild-register */
+import { createHash } from "node:crypto";
 import type { Config } from "jest";
 
 const shared = {
+  // Jest names its caches after this. All projects share them, so that each source is read and compiled once.
+  id: createHash("sha256").update(__dirname).digest("hex").slice(0, 32),
   testEnvironment: "<rootDir>/scripts/test-environment.mjs",
   extensionsToTreatAsEsm: [".ts"],
-  transform: {
-    "^.+\\.ts$": [
-      "@swc/jest",
-      { jsc: { parser: { syntax: "typescript" }, target: "es2022" }, module: { type: "es6" }, sourceMaps: "inline" },
-    ],
-  },
-  moduleNameMapper: {
-    // Sources, never a stale build. ".js" comes first: it is right in node_modules and never exists under src/.
-    "^(\\.{1,2}/.*)\\.js$": ["$1.js", "$1.ts"],
-    "^fast-check$": "<rootDir>/scripts/seeded-fast-check.mjs",
-    // The same tests with every store encrypted: nothing else may notice.
-    ...(process.env["QUORUMFS_TEST_ENCRYPTED"] && {
-      "^@quorumfs/storage$": "<rootDir>/packages/storage/test/encryption/always-encrypted.ts",
-    }),
-    "^@quorumfs/([a-z-]+)$": "<rootDir>/packages/$1/src/index.ts",
-    "^@quorumfs/([a-z-]+)/([a-z-]+)$": "<rootDir>/packages/$1/src/$2/index.ts",
-  },
+  transform: { "\\.ts$": "<rootDir>/scripts/test-transformer.mjs" },
+  resolver: "<rootDir>/scripts/test-resolver.cjs",
 } satisfies Config;
 
 /** A test file belongs to the first project that has a pattern for its path. scripts/test.mjs says which command runs which. */
@@ -52,7 +40,7 @@ const patterns = {
   // Whole clusters in the test's own process.
   integration: ["/packages/local-cluster/test/", "/packages/console/test/server/"],
   // Virtual time: these only compute.
-  mutants: ["/packages/testkit/test/(control|system/mutants)/"],
+  mutants: ["/packages/testkit/test/(control/|system/mutants/|simulation/mutants)"],
   simulation: ["/packages/testkit/test/(simulation|system)/"],
   unit: ["/packages/[^/]+/test/"],
 };

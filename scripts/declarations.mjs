@@ -21,13 +21,13 @@ try {
   rmSync(temporary, { recursive: true, force: true });
 }
 
-/** The compiler's own declarations, one for each source file. */
+/** The compiler's own declarations, one for each source file. Checking the types is left to `npm run types`. */
 function emitEach(directory) {
-  const emit = ["--noEmit", "false", "--incremental", "false", "--declaration", "--emitDeclarationOnly"];
+  const emit = ["--noEmit", "false", "--incremental", "false", "--declaration", "--emitDeclarationOnly", "--noCheck"];
   const project = ["-p", join(root, "tsconfig.source.json")];
   const args = [join(root, "node_modules/typescript/bin/tsc"), ...project, ...emit, "--outDir", directory];
   const { status, stdout } = spawnSync(process.execPath, args, { encoding: "utf8" });
-  if (status !== 0) throw new Error(`the sources have type errors:\n${stdout}`);
+  if (status !== 0) throw new Error(`the declarations cannot be written:\n${stdout}`);
 }
 
 /** @returns text by file name */

@@ -18,7 +18,10 @@ const stepTimeoutMs = 60 * 60_000;
 const allCores = availableParallelism();
 const check = (title, script) => ({ title, script, background: true });
 
-/** A step runs a script of package.json, or the project of jest.config.ts that has its name. */
+/**
+ * A step runs a script of package.json, or the project of jest.config.ts that has its name. A `concurrent` step does not hold up
+ * the next one, but keeps the normal priority.
+ */
 const suites = {
   short: {
     generated: check("generated code", "check:generated"),
@@ -29,18 +32,21 @@ const suites = {
     simulation: { title: "simulation tests", workers: allCores, background: true },
     integration: { title: "integration tests", workers: 3 },
     alone: { title: "tests that need the machine for themselves", workers: 1 },
-    unit: { title: "unit tests", workers: allCores },
+    // Node.js keeps the modules of every test file in memory, so that each garbage collection takes longer than the last.
+    unit: { title: "unit tests", workers: allCores, flags: ["--workerIdleMemoryLimit=600MB"] },
   },
   long: {
     simulation: { title: "more seeds", files: "/(histories|seeds-)", workers: allCores, background: true },
-    mutants: { title: "mutation tests of whole clusters", workers: allCores, background: true },
+    mutants: { title: "mutation tests, and simulations of several SuperNodes", workers: allCores, background: true },
     faults: { title: "faults, overload and the browser", workers: 1 },
-    install: { title: "the installed package and its manual", workers: 2 },
+    install: { title: "the installed package and its manual", workers: 1, concurrent: true },
     processes: { title: "tests of processes and other programs", workers: 3 },
   },
   soak: {
-    simulation: { title: "all other seeds", files: "/seeds-", workers: allCores, background: true },
+    simulation: { title: "all other seeds", files: "/(histories|seeds-)", workers: allCores, background: true },
+    unit: { title: "digests with all seeds", files: "/resync/digests", workers: 1 },
     soak: { title: "minutes of load and of faults", workers: 1 },
+    faults: { title: "the console's files on a desktop", files: "/browser/files", workers: 1 },
     processes: { title: "S3 failures at full size", files: "/s3/failures", workers: 1 },
     alone: { title: "races and used clusters at full size", files: "/(races|used-cluster)", workers: 1 },
   },
@@ -80,16 +86,28 @@ console.log(`\n${total.passed} passed, ${total.failed} failed`);
 process.exitCode = total.failed === 0 ? 0 : 1;
 
 async function performAll(names) {
+  const running = [];
   for (const name of names) {
-    const step = steps[name];
-    if (!step.background) console.log(`\n=== ${step.title}`);
-    const startedAt = performance.now();
-    const { passed, failed } = await (step.script ? runScript(step) : runJest(name, step));
-    total.passed += passed;
-    total.failed += failed;
-    const seconds = ((performance.now() - startedAt) / 1000).toFixed(1);
-    console.log(`=== ${step.title}: ${passed} passed, ${failed} failed, ${seconds} s`);
+    if (steps[name].concurrent) running.push(perform(name));
+    else await perform(name);
   }
+  await Promise.all(running);
+}
+
+async function perform(name) {
+  const step = steps[name];
+  if (!printsLate(step)) console.log(`\n=== ${step.title}`);
+  const startedAt = performance.now();
+  const { passed, failed } = await (step.script ? runScript(step) : runJest(name, step));
+  total.passed += passed;
+  total.failed += failed;
+  const seconds = ((performance.now() - startedAt) / 1000).toFixed(1);
+  console.log(`=== ${step.title}: ${passed} passed, ${failed} failed, ${seconds} s`);
+}
+
+/** A step that runs beside others prints its output when it has ended. */
+function printsLate({ background, concurrent }) {
+  return background || concurrent;
 }
 
 async function runScript(step) {
@@ -102,7 +120,8 @@ async function runJest(project, step) {
   const report = join(temporary, `${project}.json`);
   const node = ["--experimental-vm-modules", "--disable-warning=ExperimentalWarning", "node_modules/jest/bin/jest.js"];
   const tests = ["--selectProjects", project, ...(step.files ? [`--testPathPatterns=${step.files}`] : [])];
-  const args = [...node, ...tests, `--maxWorkers=${step.workers}`, "--json", `--outputFile=${report}`];
+  const workers = [`--maxWorkers=${step.workers}`, ...(step.flags ?? [])];
+  const args = [...node, ...tests, ...workers, "--json", `--outputFile=${report}`];
   const succeeded = await run(process.execPath, args, step);
   try {
     const { numPassedTests, numFailedTests, numRuntimeErrorTestSuites } = JSON.parse(readFileSync(report, "utf8"));
@@ -114,17 +133,17 @@ async function runJest(project, step) {
   }
 }
 
-/** Resolves to whether the command ended with code 0 and in time. A background step prints its output when it has ended. */
-function run(command, args, { background }) {
+/** Resolves to whether the command ended with code 0 and in time. */
+function run(command, args, step) {
   return new Promise((resolve) => {
     const child = spawn(command, args, {
       cwd: root,
-      stdio: background ? ["ignore", "pipe", "pipe"] : "inherit",
+      stdio: printsLate(step) ? ["ignore", "pipe", "pipe"] : "inherit",
       timeout: stepTimeoutMs,
       killSignal: "SIGKILL",
       shell: process.platform === "win32" && command === "npm",
     });
-    if (background && child.pid !== undefined) setPriority(child.pid, constants.priority.PRIORITY_LOW);
+    if (step.background && child.pid !== undefined) setPriority(child.pid, constants.priority.PRIORITY_LOW);
     const output = [];
     for (const stream of [child.stdout, child.stderr]) stream?.on("data", (bytes) => output.push(bytes));
     child.on("error", (error) => {
