@@ -2,10 +2,10 @@ import { randomBytes } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
-import { type LocalCluster, startCluster, type TemporaryDirectory } from "@quorumfs/local-cluster";
+import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
 import type { Browser, Locator, Page, Request } from "playwright-core";
+import { buildOnce } from "../../../local-cluster/test/processes/built.js";
 import { expectAccessibleOnAllScreens } from "./accessibility.js";
-import { buildPage } from "./built-page.js";
 import { chromiumTimeoutMs, launchChromium } from "./chromium.js";
 import { openPage, type WatchedPage } from "./watched-page.js";
 
@@ -27,7 +27,6 @@ const views = [
   ["events", "has joined the cluster"],
 ] as const;
 
-let built: TemporaryDirectory;
 let cluster: LocalCluster;
 let client: QuorumFs;
 let browser: Browser;
@@ -36,9 +35,9 @@ let page: Page;
 let url: string;
 
 beforeAll(async () => {
-  built = await buildPage();
+  buildOnce();
   [cluster, browser] = await Promise.all([
-    startCluster({ nodes: 3, zones: ["a", "b", "c"], console: { pageDirectory: built.path } }),
+    startCluster({ nodes: 3, zones: ["a", "b", "c"], console: {} }),
     launchChromium(),
   ]);
   client = await cluster.client();
@@ -51,7 +50,6 @@ beforeAll(async () => {
 afterAll(async () => {
   await browser?.close();
   await cluster?.close();
-  await built?.remove();
 });
 
 const open = (view: string): Promise<unknown> => page.goto(`${url}/#/${view}`);
@@ -411,7 +409,7 @@ describe("console: when things break", () => {
   test("requires the token if one is set, and reports when the server is gone", async () => {
     await using guarded = await startCluster({
       nodes: 1,
-      console: { token: "correct-horse-battery", pageDirectory: built.path },
+      console: { token: "correct-horse-battery" },
     });
     const { page: visitor } = await openPage(browser);
     await visitor.goto(`${guarded.consoleUrl ?? ""}/#/overview`);

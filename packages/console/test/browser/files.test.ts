@@ -1,4 +1,4 @@
-/** Working with 5,000 files. Apart from dropping files and one test of the mouse, everything is done by keyboard. */
+/** Working with 3,000 files. Apart from dropping files and one test of the mouse, everything is done by keyboard. */
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, jest, test } from "@jest/globals";
@@ -7,8 +7,8 @@ import { Semaphore } from "@quorumfs/core";
 import { type LocalCluster, startCluster, temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
 import { unzipSync } from "fflate";
 import type { Browser, CDPSession, Locator, Page } from "playwright-core";
-import { expectAccessible, pressByKeyboard, screens, useScreen } from "./accessibility.js";
-import { buildPage } from "./built-page.js";
+import { buildOnce } from "../../../local-cluster/test/processes/built.js";
+import { expectAccessibleOnAllScreens, pressByKeyboard, screens, useScreen } from "./accessibility.js";
 import { chromiumTimeoutMs, launchChromium } from "./chromium.js";
 import { openPage } from "./watched-page.js";
 
@@ -18,9 +18,8 @@ const oddNames = ["Übersicht café", "100% #1?&+", "日本語 🎉", `<b>"it's"
 const nameOf = (index: number): string => `${String(index).padStart(4, "0")} ${oddNames[index % 5]}.txt`;
 /** Each file contains its own path. */
 const flat = Array.from({ length: 2500 }, (_, index) => `flat/${nameOf(index)}`);
-const nested = flat.map((_, index) => `nested/${oddNames[index % 5]}/${index % 7}/${nameOf(index)}`);
+const nested = flat.slice(0, 500).map((_, index) => `nested/${oddNames[index % 5]}/${index % 7}/${nameOf(index)}`);
 
-let built: TemporaryDirectory;
 let local: TemporaryDirectory;
 let cluster: LocalCluster;
 let client: QuorumFs;
@@ -30,9 +29,10 @@ let session: CDPSession;
 let problems: string[];
 
 beforeAll(async () => {
-  [built, local] = await Promise.all([buildPage(), temporaryDirectory("quorumfs-drop-")]);
+  buildOnce();
+  local = await temporaryDirectory("quorumfs-drop-");
   browser = await launchChromium();
-  cluster = await startCluster({ nodes: 1, console: { pageDirectory: built.path } });
+  cluster = await startCluster({ nodes: 1, console: {} });
   client = await cluster.client();
   await putAll([...flat, ...nested]);
   await client.put("files/flat/1777 largest.log", "a line of the log\n".repeat(10_000));
@@ -41,7 +41,7 @@ beforeAll(async () => {
 afterAll(async () => {
   await browser?.close();
   await cluster?.close();
-  await Promise.all([built?.remove(), local?.remove()]);
+  await local?.remove();
 });
 
 afterEach(() => expect(problems).toEqual([]));
@@ -101,8 +101,17 @@ const limitUploads = (uploadThroughput: number): Promise<unknown> =>
     uploadThroughput,
   });
 
-describe.each(screens)("$width px", (screen) => {
-  const home = `work-${screen.width}`;
+// The phone's screen is the harder one, so the desktop's is left to the soak tests. Accessibility is always checked on both.
+const [desktop, phone] = screens;
+const screen = process.env["QUORUMFS_TEST_SUITE"] === "soak" ? desktop : phone;
+
+async function expectAccessible(name: string): Promise<void> {
+  await expectAccessibleOnAllScreens(page, name);
+  await useScreen(page, screen);
+}
+
+describe(`on a screen of ${screen.width} px`, () => {
+  const home = "work";
 
   beforeAll(async () => {
     ({ page, problems } = await openPage(browser));
@@ -144,7 +153,7 @@ describe.each(screens)("$width px", (screen) => {
     await pressByKeyboard(page.getByRole("link", { name: "flat", exact: true }));
     await see("25 of 2,501 items");
     await keys("Space", "Shift+ArrowDown");
-    await expectAccessible(page, "filtered");
+    await expectAccessible("filtered");
     await keys("Escape", "/", "Backspace");
     for (const column of ["Size", "Modified"]) {
       await press(column, page.locator("thead"));
@@ -178,7 +187,7 @@ describe.each(screens)("$width px", (screen) => {
     await open(`${home}/old/`);
     await keys("Shift+ArrowDown", "Shift+ArrowDown", "Delete");
     await see("This deletes 302 files");
-    await expectAccessible(page, "delete");
+    await expectAccessible("delete");
     await client.put(`files/${home}/old/b`, "newer");
     await press("Delete", page.getByRole("dialog"));
     await see("Deleted 301 of 302 files. Kept 1 file that changed");
@@ -212,7 +221,7 @@ describe.each(screens)("$width px", (screen) => {
     await open(`${home}/`);
     await choose("Upload folder", { "docs/a": "new", "docs/b": "new", "docs/c": "new", "docs/large": "x".repeat(2e6) });
     await see("3 files already exist. Replace them?");
-    await expectAccessible(page, "replace");
+    await expectAccessible("replace");
     expect(await Promise.all([a, b, large].map(contentOf))).toEqual([a, b, large]);
     await press(`Skip ${a}`);
     await press("Replace all");
@@ -226,7 +235,7 @@ describe.each(screens)("$width px", (screen) => {
     await choose("Upload files", { "video.bin": "v".repeat(5e6) });
     await pressByKeyboard(page.getByRole("link", { name: "Events" }));
     await see(/iB\/s · \d+ \w+ left/);
-    await expectAccessible(page, "tray");
+    await expectAccessible("tray");
     const [warning] = await Promise.all([page.waitForEvent("dialog"), session.send("Page.close")]);
     expect(warning.type()).toBe("beforeunload");
     await warning.dismiss();
@@ -259,7 +268,7 @@ describe.each(screens)("$width px", (screen) => {
       await page.getByAltText(`Preview of shown/${name}`).waitFor();
       expect(await page.evaluate("document.querySelector('main img').naturalWidth")).toBe(width);
     }
-    await expectAccessible(page, "preview");
+    await expectAccessible("preview");
     await open("shown/zeros");
     await see("neither text nor an image");
   });

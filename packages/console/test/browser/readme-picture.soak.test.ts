@@ -6,7 +6,7 @@
 import { join } from "node:path";
 import { expect, test } from "@jest/globals";
 import { startCluster } from "@quorumfs/local-cluster";
-import { buildPage } from "./built-page.js";
+import { buildOnce } from "../../../local-cluster/test/processes/built.js";
 import { chromiumTimeoutMs, launchChromium } from "./chromium.js";
 import { openPage } from "./watched-page.js";
 
@@ -16,9 +16,9 @@ const loadMs = 62_000;
 test(
   "the overview shows a minute of load",
   async () => {
-    const built = await buildPage();
+    buildOnce();
     const browser = await launchChromium();
-    const cluster = await startCluster({ nodes: 3, zones: ["a", "b", "c"], console: { pageDirectory: built.path } });
+    const cluster = await startCluster({ nodes: 3, zones: ["a", "b", "c"], console: {} });
     try {
       const client = await cluster.client();
       const { page, problems } = await openPage(browser, { viewport: { width: 1280, height: 480 } });
@@ -36,7 +36,6 @@ test(
     } finally {
       await browser.close();
       await cluster.close();
-      await built.remove();
     }
   },
   chromiumTimeoutMs + loadMs,
