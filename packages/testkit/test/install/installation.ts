@@ -20,11 +20,17 @@ export class Installation {
 
   readonly #further: (() => Promise<unknown>)[] = [];
   readonly #folders: Promise<Folder>[] = [];
+  #installing: Promise<void> | undefined;
 
   async make(): Promise<void> {
     if (!existsSync(this.package)) await this.#packAndInstall();
     // A kept installation is used to run a few tests at a time, which may not need these installs.
-    if (kept === undefined) for (const install of this.#further) install().catch(() => undefined);
+    if (kept === undefined) this.#installing = this.#installFurther();
+  }
+
+  /** One at a time, so that they do not slow down the clusters of the tests. The test that needs an install reports its failure. */
+  async #installFurther(): Promise<void> {
+    for (const install of this.#further) await install().catch(() => undefined);
   }
 
   /**
@@ -61,6 +67,7 @@ export class Installation {
   }
 
   async remove(): Promise<void> {
+    await this.#installing;
     for (const folder of await Promise.allSettled(this.#folders)) {
       if (folder.status === "fulfilled") await folder.value[Symbol.asyncDispose]();
     }

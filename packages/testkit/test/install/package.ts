@@ -90,7 +90,9 @@ export function describePackage(installation: Installation): void {
       ["esnext", "bundler"],
       ["commonjs", "node10"],
     ])("type-checks a TypeScript program, including library declarations: %s, %s", async (module, moduleResolution) => {
-      const options = { strict: true, target: "es2022", skipLibCheck: false, module, moduleResolution };
+      // Only TypeScript's own library is left unchecked.
+      const checks = { strict: true, skipLibCheck: false, skipDefaultLibCheck: true };
+      const options = { ...checks, target: "es2022", module, moduleResolution };
       const flags = Object.entries(options).flatMap(([name, value]) => [`--${name}`, String(value)]);
       expect(await folder.run("tsc", ["--noEmit", "--types", "node", ...flags, "typed.ts"])).toBe("");
     });

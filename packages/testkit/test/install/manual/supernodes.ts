@@ -38,14 +38,17 @@ export function describeSuperNodes(installation: Installation): void {
     step(page, "quorumfs supernode list", "list them", async (block) => {
       await host(11).until("quorumfs supernode list 2>&1 | grep '3 of 3'");
       const { stdout, stderr } = await host(11).attempt(block);
-      expect((stdout + stderr).trim()).toBe(block.output);
+      // Any of them may lead: on a busy machine, the first one can lose its term.
+      const withoutLeader = (list: string): string => list.trim().replace("leader", "voter ");
+      expect(stdout).toMatch(/ leader +up$/m);
+      expect(withoutLeader(stdout + stderr)).toBe(withoutLeader(block.output));
     });
 
     step(page, "quorumfs supernode replace", "replace one at another address", async (block) => {
       const [start, replace] = block.split(2);
       const token = { [placeholder]: await admin("quorumfs supernode token") };
       superNodes.set(14, await host(14).serve(start.fill(token)));
-      expect(await host(11).run(replace)).toMatch(/^10.0.0.14:7000 +voter +up$/m);
+      expect(await host(11).run(replace)).toMatch(/^10.0.0.14:7000 +(voter|leader) +up$/m);
       expect(await superNodes.get(12)?.ended).toMatchObject({ code: 0 });
     });
 
