@@ -121,8 +121,9 @@ describe("an upload in parts", () => {
     client = await other.client();
     const [one, two] = [await part(1), await part(2)];
     await client.uploads.renew(name, { uploadId });
-    await client.uploads.part("files/abandoned", { uploadId: "0".repeat(32), number: 1, content: whole });
+    // Nothing slow may come before this, or the lease would expire too early.
     await client.uploads.complete(name, { uploadId, parts: [two] });
+    await client.uploads.part("files/abandoned", { uploadId: "0".repeat(32), number: 1, content: sample(mebibyte, 4) });
     expect(one.size).toBe(5 * mebibyte);
     await other.waitUntil(
       "only the chunks of the file are left",
