@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
-import { join, relative } from "node:path";
+import { basename, join, relative } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { build } from "esbuild";
 
@@ -56,7 +56,10 @@ export async function loadPatched(entry: string, patches: readonly SourcePatch[]
             return { path: createRequire(importer).resolve(path), external: true };
           });
           builder.onLoad({ filter: /.*/, namespace: "nothing" }, () => ({ contents: nothing, loader: "js" }));
-          builder.onLoad({ filter: /\.ts$/ }, ({ path }) => {
+          // Only files that may be patched pass through here: esbuild reads the others much faster itself.
+          const names = patches.map(({ file }) => basename(file)).join("|");
+          builder.onLoad({ filter: new RegExp(`(${names})$`) }, ({ path }) => {
+            if (!path.endsWith(".ts")) return undefined;
             let contents = readFileSync(path, "utf8");
             const file = relative(packages, path).replaceAll("\\", "/");
             for (const patch of patches.filter((one) => one.file === file)) {

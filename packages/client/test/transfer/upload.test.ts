@@ -258,7 +258,7 @@ describe("upload", () => {
     let returned = false;
     async function* source(): AsyncGenerator<Uint8Array> {
       try {
-        yield* inPieces(pattern(40 * chunkBytes), chunkBytes);
+        for (let index = 0; index < 40; index += 1) yield pattern(chunkBytes, index);
       } finally {
         returned = true;
       }

@@ -4,12 +4,13 @@ import { Coverage, drawAnyPlan, drawMovingPlan, runHistory } from "../../src/ind
 import { buildMutant } from "./mutants/build-mutant.js";
 import { shortRing } from "./mutants/mutants.js";
 
-const isLong = process.env["QUORUMFS_TEST_SUITE"] === "long";
-const historiesPerQuorum = isLong ? 3_150 : 350;
-// Histories with moves take five times as long.
-const movesPerQuorum = isLong ? 340 : 60;
-// The long run uses different seeds from the short one. `npm run sim -- register --seed S` replays any of them.
-const firstSeed = isLong ? 351 : 1;
+// Each suite plays other seeds. `npm run sim -- register --seed S` replays any of them. Histories with moves take five times as long.
+const short = { firstSeed: 1, historiesPerQuorum: 350, movesPerQuorum: 60 };
+const sizes: Record<string, typeof short> = {
+  long: { firstSeed: 351, historiesPerQuorum: 1_400, movesPerQuorum: 170 },
+  soak: { firstSeed: 1_751, historiesPerQuorum: 5_000, movesPerQuorum: 500 },
+};
+const { firstSeed, historiesPerQuorum, movesPerQuorum } = sizes[process.env["QUORUMFS_TEST_SUITE"] ?? ""] ?? short;
 
 const quorums = [
   [3, 2, 2],

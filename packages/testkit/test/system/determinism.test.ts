@@ -1,18 +1,14 @@
-import { describe, expect, test } from "@jest/globals";
+import { expect, test } from "@jest/globals";
 import { drawSystemPlan } from "../../src/system/plan/system-plan.js";
 import { runSystem } from "../../src/system/run-system.js";
 
-describe("the same seed produces exactly the same run", () => {
-  test.each([27, 99])("seed %i", async (seed) => {
-    const first = await runSystem(drawSystemPlan(seed));
-    const second = await runSystem(drawSystemPlan(seed), { traced: true });
-    expect(second.checksum).toBe(first.checksum);
-    expect(second.events).toBe(first.events);
-    expect(second.virtualMs).toBe(first.virtualMs);
-  });
-
-  test("different seeds produce different runs", async () => {
-    const [one, other] = [await runSystem(drawSystemPlan(1)), await runSystem(drawSystemPlan(2))];
-    expect(one.checksum).not.toBe(other.checksum);
-  });
+test("the same seed produces exactly the same run, and another seed a different one", async () => {
+  const checksums = new Set<string>();
+  for (const seed of [27, 99]) {
+    const { checksum, events, virtualMs } = await runSystem(drawSystemPlan(seed));
+    const again = await runSystem(drawSystemPlan(seed), { traced: true });
+    expect([seed, again.checksum, again.events, again.virtualMs]).toEqual([seed, checksum, events, virtualMs]);
+    checksums.add(checksum);
+  }
+  expect(checksums.size).toBe(2);
 });

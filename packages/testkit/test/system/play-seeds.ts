@@ -2,8 +2,8 @@ import { expect, test } from "@jest/globals";
 import { drawSystemPlan } from "../../src/system/plan/system-plan.js";
 import { runSystem } from "../../src/system/run-system.js";
 
-/** Of every 25 seeds, `npm test` plays one, `npm run test:long` three others, and `npm run test:soak` the rest. */
-const shares: Record<string, readonly [from: number, to: number]> = { short: [0, 1], long: [1, 4], soak: [4, 25] };
+/** Of every 25 seeds, `npm test` plays one, `npm run test:long` two others, and `npm run test:soak` the rest. */
+const shares: Record<string, readonly [from: number, to: number]> = { short: [0, 1], long: [1, 3], soak: [3, 25] };
 
 export function playSeeds({ from, count }: { readonly from: number; readonly count: number }): void {
   const [first = 0, end = 0] = shares[process.env["QUORUMFS_TEST_SUITE"] ?? "short"] ?? [];

@@ -97,6 +97,8 @@ const wholeBucket: WindowRequest = {
   sizeMax: Infinity,
 };
 
+const seeds = Array.from({ length: process.env["QUORUMFS_TEST_SUITE"] === "soak" ? 20 : 6 }, (_, seed) => seed + 1);
+
 /** A seeded random number generator. */
 function numbers(seed: number): (below: number) => number {
   let state = seed;
@@ -117,8 +119,6 @@ function change(replica: LocalReplica, pick: (below: number) => number, counter:
 }
 
 describe("digests match the records", () => {
-  const seeds = Array.from({ length: 10 }, (_, seed) => seed + 1);
-
   test.each(seeds)("with writes, erasures and a slow disk during the count: seed %d", async (seed) => {
     const pick = numbers(seed);
     const subject = new Subject();
@@ -195,8 +195,6 @@ describe("digests match the records", () => {
 });
 
 describe("a start loads the previous run's digests", () => {
-  const seeds = Array.from({ length: 20 }, (_, seed) => seed + 1);
-
   test.each(seeds)("after repeated crashes at random moments: seed %d", async (seed) => {
     const pick = numbers(seed);
     let counter = 2;

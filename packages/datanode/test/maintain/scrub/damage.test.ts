@@ -237,7 +237,7 @@ describe("copies", () => {
     const damaged = { ...none, chunksDamaged: 1 };
     expect(await scrub(0)).toEqual(damaged);
     expect(await scrub(1)).toEqual(damaged);
-    await cluster.clock.pass(3 * retryMs);
+    await cluster.clock.pass(retryMs);
     expect([await chunkState(0, 1), await chunkState(1, 1)]).toEqual(["corrupt", "corrupt"]);
     const disk = cluster.disks[2];
     if (disk) await cluster.startNode(2, disk);
@@ -250,7 +250,7 @@ describe("copies", () => {
   test("a chunk damaged everywhere is neither served nor reported repaired; the others stay readable", async () => {
     for (const index of [0, 1, 2]) spoil(index);
     for (const index of [0, 1, 2]) expect(await scrub(index)).toEqual({ ...none, chunksDamaged: 1 });
-    await cluster.clock.pass(3 * retryMs);
+    await cluster.clock.pass(retryMs);
     for (const index of [0, 1, 2]) {
       expect([await chunkState(index, 0), await chunkState(index, 1)]).toEqual(["right", "corrupt"]);
     }

@@ -547,13 +547,13 @@ describe("stalled callers", () => {
   test("removes waiting writers from the queue when they disconnect", async () => {
     const server = await serve();
     const channel = connect(server);
-    const size = 4 * 1024 * kib;
+    const bytes = new Uint8Array(4 * 1024 * kib);
     const holding = Array.from({ length: 8 }, () => new Writer(channel));
-    for (const [index, writer] of holding.entries()) writer.stream.write(headerOf(new Uint8Array(size), { index }));
+    for (const [index, writer] of holding.entries()) writer.stream.write(headerOf(bytes, { index }));
     for (const writer of holding) await writer.step();
     const waiting = Array.from({ length: 100 }, () => new Writer(channel));
     for (const [index, writer] of waiting.entries()) {
-      writer.stream.write(headerOf(new Uint8Array(size), { index: 100 + index }));
+      writer.stream.write(headerOf(bytes, { index: 100 + index }));
     }
     await until("all wait", () => server.node.store.waitingWrites === 100);
     for (const writer of waiting) writer.stream.cancel();
