@@ -502,6 +502,8 @@ interface CallOptions {
 interface Duplex<Out, In> {
   /** Whether the call has a bulk connection to itself (PROTOCOL.md, "Bulk connections"). */
   readonly isBulk?: boolean;
+  /** How much of the next incoming message has arrived, if the transport knows. */
+  readonly partialBytes?: number;
   /** Queues a message; `false` asks the caller to hold back until `onDrain`. Ignored after the end. */
   write(message: Out): boolean;
   /** Half-closes: nothing more is written, replies still arrive. */

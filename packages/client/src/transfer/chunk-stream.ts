@@ -1,4 +1,4 @@
-import { type ChunkPiece, type Clock, type Duplex, QuorumError } from "@quorumfs/core";
+import { blockBytes, type ChunkPiece, type Clock, type Duplex, QuorumError } from "@quorumfs/core";
 import { ChunkServiceService, type ReadChunkRequest, type ReadChunkResponse } from "@quorumfs/proto";
 import type { BulkPeer } from "../routing/bulk-peer.js";
 import { BlockCheck, type ChunkSpan } from "./block-check.js";
@@ -23,6 +23,8 @@ export class ChunkStream {
   readonly #stream: Duplex<ReadChunkRequest, ReadChunkResponse>;
   readonly #check: BlockCheck;
   #position: number;
+  /** How much of the next piece has been counted as progress. */
+  #countedBytes = 0;
   #ended = false;
   /** When bytes last came, or the attempt began. */
   progressedAtMs: number;
@@ -61,8 +63,17 @@ export class ChunkStream {
     return this.#options.peer;
   }
 
+  /** Whether another block of an incomplete piece has arrived since the last time that this returned true. */
+  countPartialProgress(): boolean {
+    const { partialBytes = 0 } = this.#stream;
+    if (partialBytes - this.#countedBytes < blockBytes) return false;
+    this.#countedBytes = partialBytes;
+    return true;
+  }
+
   #onMessage(message: ReadChunkResponse): void {
     if (this.#ended) return;
+    this.#countedBytes = 0;
     const { span, clock, peer, onBytes } = this.#options;
     try {
       const bytes = this.#check.take(message);

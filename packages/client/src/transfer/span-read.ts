@@ -188,8 +188,10 @@ export class SpanRead {
   #watch(): void {
     if (this.#over || this.#streams.size === 0) return;
     const { clock } = this.#context;
-    if (this.#remainingMs <= 0) return this.#fail(this.#exhausted());
     const nowMs = clock.nowMs();
+    // On a slow link, one piece can take longer than the timeout.
+    for (const stream of this.#streams) if (stream.countPartialProgress()) this.#progressedAtMs = nowMs;
+    if (this.#remainingMs <= 0) return this.#fail(this.#exhausted());
     let lastMs = -Infinity;
     for (const { progressedAtMs } of this.#streams) lastMs = Math.max(lastMs, progressedAtMs);
     let silenceMs = this.#silenceMs;

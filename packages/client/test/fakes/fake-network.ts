@@ -29,6 +29,8 @@ export interface FakeServer {
   unary?(path: string, request: unknown): Promise<unknown>;
   serverStream?(path: string, request: unknown, options: CallOptions): AsyncIterable<unknown>;
   duplex?(path: string): ServerEnd;
+  /** What each stream to this server reports of an incomplete message. */
+  partialBytes?: number;
 }
 
 /** A network within the test: addresses either have a server or refuse connections. */
@@ -102,6 +104,9 @@ class FakeChannel implements Channel {
       end(refused(this.address));
     }
     return {
+      get partialBytes() {
+        return server?.partialBytes ?? 0;
+      },
       write: (message) => {
         this.#onActivity();
         if (far && !ended) far.onMessage(message);

@@ -1,6 +1,6 @@
 import { Readable } from "node:stream";
 import { afterEach, beforeEach, describe, expect, it } from "@jest/globals";
-import { QuorumError } from "@quorumfs/core";
+import { blockBytes, QuorumError } from "@quorumfs/core";
 import { ErrorCode } from "@quorumfs/proto";
 import { decodeManifest, encodeManifest } from "@quorumfs/rpc";
 import type { TransferProgress } from "../../src/index.js";
@@ -172,6 +172,18 @@ describe("download", () => {
     expect(cluster.clock.nowMs()).toBeLessThan(6000);
     await cluster.clock.quiet();
     expect(nodes.map((id) => chunks(id).open)).toEqual([0, 0, 0]);
+  });
+
+  it("waits beyond its timeout for a piece whose blocks keep arriving", async () => {
+    const { fs, settle, cluster, chunks } = bench;
+    for (const id of nodes) chunks(id).onRead = () => "mute";
+    const failedAtMs = fs.get("files/x", { timeoutMs: 10_000 }).catch(() => cluster.clock.nowMs());
+    const startedMs = cluster.clock.nowMs();
+    for (let blocks = 1; blocks <= 8; blocks += 1) {
+      await cluster.clock.advance(5000);
+      for (const server of cluster.network.servers.values()) server.partialBytes = blocks * blockBytes;
+    }
+    expect(await settle(failedAtMs)).toBeGreaterThanOrEqual(startedMs + 50_000);
   });
 
   it("hedges soon if a replica's first bytes are late, and asks that replica last afterwards", async () => {

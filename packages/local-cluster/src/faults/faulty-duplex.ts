@@ -39,6 +39,10 @@ export class FaultyDuplex<Out, In> implements Duplex<Out, In> {
     return this.#inner.isBulk === true;
   }
 
+  get partialBytes(): number {
+    return this.#inner.partialBytes ?? 0;
+  }
+
   write(message: Out): boolean {
     if (this.#ended) return true;
     let goOn = true;

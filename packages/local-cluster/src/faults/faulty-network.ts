@@ -108,6 +108,10 @@ class PoweredDuplex implements ServedDuplex<unknown, unknown> {
     return this.#inner.isBulk === true;
   }
 
+  get partialBytes(): number {
+    return this.#inner.partialBytes ?? 0;
+  }
+
   write(message: unknown, onSent?: () => void): boolean {
     return !this.#power.off && this.#inner.write(message, onSent);
   }

@@ -192,12 +192,18 @@ test("a client that makes calls without waiting for their answers is disconnecte
   expect(calls).toBe(2);
 });
 
-test("a client that closes its half of the connection has cancelled its call", async () => {
+test("the server sees how much of a message has arrived, and takes a half-closed socket as a cancel", async () => {
   const aborted = deferred();
-  const { port } = await start((_stream, { signal }) => signal.addEventListener("abort", () => aborted.resolve()));
+  let served: Stream | undefined;
+  const { port } = await start((stream, { signal }) => {
+    served = stream;
+    signal.addEventListener("abort", () => aborted.resolve());
+  });
   const socket = connectTcp({ port, host: "127.0.0.1", allowHalfOpen: true }).on("error", noop).resume();
   closers.push(() => socket.destroy());
-  socket.end(Buffer.concat([call, frame(0x52, content.subarray(0, 1000), content.length)]));
+  socket.write(Buffer.concat([call, frame(0x52, content.subarray(0, 70_000), content.length)]));
+  while (served?.partialBytes !== 70_000) await new Promise((resolve) => setImmediate(resolve));
+  socket.end();
   await Promise.all([aborted.promise, once(socket, "end")]);
 });
 

@@ -1,25 +1,29 @@
 import type { CancelTimer, Clock } from "@quorumfs/core";
 
+export interface ProgressWatchOptions {
+  readonly clock: Clock;
+  readonly limitMs: number;
+  /** Asked when the time is up; true restarts the timeout. */
+  readonly hasProgressed?: () => boolean;
+  readonly onStall: () => void;
+}
+
 /** Detects when a peer that we are waiting for stops making progress. */
 export class ProgressWatch {
-  readonly #clock: Clock;
-  readonly #limitMs: number;
-  readonly #onStall: () => void;
+  readonly #options: ProgressWatchOptions;
   /** When the wait began; undefined while we are not waiting for the peer. */
   #sinceMs: number | undefined;
   #timer: CancelTimer | undefined;
   #ended = false;
 
-  constructor(options: { readonly clock: Clock; readonly limitMs: number; readonly onStall: () => void }) {
-    this.#clock = options.clock;
-    this.#limitMs = options.limitMs;
-    this.#onStall = options.onStall;
+  constructor(options: ProgressWatchOptions) {
+    this.#options = options;
   }
 
   /** Starts waiting for the peer, and resets the timeout. */
   wait(): void {
-    this.#sinceMs = this.#clock.nowMs();
-    if (!this.#timer && !this.#ended) this.#lookAfter(this.#limitMs);
+    this.#sinceMs = this.#options.clock.nowMs();
+    if (!this.#timer && !this.#ended) this.#lookAfter(this.#options.limitMs);
   }
 
   /** Stops waiting. The timer keeps running: the next wait comes soon, and restarting it each time costs more. */
@@ -33,14 +37,16 @@ export class ProgressWatch {
   }
 
   #lookAfter(delayMs: number): void {
-    this.#timer = this.#clock.after(delayMs, () => {
-      const waitedMs = this.#sinceMs === undefined ? 0 : this.#clock.nowMs() - this.#sinceMs;
-      if (waitedMs >= this.#limitMs) {
-        this.end();
-        this.#onStall();
-      } else {
-        this.#lookAfter(this.#limitMs - waitedMs);
+    const { clock, limitMs, hasProgressed, onStall } = this.#options;
+    this.#timer = clock.after(delayMs, () => {
+      const waitedMs = this.#sinceMs === undefined ? 0 : clock.nowMs() - this.#sinceMs;
+      if (waitedMs < limitMs) return this.#lookAfter(limitMs - waitedMs);
+      if (hasProgressed?.()) {
+        this.#timer = undefined;
+        return this.wait();
       }
+      this.end();
+      onStall();
     });
   }
 }

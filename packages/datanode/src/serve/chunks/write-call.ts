@@ -56,6 +56,7 @@ export class WriteCall {
     this.#watch = new ProgressWatch({
       clock,
       limitMs: stallMs,
+      hasProgressed: () => this.#countPartialProgress(),
       onStall: () => this.#fail(stalled()),
     });
     signal.addEventListener("abort", () => this.#giveUp(), { once: true });
@@ -117,6 +118,14 @@ export class WriteCall {
     this.#receivedAtLastBlock = this.#received;
     if (this.#received < size) this.#watch.wait();
     else this.#watch.rest();
+  }
+
+  /** On a slow link, a large piece can take longer than the limit although its blocks keep arriving. */
+  #countPartialProgress(): boolean {
+    const arrived = this.#received + (this.#options.stream.partialBytes ?? 0);
+    if (!this.#chunk || arrived - this.#receivedAtLastBlock < blockBytes) return false;
+    this.#receivedAtLastBlock = arrived;
+    return true;
   }
 
   async #write(chunk: ChunkWrite, data: Uint8Array, isLast: boolean): Promise<void> {

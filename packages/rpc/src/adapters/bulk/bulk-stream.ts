@@ -30,6 +30,10 @@ export abstract class BulkStream<Out, In> implements Duplex<Out, In> {
     this.#encode = encode;
   }
 
+  get partialBytes(): number {
+    return this.socket?.partialBytes ?? 0;
+  }
+
   abstract end(): void;
   abstract cancel(): void;
 

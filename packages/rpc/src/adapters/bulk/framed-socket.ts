@@ -75,6 +75,12 @@ export class FramedSocket implements Reader {
     return this.#socket.writableLength === 0;
   }
 
+  /** How much of the next frame's body has arrived. */
+  get partialBytes(): number {
+    const frame = this.#frame;
+    return frame?.body ? frame.body.length - frame.missing : 0;
+  }
+
   /**
    * Frames that are sent together share one system call.
    *

@@ -1,0 +1,32 @@
+import { expect, jest, test } from "@jest/globals";
+import { blockBytes, noop } from "@quorumfs/core";
+import { stallMs, WriteCall } from "../../../src/serve/chunks/write-call.js";
+import { keyOf, never, TestStore } from "../../store/chunks/fixture.js";
+import { settle } from "../../support/step-clock.js";
+
+test("a large piece may take minutes, as long as a block of it arrives every 30 s", async () => {
+  const { store, clock } = await TestStore.open();
+  let deliver;
+  const stream = {
+    isBulk: true,
+    partialBytes: 0,
+    onMessage: (listener) => (deliver = listener),
+    onEnd: noop,
+    write: noop,
+    fail: jest.fn(),
+  };
+  new WriteCall({ stream, signal: never, store, clock, counts: {}, fromClient: true, keyOf: () => keyOf(1, 0) });
+  deliver({ part: { $case: "header", value: { size: 16 * blockBytes, crc32c: 0 } } });
+  await settle();
+
+  for (let block = 0; block < 10; block += 1) {
+    stream.partialBytes += blockBytes;
+    await clock.pass(stallMs);
+  }
+  expect(stream.fail).not.toHaveBeenCalled();
+
+  stream.partialBytes += blockBytes - 1;
+  await clock.pass(stallMs);
+  expect(stream.fail).toHaveBeenCalledWith(expect.objectContaining({ code: "unavailable" }));
+  await store.close();
+});
