@@ -50,7 +50,7 @@ await runBinary({
       leave = onLeft;
       fail = reject;
     });
-    // Told while it still starts, it fails the start.
+    // An error during startup fails the start itself, so this rejection may have no other handler.
     ended.catch(noop);
     const system = { clock: systemClock(), random: systemRandom(), log };
     const { group } = readVoter(disk);

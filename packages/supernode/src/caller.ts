@@ -18,7 +18,7 @@ export function checkCallersCluster(call: CallContext, clusterId: string): void 
 /**
  * Names the caller that made a change, for its event.
  *
- * @param actsFor believed only if the caller is a gateway, or the cluster has no authentication
+ * @param actsFor trusted only if the caller is a gateway, or the cluster has no authentication
  */
 export function describeCaller(principal: Principal | undefined, actsFor: string | undefined): string {
   const isBelieved = principal?.kind === "gateway" || principal?.kind === "trusted";

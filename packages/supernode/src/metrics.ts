@@ -39,7 +39,7 @@ export interface SuperNodeReadings {
 
 type Gauges = Pick<Metrics, "gauge">;
 
-/** A memory disk takes microseconds, a bad one seconds. */
+/** A commit takes microseconds on an in-memory disk, and seconds on a failing one. */
 const commitBounds = exponentialBounds({ from: 0.0005, factor: 2, count: 14 });
 
 /** From a page of a few files up to a scan of a large cluster. */

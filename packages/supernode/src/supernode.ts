@@ -222,7 +222,7 @@ class Server {
     if (id === 0 && joins) await this.#voter.begin(voterState({ id: newMemberId(random) }));
   }
 
-  /** A member keeps its address. That also keeps a copy of its store from voting beside it. */
+  /** A member must keep its address, which also prevents a copy of its store from voting alongside it. */
   #advertised(listening: string): string {
     const { config, hostName = "localhost" } = this.#options;
     const address = config.advertise || listening.replace(/^(0\.0\.0\.0|\[::\])(?=:)/, hostName);

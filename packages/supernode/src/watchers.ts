@@ -1,6 +1,6 @@
 import { QuorumError } from "@quorumfs/core";
 
-/** Each costs a message a second at least; a console has one for all its tabs. */
+/** Each watcher costs at least one message a second; a console uses one for all its tabs. */
 const watchersMax = 1000;
 
 /** Bounds the streams of activity and events. */

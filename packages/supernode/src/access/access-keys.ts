@@ -137,7 +137,7 @@ export class AccessKeys {
       this.#requireNewName(name);
       for (const { accessKey } of key.pairs) this.#requireNew(accessKey);
       const wallMs = this.#options.clock.wallMs();
-      // A pair from the future would survive a revocation.
+      // A pair dated in the future would survive a revocation.
       const pairs = key.pairs
         .map((pair) => ({ ...pair, createdAtMs: Math.min(pair.createdAtMs, wallMs) }))
         .filter(({ createdAtMs }) => createdAtMs > key.revokedAtMs);

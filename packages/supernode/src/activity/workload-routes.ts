@@ -4,7 +4,7 @@ import { RowQueue } from "../cluster/row-queue.js";
 
 const reportsMax = 100;
 const reportBytesMax = 256 * 1024;
-/** All reports fit into one answer. */
+/** Small enough for all reports to fit into one response. */
 const totalBytesMax = 2 * 1024 * 1024;
 
 /** Keeps the results of the console's workloads. They name buckets, so each access key sees only its own. */

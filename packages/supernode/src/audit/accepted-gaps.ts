@@ -1,4 +1,7 @@
-/** Gaps in audit logs that an operator has accepted. They are never deleted: each check shows them, with who accepted them and why. */
+/**
+ * Gaps in audit logs that an operator has accepted. They are never deleted: each check shows them, with who accepted
+ * them and why.
+ */
 import { createHash } from "node:crypto";
 import { type Clock, type Disk, invalidArgument, type Log, type Table } from "@quorumfs/core";
 import { type AcceptAuditGapsRequest, AuditGap } from "@quorumfs/proto";
@@ -6,7 +9,7 @@ import { SealedTable } from "@quorumfs/storage";
 import type { Notice } from "../events/event-log.js";
 import { intactRows } from "./audit-heads.js";
 
-/** As many as a check reports for one node. */
+/** The most gaps that a check reports for one node. */
 const gapsMax = 100;
 const textCharsMax = 500;
 

@@ -16,7 +16,7 @@ const hourMs = 60 * minuteMs;
 const dayMs = 24 * hourMs;
 /** By this age, only the first head of each hour is left. */
 const thinnedAfterMs = dayMs + 2 * hourMs;
-/** For the heads of abandoned logs, whose node has left or that were removed. */
+/** How long the heads of an abandoned log are kept, after its node has left or the log was removed. */
 const forgottenAfterMs = 400 * dayMs;
 const firstKey = new Uint8Array(1);
 

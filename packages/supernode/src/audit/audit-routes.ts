@@ -12,7 +12,7 @@ import type { ClusterState } from "../cluster/cluster-state.js";
 import type { AcceptedGaps } from "./accepted-gaps.js";
 import { type AuditHeads, headOf } from "./audit-heads.js";
 
-// Each takes about 80 bytes, and a node has a few thousand.
+// A head takes about 80 bytes, and each node has a few thousand.
 const headsPerMessage = 5000;
 
 /** AuditService: RecordAuditHead, ListAuditHeads, AcceptAuditGaps. */

@@ -24,7 +24,7 @@ export interface AuthorityOptions {
 
 export interface CertificateTerms {
   readonly role: CertificateRole;
-  /** Default: a new one. */
+  /** Default: a random id. */
   readonly id?: string;
   readonly hosts: readonly string[];
   /** In DER. */

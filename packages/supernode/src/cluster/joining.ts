@@ -31,7 +31,7 @@ export interface JoinView {
 /** What a Join changes. */
 export interface Admission {
   readonly member: Member;
-  /** Members whose address or certificate the new one has taken over. They lose it, so that nobody mistakes it for them. */
+  /** Members whose address or certificate now belongs to the joining node. They lose it, to avoid any confusion. */
   readonly displaced: readonly Member[];
 }
 
@@ -182,8 +182,9 @@ function checkSameNode(view: JoinView, known: Member, request: JoinRequest): voi
 }
 
 /**
- * A certificate stands for one node; otherwise a member could join again and again under new ids. It passes to a new store only if
- * the cluster has refused the old one as rolled back, and never once its node was declared lost, because the disk may be stolen.
+ * A certificate identifies one node; otherwise a member could join repeatedly under new ids. It passes to a new store
+ * only if the cluster has refused the old one as rolled back, and never once its node was declared lost, because the
+ * disk may have been stolen.
  *
  * @returns the member that loses the certificate to this one
  */

@@ -5,10 +5,10 @@ import { RowQueue } from "./row-queue.js";
 import { hex } from "./stored-row.js";
 
 const idBytes = 16;
-/** More changes than a group can store in the seconds for which a client repeats a request. */
+/** More changes than the SuperNodes can commit in the few seconds during which a client retries a request. */
 const rowsMax = 10_000;
 
-/** Remembers which requests have taken effect, so that a client can repeat one under the next leader. */
+/** Remembers which requests have taken effect, so that a client can safely retry one after a change of leader. */
 export class RequestLog {
   readonly #state: ClusterState;
   readonly #rows: RowQueue;

@@ -1,4 +1,4 @@
-/** As many as a message can reasonably name. */
+/** Bounds the list of addresses in the advice. */
 const strangersMax = 100;
 
 /**

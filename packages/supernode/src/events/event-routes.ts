@@ -73,7 +73,7 @@ async function* watchEvents(
   if (signals.some((signal) => signal.aborted)) end();
   try {
     const { newestId } = log;
-    // A client that knows an id beyond this log gets the whole log, because the SuperNode's store has been rebuilt since.
+    // An id beyond the end of the log means that the store has been rebuilt, so the client gets the whole log.
     let through = afterId === 0 ? newestId : afterId > newestId ? 0 : afterId;
     let isFirst = true;
     while (!over.signal.aborted) {

@@ -8,8 +8,9 @@ import type { Voter } from "./voter.js";
 type Prepare = Omit<ControlVoteRequest, "to"> & { readonly ballot: Ballot; readonly group: Group };
 
 /**
- * Tries to get the promises of a majority. A dry run comes first, so that a SuperNode which is merely cut off does not depose a
- * working leader. Members without a vote stop after the dry run, which tells them if they were removed.
+ * Tries to get the promises of a majority. A dry run (Raft's pre-vote) comes first, so that a SuperNode that is merely
+ * cut off does not depose a working leader. Non-voting members stop after the dry run, which tells them whether they
+ * were removed.
  *
  * @param attempt from 1; later ones wait longer for answers, in case the machines are overloaded
  * @returns the promised ballot, or undefined if this SuperNode was not elected
@@ -27,7 +28,7 @@ export async function campaign(voter: Voter, peers: Peers, attempt: number): Pro
     prepare(promised.counter, true),
     Math.min(attempt * pollTimeoutMs, voteTimeoutMs),
   );
-  // A leader that crashed while removing itself may be the only one with the newest value, and has to pass that on.
+  // A leader that crashed while removing itself may be the only one with the newest value, so it must be able to lead.
   const mayLead = votersOf(group).includes(id) || group.removed.includes(id);
   if (highestTerm === undefined || !mayLead || voter.state.promised !== promised) return undefined;
   const request = prepare(highestTerm + 1, false);

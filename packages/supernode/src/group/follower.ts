@@ -13,7 +13,7 @@ export interface FollowerOptions {
   readonly clock: Clock;
   /** Whether a ballot belongs to this leader's term. */
   readonly isOwn: (ballot: Ballot) => boolean;
-  /** Counts the requests to confirm the leadership. */
+  /** The current round of leadership confirmation; each `Term.confirm` starts a new one. */
   readonly round: () => number;
   readonly onProgress: () => void;
   readonly onDeposed: () => void;
@@ -78,7 +78,7 @@ export class Follower {
     this.wake();
   }
 
-  /** @returns whether it makes sense to send more at once */
+  /** @returns whether the next message may be sent at once */
   async #send(): Promise<boolean> {
     const { member, voter, peers, clock, isOwn, onProgress, onDeposed } = this.#options;
     const isProbe = this.#position === undefined;

@@ -1,15 +1,15 @@
 /**
  * Which SuperNodes vote, and how that changes. Pure.
  *
- * The voters change in two writes, as the replicas of a partition do: the first names both the previous and the new voters and
- * needs a majority of each, the second drops the previous ones.
+ * The voters change in two writes (joint consensus), as the replicas of a partition do: the first names both the
+ * previous and the new voters and needs a majority of each; the second drops the previous ones.
  */
 import { type Ballot, QuorumError } from "@quorumfs/core";
 import { Group, type GroupMember } from "@quorumfs/proto";
 
 /** Five voters and their replacements. */
 const membersMax = 10;
-/** A member that was removed longer ago still cannot win a vote; it just is not told why. */
+/** How many removed members are remembered. An older one still cannot win an election, but is not told why. */
 const removedMax = 32;
 /** Two voters stop when either fails, which is worse than one. The second SuperNode therefore waits for a third. */
 const usefulVotersMin = 3;
@@ -58,7 +58,7 @@ export function withMember(group: Group, newcomer: Newcomer): Group {
   return { ...group, members: [...kept, { ...newcomer, leaving: false, held: undefined }] };
 }
 
-/** The step that the leader takes by itself: ending a change, or giving newcomers their vote. Undefined if none is due. */
+/** The leader's next automatic step: completing a change of voters, or giving new members a vote. Undefined if none. */
 export function nextGroup(group: Group, isUp: MemberTest): Group | undefined {
   if (group.previousVoters.length > 0) return endChange(group);
   const newcomers = newcomersOf(group, isUp);

@@ -27,8 +27,8 @@ const leaderMethods: readonly Method<unknown, unknown>[] = [
 ];
 
 /**
- * Passes calls on to the leader's services while this SuperNode leads, and turns them away otherwise. A majority confirms the
- * leadership before each call, so a leader that was deposed without noticing gives no outdated answer.
+ * Forwards calls to the leader's services while this SuperNode leads, and rejects them otherwise. A majority confirms
+ * the leadership before each call, so a leader that was deposed without noticing gives no stale answer.
  */
 export class LeaderGate {
   readonly routes: readonly Route[] = leaderMethods.map((method) => this.#routeFor(method));

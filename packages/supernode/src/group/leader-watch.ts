@@ -18,8 +18,8 @@ interface Silence {
 }
 
 /**
- * A follower's failure detector. When a heartbeat is overdue, it calls the leader. If the leader's process has died, that call
- * fails at once, and the rest of the timeout need not pass.
+ * A follower's failure detector. When a heartbeat is overdue, it calls the leader. If the leader's process has died,
+ * that call fails at once, so the follower need not wait out the timeout.
  */
 export class LeaderWatch {
   readonly #options: LeaderWatchOptions;

@@ -22,7 +22,7 @@ export function peerConnection(hasTls: boolean): Omit<ConnectOptions, "address">
   return { purpose: "control", identity: new Map(), server: hasTls ? { role: "supernode" } : undefined };
 }
 
-/** Sends the messages of the vote to the other SuperNodes. */
+/** Sends prepare and accept requests to the other SuperNodes. */
 export class Peers {
   readonly #options: PeersOptions;
   readonly #channels = new Map<string, Channel>();

@@ -55,8 +55,7 @@ export class Roster {
   }
 
   /**
-   * Resolves once the newcomer has a copy, and its vote if that is due. @throws QuorumError `unavailable` if the copy
-   * takes too long
+   * Resolves once the new member has a copy of the state, and a vote if it should have one.
    */
   async admit(newcomer: Newcomer): Promise<void> {
     const { term, changes, clock } = this.#options;

@@ -57,7 +57,7 @@ export function bytesOf(rows: readonly ControlRow[]): number {
   return rows.reduce((sum, { table, key, value }) => sum + table.length + key.length + (value?.length ?? 0), 0);
 }
 
-/** The last writes, in memory, so that a SuperNode that is slightly behind needs only those. */
+/** The most recent writes, kept in memory so that a SuperNode that is slightly behind can catch up from them. */
 export class RecentWrites {
   readonly #writes: { readonly base: Ballot; readonly rows: readonly ControlRow[] }[] = [];
   #bytes = 0;

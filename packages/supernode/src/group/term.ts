@@ -1,7 +1,7 @@
 /**
- * The time for which one SuperNode leads. Its services write to {@link Term.disk} as they would to a local disk, and a commit
- * resolves once a majority has stored it. Any doubt ends the term. The services are then thrown away with everything that they
- * hold in memory, so none of them has to undo a write that failed.
+ * The period during which one SuperNode leads. Its services write to {@link Term.disk} as they would to a local disk,
+ * and a commit resolves once a majority has stored it. Any doubt ends the term. The services are then discarded with
+ * all their in-memory state, so none of them has to undo a failed write.
  *
  * A SuperNode that has always been alone has no group. It writes straight to its disk until a second one joins.
  */
@@ -98,7 +98,9 @@ export class Term {
     return this.#isOver;
   }
 
-  /** False once the others may have begun to elect a new leader. Only a hint, for callers to look elsewhere. */
+  /**
+   * False once the others may have begun to elect a new leader. Only a hint that callers should try another SuperNode.
+   */
   get isFollowed(): boolean {
     return this.#hasQuorum(({ silentMs }) => silentMs < silenceMs);
   }
@@ -116,13 +118,14 @@ export class Term {
     });
   }
 
-  /** Writes the value with this group. The first write of a term must leave the voters as they are. */
+  /** Commits a new group. The first write of a term must not change the voters. */
   setGroup(group: Group): Promise<void> {
     return this.#writes.run(() => this.#write([], group));
   }
 
   /**
-   * Resolves if no later leader had been elected when it was called, so that what this one has in memory is current.
+   * Resolves if no later leader had been elected at the time of the call, which proves that this one's state is
+   * current.
    *
    * @throws QuorumError `unavailable` with `notLeader`
    */
@@ -197,7 +200,7 @@ export class Term {
     return false;
   }
 
-  /** Counts by the newest group that this leader has written, whether that is chosen yet or not. */
+  /** Uses the newest group that this leader has written, even if a majority has not accepted it yet. */
   #hasQuorum(agrees: (follower: Follower) => boolean): boolean {
     const { group, promised } = this.#options.voter.state;
     if (!group) return true;

@@ -1,6 +1,6 @@
 /** The timeouts between SuperNodes. They decide how fast a takeover is; safety does not depend on them. */
 
-/** Between two heartbeats of the leader. */
+/** The interval between the leader's heartbeats. */
 export const beatMs = 150;
 /** After this much silence, a follower checks whether its leader is still running. */
 export const overdueMs = 200;
@@ -8,7 +8,7 @@ export const overdueMs = 200;
 export const loyaltyMs = 450;
 /** After this much silence, the first SuperNode in line tries to take over. */
 export const silenceMs = 650;
-/** Each further one waits this much longer, so that they rarely compete. */
+/** Each further SuperNode in line waits this much longer, so that they rarely compete. */
 export const staggerMs = 120;
 /** For a message that writes nothing. */
 export const pollTimeoutMs = 400;
@@ -16,5 +16,5 @@ export const pollTimeoutMs = 400;
 export const voteTimeoutMs = 1500;
 /** A leader that has not heard from a majority for this long steps down. */
 export const isolationMs = 2000;
-/** So does one whose write takes this long, because its own disk may hang. */
+/** A leader whose write takes this long steps down too, because its own disk may be hanging. */
 export const writeTimeoutMs = 10_000;

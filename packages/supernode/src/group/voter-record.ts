@@ -2,7 +2,7 @@ import { type Ballot, type Disk, type Random, type TableWrite, zeroBallot } from
 import { type Group, VoterRecord } from "@quorumfs/proto";
 import { SealedTable } from "@quorumfs/storage";
 
-/** What a SuperNode stores about its part in the vote. One that has always been alone stores none, and has id 0. */
+/** A SuperNode's durable consensus state. One that has always run alone stores none, and has id 0. */
 export interface VoterState extends Readonly<VoterRecord> {
   readonly promised: Ballot;
   readonly accepted: Ballot;
@@ -15,7 +15,7 @@ export function voterState(record: Partial<VoterRecord> = {}): VoterState {
   return { id, promised, accepted, group, retired };
 }
 
-/** The first member of a group: its tables are the first value. */
+/** The state of a group's first member, whose existing tables become the register's first value. */
 export function founderState(id: number, group: Group): VoterState {
   const ballot = { counter: 1, node: id, incarnation: 0 };
   return voterState({ id, promised: ballot, accepted: ballot, group });

@@ -1,9 +1,9 @@
 /**
  * One SuperNode's replica of the control register. See PROTOCOL.md, "The control register".
  *
- * The register's value is the SuperNode's tables. Core's `answer` decides on promises and votes, as it does for files. This adds
- * what a value of several megabytes needs: it travels as a difference where possible, and never to a candidate. Instead, a
- * candidate that lacks the newest value gets no promise.
+ * The register's value is the SuperNode's tables. Core's `answer` decides on promises and votes, as it does for files.
+ * This class adds what a value of several megabytes needs: it is sent as a diff where possible, and never to a
+ * candidate. Instead, a candidate that lacks the newest value gets no promise.
  */
 import {
   answer,
@@ -50,11 +50,11 @@ export interface VoterOptions {
   readonly disk: Disk;
   readonly random: Random;
   readonly log: Log;
-  /** Called once it is durable that this store must not be used again. */
+  /** Called once this store has been durably marked as never to be used again. */
   readonly onRetired: (reason: string) => void;
 }
 
-/** What brings another SuperNode up to date. */
+/** The rows that bring another SuperNode up to date. */
 export interface Update extends Pick<ControlAccept, "base" | "rows"> {
   readonly state: VoterState;
 }
@@ -165,7 +165,7 @@ export class Voter {
     if (theirs.clusterId === this.clusterId && theirs.generation > (group?.generation ?? 0)) {
       await this.#retire(`the SuperNodes at ${addressesOf(theirs).join(", ")} have taken over this cluster`);
     } else if (id === 0 && ControlStore.isUnused(this.#options.disk)) {
-      // A member that has lost its disk was started without --join. Clients must not take its empty cluster for theirs.
+      // A member lost its disk and was restarted without --join. Clients must not mistake its empty cluster for theirs.
       await this.#retire(`this address belongs to the group of SuperNodes at ${addressesOf(theirs).join(", ")}`);
     } else if (compareBallots(accepted, memberOf(theirs, id)?.held ?? zeroBallot) < 0) {
       // It has forgotten votes, so it must never vote under this id again.

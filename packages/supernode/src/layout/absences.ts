@@ -12,7 +12,7 @@ export class Absences {
   readonly #excused = new Set<NodeId>();
   #lookedAtMs: number | undefined;
 
-  /** @param away the nodes that are down now */
+  /** @param away the nodes that are currently down */
   look(away: readonly NodeId[], nowMs: number): void {
     const sinceMs = this.#lookedAtMs === undefined ? 0 : nowMs - this.#lookedAtMs;
     this.#lookedAtMs = nowMs;

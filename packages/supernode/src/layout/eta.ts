@@ -9,7 +9,7 @@ const guessedBytesPerSecond = 25 * 2 ** 20;
 /** The fixed cost of a batch: publish, scan all records, report, publish. */
 const batchMs = 3000;
 
-/** A smaller change is dominated by its fixed costs, and says little about the rate. */
+/** A change smaller than this is dominated by its fixed costs, and says little about the rate. */
 const tellingBytes = 64 * 2 ** 20;
 
 /** The estimate before anything has moved. */

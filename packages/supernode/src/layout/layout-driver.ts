@@ -79,8 +79,8 @@ export class LayoutDriver {
   }
 
   /**
-   * After an operator has stopped a change, the nodes that it removed for being down are not replaced again until they have been
-   * back.
+   * After an operator has stopped a change, the down nodes that it was replacing are left alone until they have come up
+   * again.
    */
   leaveAlone({ without }: Change): void {
     this.#absences.excuse(without);

@@ -3,7 +3,7 @@ import type { LayoutChange } from "@quorumfs/proto";
 import { type Change, changeStateToWire, isUnderWay } from "./change.js";
 import { remainingIn } from "./next-step.js";
 
-/** More would hide what matters; the others appear once these are cleared. */
+/** A longer list would be hard to read; further obstacles appear once these are cleared. */
 const obstaclesMax = 10;
 
 /** Describes a change and its progress for clients. */

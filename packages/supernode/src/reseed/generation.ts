@@ -1,6 +1,7 @@
 /**
- * Rebuilding the store of a cluster that has had several SuperNodes founds a new group, and must not happen while the old one can
- * still work. The operator names the new generation. That makes the flags good for one recovery, so they are harmless when left set.
+ * Rebuilding the store of a cluster that has had several SuperNodes starts a new group, and must not happen while the
+ * old group can still work. The operator gives the new generation number, so the flags apply to one recovery only and
+ * are harmless if left set.
  */
 import { type Network, QuorumError } from "@quorumfs/core";
 import type { Group } from "@quorumfs/proto";

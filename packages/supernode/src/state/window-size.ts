@@ -1,6 +1,6 @@
 /**
- * How many records a query's next window scans: few at first, so that a small query is quick, and soon enough that the
- * round trip is negligible beside the scan.
+ * How many records a query's next window scans. It starts small, so that a small query is quick, and grows until the
+ * round trip is negligible compared with the scan.
  */
 const recordsAtFirst = 256;
 const recordsMin = 64;

@@ -34,7 +34,7 @@ const recordsMaxOfFollower = 65_536;
 /** A layout change invalidates the window in progress. A layout that keeps changing must not hold it up forever. */
 const attemptsMax = 3;
 
-/** A younger version may still be on its way to some replicas. By this age, any write has succeeded or failed. */
+/** A newer version may still be on its way to some replicas. By this age, any write has succeeded or failed. */
 const youngMs = 60_000;
 
 /** A range of a bucket, with its replicas' answers. */

@@ -72,7 +72,7 @@ describe("control store", () => {
     expect(two.identity.clusterId).not.toBe(one.identity.clusterId);
   });
 
-  test("everything is there after a restart, and the start is counted", async () => {
+  test("keeps its contents across a restart, and counts the start", async () => {
     const disk = new MemoryDisk();
     const before = await open(disk, 5);
     const layout = Layout.fromPartial({ number: 1, replicas: 5, partitions: [{ nodes: [3], layout: 1 }] });

@@ -27,7 +27,7 @@ test("a machine counts for the first layout once all its processes have joined",
   expect(completeMachines(on("abcab")).map((siblings) => siblings.map(({ id }) => id).join())).toEqual(["1,4", "2,5"]);
 });
 
-test("replicas that turn out to share a machine are counted", () => {
+test("counts the partitions that have two replicas on one machine", () => {
   expect(crowdedPartitions(destinations(layout), members)).toBe(0);
   expect(crowdedPartitions(destinations(layout), on("aaaabc"))).toBe(16);
 });

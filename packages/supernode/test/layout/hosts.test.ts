@@ -113,7 +113,7 @@ test.each([
   expect(plan.warnings).toContainEqual(expect.stringContaining("this plan separates them"));
 });
 
-test("after an upgrade, nothing moves by itself but the replicas of a dead node", () => {
+test("after an upgrade, only the replicas of a dead node move automatically", () => {
   const members = on("aaaabc");
   const layout = oldLayoutOf(members);
   expect(clusterOf(members, layout).due()).toEqual({ kind: "none" });
@@ -132,7 +132,7 @@ test.each([
   expect(mostOnOneHost(cluster.automaticPlan().targets, hosts)).toBe(most);
 });
 
-test("a dead host is rebuilt on an idle one rather than beside other replicas", () => {
+test("a dead host is rebuilt on an idle host, not on one that has other replicas", () => {
   const cluster = clusterOf(on("aabbcd"), layoutOf(on("aabbc")), [5]);
   expect(mostOnOneHost(cluster.automaticPlan().targets, "aabbcd")).toBe(1);
 });

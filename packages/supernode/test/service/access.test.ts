@@ -140,7 +140,7 @@ test("an existing pair can be imported, but into only one key", async () => {
   });
 });
 
-test("anonymous has rules and no pair", async () => {
+test("the anonymous key has rules but no key pair", async () => {
   expect(await create("anonymous", ["read:site"])).toMatchObject({ accessKey: "", secretKey: "" });
   expect((await told()).keys).toMatchObject([{ key: { name: "anonymous", pairs: [] }, secrets: new Map() }]);
   await expect(rotate("anonymous", 0)).rejects.toMatchObject({ code: "invalid_argument" });

@@ -57,7 +57,7 @@ describe("a node joins", () => {
     expect(await fixture.changes()).toEqual([]);
   });
 
-  test("apply gives it its share, in batches, and nothing is joint afterwards", async () => {
+  test("apply gives it its share in batches, and leaves no partition moving", async () => {
     const change = await fixture.apply();
     expect(change).toMatchObject({ id: 1, reason: "DataNode 4 gets its share", movesTotal: 768, movesDone: 0 });
     await fixture.clock.advance(300);

@@ -217,7 +217,7 @@ describe("watch", () => {
     await watcher.return?.();
   });
 
-  test("a load is passed on as the DataNode gave it", async () => {
+  test("a DataNode's load is passed on unchanged", async () => {
     const damage = { recordsDamaged: 1, recordsRepaired: 2, chunksDamaged: 3, chunksRepaired: 4 };
     const numbers = { chunks: 5, chunkBytes: 6, reclaimableBytes: 7, uploadingBytes: 8, records: 9 };
     const load = { ...numbers, full: true, damage };

@@ -228,7 +228,7 @@ async function compare(up: readonly number[]): Promise<void> {
   );
 }
 
-describe("state queries agree with a dumb oracle (5 nodes, N=3)", () => {
+describe("state queries agree with a simple reference model (5 nodes, N=3)", () => {
   test("with all nodes up", async () => {
     await compare(nodes);
   });

@@ -40,7 +40,7 @@ describe("state of one file", () => {
     });
   });
 
-  test("a damaged record counts as behind, and alone as a file without a version", () => {
+  test("a damaged record counts as behind; if it is the only copy, the file has no version", () => {
     const damaged = entryOf({ bucket: 1, path: "p", counter: 0, corrupt: true });
     const good = entryOf({ bucket: 1, path: "p", counter: 3 });
     expect(

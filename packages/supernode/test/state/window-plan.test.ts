@@ -69,7 +69,7 @@ describe("plan of a state query", () => {
     expect(lacking.parts.has(nodeId(2))).toBe(false);
   });
 
-  test("a query for one node covers only its partitions, and none by heldBy if it is down", () => {
+  test("a query for one node covers only its partitions; with heldBy, none if the node is down", () => {
     const layout = layoutOf(5);
     const own = layout.partitions.filter(({ nodes }) => nodes.includes(nodeId(2))).length;
     const told = ({ parts }: WindowPlan): number =>

@@ -1,4 +1,7 @@
-/** Creates X.509 certificates, which Node.js can only read. Loading this takes 200 ms, so only clusters with TLS do. */
+/**
+ * Creates X.509 certificates, which Node.js can only read. This module takes 200 ms to load, so only clusters with TLS
+ * load it.
+ */
 import "reflect-metadata";
 import { createPrivateKey, createPublicKey, KeyObject, webcrypto } from "node:crypto";
 import { isIP } from "node:net";
