@@ -35,9 +35,8 @@ const freeFields =
 
 /**
  * @param fields lower-case names, excluding the file. A form without a policy is anonymous
- * @throws S3Error `AccessDenied`: the policy does not allow it; `InvalidPolicyDocument`, `InvalidArgument`,
- * `InvalidAccessKeyId`,
- *   `SignatureDoesNotMatch`
+ * @throws S3Error `AccessDenied` if the policy forbids the upload; `InvalidPolicyDocument`, `InvalidArgument`,
+ * `InvalidAccessKeyId`, `SignatureDoesNotMatch`
  */
 export function checkPostPolicy(
   fields: ReadonlyMap<string, string>,

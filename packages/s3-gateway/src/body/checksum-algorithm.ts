@@ -13,7 +13,7 @@ export const checksumAlgorithms = [
 ] as const;
 export type ChecksumAlgorithm = (typeof checksumAlgorithms)[number];
 
-/** In any case: `crc32` in the name of a header is `CRC32` as a value. */
+/** Case-insensitive, since an algorithm is `crc32` in a header name but `CRC32` in a header value. */
 export function parseChecksumAlgorithm(text: string): ChecksumAlgorithm | undefined {
   return checksumAlgorithms.find((known) => known === text.toUpperCase());
 }

@@ -1,13 +1,13 @@
 /**
- * Many clients send their whole body before they read the answer. If the gateway closed the connection after an early refusal,
- * they would see a reset instead, and try again. So it receives the rest of the body and throws it away, within limits.
+ * Many clients send their whole body before they read the response. If the gateway closed the connection after an early
+ * error, they would see a reset instead, and retry. So it reads and discards the rest of the body, within limits.
  */
 import type { IncomingMessage } from "node:http";
 import type { Clock } from "@quorumfs/core";
 
 /** The largest request that S3 accepts, with room for the framing of its chunks. */
 const discardedBytesMax = 5.1 * 1024 ** 3;
-/** A body that declares more will be cut off anyway. Reading this much gives the client time to see the response. */
+/** A body that declares more than that will be cut off anyway. Reading this much lets the client see the response. */
 const hopelessBytesMax = 16 * 1024 * 1024;
 /** Enough for 50 MB over a 4 Mbit/s link. */
 const discardMsMax = 120_000;

@@ -123,7 +123,7 @@ export class UploadRecords {
     }
   }
 
-  /** Removes an upload's records. The upload's own goes first, so that no client continues with parts missing. */
+  /** Removes an upload's records, the main one first, so that no client continues an upload that has parts missing. */
   async close(target: S3UploadTarget, uploadId: string): Promise<void> {
     await this.#remove(nameOf(target, uploadId));
     const removals: Promise<void>[] = [];

@@ -4,7 +4,7 @@ import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
 import { attributeOfFacts, type ContentFacts, factsOf } from "./content-facts.js";
 
-/** A round is only lost when another writer makes progress. */
+/** An attempt fails only if another writer has succeeded in the meantime. */
 const roundsMax = 10;
 
 /**

@@ -2,8 +2,8 @@
  * Headers of an object and attributes of a file are the same thing: `x-amz-meta-owner` is the attribute `owner`, and
  * `Content-Type` is `content-type`. So what one client sets is seen by all others.
  *
- * Attributes are text. Clients may send it as UTF-8 or as encoded words. As in S3, `x-amz-meta-…` comes back as an encoded word
- * unless it is ASCII; the standard headers come back as UTF-8, because browsers read them.
+ * Attributes are text. Clients may send it as UTF-8 or as RFC 2047 encoded words. As in S3, `x-amz-meta-…` comes back
+ * as an encoded word unless it is ASCII; the standard headers come back as UTF-8, because browsers read them.
  */
 import type { FileInfo } from "@quorumfs/client";
 import { decodeWords, encodeWord } from "@quorumfs/platform";

@@ -41,7 +41,7 @@ export interface ConditionalWrite<Result> extends Conditions {
   readonly run: (terms: WriteTerms, base?: FileInfo) => Promise<Result>;
 }
 
-/** A round is only lost when another writer makes progress. */
+/** An attempt fails only if another writer has succeeded in the meantime. */
 const roundsMax = 10;
 
 /**
@@ -81,7 +81,8 @@ export async function runConditional<Result>(call: Call, write: ConditionalWrite
 }
 
 /**
- * Whether a mutation has taken effect, even if others have followed. If not, this call may keep it from ever doing so.
+ * Whether a mutation has taken effect, even if later writes replaced it. If it has not, this call may prevent it from
+ * ever taking effect.
  */
 export async function hasTakenEffect(fs: Pick<QuorumFs, "put">, name: string, requestId: string): Promise<boolean> {
   try {

@@ -1,7 +1,7 @@
 /**
  * Query parameters that the gateway does not understand. S3 adds operations as parameters without a value, such as
- * `?annotation`: ignoring one would return, overwrite or delete the whole object. But people also add parameters of their own to
- * links, to get past a cache or to tag a line in a log. So it depends on the request:
+ * `?annotation`: ignoring one would return, overwrite or delete the whole object. But people also add their own
+ * parameters to links, to bypass a cache or to tag a log line. So the handling depends on the request:
  *
  * | an unknown parameter in                       | without a value | with a value |
  * | --------------------------------------------- | --------------- | ------------ |
@@ -9,7 +9,7 @@
  * | a read by an S3 client, or a change by a link | refused         | ignored      |
  * | a change by an S3 client                      | refused         | refused      |
  *
- * The operations that S3 has today are told apart before this, and SDKs name many operations in `x-id`, in links too.
+ * S3's existing operations are recognized before this check. SDKs also name many operations in `x-id`, even in links.
  */
 import type { RequestHead } from "../http/request-head.js";
 import { S3Error } from "../s3-error.js";

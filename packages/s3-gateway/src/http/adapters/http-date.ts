@@ -6,7 +6,10 @@ export function secondsOfDate(text: string): number | undefined {
 
 const secondsPerDay = 86_400;
 const twoDigits = Array.from({ length: 60 }, (_, number) => String(number).padStart(2, "0"));
-/** `toISOString` takes longer than the rest of a line in a listing, and neighboring objects are often from the same day. */
+/**
+ * Caches the last result: `toISOString` takes longer than the rest of a listing entry, and neighboring objects are
+ * often from the same day.
+ */
 let last = { day: Number.NaN, date: "", second: Number.NaN, text: "" };
 
 /** Formats a time for XML in whole seconds, because clients compare it with headers, which have no fractions. */

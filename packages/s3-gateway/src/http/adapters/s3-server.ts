@@ -100,7 +100,7 @@ export async function openS3Server(options: S3ServerOptions): Promise<S3Server> 
   };
 }
 
-/** Node.js would answer too, but close the connection at once, which a client that is still sending sees as a reset. */
+/** Replaces Node.js's handler, which closes the connection at once: a client that is still sending sees a reset. */
 function refuseUnparsed({ code = "" }: NodeJS.ErrnoException, socket: Duplex): void {
   if (!code.startsWith("HPE_")) return void socket.destroy();
   // The parser reports its error again for every further piece.
