@@ -58,8 +58,8 @@ export function openKeys(saved: SavedKeys, key: Uint8Array | undefined): readonl
 }
 
 /**
- * Creates the keys that the cluster lacks, and changes none that it has. A new cluster has an `admin` of its own, so a key
- * whose name belongs to another key gets the suffix `-restored`.
+ * Creates the keys that the cluster lacks, and leaves existing ones unchanged. A new cluster has its own `admin`, so a
+ * key whose name is taken gets the suffix `-restored`.
  *
  * @returns the names of the new keys
  */

@@ -1,6 +1,6 @@
 /**
- * The bytes of files. Small files share packs; a large file is split into its own packs, which files with identical
- * content share.
+ * Stores file content in packs: backup objects that are named by their SHA-256. Small files share a pack; a large file
+ * is split into packs of its own, so identical large files are stored once.
  */
 import { createHash } from "node:crypto";
 import { Semaphore } from "@quorumfs/core";
@@ -13,7 +13,7 @@ const sharedBytesMax = packBytesMax / 4;
 export const packsAtOnce = 4;
 
 export class PackWriter {
-  /** Bytes that were written to the place. */
+  /** Bytes that this run has added to the backup. */
   addedBytes = 0;
   readonly #run: BackupRun;
   readonly #stored: Map<string, number>;
@@ -128,7 +128,7 @@ export async function readContents(
   const turns = new Semaphore({ unitsMax: run.parallel });
   await inParallel(byFirstPack, { ...run, parallel: Math.min(packsAtOnce, run.parallel) }, async ([pack, group]) => {
     const first = pack === undefined ? undefined : await load(pack);
-    // Copies of one large file have the same first pack, and each of them loads the others.
+    // Copies of one large file share their first pack, and each loads the remaining packs, so read them one at a time.
     const parallel = group.some(({ content }) => content.length > 1) ? 1 : run.parallel;
     await inParallel(group, { ...run, parallel }, async (entry) => {
       await turns.run(() => act(entry, contentOf(entry, first)));

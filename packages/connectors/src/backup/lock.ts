@@ -1,9 +1,9 @@
 /**
- * Keeps `prune` from deleting what a running `create` relies on. Any number of `create` runs can share a place.
+ * Keeps `prune` from deleting what a running `create` relies on. Any number of `create` runs can share a backup.
  *
- * Not every S3 store has conditional writes, so each run writes a lock of its own and then looks for others: of two runs, at
- * least one sees the other. A lock is a lease. Its holder gives up long before others ignore it, which leaves 20 minutes for
- * differences between clocks.
+ * Not every S3 store has conditional writes, so each run writes its own lock and then looks for others: of two runs, at
+ * least one sees the other. A lock is a lease. Its holder gives up 20 minutes before others ignore it, which allows for
+ * clock skew.
  */
 import { pause, QuorumError } from "@quorumfs/core";
 import { hasEnded, type ProcessName, thisProcess } from "./adapters/host.js";
@@ -50,7 +50,7 @@ export async function withLock<Result>(
     for (;;) {
       await pause(clock, renewEveryMs, done.signal);
       if (done.signal.aborted) return;
-      // If it keeps failing, `check` says so.
+      // If renewals keep failing, `check` throws.
       await renew().catch(() => undefined);
     }
   })();

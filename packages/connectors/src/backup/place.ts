@@ -20,7 +20,7 @@ export interface Place {
   close?(): void;
 }
 
-// Together about half a minute, which outlasts the restart of a store.
+// The retries take about half a minute in total, long enough for a store to restart.
 const attemptsMax = 8;
 const backOff = { firstMs: 300, longestMs: 15_000 };
 

@@ -1,4 +1,6 @@
-/** Removes snapshots, and then whatever the remaining ones do not need. An interruption leaves only unused objects behind. */
+/**
+ * Removes snapshots, then everything that the remaining ones do not need. An interruption leaves only unused objects.
+ */
 import { QuorumError } from "@quorumfs/core";
 import { isoTime } from "./adapters/host.js";
 import type { BucketIndex, Snapshot } from "./format.js";

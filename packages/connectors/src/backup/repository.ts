@@ -35,7 +35,10 @@ export function onlyDamage(thrown: unknown): QuorumError {
   throw thrown;
 }
 
-/** Reads and writes the objects of a backup. Reading fails with `corrupt` if one is missing or does not match its name. */
+/**
+ * Reads and writes the objects of a backup. A read fails with `corrupt` if an object is missing or does not match the
+ * hash in its name.
+ */
 export class Repository {
   readonly #place: Place;
 

@@ -1,4 +1,4 @@
-/** Reads everything that snapshots need, and checks it. What several snapshots share is read once, unless it is damaged. */
+/** Reads and checks everything that snapshots need. Data that several snapshots share is read once, unless damaged. */
 import { countText, QuorumError } from "@quorumfs/core";
 import { openKeys } from "./access-keys.js";
 import { readContents } from "./content.js";
@@ -18,7 +18,7 @@ export interface Damage {
 export interface VerifyOptions {
   /** Default: all. */
   readonly snapshot: string | undefined;
-  /** If given, it must open the access keys of the newest snapshot that has encrypted ones. */
+  /** If given, it must decrypt the access keys of the newest snapshot that has encrypted ones. */
   readonly secretsKey: Uint8Array | undefined;
   readonly onDamage: (damage: Damage) => Promise<void>;
 }

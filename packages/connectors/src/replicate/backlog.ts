@@ -60,7 +60,7 @@ export class Backlog {
     return this.#until(() => this.#ready.size < readyMax && this.#entries.size < backlogMax);
   }
 
-  /** Resolves when every remaining path has been given up on. Rejects once the signal is aborted. */
+  /** Resolves when all paths are done or have failed for good. Rejects once the signal is aborted. */
   drained(): Promise<void> {
     return this.#until(() => this.#ready.size + this.#running.size + this.#resting.size === 0);
   }

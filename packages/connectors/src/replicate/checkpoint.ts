@@ -12,8 +12,9 @@ export interface Pass {
 }
 
 /**
- * Everything that a replication needs to continue. Every path that differs is pending, or lies ahead of the pass, or
- * has a change after the cursor. That stays true as time goes on, so resuming from an old checkpoint only repeats work.
+ * Everything that a replication needs to resume. Invariant: every path that differs is pending, or has not been reached
+ * by the pass, or has a change after the cursor. This stays true over time, so resuming from an old checkpoint only
+ * repeats work.
  *
  * Times are in milliseconds since 1970.
  */
@@ -39,7 +40,7 @@ export function completeUntilMs({ readUntilMs, pass, pending }: Checkpoint): num
 }
 
 /**
- * Decides where to start, and refuses the starts that would destroy a backup or somebody else's files.
+ * Decides where to start, and refuses to start if that would destroy a backup or unrelated files.
  *
  * @throws QuorumError `precondition_failed`, `invalid_argument`
  */

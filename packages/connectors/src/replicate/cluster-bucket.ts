@@ -19,7 +19,7 @@ export class ClusterBucket {
     this.call = call;
   }
 
-  /** Differs for a bucket of the same name that was created later, or in another cluster. */
+  /** An identity that differs for a bucket of the same name that was recreated, or is in another cluster. */
   async identify(): Promise<string> {
     const { clusterId } = await this.client.status(this.call);
     const { id } = await this.client.buckets.info(this.place.bucket, this.call);

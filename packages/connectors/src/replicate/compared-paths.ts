@@ -3,13 +3,15 @@ import type { Sides } from "./reconcile.js";
 
 export interface ComparedPath {
   readonly path: string;
-  /** False unless the listings prove it. */
+  /** True only if the listings alone prove that source and target are equal. */
   readonly isEqual: boolean;
   /** Whether the target's listing has the path. */
   readonly isListed: boolean;
 }
 
-/** Merges the listings of both sides. If the target does not list in byte order, a path may come twice, but none is missed. */
+/**
+ * Merges both sides' listings. If the target does not list in byte order, a path may appear twice, but none is missed.
+ */
 export async function* comparedPaths({ source, target, deletes }: Sides, after: string): AsyncGenerator<ComparedPath> {
   const files = source.list(after);
   const copies = target.list(after)[Symbol.asyncIterator]();

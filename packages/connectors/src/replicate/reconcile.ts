@@ -36,7 +36,7 @@ export async function reconcile(sides: Sides, task: Task): Promise<Outcome> {
   return { action: "deleted", bytes: 0 };
 }
 
-/** A name that the target rejects has no copy there, so deleting the file in the source ends the failure. */
+/** Treats a name that the target rejects as having no copy, so that deleting the source file clears the error. */
 async function findCopy({ source, target }: Sides, path: string): Promise<TargetFile | undefined> {
   try {
     return await target.stat(path);

@@ -1,4 +1,4 @@
-/** Puts a replication together: connections, state file, and reports. */
+/** Wires a replication together: connections, state file and status reports. */
 import { setMaxListeners } from "node:events";
 import type { OperationOptions, QuorumFs } from "@quorumfs/client";
 import { pause, QuorumError } from "@quorumfs/core";
@@ -58,7 +58,7 @@ export class Replication {
     this.#stored = stored;
     this.#call = { timeoutMs: options.timeoutMs, signal: this.#stop.signal };
     this.#startedAtMs = options.clock.wallMs();
-    // Every request in flight listens to it.
+    // Every request in flight adds a listener.
     setMaxListeners(0, this.#stop.signal);
   }
 
@@ -77,7 +77,7 @@ export class Replication {
     try {
       await this.#replicate();
     } catch (thrown) {
-      // If something else ended it first, that is the cause.
+      // If another error aborted the run first, report that one.
       this.#stop.abort(thrown);
       this.#stop.signal.throwIfAborted();
     } finally {

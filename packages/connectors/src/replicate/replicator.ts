@@ -1,6 +1,6 @@
 /**
- * Two producers name paths that may differ: the change feed, and full passes over both listings. Workers reconcile these paths.
- * A producer moves its position only after its paths are in the backlog, so a checkpoint is valid at any moment.
+ * Two producers queue paths that may differ: the change feed, and full passes over both listings. Workers reconcile
+ * these paths. A producer advances only after its paths are in the backlog, so a checkpoint is valid at any moment.
  */
 import { isCursorExpired } from "@quorumfs/client";
 import { type Clock, pause, QuorumError } from "@quorumfs/core";
@@ -50,7 +50,7 @@ export class Replicator {
   readonly #position: Omit<Checkpoint, "pending">;
   readonly #backlog: Backlog;
   readonly #totals = { copied: 0, deleted: 0, unchanged: 0, bytes: 0 };
-  /** Until this time, the feed counts as read to its end. */
+  /** Until this time, the replication counts as caught up with the feed. */
   #feedIdleUntilMs = -Infinity;
   #givenUp = 0;
 
@@ -200,7 +200,7 @@ export class Replicator {
       if (entry.error && isOutage(entry.error) && !isOutage(error)) entry.failures = 0;
       entry.error = error;
       const delayMs = retries.delayMs(error, (entry.failures += 1));
-      // Some stores answer 500 to a name that they cannot hold. That looks like an outage, but concerns only this file.
+      // Some stores answer 500 to a name that they cannot store. That looks like an outage, but affects only this file.
       const isLone =
         isOutage(error) &&
         (once ? delayMs === Infinity : entry.failures === attemptsOnce) &&

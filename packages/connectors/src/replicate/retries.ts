@@ -17,7 +17,7 @@ export interface RetriesOptions {
   readonly reporter: Reporter;
 }
 
-/** An unknown outcome counts, because the next attempt looks at the target first. */
+/** An unknown outcome is safe to retry, because the next attempt checks the target first. */
 export function isOutage({ retryable, code }: QuorumError): boolean {
   return retryable || code === "unknown_outcome" || code === "cancelled";
 }
@@ -49,7 +49,7 @@ export class Retries {
     reporter.problem(new QuorumError({ code, message: `${message} (retrying)` }));
   }
 
-  /** Repeats a step for as long as an outage lasts. */
+  /** Retries a step for as long as an outage lasts. */
   async outlast<T>(step: () => Promise<T>): Promise<T> {
     const { clock, signal } = this.#options;
     for (let failures = 1; ; failures += 1) {

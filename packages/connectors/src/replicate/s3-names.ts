@@ -1,8 +1,9 @@
 /**
  * Keeps one file from damaging another in a store that treats keys as paths of a file system.
  *
- * SeaweedFS takes `a//b`, `a/./b` and `a\b` for `a/b`, and turns the file `a` into a directory when `a/b` arrives. MinIO stores both
- * `a` and `a/b`, but stops listing `a/b`. Neither reports an error, so such names are refused here, before they are sent.
+ * SeaweedFS treats `a//b`, `a/./b` and `a\b` as `a/b`, and turns the file `a` into a directory when `a/b` arrives.
+ * MinIO stores both `a` and `a/b`, but stops listing `a/b`. Neither reports an error, so such names are refused here,
+ * before they are sent.
  */
 import { invalidArgument, QuorumError } from "@quorumfs/core";
 import type { S3Client } from "../s3/s3-client.js";
@@ -17,7 +18,7 @@ const unusualNames = [
 ] as const;
 
 const keyBytesMax = 1024;
-// Files arrive mostly in the order of their names, so a small cache saves nearly all requests about directories.
+// Files arrive mostly in name order, so a small cache saves nearly all lookups of parent directories.
 const directoriesMax = 10_000;
 
 export class S3Names {
@@ -44,7 +45,7 @@ export class S3Names {
   }
 
   /**
-   * Runs `write`, which creates a new file, unless that would hide or destroy another. The file that was there first stays.
+   * Runs `write`, which creates a new file, unless that would hide or destroy an existing one.
    *
    * @throws QuorumError `precondition_failed`
    */

@@ -1,7 +1,7 @@
 /**
- * Finds out what an S3 store can hold, by trying it with empty objects in a directory of their own. Stores accept much
- * that they then store differently, so a refusal cannot be relied on, and trying it with real files would damage other
- * copies.
+ * Finds out which names and headers an S3 store preserves, by writing empty objects to a scratch directory. Stores
+ * often accept a request and then store something different, so the lack of an error proves nothing, and testing with
+ * real files could damage other copies.
  *
  * Each probe runs only when a file needs it, and at most once. Most replications therefore never write a probe.
  */

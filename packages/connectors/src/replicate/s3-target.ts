@@ -14,7 +14,7 @@ const bufferedBytesMax = 64 * 1024 * 1024;
 const smallBytesMax = 1024 * 1024;
 const unknown = { etag: "", version: 0, attributes: {} };
 
-/** Uses only the basic operations that all S3 stores have. The `etag` of its files is the fingerprint of their source. */
+/** Uses only the basic operations that all S3 stores have. A file's `etag` is the fingerprint of its source. */
 export function s3Target(
   s3: S3Client,
   { bucket, prefix }: BucketPrefix,

@@ -51,7 +51,7 @@ async function uploadInParts(s3: S3Client, object: ObjectUpload): Promise<void> 
   task.upload = undefined;
 }
 
-/** If the store refuses the request, leaves out the optional headers, one more with each attempt. */
+/** If the store refuses the request, retries it, dropping one more optional header each time. */
 async function withHeaders<T>(
   { headers, onAccepted }: ObjectUpload,
   send: (headers: S3Headers) => Promise<T>,

@@ -23,8 +23,8 @@ export interface Target {
   /** Changes if another bucket takes the place of this one, as far as that can be detected. */
   readonly identity: string;
   /**
-   * In byte order, if the store guarantees that. A listing may know too little for {@link isCopyOf} to recognize a
-   * copy.
+   * In byte order, if the store guarantees that. A listed entry may lack the metadata that {@link isCopyOf} needs to
+   * recognize a copy.
    */
   list(after: string): AsyncIterable<TargetFile & { readonly path: string }>;
   stat(path: string): Promise<TargetFile | undefined>;
@@ -33,8 +33,7 @@ export interface Target {
   isCopyOf(copy: TargetFile, source: TargetFile): boolean;
   read(path: string): Promise<AsyncIterable<Uint8Array>>;
   /**
-   * The attributes that the copy returns differently from how {@link put} would send them. {@link isCopyOf} may miss
-   * these.
+   * The attributes whose values in the copy differ from what {@link put} would send. {@link isCopyOf} may miss these.
    */
   alteredAttributes(path: string, source: TargetFile): Promise<readonly string[]>;
   /** Stores the whole file, verified, or nothing. */

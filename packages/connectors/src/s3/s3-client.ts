@@ -73,7 +73,7 @@ export class S3Client {
 
   /** The first object whose key starts with `prefix`. */
   async first(prefix: string): Promise<S3Object | undefined> {
-    // Asked for a single key, MinIO answers as it would a HEAD.
+    // With a page size of 1, MinIO looks the key up directly, and so returns keys that it does not otherwise list.
     for await (const object of this.list({ prefix, pageSize: 2 })) return object;
     return undefined;
   }

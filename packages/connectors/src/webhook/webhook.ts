@@ -82,7 +82,9 @@ export class Webhook {
   }
 }
 
-/** A change as a record of an S3 event notification. The feed does not know who made a change, so those fields are empty. */
+/**
+ * Converts a change to an S3 event notification record. The feed does not record the caller, so those fields are empty.
+ */
 function s3EventRecord(change: FileChange): object {
   const nobody = { principalId: "" };
   return {

@@ -12,7 +12,7 @@ it("maps attributes to S3 headers, and names those that do not fit", async () =>
   });
 });
 
-it("sends text as it is to a store that keeps it, unless HTTP would change it", async () => {
+it("sends text unencoded to a store that preserves it, unless HTTP would alter it", async () => {
   const { headers } = await headersOf("a", fileWith({ ...text, lines: "a\nb", padded: " a" }), async () => true);
   expect(headers).toMatchObject({
     "content-disposition": text["content-disposition"],
@@ -23,7 +23,7 @@ it("sends text as it is to a store that keeps it, unless HTTP would change it", 
   });
 });
 
-it("encodes metadata by RFC 2047 and file names by RFC 6266 for a store that does not keep them", async () => {
+it("encodes metadata by RFC 2047 and file names by RFC 6266 for a store that does not preserve them", async () => {
   expect(await headersOf("a", fileWith({ ...text, "content-language": "é" }), async () => false)).toMatchObject({
     headers: {
       "content-disposition": "attachment; filename*=UTF-8''%C3%A9%20%221%22.pdf; size=3",
