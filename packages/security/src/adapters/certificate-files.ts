@@ -18,7 +18,7 @@ export function certificateFiles(directory: string): CertificateFiles {
       return text === undefined ? undefined : parse(text, file.path);
     },
     async write({ chain, privateKey, authority, hosts }) {
-      // First, because a crash in between would otherwise leave it missing until the next renewal.
+      // Written first: otherwise a crash between the two writes would leave it missing until the next renewal.
       await authorityFile.write(authority);
       await file.write(`${JSON.stringify({ chain, privateKey, authority, hosts }, undefined, 2)}\n`);
     },

@@ -7,9 +7,9 @@
  * {"sealed":1,"at":1766480000323,"hash":"5d…"}                      after each block: entries so far, and the hash
  * ```
  *
- * A hash covers the one before it and all text since, with the numbers of its own line. Changing, removing or reordering anything
- * therefore changes every hash after it, and anybody who has kept one of them can tell. Checking needs no key, also where the
- * entries are encrypted.
+ * Each hash covers the previous hash and all text since, including the numbers on its own line. Changing, removing or
+ * reordering anything therefore changes every later hash, which anyone who has kept one of them can detect.
+ * Verification needs no key, even if the entries are encrypted.
  */
 import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";

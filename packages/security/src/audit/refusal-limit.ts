@@ -1,7 +1,7 @@
 /**
- * Limits how many refused requests get an audit entry. Anybody can be refused as often as they like, and could otherwise fill the
- * log until older entries expire. Each access key has an allowance of its own, so strangers cannot crowd it out; all callers without
- * a key share one.
+ * Limits how many refused requests get an audit entry. Otherwise anyone could flood the log with refusals until older
+ * entries expire. Each access key has its own limit, which other callers cannot use up; all callers without a key share
+ * one.
  */
 import type { CancelTimer, Clock } from "@quorumfs/core";
 import type { OmittedRefusals } from "@quorumfs/proto";

@@ -29,7 +29,7 @@ export interface EnrolOptions {
   readonly kind: "datanode" | "gateway";
   /** DNS names and IP addresses for clients that check them. */
   readonly hosts: readonly string[];
-  /** For a gateway: where it runs. The key of an earlier gateway in the same place is disabled. */
+  /** For a gateway: its host name and address. The key of an earlier gateway with the same value is disabled. */
   readonly place?: string | undefined;
   readonly networkFor: NetworkFor;
   readonly log: Log;

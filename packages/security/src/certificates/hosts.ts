@@ -1,4 +1,6 @@
-/** The DNS names and IP addresses in a certificate. Nodes ignore them; browsers, S3 clients and Prometheus check them. */
+/**
+ * The DNS names and IP addresses in a certificate. Nodes ignore them; browsers, S3 clients and Prometheus check them.
+ */
 import { isIP } from "node:net";
 import { hostname } from "node:os";
 import { invalidArgument } from "@quorumfs/core";

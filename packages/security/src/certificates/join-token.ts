@@ -16,7 +16,9 @@ export interface JoinToken {
   readonly fingerprint: Uint8Array;
 }
 
-/** A SuperNode gets the private key of the authority, so a token for DataNodes and gateways does not let one in. */
+/**
+ * A SuperNode receives the authority's private key, so it needs a different kind of token than DataNodes and gateways.
+ */
 export type TokenKind = "node" | "supernode";
 
 export interface TokenAuthority {

@@ -31,7 +31,7 @@ export interface CallersOptions {
   readonly clock: Clock;
 }
 
-/** Each gateway has an access key of its own, whose secret nobody knows, so that it can be locked out like any other. */
+/** Each gateway has its own access key, whose secret is never revealed. Disabling that key locks the gateway out. */
 export function gatewayKeyName(certificateId: string): string {
   return `gateway-${certificateId}`;
 }
@@ -99,7 +99,7 @@ export class Callers {
         if (node === undefined || claimed === undefined || claimed === String(node)) {
           return { kind: "datanode", node, certificateId };
         }
-        // A node that has missed the answer to its first Join does not know its id. It has a newcomer's rights until it does.
+        // A node that missed the response to its first Join does not know its id yet, and has a new node's rights.
         if (claimed === "0") return { kind: "datanode", node: undefined, certificateId };
         throw denied(
           `the caller says that it is node ${claimed.slice(0, 20)}, but has the certificate of node ${node}`,
