@@ -115,7 +115,7 @@ async function measureFeed(cluster: BenchCluster, client: QuorumFs, writesPerRou
   };
 }
 
-/** From the start of a write to its report. */
+/** The median time from the start of a write until the feed reports it. */
 async function measureDelay(client: QuorumFs): Promise<number | undefined> {
   const changes = client.watch("watched", { since: await client.watchCursor("watched") })[Symbol.asyncIterator]();
   const delaysMs = [];

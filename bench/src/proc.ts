@@ -1,7 +1,7 @@
 /** Reads process statistics from Linux's /proc. On other systems these figures are omitted. */
 import { readFileSync, writeFileSync } from "node:fs";
 
-/** `getconf CLK_TCK` of every Linux that Node runs on. */
+/** `getconf CLK_TCK` is 100 on every Linux that Node.js runs on. */
 const microsecondsPerTick = 10_000;
 
 /** CPU time, user and system, that the processes have used together. */

@@ -22,7 +22,10 @@ Starts a SuperNode and three DataNodes as processes, drives them from this one p
 `;
 
 const warmUpMs = 2_000;
-/** V8 needs some 50,000 operations to compile the servers' code. A server spends nearly all of its life after that. */
+/**
+ * Concurrency of the warm-up. V8 needs some 50,000 operations to compile the servers' code, and a real server spends
+ * nearly all of its life in the compiled state.
+ */
 const compileInFlight = 64;
 
 /** Benchmarks small files on the smallest real cluster. */

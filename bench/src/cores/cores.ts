@@ -107,7 +107,7 @@ async function start({ cpus, processes, replicas }: Setup): Promise<Contestant> 
   };
 }
 
-/** Loads all of them at the same time, and adds up their rates. */
+/** Runs the load on all clusters at once, and adds up their rates. */
 function together(contestants: readonly Contestant[]): Pick<Contestant, "run"> {
   return {
     run: async (kind, measureMs) =>
@@ -115,7 +115,7 @@ function together(contestants: readonly Contestant[]): Pick<Contestant, "run"> {
   };
 }
 
-/** The mean rate of each. They take turns, so that a machine whose speed varies treats them alike. */
+/** The mean rate of each cluster. They take turns, so that variations in the machine's speed affect all equally. */
 async function ratesInTurns(
   contestants: readonly Pick<Contestant, "run">[],
   kind: LoaderTask["kind"],

@@ -27,7 +27,7 @@ export interface LargeResults {
   readonly startedAt: string;
   readonly machine: Machine;
   readonly cluster: string;
-  /** Before the uploads, between sizes, and after the last line. */
+  /** The disk's throughput, measured before and after each cluster's run. */
   readonly disk: readonly DiskRate[];
   readonly idle: readonly ProcessMemory[];
   readonly lines: readonly Line[];

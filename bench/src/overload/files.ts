@@ -1,3 +1,3 @@
-/** Files that are read and overwritten: the main process makes them, the load processes use them. */
+/** The files that are read and overwritten. The main process creates them for the load processes. */
 export const files = 1_000;
 export const contentBytes = 1_024;

@@ -1,7 +1,7 @@
 /**
  * etcd with its default settings: writes are fsynced on a majority, and reads are linearizable.
  *
- * The client writes its two gRPC calls by hand. A client library for Node.js would take CPU time away from the servers.
+ * The two gRPC calls are hand-coded, because a Node.js client library would take CPU time away from the servers.
  */
 import { type ClientHttp2Session, connect } from "node:http2";
 import { type Member, type Peer, roundRobin } from "./peer-servers.js";
@@ -41,7 +41,7 @@ function urlOf(port: number): string {
   return `http://127.0.0.1:${port}`;
 }
 
-/** Resolves when a write has succeeded through it. */
+/** Resolves once a write has succeeded on the new session. */
 async function openSession(port: number): Promise<ClientHttp2Session> {
   // A session's errors reach its calls, too.
   const session = connect(urlOf(port)).on("error", () => undefined);

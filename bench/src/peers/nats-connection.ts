@@ -1,9 +1,9 @@
-/** Requests and replies in the text protocol of NATS, written by hand for the same reason as the client of etcd. */
+/** A minimal request/reply client for the NATS text protocol. A client library would take CPU time from the servers. */
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 
 const lineEnd = Buffer.from("\r\n");
-/** NATS drops a request that it cannot serve. */
+/** NATS silently drops a request that it cannot serve, so requests need a timeout. */
 const silenceMaxMs = 5_000;
 
 interface Waiting {
@@ -51,7 +51,7 @@ export class NatsConnection {
     this.#waiting.clear();
   }
 
-  /** Everything from one turn of the event loop leaves in one write. */
+  /** Batches everything from one turn of the event loop into one write. */
   #send(...pieces: readonly Uint8Array[]): void {
     if (this.#unsent.length === 0) setImmediate(() => this.#socket.write(Buffer.concat(this.#unsent.splice(0))));
     this.#unsent.push(...pieces);

@@ -20,7 +20,7 @@ export type Retry = <T>(attempt: () => Promise<T>) => Promise<T>;
 export interface Peer {
   readonly program: string;
   readonly argsOf: (member: Member, all: readonly Member[]) => readonly string[];
-  /** Its connections end with the servers. */
+  /** The connections need no closing: they end when the servers stop. */
   readonly connect: (ports: readonly number[], retry: Retry) => Promise<StoreClient>;
 }
 

@@ -9,7 +9,9 @@ export type Round = Readonly<Record<System, readonly Measurement[]>>;
 
 const head = ["operation, in flight", "per s", "× etcd", "× NATS", "µs", "etcd µs", "NATS µs", "clients' µs", "failed"];
 
-/** The medians of all rounds. A ratio is the median of the rounds' own, since the machine's speed may drift between them. */
+/**
+ * The medians of all rounds. Ratios are computed per round first, since the machine's speed may drift between rounds.
+ */
 export function tableOf(rounds: readonly Round[]): string {
   const rows = (rounds[0]?.QuorumFS ?? []).map(({ workload, inFlight }, line) => {
     const of = (system: System, field: "unitsPerSecond" | "serverMicroseconds" | "clientMicroseconds" | "failed") =>

@@ -7,7 +7,7 @@ const valueBytes = 1024;
 const keys = 1_000;
 
 export interface Timing {
-  /** Load before each line, while V8 compiles and the store adapts to it. */
+  /** The duration of the load before each measurement, while V8 compiles and the store warms up. */
   readonly warmUpMs: number;
   readonly measureMs: number;
 }

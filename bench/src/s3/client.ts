@@ -28,7 +28,10 @@ interface Request {
   readonly sink?: BodySink;
 }
 
-/** Sends one request at a time. Keys must need no URL encoding. Use it for less than 15 minutes: it signs with one date. */
+/**
+ * Sends one request at a time. Keys must not need URL encoding. It signs every request with its creation time, so it
+ * works for only 15 minutes.
+ */
 export class S3Client implements Disposable {
   readonly #endpoint: Endpoint;
   readonly #accessKey: string;

@@ -26,9 +26,9 @@ interface Exchange {
   refusal: string | undefined;
 }
 
-/** All connections share it, since each is done with its bytes before the next one reads. */
+/** Shared by all connections, since each processes its bytes before the next one reads. */
 const receiveBuffer = Buffer.allocUnsafeSlow(256 * 1024);
-/** TLS encrypts all of a write before it sends any of it. */
+/** Bodies are written in pieces, because TLS encrypts a whole write before it sends any of it. */
 const writeBytesMax = 2 ** 20;
 const refusalCharsMax = 500;
 const silenceMaxMs = 120_000;

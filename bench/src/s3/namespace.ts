@@ -1,6 +1,6 @@
 /**
- * The peers run in a network namespace that has only a loopback interface. MinIO needs an address outside 127.0.0.0/8
- * for a cluster; and in there, no port is taken and no server can reach the internet.
+ * The peers run in a network namespace that has only a loopback interface. A MinIO cluster needs an address outside
+ * 127.0.0.0/8. The namespace also guarantees that all ports are free and that no server can reach the internet.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";

@@ -3,7 +3,7 @@ import { median } from "../comparison.js";
 import { isPeer, type StoreName } from "./stores.js";
 import { isSmall, type Measurement } from "./workload.js";
 
-/** One start of one store. */
+/** The results of one store in one round. */
 export interface Turn {
   readonly store: StoreName;
   readonly idleMemoryBytes: number;

@@ -63,7 +63,7 @@ export async function benchS3(args: readonly string[]): Promise<void> {
   }
 }
 
-/** Returns what is wrong, or `help`, if there is nothing to run. */
+/** Returns the options, an error message, or `help`. */
 function parseOptions(args: readonly string[]): Options | string {
   const { values } = parseArgs({
     args: [...args],

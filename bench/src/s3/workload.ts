@@ -104,7 +104,7 @@ function contents(size: number): (object: number) => Buffer {
   };
 }
 
-/** Resolves with the number of units done, if that is not one. */
+/** Resolves with the number of units completed; by default, one. */
 type Operation = (client: S3Client) => Promise<number | void>;
 
 interface RunOptions extends Load {
