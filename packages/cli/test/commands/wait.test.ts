@@ -70,7 +70,7 @@ describe("wait --in-sync", () => {
     expect(await wait()).toMatchObject({ code: 0, err: expect.stringContaining("DataNode 1 is comparing") });
   });
 
-  it("waits for the node of a replaced disk only until it holds nothing", async () => {
+  it("waits for the old node of a replaced disk only until it has no partitions", async () => {
     cluster.layout.show = async () => ({
       number: 7,
       shares: [1, 2].map((node) => ({ node, partitions: node === 1 ? 1024 : 0, preferred: 0, idealPartitions: 0 })),

@@ -408,7 +408,7 @@ describe("sync of arbitrary trees", () => {
   });
 });
 
-describe("places", () => {
+describe("sync arguments", () => {
   it.each(["./site", "../site", "/site", ".", "..", "./", "/"])("reads %s as a local directory", async (operand) => {
     expect(await placeOf(operand)).toEqual({ kind: "local", root: operand });
   });
@@ -423,7 +423,7 @@ describe("places", () => {
   });
 });
 
-describe("pairs", () => {
+describe("pairing of source and target files", () => {
   async function* tree(...names: readonly string[]): AsyncGenerator<TreeEntry> {
     for (const relative of names) {
       yield { kind: "file", file: { kind: "local", relative, path: relative, size: 0, mode: 0o644, modifiedMs: 0 } };

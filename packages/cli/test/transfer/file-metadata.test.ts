@@ -20,7 +20,7 @@ it.each(["get -r", "get -r --resume", "sync"])("%s restores mode and time, but n
   expect((await modeAndTime("d/b"))[0] & 0o700).toBe(0o600);
 });
 
-it("sync carries a changed mode and time in both directions, once", async () => {
+it("sync copies a changed mode and time in either direction, and only once", async () => {
   await bench.write({ "d/a": "a" });
   const lines = ["sync ~/d files", "sync files ~/e"];
   for (const line of lines) await run(line);

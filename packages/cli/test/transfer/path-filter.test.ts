@@ -21,7 +21,7 @@ it.each([
   expect(["a.js", "b.txt", "lib/a.js"].filter((path) => !cluster.files.has(`files/p/${path}`))).toEqual(paths);
 });
 
-it("sync neither reads nor deletes what the ignore file names", async () => {
+it("sync neither reads nor deletes files that match the ignore file", async () => {
   await bench.write({
     "d/.quorumfsignore": "# note\r\n.*\r\n*.log\n!keep.log\nvendor/\n",
     "d/a.log": "",
