@@ -1,5 +1,5 @@
 /**
- * What the console's page and its server say to each other: JSON under `/api/`, and one stream of server-sent events.
+ * The API between the console's page and its server: JSON under `/api/`, and one stream of server-sent events.
  *
  * | request | body | answer |
  * |---|---|---|
@@ -31,14 +31,14 @@
  * | `POST /api/workload` | {@link WorkloadRequest} | 202 {@link WorkloadRun}; 409 while one runs |
  * | `DELETE /api/workload` | | 202 {@link WorkloadRun}, which is stopping; 404 if none runs |
  *
- * Whatever is no success has an {@link ApiError} as its body. Requests that change something (POST, PUT, DELETE) carry the
- * header `X-QuorumFS-Console: 1`, which no form and no foreign page can send. JSON bodies have the type `application/json`.
- * Where a token is needed, `Authorization: Bearer TOKEN` or the cookie of a login goes with every request but the first two. In
- * clusters with TLS it is an access key that is needed: log in for a cookie. Then the cluster decides what is answered, and
- * what the key may not do is 403 `permission_denied`.
+ * Every error response has an {@link ApiError} as its body. Requests that change something (POST, PUT, DELETE) carry
+ * the header `X-QuorumFS-Console: 1`, which forms and other sites cannot send. JSON bodies have the type
+ * `application/json`. If a token is set, every request but the first two needs `Authorization: Bearer TOKEN` or a login
+ * cookie. Clusters with TLS require an access key instead: log in to get a cookie. The cluster then authorizes each
+ * request, and a forbidden one gets 403 `permission_denied`.
  *
- * Times are in ms since 1970 by the wall clock, sizes in bytes, rates by the second. What is not known is null. All texts
- * (paths, messages, addresses, zones) may hold any character: show them as text.
+ * Times are wall-clock ms since 1970, sizes are in bytes, and rates are per second. Unknown values are null. Strings
+ * (paths, messages, addresses, zones) may contain any character, so never render them as HTML.
  */
 
 /** The error codes, the same closed set as in the SDK. */
@@ -241,7 +241,7 @@ export interface BucketOutage {
   readonly text: string;
 }
 
-/** One DataNode, or all that share a machine: sums of their figures, the worst of their states, the lowest of their ids. */
+/** One DataNode, or all that share a machine, with their summed figures, worst state and lowest id. */
 export interface MachineView extends NodeView {
   /** `Node 3`, or `Machine rack-7`. */
   readonly name: string;
@@ -431,7 +431,7 @@ export interface BucketView {
   readonly writeQuorum: number;
   readonly durability: Durability;
   readonly createdAtMs: number;
-  /** What that tolerates and costs. */
+  /** The failures that these quorums tolerate, and their cost. */
   readonly meaning: QuorumMeaning;
 }
 
@@ -584,9 +584,9 @@ export interface ChunkHolderView {
 }
 
 /**
- * `found`: a read quorum agrees on a version that is known to be chosen. `absent`: it knows no file, or its tombstone.
- * `unsettled`: the newest version seen is not known to be chosen, and a read would finish it first. `no_quorum`: too few
- * replicas answered.
+ * `found`: a read quorum agrees on a version that is known to be chosen. `absent`: a read quorum has no such file, or
+ * only its tombstone. `unsettled`: the newest version seen is not known to be chosen, and a read would complete that
+ * write first. `no_quorum`: too few replicas answered.
  */
 export type Verdict = "found" | "absent" | "unsettled" | "no_quorum";
 
@@ -700,7 +700,7 @@ export interface WorkloadRequest {
 export interface WorkloadView {
   /** The active run, if any. There is at most one. */
   readonly current: WorkloadRun | null;
-  /** Earlier ones, newest first, at most 10; forgotten when the SuperNode restarts. */
+  /** Earlier runs, newest first, at most 10. */
   readonly finished: readonly WorkloadRun[];
 }
 

@@ -6,7 +6,10 @@ import type { ArchiveRequest } from "../api.js";
 
 /** ZIP counts entries in 16 bits, and the library only switches to ZIP64 for size. */
 export const archiveFilesMax = 65_000;
-/** Small files come with the answer, so reading some ahead hides the round trips. Large ones are opened in turn. */
+/**
+ * A small file's content arrives with the first response, so reading ahead hides the round trips. Large files are
+ * opened one at a time.
+ */
 const readAhead = { files: 16, bytesMax: 128 * 1024 };
 
 /**

@@ -2,7 +2,7 @@ import type { QuorumFs } from "@quorumfs/client";
 import { QuorumError, Semaphore } from "@quorumfs/core";
 import type { DeleteReport, DeleteRequest } from "../api.js";
 
-/** Enough to fill the frames of a lane, but not enough to crowd out other clients. */
+/** Enough for the SDK to batch the deletes well, but not enough to crowd out other clients. */
 const deletesAtOnce = 64;
 
 /** Deletes each file that still has the given version. A failure does not stop the others. */

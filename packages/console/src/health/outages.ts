@@ -1,4 +1,4 @@
-/** What missing and full DataNodes mean for each bucket. That depends on its quorums. */
+/** How down and full DataNodes affect each bucket, given its quorums. */
 import type { ClusterStatus, NodeInfo, PartitionInfo } from "@quorumfs/client";
 import { isInternalBucket } from "@quorumfs/core";
 import type { BucketOutage, Condition } from "../api.js";

@@ -4,8 +4,8 @@ import type { StreamEvents } from "../api.js";
 import type { SampleHistory } from "./sample-history.js";
 
 /**
- * The most that is buffered for a tab, besides one piece of history. That is minutes of data, so no live tab reaches
- * it.
+ * The most that is buffered for a tab, besides one piece of history. That is minutes of data, so only a stalled tab
+ * reaches it.
  */
 export const waitingBytesMax = 1024 * 1024;
 /** A tab that reads nothing for this long is gone or asleep. Browsers reconnect automatically. */

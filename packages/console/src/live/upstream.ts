@@ -30,7 +30,7 @@ export interface UpstreamOptions {
   readonly onRefused: () => void;
 }
 
-/** Follows the cluster for all tabs: its activity, its events, its nodes and its layout, as far as the login may see them. */
+/** Watches the cluster's activity, events, nodes and layout for all tabs, as far as the login may see them. */
 export class Upstream {
   readonly #options: UpstreamOptions;
   #following: { readonly abort: AbortController; readonly ended: Promise<unknown> } | undefined;

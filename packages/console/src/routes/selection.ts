@@ -1,6 +1,6 @@
 /**
- * Several files at once. A browser only streams a download to disk if it follows a link, and a selection does not fit into a
- * URL. So the page posts the selection first, and gets a ticket for it.
+ * Routes for several files at once. A browser streams a download to disk only if it follows a link, and a selection
+ * does not fit into a URL. So the page posts the selection first, and gets a ticket to put in the link.
  */
 import { pipeline } from "node:stream/promises";
 import { invalidArgument, type Random } from "@quorumfs/core";

@@ -1,6 +1,5 @@
 /**
- * For clusters with TLS: people log in with an access key, and the console does for them what the cluster allows that
- * key.
+ * For clusters with TLS: people log in with an access key, and the console acts with that key's rights.
  *
  * The secret stays in the memory of this process. The browser gets a random session id instead, which is valid only for
  * this console, and for 12 hours.
@@ -161,7 +160,8 @@ class KeySession implements Session {
 }
 
 /**
- * The same access key with another secret, for example after a rotation, is a different user until the cluster has checked it.
+ * Includes the secret: the same access key with another secret, such as after a rotation, counts as a different user
+ * until the cluster has checked it.
  */
 function idOf({ accessKey, secretKey }: KeyPair): string {
   return createHash("sha256").update(`${accessKey}\n${secretKey}`).digest("base64url");

@@ -2,11 +2,11 @@ import { type Log, QuorumError } from "@quorumfs/core";
 import type { WorkloadRun } from "../api.js";
 import type { Connection } from "../connection.js";
 
-/** Outlasts a change of leader. */
+/** Long enough for a change of leader. */
 const timeoutMs = 3_000;
 const format = "console-run-1";
 
-/** Keeps finished runs in the cluster's control state, where the console of every SuperNode finds them. Never throws. */
+/** Stores finished runs in the cluster's control state, so that every SuperNode's console shows them. Never throws. */
 export class WorkloadArchive {
   readonly #connection: Connection;
   readonly #log: Log;

@@ -26,7 +26,7 @@ async function logIn(page: Page, { accessKey, secretKey }: KeyPair): Promise<voi
   await page.getByRole("button", { name: "Log in" }).click();
 }
 
-test("over TLS, a key sees what it may, is told what it may not, and leaves no secret in the browser", async () => {
+test("over TLS, a key sees only what it may, is told what is hidden, and leaves no secret in the browser", async () => {
   await cluster.admin.buckets.create("builds");
   await cluster.admin.buckets.create("secrets");
   const ci = await cluster.keyFor("ci", "read,list:builds");

@@ -106,7 +106,7 @@ test("adds a machine with two DataNodes, and shows them as one", async () => {
   expect((await client.layout.show()).shares.filter(({ partitions }) => partitions > 0)).toHaveLength(5);
 });
 
-test("drains the machine as one, with the plan that the terminal shows, and removes it", async () => {
+test("drains a whole machine with the plan that the terminal shows, and removes it", async () => {
   await pressByKeyboard(page.getByRole("link", { name: "Machine big" }));
   await press("Drain");
   await see("quorumfs node drain 4 5", dialog());

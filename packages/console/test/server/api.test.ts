@@ -32,7 +32,7 @@ const content = (path: string, headers: Record<string, string> = {}) =>
   ask(url, `/api/files/content?bucket=files&path=${encodeURIComponent(path)}`, { headers });
 
 describe("api: the cluster", () => {
-  test("about names the server, and says that no token is needed", async () => {
+  test("GET /api/about names the server, and says that no token is needed", async () => {
     const { status, json } = await ask(url, "/api/about");
     expect(status).toBe(200);
     const about = json as About;
@@ -40,7 +40,7 @@ describe("api: the cluster", () => {
     expect(about.clusterId).toMatch(/^[0-9a-f]{32}$/);
   });
 
-  test("cluster lists all nodes and reports ready", async () => {
+  test("GET /api/cluster lists all nodes and reports ready", async () => {
     const { json } = await ask(url, "/api/cluster");
     const view = json as ClusterView;
     expect(view).toMatchObject({ connected: true, ready: true, replicas: 3, layout: 1 });
@@ -50,7 +50,7 @@ describe("api: the cluster", () => {
     expect(view.conditions[0]?.text).toMatch(/^Ready/);
   });
 
-  test("layout shows every partition on three nodes, and each node's share", async () => {
+  test("GET /api/layout shows every partition on three nodes, and each node's share", async () => {
     const { json } = await ask(url, "/api/layout");
     const view = json as LayoutView;
     expect(view.partitions).toHaveLength(1024);

@@ -77,7 +77,7 @@ describe("workload", () => {
     expect((await ask(page.url, "/api/workload")).json).toEqual({ current: null, finished });
   });
 
-  test("ends with the console", async () => {
+  test("ends when the console closes", async () => {
     const page = await consoleFor(cluster);
     await askJson(page.url, "/api/workload", "POST", { mode: "balanced", durationSeconds: 600 });
     await page.close();

@@ -102,7 +102,7 @@ describe("key login", () => {
     expect([first, second].map((request) => authentication.sessionOf(request))).toEqual([undefined, undefined]);
   });
 
-  test("evicts the oldest session of a key over its limit, and rejects keys over theirs", async () => {
+  test("evicts a key's oldest session at the session limit, and rejects new keys at the key limit", async () => {
     const oldest = await logIn("secret-1");
     const next = await logIn("secret-1");
     for (let count = 2; count <= sessionsPerKeyMax; count += 1) await logIn("secret-1");

@@ -1,7 +1,7 @@
 /**
- * The vote on a file as a picture: a column for each replica, those that were counted first; a row for each ballot that any of
- * them knows, the newest on top; a disc where a replica has accepted that ballot, ringed where it knows that it was chosen, and a
- * rhombus where it has promised it. A line between columns marks the quorum: columns to its left decide.
+ * A diagram of the vote on a file. Each replica has a column, the counted ones first, and each known ballot has a row,
+ * the newest on top. A disc means that the replica has accepted the ballot, a ringed disc that it knows the ballot was
+ * chosen, and a diamond that it has promised it. The columns left of the vertical line form the quorum.
  */
 import type { BallotView, ExplainedVersionView, ReplicaVoteView } from "../../../src/api.js";
 import { h, svg } from "../ui/h.js";

@@ -127,7 +127,7 @@ export function appFrame(): HTMLElement {
   );
 }
 
-/** Tells the style sheet its height, which depends on the headline, so that other things can stick below it. */
+/** Exposes its height, which depends on the headline, to CSS, so that other sticky elements can sit below it. */
 function stickyHead(...children: readonly Child[]): HTMLElement {
   const head = h("div", { class: "head" }, children);
   const resize = new ResizeObserver(() => document.body.style.setProperty("--head-height", `${head.offsetHeight}px`));

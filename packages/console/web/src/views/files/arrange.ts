@@ -24,7 +24,7 @@ export function arrange(
 }
 
 /**
- * Normalizes, because macOS stores accents in file names as combining characters, and keyboards do not type them so.
+ * Normalizes Unicode, because macOS stores accents as combining characters, while keyboards produce composed ones.
  */
 function folded(text: string): string {
   return text.normalize().toLowerCase();

@@ -1,4 +1,4 @@
-/** The vote on one file, now: a picture, what follows from it and why, and the exact figures. */
+/** The current vote on one file: a diagram, the verdict with its reasons, and the exact figures. */
 import type { Explanation, ReplicaVoteView, Verdict } from "../../../../src/api.js";
 import { api, type FileName } from "../../api.js";
 import { ballotText, votePicture } from "../../charts/vote-picture.js";

@@ -1,6 +1,6 @@
 /**
- * Shows an image, or the beginning of a text. Anybody may have written the file, so it never becomes part of the page: text is
- * set as text, and an image gets a data URL, which has no access to the console even when it is opened in a tab of its own.
+ * Shows an image, or the beginning of a text. The content is untrusted, so it is never parsed as HTML: text is set as
+ * text, and an image gets a data URL, which has no access to the console even if opened in its own tab.
  */
 import type { FileStat } from "../../../../src/api.js";
 import { api } from "../../api.js";
@@ -36,7 +36,7 @@ async function previewOf({ bucket, file: { path, size } }: FileStat, abort: Abor
 
 function textPreview(bytes: ArrayBuffer, size: number): HTMLElement {
   const isPart = bytes.byteLength < size;
-  // As a stream, so that a character which was cut in two is left out.
+  // Decode as a stream, so that a multi-byte character cut off at the end is dropped.
   const text = new TextDecoder().decode(bytes, { stream: isPart });
   const invalid = text.split("\ufffd").length - 1;
   if (text.includes("\0") || invalid > text.length / 10) return remark("This file is neither text nor an image.");

@@ -1,4 +1,4 @@
-/** One DataNode, or the machine that it is part of: its state in a sentence, its last minutes, and what can be done with it. */
+/** The page of one DataNode or its machine: a one-sentence status, recent charts, and the available actions. */
 import type { MachineView, NodeRole } from "../../../../src/api.js";
 import type { Colour } from "../../charts/palette.js";
 import { type ChartLine, dashes, timeChart } from "../../charts/time-chart.js";

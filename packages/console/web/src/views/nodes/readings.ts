@@ -1,4 +1,4 @@
-/** Figures of a machine in one second, from those of its DataNodes. */
+/** Combines the one-second samples of a machine's DataNodes into figures for the machine. */
 import type { LiveSample, NodeSample } from "../../../../src/api.js";
 
 /** Null: none of them reported it. */

@@ -1,4 +1,4 @@
-/** The machines by zone: state, load, and their last minutes in small charts on one scale. */
+/** The machines by zone: state, load, and sparklines of the last few minutes on a shared scale. */
 import type { LiveSample, MachineView, NodeRole } from "../../../../src/api.js";
 import { sparkline } from "../../charts/sparkline.js";
 import { roundUp } from "../../charts/scale.js";
