@@ -2,7 +2,10 @@ import type { QuorumFs } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
 import type { Cluster } from "@quorumfs/proto";
 
-/** Records what the SuperNodes acknowledge and publish, and checks that it holds. For simulated and real clusters. */
+/**
+ * Records what the SuperNodes acknowledge and publish, and checks that none of it is lost or contradicted. Used with
+ * both simulated and real clusters.
+ */
 export class ControlLedger {
   readonly violations: string[] = [];
   /** Whether each bucket must exist. One whose last change has an unknown outcome is left out. */

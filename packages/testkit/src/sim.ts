@@ -1,6 +1,6 @@
 /**
- * `npm run sim`: whole clusters on virtual time, from seeds. `npm run sim -- register`: the vote on one file alone, a thousand
- * times as fast. One seed reproduces one run exactly, on any machine.
+ * `npm run sim` simulates whole clusters on virtual time. `npm run sim -- register` simulates only the voting on one
+ * file, a thousand times as fast. A seed reproduces its run exactly, on any machine.
  */
 import { availableParallelism } from "node:os";
 import yargs from "yargs";

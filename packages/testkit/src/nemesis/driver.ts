@@ -1,8 +1,8 @@
 /**
- * Injects faults until time is up. Two kinds of lanes run concurrently. The lasting lane changes data or membership,
- * one fault at a time, each repaired before the next. The passing lanes make processes, links and disks fail briefly,
- * and may overlap. Usually so few DataNodes are impaired at once that every file keeps its quorums. Occasionally more
- * are, but then no durable data is touched.
+ * Injects faults until time is up, in several concurrent loops ("lanes"). The `lasting` lane changes data or
+ * membership, one fault at a time, each repaired before the next. The `passing` lanes inject transient faults of
+ * processes, links and disks, which may overlap. Usually so few DataNodes are impaired at once that every file keeps
+ * its quorums. Occasionally more are, but then no durable data is touched.
  */
 import { type Clock, QuorumError } from "@quorumfs/core";
 import type { Party } from "@quorumfs/local-cluster";
@@ -46,7 +46,10 @@ export class Driver {
   readonly #mayEndUntilMs = new Map<Party, number>();
   /** The lane whose fault is to run alone. */
   #solo: object | undefined;
-  /** Copies are missing and do not come back. One more lost disk could destroy data through no fault of the cluster. */
+  /**
+   * Set if lost copies are not being restored. One more lost disk could then destroy data through no fault of the
+   * cluster.
+   */
   #isDegraded = false;
   #untilMs = 0;
   #extraTurnsLeft = extraTurnsMax;

@@ -47,7 +47,10 @@ const hurry = 0.4;
 /** Long enough for upload leases to expire and for the next sweep to find them. */
 const chunksTimeoutMs = 150_000;
 const briefMinutes = 1;
-/** Between two changes of buckets. Each sends the whole cluster view to every process, so only runs about leaders make many. */
+/**
+ * The pause between bucket changes in runs that test leaders. Other runs make fewer changes, since each sends the whole
+ * cluster view to every process.
+ */
 const busyControlMs = 250;
 const calmControlMs = 1_500;
 

@@ -20,7 +20,7 @@ export interface FollowedLayoutOptions {
   readonly ask: () => void;
 }
 
-/** The layout of the one partition that a node follows: the newest that it has heard of and has on its disk. */
+/** A node's layout for the single simulated partition: the newest one that it has received and stored on disk. */
 export class FollowedLayout {
   readonly #options: FollowedLayoutOptions;
   #view: PartitionAssignment;

@@ -1,9 +1,9 @@
 /**
- * What will happen in one history, drawn from a seed before it starts: the clients' operations, which faults strike when, and
- * how bad the network is. A plan is plain data, so that a failing one can be cut down (`shrink.ts`) and printed.
+ * The plan of one history, generated from a seed before it starts: the clients' operations, the faults and their times,
+ * and the quality of the network. A plan is plain data, so a failing one can be shrunk (`shrink-plan.ts`) and printed.
  *
- * Every history draws its own mix ("swarm testing", Groce et al. 2012): one without crashes but with a storm of
- * reordered messages reaches states that an average of everything never does.
+ * Every history gets its own mix of faults ("swarm testing", Groce et al. 2012): one with no crashes but heavy
+ * reordering reaches states that an even mix never does.
  */
 import type { QuorumSettings } from "@quorumfs/core";
 import { superNodeIndex } from "./network.js";
@@ -84,7 +84,7 @@ export interface HistoryPlan {
   readonly syncMs: number;
   readonly patienceMs: number;
   readonly counterHints: CounterHints;
-  /** Coordinators guess that the file is new, whatever they know: no safety may depend on that guess. Default: they never do. */
+  /** Coordinators always guess that the file is new, which must not affect safety. Default: they never do. */
   readonly guessesNew?: boolean;
 }
 
@@ -96,7 +96,7 @@ export interface MoveRanges {
   readonly spares: readonly [low: number, high: number];
   readonly moves: readonly [low: number, high: number];
   readonly catchUps: readonly [low: number, high: number];
-  /** How often a node hears nothing of the SuperNode for a while, and so of no new layout. */
+  /** How often a node is cut off from the SuperNode for a while, and so misses new layouts. */
   readonly ignorance: readonly [low: number, high: number];
   readonly ignorantForMs: number;
   readonly halfRounds: readonly [low: number, high: number];
@@ -105,7 +105,7 @@ export interface MoveRanges {
   readonly loss: number;
 }
 
-/** What a plan is drawn from; a scenario that hunts for one kind of bug narrows it. */
+/** The ranges that a plan is drawn from. A profile that targets one kind of bug narrows them. */
 export interface PlanRanges {
   readonly quorum: QuorumSettings;
   readonly clients: readonly [low: number, high: number];

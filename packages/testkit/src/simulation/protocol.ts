@@ -1,6 +1,6 @@
 import { Collection, Mutation, Reading, answer, takeoverOf, transferVoters, votersOf } from "@quorumfs/core";
 
-/** The code under test. A mutation test hands in a build of it with one rule taken out. */
+/** The code under test. A mutation test passes in a build with one rule removed. */
 export interface Protocol {
   readonly answer: typeof answer;
   readonly Mutation: typeof Mutation;

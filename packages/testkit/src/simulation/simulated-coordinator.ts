@@ -96,8 +96,8 @@ interface Run {
 }
 
 /**
- * The coordinator of one DataNode: a shell around core's machines as thin as the real one. It keeps promises, queues
- * mutations, and forgets everything when it crashes.
+ * The coordinator of one DataNode: a thin shell around core's state machines, like the real one. It caches promises,
+ * queues mutations, and loses all its state when it crashes.
  */
 export class SimulatedCoordinator {
   readonly index: number;

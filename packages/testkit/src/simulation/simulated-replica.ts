@@ -47,7 +47,7 @@ export const replicaRules: ReplicaRules = {
   joinsWithNothing: true,
 };
 
-/** What a replica tells a node that takes the file over, or that compares it with its own. */
+/** The state that a replica reports for a takeover or a resync. */
 export interface Told {
   readonly held: HeldState;
   readonly floor: number;
@@ -129,7 +129,7 @@ export class SimulatedReplica {
     return joining.includes(this.node) && this.#durable.heldSince === layout;
   }
 
-  /** Highest ballot that it has voted for, to its own knowledge. */
+  /** The highest ballot that it remembers voting for. */
   get accepted(): Ballot {
     return this.#isForgetful ? zeroBallot : (this.#state.register?.accepted ?? zeroBallot);
   }
@@ -272,7 +272,7 @@ export class SimulatedReplica {
     const { rules, followed } = this.#options;
     const isNewVote = !before || !sameBallot(before.accepted, register.accepted);
     const highest = rules.ceilingCoversPromises ? register.promised : register.accepted;
-    // A new value takes the damaged one's place; a promise leaves it as it is.
+    // A new value replaces the damaged one; a promise does not.
     const isReplaced = this.#isForgetful || register.value !== before?.value;
     this.#abandoned = false;
     this.#sync({

@@ -36,7 +36,7 @@ describe(`histories of one file, seeds from ${firstSeed}`, () => {
   });
 
   // With a ring of one, every mutation evicts the previous mark, so retries constantly lose theirs.
-  test("every history is linearizable when the ring holds only one mark", async () => {
+  test("every history is linearizable when a record remembers only one request id", async () => {
     const shortened = await buildMutant([shortRing]);
     const quorum = { replicas: 3, read: 2, write: 2 };
     for (let seed = firstSeed; seed < firstSeed + historiesPerQuorum; seed += 1) {

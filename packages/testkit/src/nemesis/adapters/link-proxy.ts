@@ -1,6 +1,6 @@
 /**
- * The network in front of one process: a TCP proxy on the address that it advertises. It finds out which process has
- * connected, so that what goes between two particular processes can be held, slowed down or cut in one direction only.
+ * A TCP proxy on the address that one process advertises. It identifies the connecting process, so that traffic between
+ * two particular processes can be held, slowed down or cut in one direction only.
  */
 import { createServer, type Server, type Socket, connect } from "node:net";
 import { type Party } from "@quorumfs/local-cluster";
@@ -97,7 +97,7 @@ class Crossing {
 
   onLinksChanged(): void {
     const { links, to } = this.#options;
-    // Only when a fault depends on it: a lookup stops the traffic of all proxies for tens of milliseconds.
+    // Look the process up only if a fault needs it: a lookup blocks all proxies for tens of milliseconds.
     if (links.affects(to)) this.#identifying ??= this.#identify();
     if (this.#state("there").passage === "broken" || this.#state("back").passage === "broken") this.end();
     else {

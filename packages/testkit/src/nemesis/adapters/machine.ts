@@ -1,4 +1,4 @@
-/** What a run needs of the machine that it runs on. */
+/** The host facilities that a run needs. */
 import type { Clock, Random } from "@quorumfs/core";
 import { temporaryDirectory } from "@quorumfs/local-cluster";
 import { machineClock, seededDraw } from "@quorumfs/workload-generator";

@@ -1,4 +1,4 @@
-/** The files of nodes that a run reads or changes from the outside. */
+/** Reads and changes the nodes' files from outside their processes. */
 import { randomBytes } from "node:crypto";
 import { cp, mkdir, readdir, readFile, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
@@ -22,7 +22,7 @@ export async function emptyDirectory(directory: string): Promise<void> {
   for (const name of await readdir(directory)) await removeDirectory(join(directory, name));
 }
 
-/** Copies all that a directory holds into another one, which may exist. */
+/** Copies a directory's contents into another directory, which may exist. */
 export async function copyContents(from: string, to: string): Promise<void> {
   await cp(from, to, { recursive: true, preserveTimestamps: true });
 }

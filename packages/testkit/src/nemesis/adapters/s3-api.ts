@@ -132,7 +132,9 @@ export class S3Api implements FileApi {
     this.#client.destroy();
   }
 
-  /** Only the completion changes the object. An upload that fails is aborted, even if its completion may have taken effect. */
+  /**
+   * Only the completion changes the object. A failed upload is aborted, even if its completion may have taken effect.
+   */
   async #putInParts({ file, content, condition, timeoutMs, onAttempt }: Write): Promise<void> {
     const options = within(timeoutMs);
     const create = new CreateMultipartUploadCommand({ ...objectOf(file), ChecksumAlgorithm: "CRC32" });
@@ -156,7 +158,7 @@ export class S3Api implements FileApi {
     }
   }
 
-  /** Any error but these few may follow a mutation that took effect: S3 promises nothing about a 5xx or a broken connection. */
+  /** Most errors leave the outcome unknown: S3 promises nothing about a 5xx or a broken connection. */
   async #change(isConditional: boolean, mutate: () => Promise<unknown>): Promise<Change> {
     try {
       await mutate();

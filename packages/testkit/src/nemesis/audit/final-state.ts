@@ -41,8 +41,8 @@ export interface Copies {
 }
 
 /**
- * Resolves when all replicas of every file hold its newest version, and every chunk is on all of its replicas. That includes the
- * internal bucket in which gateways record multipart uploads.
+ * Resolves when all replicas of every file hold its newest version, and every chunk is on all of its replicas. That
+ * includes the internal bucket in which gateways record multipart uploads.
  *
  * @throws QuorumError `unavailable`, naming a file that lacks a copy
  */
@@ -75,7 +75,7 @@ async function countCopies(client: QuorumFs): Promise<Copies> {
   return copies;
 }
 
-/** Resolves when the DataNodes hold no chunks but those of the files that exist. */
+/** Resolves when the DataNodes hold only the chunks of existing files. */
 export async function noChunksLeft(options: {
   client: QuorumFs;
   health: ClusterHealth;

@@ -1,4 +1,4 @@
-/** Whether the cluster has recovered, by its own account and by probes. */
+/** Checks whether the cluster has recovered, using both its own status and probe writes. */
 import type { DamageInfo, NodeChange, NodeInfo, QuorumFs } from "@quorumfs/client";
 import { type Clock, QuorumError } from "@quorumfs/core";
 

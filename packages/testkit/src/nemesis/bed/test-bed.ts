@@ -1,6 +1,7 @@
 /**
- * The cluster under test. SuperNodes and DataNodes are processes of their own, each behind a proxy that is its network. S3 gateways
- * are processes, too. They are clients of the cluster, so a fault of the links of "client" also hits them.
+ * The cluster under test. SuperNodes and DataNodes run as separate processes, each behind a proxy that injects network
+ * faults. S3 gateways are processes too. They are clients of the cluster, so faults on the "client" links also hit
+ * them.
  */
 import { join } from "node:path";
 import { connect, type Login, type QuorumFs } from "@quorumfs/client";
@@ -207,12 +208,12 @@ export class TestBed {
     await this.#end(member, () => member.stop());
   }
 
-  /** Removes all that the disk of a stopped DataNode holds, including its certificate and its data keys. */
+  /** Erases the disk of a stopped DataNode, including its certificate and its data keys. */
   wipe(party: number): Promise<void> {
     return emptyDirectory(this.node(party).member.directory);
   }
 
-  /** Copies all that the disk of a stopped DataNode holds. @returns where the copy is */
+  /** Copies the disk of a stopped DataNode. @returns the path of the copy */
   async copyOut(party: number): Promise<string> {
     const copy = join(this.#options.dataDir, `copy-of-${party}`);
     await copyContents(this.node(party).member.directory, copy);

@@ -3,7 +3,9 @@ import { fillVolume, freeVolume } from "../adapters/volumes.js";
 import type { FaultKind } from "./fault.js";
 import { pickSound } from "./processes.js";
 
-/** A node learns of a failed background write with its next commit, which may come after the disk was freed, and then closes. */
+/**
+ * A node notices a failed background write at its next commit, and then exits. That may be after the disk was freed.
+ */
 const lateExitMs = 3000;
 
 export const diskFull: FaultKind = {

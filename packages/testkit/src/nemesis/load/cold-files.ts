@@ -1,6 +1,7 @@
 /**
- * Files that are written once, before the first fault, and read again only by the final audit. The load overwrites its own files
- * within seconds, which would hide a lost or damaged copy. These last through every fault, and only repair keeps them whole.
+ * Files that are written once, before the first fault, and read again only by the final audit. The load overwrites its
+ * own files within seconds, which would hide a lost or damaged copy. These files go through every fault, and only
+ * repair keeps them intact.
  */
 import type { QuorumFs } from "@quorumfs/client";
 import { type Clock, inlineBytesMax } from "@quorumfs/core";

@@ -228,10 +228,10 @@ export class LoadClient {
   }
 
   /**
-   * Each attempt is an operation of the history, and all of them start with the first, because a repetition may report what an
-   * earlier attempt did. The answer belongs to the last one. The others stay unknown, since S3 allows a repeated request to take
-   * effect again. A refusal is different: a client that is told that its condition failed must be able to rely on having changed
-   * nothing, so it holds for all attempts.
+   * Each attempt is a separate operation in the history. All get the first attempt's start time, because a retry may
+   * report what an earlier attempt did. The response belongs to the last attempt. The others have unknown outcomes,
+   * since S3 allows a retried request to take effect again. A failed condition is the exception: the client must be
+   * able to rely on nothing having changed, so that outcome applies to all attempts.
    */
   async #mutate(
     mutation: WithoutAttempt<BegunMutation>,

@@ -48,7 +48,7 @@ export interface FileSet {
 
 export type ToClient = { readonly kind: "start"; readonly task: ClientTask } | { readonly kind: "stop" };
 
-/** One attempt of a mutation. It is reported before anything is sent to the cluster, so that it is known even if the client dies. */
+/** One attempt of a mutation. It is reported before it is sent, so that it is known even if the client dies. */
 export type BegunMutation = { readonly id: number; readonly file: string; readonly startedAt: number } & (
   | (Pick<WriteOperation, "kind" | "value" | "condition"> & {
       /** The ETag that S3 must show for this write. */

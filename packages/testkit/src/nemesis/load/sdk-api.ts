@@ -1,4 +1,4 @@
-/** The load through QuorumFS's own SDK. It repeats a mutation under one request id, so each call is one attempt. */
+/** Sends load through QuorumFS's SDK. The SDK retries under one request id, so each call counts as one attempt. */
 import type { QuorumFs } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
 import { outcomeOf } from "@quorumfs/workload-generator";

@@ -25,7 +25,7 @@ export function superNodeAddress({ machine }: { readonly machine: Machine }): st
   return `${machine.name}:${superNodePort}`;
 }
 
-/** A whole cluster on virtual time: the production SuperNode and DataNodes, each on a machine of its own, and clients. */
+/** A whole cluster on virtual time: the production SuperNode and DataNodes on separate machines, and clients. */
 export class SimulatedCluster {
   readonly world: World;
   readonly network: SimulatedNetwork;

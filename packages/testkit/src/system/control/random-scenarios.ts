@@ -1,4 +1,4 @@
-/** Scenarios whose faults the seed decides. */
+/** Scenarios with random faults, drawn from the seed. */
 import { assert } from "@quorumfs/core";
 import { superNodeAddress } from "../cluster/simulated-cluster.js";
 import type { ControlBed, Server } from "./control-bed.js";

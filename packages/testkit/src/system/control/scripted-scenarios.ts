@@ -17,7 +17,7 @@ export async function laggard(bed: ControlBed): Promise<void> {
   await bed.change();
 }
 
-/** All lose power right after an acknowledgement, and the leader stays away. */
+/** All SuperNodes lose power right after an acknowledgement, and the leader stays down. */
 export async function blackout(bed: ControlBed): Promise<void> {
   const [leader, ...others] = await bed.startThree();
   for (const { volume } of others) volume.syncMs = { min: 100, max: 100 };

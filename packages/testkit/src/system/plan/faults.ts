@@ -48,12 +48,12 @@ export type Fault =
 export type Change =
   /** A new machine joins, and gets its share. */
   | (Timed & { readonly kind: "add node" })
-  /** Gives its share away, and gets it back later. */
+  /** The node is drained, and later made active again. */
   | (OnServer & { readonly kind: "drain" })
   | (OnServer & { readonly kind: "remove" })
-  /** A new machine takes over what it held. */
+  /** The node is replaced by a new machine. */
   | (OnServer & { readonly kind: "replace" })
-  /** Whatever is moving is stopped. */
+  /** The layout change in progress is stopped. */
   | (Timed & { readonly kind: "stop change" })
   /** The disk is wiped. */
   | (OnServer & { readonly kind: "lost disk" })
@@ -67,7 +67,7 @@ export interface FaultRanges {
   readonly replicas: number;
   /** The smallest W: the guaranteed number of copies of an acknowledged write. */
   readonly minWrite: number;
-  /** The largest R. With R = N, no quorum can do without the vote that a damaged record has lost. */
+  /** The largest R. With R = N, every quorum needs all votes, so a damaged record cannot be tolerated. */
   readonly maxRead: number;
   readonly troubleMs: number;
   /** Leases are short, so clocks must not jump far. */

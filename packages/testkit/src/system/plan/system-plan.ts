@@ -26,7 +26,7 @@ export interface SystemPlan {
   readonly thinkMs: number;
   /** How long faults happen. */
   readonly troubleMs: number;
-  /** Uploads, retired chunks and scrubs in seconds instead of hours. */
+  /** Shortens upload leases, chunk retirement and scrub periods from hours to seconds. */
   readonly hasty: boolean;
   readonly faults: readonly Fault[];
 }

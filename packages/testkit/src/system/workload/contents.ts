@@ -8,8 +8,9 @@ const largeBytesMin = 128 * 1024 + 1;
 const idBytesMax = 64;
 
 /**
- * Contents that identify themselves, so that a reader knows which writes made one and whether a byte is wrong: the piece of a
- * put, followed by those of appends. A content is named by the ids of its pieces, with a `+` between them.
+ * Self-describing file contents, so that a reader can tell which writes produced one and whether any byte is wrong. A
+ * content is the piece written by a put, followed by those of appends. Its name is the ids of its pieces, joined with
+ * `+`.
  */
 export class Contents {
   readonly #pieces = new Map<string, Buffer>();

@@ -1,7 +1,7 @@
 const { QuorumError } = require("quorumfs");
 const { startCluster } = require("quorumfs/local-cluster");
 
-test("a cluster in the process of a test", async () => {
+test("a cluster runs inside the test's process", async () => {
   const cluster = await startCluster({ nodes: 3 });
   const fs = await cluster.client();
   await fs.put("files/a", "hello");

@@ -2,7 +2,7 @@ import { QuorumError } from "quorumfs";
 import { startCluster } from "quorumfs/local-cluster";
 import { expect, test } from "vitest";
 
-test("a cluster in the process of a test", { timeout: 60_000 }, async () => {
+test("a cluster runs inside the test's process", { timeout: 60_000 }, async () => {
   const cluster = await startCluster({ nodes: 3 });
   const fs = await cluster.client();
   await fs.put("files/a", "hello");
