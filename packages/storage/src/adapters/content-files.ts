@@ -316,7 +316,7 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
     }
   }
 
-  /** Returns undefined for a malformed place, which may come from a damaged store. */
+  /** Returns undefined for a malformed place (`shelf/name`), which may come from a damaged store. */
   #pathOf(place: string): string | undefined {
     return placePattern.test(place) ? `${this.#directory}/${place}` : undefined;
   }

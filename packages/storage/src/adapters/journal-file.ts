@@ -117,7 +117,7 @@ function openSegments(directory: string, flags: number): Segments {
   return [openSync(pathOf(directory, 0), flags, 0o644), openSync(pathOf(directory, 1), flags, 0o644)];
 }
 
-/** The file system has no direct I/O, or needs larger blocks. Unlike an I/O error, this leaves nothing in doubt. */
+/** The file system has no direct I/O, or needs larger blocks. Unlike an I/O error, this casts no doubt on the disk. */
 function refusesDirectIo(error: unknown): boolean {
   return systemCodeOf(error) === "EINVAL";
 }

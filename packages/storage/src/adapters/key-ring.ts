@@ -74,7 +74,7 @@ export class KeyRing {
   }
 
   /**
-   * Stores that were set aside before encryption was enabled. They stay unencrypted; the operator should delete them.
+   * Unencrypted stores that were moved to `set-aside-N` before encryption was enabled. The operator should delete them.
    */
   plainStores(): readonly string[] {
     const { dataDirectory } = this.#options;

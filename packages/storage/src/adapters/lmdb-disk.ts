@@ -86,7 +86,7 @@ export function openLmdbDisk(options: LmdbDiskOptions): Disk & Rewritable {
     const { message } = cause;
     options.log?.error("store.damaged", { reason: message });
     disk.refuse(new QuorumError({ code: "unavailable", message, cause }));
-    // Not `corrupt`, after which a service is not restarted.
+    // Report `internal`, because a service that exits with `corrupt` is not restarted.
     options.onDamage?.(new QuorumError({ code: "internal", message, cause }));
   };
   try {
@@ -306,7 +306,7 @@ class JournaledDisk implements Disk, Rewritable {
     else this.#settleTimer ??= setTimeout(() => this.#settleWhenDue(), this.#settleMs).unref();
   }
 
-  /** Waits for an append in progress: its frame belongs to this segment and must be applied with this layer. */
+  /** Defers to an append in progress: its frame belongs to this segment and must be applied with this layer. */
   #settleWhenDue(): void {
     this.#settleTimer = undefined;
     if (this.#isAppending) this.#isSettleDue = true;

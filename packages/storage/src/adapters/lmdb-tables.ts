@@ -20,8 +20,8 @@ import { checkLmdbTrees, markDamaged, pageFile } from "./lmdb-page-file.js";
 const tablesMax = 32;
 
 /**
- * Address space, not memory, and not file size: large enough that the map never has to grow under running readers. Where
- * it is not enough, lmdb-js grows it. Windows extends the file to the size of the map, so it starts small there.
+ * Reserves address space only, not memory or disk. Large enough that the map should never have to grow while readers
+ * are active; lmdb-js grows it if needed. Windows extends the file to the size of the map, so it starts small there.
  */
 const mapBytes = process.platform === "win32" ? undefined : 256 * 2 ** 30;
 
@@ -137,7 +137,7 @@ export class LmdbTables implements Tables {
 
   /**
    * Checks the pages that the writes will touch.
-   * @returns the writes, preceded by removals of misplaced rows
+   * @returns the writes, preceded by removals of rows that are stored under a damaged key
    */
   #prepare(writes: readonly LmdbWrite[]): readonly LmdbWrite[] {
     if (this.#damage) throw this.#damage;

@@ -8,7 +8,7 @@ export const nodeFileSystem: FileSystem = {
   create: (path) => openFile(path, "wx"),
   open: (path) => openFile(path, "r"),
   openDirectory: async (path) => {
-    // Windows has no fsync of directories; it keeps their entries in order by itself.
+    // Windows cannot fsync a directory; it keeps directory entries consistent by itself.
     if (process.platform === "win32") return nothingToSync;
     return new NodeDirectory(await descriptorOf(path, "r"));
   },

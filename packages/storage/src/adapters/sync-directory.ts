@@ -2,7 +2,7 @@ import { closeSync, fsyncSync, openSync } from "node:fs";
 
 /** Makes a directory's entries durable. It blocks, so use it only during startup. */
 export function syncDirectory(directory: string): void {
-  // Windows has no fsync of directories; it keeps their entries in order by itself.
+  // Windows cannot fsync a directory; it keeps directory entries consistent by itself.
   if (process.platform === "win32") return;
   const descriptor = openSync(directory, "r");
   try {

@@ -3,7 +3,7 @@ import { alignedBuffers, isAligned, pageBytes } from "@quorumfs/platform";
 import { type OpenFile, writeAll } from "./file-system.js";
 import { systemCodeOf } from "./system-error.js";
 
-/** Less than this is not worth a second descriptor and a write of its own: a small file takes one write in all. */
+/** Less than this is not worth a second descriptor and a separate write, so a small file is written in one call. */
 const directBytesMin = 512 * 1024;
 
 export interface DirectWritingOptions {

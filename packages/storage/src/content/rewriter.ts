@@ -81,7 +81,7 @@ export class Rewriter implements Rewritable {
       this.#share = index / all.length;
       const names = await fileSystem.list(directory).catch(unlessMissing);
       for (const name of names ?? []) yield `${directory}/${name}`;
-      // Until the new names are durable, the old files are still there.
+      // Sync the directory: until the renames are durable, a crash would bring the old files back.
       const handle = await fileSystem.openDirectory(directory).catch(unlessMissing);
       try {
         await trust.sync(async () => handle?.sync());

@@ -7,7 +7,7 @@ import type { DiskTrust } from "./disk-trust.js";
 import type { FileSystem, OpenDirectory } from "./file-system.js";
 import { systemCodeOf } from "./system-error.js";
 
-/** Few enough that a directory is a few hundred KiB, so that its fsync is quick and tools can show it. */
+/** Keeps a directory at a few hundred KiB, so that it is quick to fsync and to list. */
 export const shelfFilesMax = 4096;
 
 const shelfPattern = /^\d{6,12}$/;

@@ -9,7 +9,7 @@ import { assert } from "@quorumfs/core";
 export const dataKeyBytes = 32;
 export const saltBytes = 16;
 
-/** AES-256-GCM everywhere; Node's default length of a tag. */
+/** AES-256-GCM everywhere, with Node's default tag length. */
 export const algorithm = "aes-256-gcm";
 export const tagBytes = 16;
 export const nonceBytes = 12;

@@ -1,6 +1,6 @@
-// A disk that needs longer than this on average would hold up reads and heartbeats noticeably.
+// A disk whose average write takes longer than this would noticeably delay reads and heartbeats.
 const meanMaxMs = 2;
-// Weight of a new write in the mean: one stall of 64 ms is enough, or ten writes to a hard disk.
+// Weight of a new write in the moving average: one 64 ms stall exceeds the limit, as do ten writes to a hard disk.
 const gain = 1 / 32;
 // On a busy machine a write also waits for a CPU core, which the pool would only make worse. Occasional quick writes
 // distinguish that from a slow disk, so they get more weight.

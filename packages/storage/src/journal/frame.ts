@@ -20,8 +20,8 @@ import type { FrameCipher } from "../encryption/frame-cipher.js";
 import { flippedBit, isSingleBit } from "./flipped-bit.js";
 
 /**
- * Frames start at multiples of this, the unit in which disks write: so no write of a frame ever touches a sector that
- * holds an acknowledged one, and a power cut in the middle of it can only cost the frame itself.
+ * Frames start at multiples of the disk's write unit. So writing a frame never touches a sector that holds an
+ * acknowledged frame, and a power cut can damage only the frame being written.
  */
 export const frameAlign = 4096;
 export const saltBytes = 8;

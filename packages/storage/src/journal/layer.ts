@@ -8,7 +8,7 @@ const unindexedWritesMax = 4096;
 /** The largest size that the buffer pool keeps. */
 const slabBytes = 1024 * 1024;
 
-/** Not shared with the network code: a buffer that was given back too early there must not be able to reach the tables. */
+/** Separate from the network code's pool, so that a buffer released too early there cannot corrupt the tables. */
 const slabs = new BufferPool((bytes) => Buffer.allocUnsafeSlow(bytes).buffer);
 
 export interface LayerEntry {
@@ -89,7 +89,7 @@ export class Layer {
     return this.#tables.get(table)?.sorted() ?? [];
   }
 
-  /** In the direction of the range. Read lazily: a scan that skips from place to place reads a few entries at each. */
+  /** Yields entries in the direction of the range. Lazy, because a scan that seeks often reads only a few each time. */
   *within(table: string, { start, end, reverse = false }: TableRange): Generator<LayerEntry, undefined> {
     const entries = this.entries(table);
     if (entries.length === 0) return;

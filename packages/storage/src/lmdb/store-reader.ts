@@ -6,7 +6,7 @@ import { damageFrom, freePagesOf, newestCommit, type PageFile, tablesOf } from "
 import { type Tree, TreeDamage } from "./tree-page.js";
 import { type RowCheck, type Snapshot, TreeReader } from "./tree-reader.js";
 
-/** A long list of free pages is read again only every few commits, so that each commit pays for about this many entries. */
+/** A long free list is reread only every few commits, so that the cost averages about this many entries per commit. */
 const freePagesPerCommit = 4096;
 
 const emptyTree: Tree = { depth: 0, entries: 0, root: 0 };

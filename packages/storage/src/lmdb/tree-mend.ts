@@ -13,7 +13,7 @@ import type { Buffer } from "node:buffer";
 import { damageOfTrees, type PageFile } from "./tree-check.js";
 import { type DamagedPage, type TreeDamage, TreePage } from "./tree-page.js";
 
-/** A place in the file. */
+/** The position of a bit in the file. */
 export interface FileBit {
   readonly page: number;
   /** In the page, counted from the first byte's lowest bit. */

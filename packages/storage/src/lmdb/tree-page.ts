@@ -50,7 +50,7 @@ export interface Bounds {
 
 export type CompareKeys = (a: Buffer, b: Buffer) => number;
 
-/** The order of all trees but that of free pages. For short keys, a loop is faster than a call to `Buffer.compare`. */
+/** Key order of every tree except the free list. For short keys, a loop is faster than `Buffer.compare`. */
 export function compareBytes(a: Buffer, b: Buffer): number {
   return compareParts(a, 0, a.length, b, 0, b.length);
 }

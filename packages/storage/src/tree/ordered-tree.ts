@@ -152,7 +152,7 @@ export class OrderedTree {
     return { leaf: node, lower, upper };
   }
 
-  /** A damaged value is passed on unchanged, since its writer has put a checksum into it. */
+  /** A damaged value is returned as it is: the caller's own checksum detects the damage. */
   #bytesOf(value: Buffer | OutsideValue): Buffer | undefined {
     return "row" in value ? (this.#freshValues.get(value.row) ?? this.#rows.read(value.row)) : value;
   }

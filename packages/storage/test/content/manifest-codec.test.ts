@@ -91,7 +91,7 @@ describe("manifest codec", () => {
     expect(() => decodeManifest(bytes)).toThrow(expect.objectContaining({ code: "corrupt" }));
   });
 
-  test("512 GiB in one extent fit into a record, and pass the check", () => {
+  test("a manifest for 512 GiB in one extent fits in a record and is valid", () => {
     const checksums = Array.from({ length: 2 ** 17 }, (_, index) => index * 32_749);
     const upload = new Uint8Array(16).fill(9);
     const extent = { upload, first: 0, chunkBytes: chunkBytesMax, lastBytes: 17, checksums };

@@ -87,7 +87,7 @@ describe("damage that leaves every page well-formed", () => {
   test.each([
     ["raised", 1],
     ["lowered", -1],
-  ])("a boundary between two leaves that was %s past a key is reported", (_how, change) => {
+  ])("reports a boundary between two leaves that was %s past a key", (_how, change) => {
     const bytes = Buffer.from(original);
     const { node, page } = stepTo(bytes, { level: 2 });
     const border = keys.findIndex((one) => one.equals(page.key(page.childFor(key))));
@@ -157,7 +157,7 @@ test("a large store whose damage cannot be corrected is refused at the next star
 test.each([
   ["a write to a leaf that was damaged after it was read", rowOf(key, 2)],
   ["a removal that may merge its leaf with a damaged one", undefined],
-])("%s is refused, since it would hide the damage", async (_what, value) => {
+])("%s is refused, because the write would hide the damage", async (_what, value) => {
   const { directory, path } = copy();
   const tables = new LmdbTables(directory, { rowChecks });
   expect(absentKeys(tables.table("records"))).toEqual([]);

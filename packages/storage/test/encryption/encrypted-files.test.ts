@@ -50,7 +50,7 @@ describe("encrypted content files", () => {
     await directory.remove();
   });
 
-  test("a flipped bit makes only its own block unreadable", async () => {
+  test("a flipped bit makes only the block that contains it unreadable", async () => {
     const directory = await temporaryDirectory();
     const files = openContentFiles({ directory: directory.path, keys: testKeys() });
     const place = await publish(files, "aa", Buffer.alloc(3 * blockBytes, 1));

@@ -24,7 +24,7 @@ async function append(options: JournalOptions, sizes: readonly number[]): Promis
 describe.each([true, false])("direct I/O, mayBlock %s", (mayBlock) => {
   const options = { directIo: true, mayBlock };
 
-  test("small and large frames replace what the segment held", async () => {
+  test("small and large frames overwrite the segment's old contents", async () => {
     await append({}, [200 * frameAlign]);
     const written = await append(
       options,
