@@ -1,5 +1,5 @@
 #!/bin/sh
 ":" //; exec env UV_THREADPOOL_SIZE=8 node --initial-old-space-size=64 "$0" "$@"
-// For a shell the line above, for Node.js the one below: the launchers that package managers write understand no shebang that
-// sets a variable, and the threads are there before a script could ask for more.
+// A shell runs the line above, and Node.js the one below. Package manager launchers do not support a shebang that
+// sets a variable, and the thread pool is created before a script could resize it.
 import "../dist/bundle/quorumfs-datanode.js";

@@ -91,7 +91,7 @@ async function startNode(config: BinaryConfig, { number }: Slot): Promise<Runnin
   };
 }
 
-/** @returns undefined: the node speaks plaintext */
+/** @returns undefined if the node does not use TLS */
 function certificateFor(
   { node, metrics, join: joining, dataDirectory }: BinaryConfig,
   superNodes: () => readonly string[],

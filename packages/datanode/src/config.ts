@@ -17,13 +17,13 @@ import { scrubPeriodMsDefault } from "./maintain/scrub/scrub.js";
 /** The settings of a DataNode. */
 export interface DataNodeConfig {
   readonly host: string;
-  /** 0 takes any free port. */
+  /** 0 picks any free port. */
   readonly port: number;
-  /** host:port under which the others reach this node; empty: where it listens. */
+  /** host:port at which others reach this node; empty: the address it listens on. */
   readonly advertise: string;
   /** host:port of the SuperNode. */
   readonly supernode: string;
-  /** The id to ask for at the first start; 0 takes what the SuperNode gives. */
+  /** The id to request at the first start; 0 lets the SuperNode choose. */
   readonly nodeId: number;
   /** Asks the cluster again to accept a store that it has permanently refused. */
   readonly forgiveStore: boolean;
@@ -31,17 +31,20 @@ export interface DataNodeConfig {
   readonly zone: string;
   /** Nodes with the same machine name never hold the same file. Undefined: nodes that advertise the same host are one machine. */
   readonly machine: string | undefined;
-  /** Whether `machine` was made up to group the processes of one service. The advertised host then still counts. */
+  /**
+   * Whether `machine` was generated to group the processes of one service. If so, nodes with the same advertised host
+   * still count as one machine.
+   */
   readonly isMachineGenerated?: boolean;
   /** How many nodes were started together with this one, itself included. They share the volume and `capacityBytes`. */
   readonly processes: number;
   /** This node's share of the files, relative to the others'; 0: the size of the volume. */
   readonly capacityBytes: number;
-  /** A replica that has not answered a vote by then counts as failed for this vote. */
+  /** A replica that has not answered a vote within this time counts as failed for that vote. */
   readonly voteTimeoutMs: number;
   /** How long the audit log keeps its entries. */
   readonly auditKeepMs: number;
-  /** Beyond that, the oldest entries go earlier. */
+  /** When the audit log exceeds this size, its oldest entries are deleted early. */
   readonly auditBytesMax: number;
   /** Interval between the starts of two scrubs; 0 scrubs only on request. */
   readonly scrubPeriodMs: number;
@@ -53,7 +56,7 @@ export interface DataNodeConfig {
   readonly fullBelow: number;
   /** How many files per second the background checks of chunk ownership examine. */
   readonly ownersPerSecond: number;
-  /** How many records this node fetches at most when it catches up with other replicas. */
+  /** The maximum number of records per second that this node fetches when it catches up with other replicas. */
   readonly catchUpRecordsPerSecond: number;
   /** The same limit for content bytes. */
   readonly catchUpBytesPerSecond: number;
@@ -73,7 +76,7 @@ const retireAfterMsDefault = 600_000;
 /** Leaves room for records, repairs, and writes that arrive before others learn that this node is full. */
 const fullBelowDefault = 0.05;
 
-/** A node that was away for an hour of a busy day is back within minutes, and takes a third of a core for it. */
+/** A node that was down for an hour on a busy day catches up within minutes, using a third of a core. */
 const catchUpRecordsPerSecondDefault = 4000;
 const catchUpBytesPerSecondDefault = 64 * 1024 * 1024;
 
@@ -81,13 +84,14 @@ const catchUpBytesPerSecondDefault = 64 * 1024 * 1024;
 const auditKeepMsDefault = 90 * dayMs;
 const auditBytesMaxDefault = 10 * 1024 ** 3;
 
-// 4,096 operations of 1 KiB are a tenth of a second's work at full load; of 128 KiB they would be 512 MiB, hence bytes too.
+// 4,096 operations of 1 KiB take a tenth of a second at full load. At 128 KiB each they would hold 512 MiB, so bytes
+// are limited too.
 const limitsDefault: AdmissionLimits = { operationsMax: 4096, contentBytesMax: 64 * 1024 * 1024 };
 
 const zonePattern = /^[A-Za-z0-9._-]{1,64}$/;
 
 /**
- * Fills in the defaults and checks what was given, once.
+ * Fills in the defaults and validates the settings.
  *
  * @throws QuorumError `invalid_argument`
  */
@@ -310,7 +314,7 @@ export const flags = {
 export interface BinaryConfig extends LogConfig {
   readonly node: DataNodeConfig;
   readonly processes: ProcessesSetting;
-  /** Undefined: none are served. */
+  /** Undefined if metrics are not served. */
   readonly metrics: MetricsSettings | undefined;
   readonly insecure: boolean;
   readonly join: Secret | undefined;

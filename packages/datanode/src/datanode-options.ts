@@ -23,7 +23,7 @@ export interface DataNodeOptions {
   readonly network: Network;
   /** The id in the certificate that `network` presents; undefined if the node uses plaintext. */
   readonly certificateId?: string | undefined;
-  /** Serves everybody without TLS, whatever the cluster demands. Default: false. */
+  /** Serves all callers without TLS, whatever the cluster requires. Default: false. */
   readonly insecure?: boolean;
   /** The caller closes it; closing the node does not. */
   readonly disk: Disk;
@@ -45,9 +45,9 @@ export interface DataNodeOptions {
   readonly metrics?: Metrics;
   /** Receives commit statistics from `disk`, for the metrics. */
   readonly storeMeter?: StoreMeter;
-  /** False: operations are not counted, which is for measuring what counting costs. */
+  /** False turns off operation counting, in order to measure its overhead. */
   readonly countsOperations?: boolean;
-  /** host:port of this process's metrics over HTTP; empty, as by default: it serves none. */
+  /** host:port of this process's HTTP metrics; empty (the default) if it serves none. */
   readonly metricsAddress?: string;
   /** Events from before this start that must be reported. */
   readonly earlierNews?: readonly EarlierEvent[];

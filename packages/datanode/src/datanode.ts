@@ -46,7 +46,7 @@ const closeGraceMs = 2000;
  *
  * @throws QuorumError `unavailable`: the port is in use; `permission_denied`, `invalid_argument`,
  * `precondition_failed`: the cluster refuses this node (with `isStoreUseless`, it would accept an empty disk);
- * `corrupt`: the disk holds something else; `cancelled` by `signal`
+ * `corrupt`: the stored state is invalid; `cancelled` by `signal`
  */
 export async function startDataNode(options: DataNodeOptions): Promise<DataNode> {
   const { config, network, clock, random, log, version, tracer = noTracer } = options;

@@ -17,7 +17,7 @@ export interface MetricsFlags {
   readonly nodePort: number;
 }
 
-/** Far enough from the ports of the DataNodes beside this one. */
+/** The default metrics port's offset: large enough to avoid the ports of other DataNodes on this machine. */
 const aboveNodePort = 100;
 
 /**

@@ -45,7 +45,8 @@ export interface SupervisedNode {
   close(): Promise<void>;
 }
 
-// A new store has no history to be refused for, so once is enough. Repeats indicate a bug and would fill the disk.
+// Once should be enough, since the cluster has no reason to refuse a new store. Repeats indicate a bug and would fill
+// the disk.
 const setAsideMax = 3;
 
 /** @throws QuorumError what the first run failed with */

@@ -11,7 +11,7 @@ async function configOf(args: string[], environment = {}) {
 }
 
 describe("DataNode configuration", () => {
-  it("needs no more than the SuperNode's address", () => {
+  it("needs only the SuperNode's address", () => {
     expect(dataNodeConfig({ supernode: "127.0.0.1:7000" })).toMatchObject({ host: "127.0.0.1", nodeId: 0 });
   });
 

@@ -11,10 +11,10 @@ import {
 } from "@quorumfs/proto";
 import { errorFromDetail, Lane } from "@quorumfs/rpc";
 
-/** 256 MiB of a file. Next to an upload that large, a separate call costs nothing. */
+/** Covers 256 MiB of a file. For a larger upload, the cost of a separate call is negligible. */
 const chunksMax = 64;
 
-// About what a call takes in a frame besides its path, and what each range adds.
+// Approximate size of a call in a frame, excluding its path, and of each range.
 const callBytes = 48;
 const rangeBytes = 32;
 
@@ -27,7 +27,7 @@ export interface ChunkLaneOptions {
   readonly peer: string;
   /** For the lane, whose frames must not wait behind bulk data. */
   readonly channel: Channel;
-  /** For calls that travel on their own. */
+  /** For calls that are sent outside the lane. */
   readonly bulk: () => Channel;
   readonly clock: Clock;
   readonly random: Random;
@@ -39,9 +39,9 @@ interface CallOptions {
 }
 
 /**
- * StatChunks and KeepChunks to one peer. Every large write makes both calls, and for a file of a few MiB their streams would
- * cost a large part of the write, so small calls share a lane. They travel on their own while the lane is not up, which
- * includes peers of release 0.1.0.
+ * Sends StatChunks and KeepChunks to one peer. Every large write makes both calls, and a stream for each would be a
+ * large part of the cost of a file of a few MiB. So small calls share a lane: one long-lived stream that batches them.
+ * They are sent as separate calls while the lane is down, and to peers of release 0.1.0.
  */
 export class ChunkLane {
   readonly #bulk: () => Channel;
@@ -89,7 +89,7 @@ export class ChunkLane {
   #call(call: ChunkCall["call"], { timeoutMs, signal }: CallOptions): Promise<ChunkReply["reply"]> {
     return new Promise((resolve, reject) => {
       if (signal?.aborted) return reject(cancelled);
-      // Only the wait ends: the peer still gets the call, and renews what it names.
+      // Cancelling only ends the wait: the peer still gets the call, and renews the chunks that it names.
       const giveUp = () => reject(cancelled);
       signal?.addEventListener("abort", giveUp, { once: true });
       this.#lane.call({ id: 0, call }, { timeoutMs }, (error, response) => {

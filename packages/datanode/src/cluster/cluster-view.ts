@@ -30,9 +30,9 @@ import {
 export interface BucketView {
   readonly id: BucketId;
   readonly name: string;
-  /** R. */
+  /** The read quorum, R. */
   readonly read: number;
-  /** W. */
+  /** The write quorum, W. */
   readonly write: number;
   readonly durability: "fsync" | "memory";
   /** Being deleted: its files can be read, and no longer changed. */
@@ -71,8 +71,8 @@ export interface FilePlace {
 }
 
 /**
- * One revision of the cluster, decoded once into the lookups that every operation makes. Immutable: an operation that
- * began with one view ends with it.
+ * One revision of the cluster, decoded once into the lookup tables that every operation uses. Immutable, so an
+ * operation sees the same view from start to finish.
  */
 export class ClusterView {
   readonly clusterId: string;
@@ -81,7 +81,7 @@ export class ClusterView {
   readonly superNodes: Cluster["superNodes"];
   /** Undefined while the cluster is forming. */
   readonly layout: Layout | undefined;
-  /** N. */
+  /** The number of replicas, N. */
   readonly replicas: number;
   readonly nodes: ReadonlyMap<NodeId, NodeView>;
   /** Nodes of an earlier release, which cannot hold every file; see `file-rules.ts`. */
@@ -211,7 +211,9 @@ export class ClusterView {
   }
 }
 
-/** Equal assignments become one object. Every vote reads one, and a small cluster has few enough to stay in the CPU's cache. */
+/**
+ * Deduplicates equal assignments. Every vote reads one, and a small cluster has few enough to stay in the CPU cache.
+ */
 function layoutFrom({ number, replicas, partitions }: LayoutMessage): Layout {
   const distinct = new Map<string, PartitionAssignment>();
   const share = ({ nodes, joining, layout }: Partition): PartitionAssignment => {
@@ -232,7 +234,7 @@ function nodeView(node: Node): NodeView {
   return { id: nodeId(node.id), address, state: stateOf(node.state), incarnation, certificateId };
 }
 
-/** Nodes that are lost for good hold nothing any more. */
+/** Whether the node runs an earlier release. Permanently lost nodes do not count, since they hold no data. */
 function isEarlier({ fileRules, role }: Node): boolean {
   return fileRules === 0 && role !== NodeRole.NODE_ROLE_LOST;
 }

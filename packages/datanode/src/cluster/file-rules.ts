@@ -1,6 +1,7 @@
 /**
- * Release 0.1.0 cannot hold every file that this release can: its DataNodes refuse to vote on such a file, and to catch
- * up on files listed with it. While one of them is in the cluster, all nodes therefore reject such files.
+ * Release 0.1.0 has stricter limits on paths and attributes: its DataNodes refuse to vote on a file that exceeds them,
+ * and cannot catch up from a listing that includes one. While such a node is in the cluster, all nodes reject these
+ * files.
  */
 import { invalidArgument } from "@quorumfs/core";
 import type { ClusterView } from "./cluster-view.js";
@@ -13,7 +14,7 @@ const earlierPath =
 const earlierAttributesMax = 16;
 const earlierAttributesLength = 2048;
 
-/** @throws QuorumError `invalid_argument`: the file has to wait for the end of an upgrade */
+/** @throws QuorumError `invalid_argument`: the file cannot be stored until all nodes are upgraded */
 export function checkFileRules(
   view: ClusterView,
   file: { readonly path: string; readonly attributes?: ReadonlyMap<string, string> },

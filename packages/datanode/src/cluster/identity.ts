@@ -3,9 +3,9 @@ import { SealedTable } from "@quorumfs/storage";
 
 /** The identity of this DataNode, stored on its disk: a different disk is a different node. */
 export interface Identity {
-  /** 16 random bytes, made with the store. */
+  /** 16 random bytes, generated when the store is created. */
   readonly storeId: Uint8Array;
-  /** How often a process has been started on this store, this time included. Part of every ballot. */
+  /** How many times a process has started on this store, including this time. Part of every ballot. */
   readonly incarnation: number;
   /** 16 random bytes of this run. A store that was rolled back may repeat an incarnation; it cannot repeat this. */
   readonly runId: Uint8Array;
@@ -48,7 +48,7 @@ const keys = {
  *
  * A permanently refused store is left unchanged: each run would make it look newer, until the cluster accepted it.
  *
- * @throws QuorumError `corrupt` if the store holds something else
+ * @throws QuorumError `corrupt` if the stored identity is invalid
  */
 export async function openIdentity(options: {
   readonly disk: Disk;

@@ -2,7 +2,6 @@
 import { QuorumError } from "@quorumfs/core";
 import type { FinalFault } from "./identity.js";
 
-/** `cancelled`. */
 export function stopped(): QuorumError {
   return new QuorumError({ code: "cancelled", message: "the DataNode was stopped before it could join" });
 }
@@ -20,7 +19,7 @@ export function foreign(cause: QuorumError, address: string): QuorumError {
   });
 }
 
-/** The SuperNode has ignored the machine's name, so it could put all replicas of a file there. */
+/** The SuperNode is too old to use the machine name, so it could put all replicas of a file on one machine. */
 export function machinesUnsupported(): QuorumError {
   const message = "the SuperNode's release does not support --processes or --machine; upgrade the SuperNode first";
   return new QuorumError({ code: "precondition_failed", message });

@@ -9,7 +9,7 @@ export interface Proposer {
 
 /** This node's identity. On its very first start it has no id until the SuperNode assigns one. */
 export class LocalNode {
-  /** How often a process has been started on this store, this time included. */
+  /** How many times a process has started on this store, including this time. */
   readonly incarnation: number;
   /** Software version. */
   readonly version: string;

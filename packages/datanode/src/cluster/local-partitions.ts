@@ -6,10 +6,9 @@
  *     held       it has all that it received since it joined; `joined` is the layout in which it joined (0: the first)
  *     dropping   its data is obsolete, and some may remain
  *
- * A joining node starts empty, because leftover data could bring back a file whose tombstone has been
- * erased meanwhile. So a row changes in the same commit as the view that causes the change, and goes back to `held`
- * only when
- * everything is gone.
+ * A joining node starts empty, because leftover data could bring back a file whose tombstone has been erased meanwhile.
+ * So a row changes in the same commit as the view that causes the change, and returns to `held` only when all old data
+ * is gone.
  */
 import { Buffer } from "node:buffer";
 import {
@@ -63,7 +62,7 @@ export class LocalPartitions implements ViewCompanion {
   readonly #written: Map<PartitionId, LocalPartition>;
   /** The state on disk, which is the one in effect. */
   readonly #durable = new Map<PartitionId, LocalPartition>();
-  /** By partition, whether `#durable` says `held`. Every vote asks several times. */
+  /** By partition, whether `#durable` says `held`. An array, because every vote checks it several times. */
   readonly #held: boolean[] = new Array<boolean>(partitionCount).fill(false);
   readonly #listeners = new Set<() => void>();
   /** The newest view, installed or being installed. */
@@ -84,7 +83,7 @@ export class LocalPartitions implements ViewCompanion {
     return this.#held[partition] === true;
   }
 
-  /** Whether this node holds every partition on which it is to vote. */
+  /** Whether this node holds every partition that it should vote on. */
   get holdsAll(): boolean {
     return (this.#holdsAll ??= this.#lacksNone());
   }
@@ -100,7 +99,7 @@ export class LocalPartitions implements ViewCompanion {
     return entry?.state === "held" && entry.synced === layout;
   }
 
-  /** Calls `listener` when a partition is begun or forgotten. Returns an unsubscribe function. */
+  /** Calls `listener` when the state of a partition changes. Returns an unsubscribe function. */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);

@@ -13,7 +13,7 @@ export interface LocalState {
   readonly localPartitions: LocalPartitions;
 }
 
-/** @throws QuorumError `corrupt`: the disk holds something else */
+/** @throws QuorumError `corrupt`: the stored state is invalid */
 export async function openLocalState(options: {
   readonly disk: Disk;
   readonly random: Random;

@@ -32,7 +32,7 @@ export interface MembershipOptions
   readonly runId: Identity["runId"];
   /** Why the cluster permanently refused this store in an earlier run. */
   readonly fault: Identity["fault"];
-  /** The id to ask for at the first Join; undefined takes any. */
+  /** The id to request at the first Join; undefined accepts any. */
   readonly wantedNodeId: number | undefined;
   /** host:port under which others reach this node. */
   readonly address: string;
@@ -46,9 +46,9 @@ export interface MembershipOptions
   readonly random: Random;
   readonly log: Log;
   readonly events: EventOutbox;
-  /** host:port of this node's metrics over HTTP; empty: it serves none. */
+  /** host:port of this node's HTTP metrics; empty if it serves none. */
   readonly metricsAddress: string;
-  /** Called after each Join, so also when a SuperNode is back. */
+  /** Called after each Join, including those after a SuperNode has returned. */
   readonly onJoined: () => void;
 }
 
@@ -63,13 +63,13 @@ export class Membership {
   #loops: readonly Promise<void>[] = [];
   /** Whether this run has joined at the SuperNode that receives the heartbeats. */
   #joined = false;
-  /** The number to ask for at the first Join; 0 takes any. */
+  /** The id to request at the first Join; 0 accepts any. */
   #wantedNodeId: number;
 
   constructor(options: MembershipOptions) {
     this.#options = options;
     this.#unsubscribe = options.store.onInstalled((view, before) => {
-      // The SuperNode waits until enough nodes follow a layout.
+      // The SuperNode waits until enough nodes report that they use the new layout.
       if (view.layoutNumber !== before.layoutNumber) this.hurry();
     });
     this.#backOff = new BackOff(superNodeRetry, options.random);

@@ -2,7 +2,7 @@ import { LatencyEstimate } from "@quorumfs/core";
 
 // Time one vote in this many, and always one if no timed vote is pending. This tracks changes promptly at little cost.
 const timedEvery = 8;
-// A peer that has answered nothing yet counts as quick.
+// The assumed latency of a peer that has not answered yet.
 const firstMs = 1;
 
 /** Start time of a timed vote; undefined if the vote is not timed. */
@@ -30,7 +30,7 @@ export class PeerLatency {
     return nowMs;
   }
 
-  /** A timed vote was answered, or was given up. */
+  /** Called when a timed vote was answered or abandoned. */
   end(sinceMs: number, nowMs: number): void {
     this.#answers.measured(nowMs - sinceMs, nowMs);
     this.drop(sinceMs);
@@ -41,7 +41,7 @@ export class PeerLatency {
     if (this.#waitingSinceMs !== undefined && sinceMs >= this.#waitingSinceMs) this.#waitingSinceMs = undefined;
   }
 
-  /** What the next vote is likely to take. */
+  /** The expected latency of the next vote. */
   expectedMs(nowMs: number): number {
     const waitedMs = this.#waitingSinceMs === undefined ? 0 : nowMs - this.#waitingSinceMs;
     return Math.max(waitedMs, this.#answers.expectedMs(nowMs));

@@ -108,7 +108,7 @@ const slowFactor = 4;
 const slackMs = 5;
 // The maximum number of concurrent operations, plus as many hints.
 const queuedMax = 4096;
-// Ids, ballots and the ring of a value, with their tags.
+// Approximate size of a request without content: ids, ballots, the value's `ring`, and field tags.
 const envelopeBytes = 400;
 
 function sizeOf(request: ReplicaRequest): number {
@@ -159,7 +159,7 @@ export class Peers {
     const { self, log, ...ports } = this.#options;
     // Before the first Join this node has no id, and peers would reject it.
     if (this.#closed || !self.member) return;
-    // A node without a certificate has no authority to verify its peers with.
+    // A node without a certificate has no CA certificate to verify its peers with.
     const certificateOf = (node: NodeView) => (self.certificateId === "" ? "" : node.certificateId);
     for (const peer of this.#peers.values()) {
       const node = view.nodes.get(peer.id);

@@ -72,7 +72,7 @@ export class Refusals {
     return own ? own.role === NodeRole.NODE_ROLE_LEAVING : formerNodes.includes(self.id);
   }
 
-  /** As {@link whenDispensable}; this store is refused in later runs, too. */
+  /** Like {@link whenDispensable}, but first records the refusal, so that it also applies to later runs. */
   async forGood(error: QuorumError, fault: FinalFault, signal: AbortSignal): Promise<QuorumError> {
     // A later attempt might be accepted, because every start makes the store look newer.
     await rememberFault(this.#options.disk, fault);

@@ -91,7 +91,7 @@ export class SuperNode {
     }
   }
 
-  /** The cluster as it is now. */
+  /** Fetches the current cluster description. */
   async cluster(signal: AbortSignal): Promise<Cluster> {
     const options = { timeoutMs: callTimeoutMs, signal };
     const { cluster } = await this.#open().unary(AdminServiceService.getStatus, {}, options);
@@ -100,7 +100,7 @@ export class SuperNode {
     return cluster;
   }
 
-  /** All access keys, at once and after each change. */
+  /** Yields all access keys, immediately and after each change. */
   accessKeys(signal: CancelSignal): AsyncIterable<WatchAccessKeysResponse> {
     return this.#open().serverStream(AccessServiceService.watchAccessKeys, {}, { signal });
   }

@@ -28,7 +28,7 @@ export class BackgroundThrottle {
     this.#workedSinceMs = this.#clock.nowMs();
   }
 
-  /** Like {@link yieldToClients}, for a caller that states how long its work counts instead of having it measured. */
+  /** Like {@link yieldToClients}, but the caller states how long its work took. */
   async yieldAfter(workedMs: number, signal: CancelSignal): Promise<void> {
     this.#statedMs += workedMs;
     if (this.#statedMs < pieceMsMin) return;

@@ -10,7 +10,7 @@ const countersMax = 64;
 /** Time constant of the decay: long enough to be smooth, short enough to see a file cool down. */
 const fadeMs = 10_000;
 
-/** Counts smaller than that have faded away. */
+/** Counters that decay below this are removed. */
 const countMin = 0.01;
 
 /** A busy node counts one operation in this many, with that weight. Random sampling avoids aliasing. */
@@ -33,7 +33,7 @@ interface Counter {
   readonly key: string;
   bucket: string;
   path: string;
-  /** Own and inherited. */
+  /** The total count, including what was inherited. */
   count: number;
   reads: number;
   writes: number;
@@ -44,7 +44,7 @@ export class HotFiles {
   /** The same counters as an array. Every new file scans them, and iterating a map is several times slower. */
   #list: Counter[] = [];
   #seen = 0;
-  /** Whether operations were sampled before the last fading. */
+  /** Whether operations were sampled before the last decay step. */
   #isSampled = false;
   /** Generator state. Any non-zero seed works; a fixed one keeps runs repeatable. */
   #chance = 0x9e3779b9;
@@ -72,8 +72,7 @@ export class HotFiles {
   }
 
   /**
-   * @param atMost how many
-   * @returns the busiest first
+   * Returns up to `atMost` files, busiest first.
    */
   hottest(atMost: number): readonly HotFile[] {
     const least = this.#isSampled ? samplesMin * sampleOf : 0;

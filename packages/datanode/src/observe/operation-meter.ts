@@ -21,12 +21,12 @@ export interface EndedOperation {
   readonly bucket: string;
   readonly outcome: OperationOutcome;
   readonly ms: number;
-  /** Of content in records. */
+  /** Bytes of inline content. */
   readonly bytesRead: number;
   readonly bytesWritten: number;
 }
 
-/** What was counted of one kind, since the start. */
+/** The counters of one kind of operation, since startup. */
 export interface KindCounts {
   readonly answered: number;
   readonly failed: number;

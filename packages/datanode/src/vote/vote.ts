@@ -71,7 +71,7 @@ export class Voting {
 
   readonly onPeerConnected: ReplicaRoutes["onPeerConnected"] = (listener) => this.#service.onPeerConnected(listener);
 
-  /** Answers what other nodes have asked, and ends their streams. Idempotent. */
+  /** Answers other nodes' pending requests, and ends their streams. Idempotent. */
   drain(): Promise<void> {
     return this.#service.drain();
   }

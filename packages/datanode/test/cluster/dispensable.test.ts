@@ -42,7 +42,7 @@ function clusterOf(given: {
   };
 }
 
-describe("node 1 is dispensable", () => {
+describe("whether the cluster can do without node 1", () => {
   it.each([
     ["the others are up", { up: [2, 3], partitions: [{ nodes: [1, 2, 3] }] }, true],
     ["the node itself does not count", { up: [1, 2], partitions: [{ nodes: [1, 2, 3] }] }, false],
@@ -62,7 +62,7 @@ describe("node 1 is dispensable", () => {
     expect(isDispensable(clusterOf(given), 1)).toBe(expected);
   });
 
-  it("any node is dispensable before the first layout", () => {
+  it("the cluster can do without any node before the first layout", () => {
     expect(isDispensable({ ...clusterOf({ up: [], partitions: [] }), layout: undefined }, 1)).toBe(true);
   });
 });

@@ -43,7 +43,7 @@ describe("identity", () => {
     expect((await openIdentity({ disk: disk.crash(), random })).member).toEqual({ clusterId: "c-1", nodeId: 7 });
   });
 
-  it("leaves a refused store unchanged unless it is forgiven", async () => {
+  it("leaves a refused store unchanged unless the refusal is cleared", async () => {
     const disk = new MemoryDisk();
     await openIdentity({ disk, random });
     await rememberFault(disk, "rolled_back");

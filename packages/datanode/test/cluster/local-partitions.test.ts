@@ -120,7 +120,7 @@ describe("local partitions", () => {
     expect(subject.localPartitions.dropping).toEqual([]);
   });
 
-  test("a pending begin has no effect if its joint layout is superseded", async () => {
+  test("a pending start of a join has no effect if its joint layout is superseded", async () => {
     const subject = new Subject(new MemoryDisk());
     await subject.follow({ nodes: [1, 2, 4], layout: 1 });
     await subject.follow({ nodes: others, layout: 2 });
@@ -147,7 +147,7 @@ describe("local partitions", () => {
     expect(subject.restarted().localPartitions.dropping).toEqual([]);
   });
 
-  test("the synced mark is durable and applies to one joint layout only", async () => {
+  test("a partition is durably marked as synced, for one joint layout only", async () => {
     const subject = new Subject(new MemoryDisk());
     await subject.follow({ nodes: others, layout: 1 });
     await subject.follow({ nodes: others, joining: [1, 2, 4], layout: 2 });

@@ -43,7 +43,7 @@ describe("membership", () => {
     expect(cluster.superNode.joins.map((join) => join.nodeId).sort()).toEqual([1, 2, 3]);
   });
 
-  it("asks for the access keys as soon as it has joined again, however long the SuperNode was away", async () => {
+  it("fetches the access keys as soon as it rejoins, however long the SuperNode was down", async () => {
     cluster = await SmallCluster.start({ nodes: 2, replicas: 3 });
     await cluster.startNode(2, new MemoryDisk(), { certificateId: "three" });
     let asked = 0;

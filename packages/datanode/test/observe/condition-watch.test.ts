@@ -64,7 +64,7 @@ describe("refusals", () => {
 });
 
 describe("space", () => {
-  test("a full disk is reported at once, and free space only once it lasts", async () => {
+  test("a full disk is reported at once, and free space only after it has lasted a while", async () => {
     isFull = true;
     await clock.pass(1000);
     expect(told()).toEqual(["node.full: the disk is nearly full; accepting no new content"]);
@@ -79,7 +79,7 @@ describe("space", () => {
 });
 
 describe("damage", () => {
-  test("the first is reported within a second, and a burst after it as a sum", async () => {
+  test("the first damage is reported within a second, and a burst that follows as one total", async () => {
     watch.found("record", "a/b of bucket number 1");
     await clock.pass(1000);
     expect(told()).toEqual(["damage.found: a record was found damaged: a/b of bucket number 1"]);

@@ -95,7 +95,7 @@ export class NodeAccess {
     await this.#revocations.load();
   }
 
-  /** Fetches the keys at once if the SuperNode was lost: they may have changed meanwhile. */
+  /** Fetches the keys at once if the connection to the SuperNode was lost, since they may have changed meanwhile. */
   hurry(): void {
     this.#keys?.hurry();
   }
@@ -136,7 +136,7 @@ export class NodeAccess {
   }
 }
 
-/** A text in the node's own store. */
+/** A text value, kept in the node's own store. */
 function storedText(disk: Disk, key: string): PrivateFile {
   const table = new SealedTable(disk.table("access"));
   const rowKey = new TextEncoder().encode(key);

@@ -21,7 +21,7 @@ export interface Slot {
 
 const slotVariable = "QUORUMFS_PROCESS_SLOT";
 
-/** Within the 15 s that the main process has to stop. */
+/** Shorter than the 15 s that the main process is given to stop. */
 const killAfterMs = 12_000;
 
 export function spawnNodeProcess({ number, count, machine = "" }: Slot, log: Log): NodeProcess {
@@ -48,7 +48,7 @@ export function spawnNodeProcess({ number, count, machine = "" }: Slot, log: Log
       void stop();
     });
   });
-  // Nobody waits for a restarted process.
+  // Nothing awaits `ready` for a restarted process, so avoid an unhandled rejection.
   ready.catch(noop);
   async function stop(): Promise<void> {
     if (child.connected) child.disconnect();

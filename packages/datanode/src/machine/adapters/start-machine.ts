@@ -20,7 +20,7 @@ export interface MachineOptions<Config> {
   readonly openLog: () => ProcessLog;
 }
 
-/** Makes this process a single DataNode, the main process of several, or one of those. */
+/** Runs this process as a single DataNode, as the main process of several, or as one of its children. */
 export async function startMachine<Config>(options: MachineOptions<Config>): Promise<Running> {
   const { dataDirectory, configFor } = options;
   const startNode = (slot: Slot) => options.startNode(configFor(slot), slot);

@@ -36,14 +36,14 @@ export const tombstoneGraceMsDefault = 300_000;
 const collectionsPerSecond = 200;
 const collectionsAtOnce = 8;
 
-// As long as a client would wait; what does not succeed is tried again at the next pass.
+// The same timeout as a client's. A failed collection is retried in the next pass.
 const timeoutMs = 10_000;
 
 /** Maximum fraction of time spent scanning records, however many there are. */
 const timeShareMax = 0.02;
 
 export interface CollectorCounts {
-  /** Tombstones that this node had erased, since its start. */
+  /** Tombstones that this node has collected since it started. */
   readonly collected: number;
   /** Attempts that failed because a replica was down or the file was written meanwhile. */
   readonly postponed: number;
@@ -178,7 +178,7 @@ export class TombstoneCollector {
     this.#notBeforeMs = clock.nowMs() + Math.max(graceMs / 2, lookingMs / timeShareMax);
   }
 
-  /** Whether it is this node's turn to collect the tombstone; if not yet, or not now, notes when to look again. */
+  /** Whether it is this node's turn to collect the tombstone. If not, schedules another check. */
   #isDue({ bucket, path, modifiedAtMs }: Extract<SurveyedRecord, { kind: "record" }>): boolean {
     const { store, clock, isLocal, graceMs } = this.#options;
     const { layout, buckets } = store.view;

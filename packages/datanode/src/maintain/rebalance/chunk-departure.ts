@@ -26,7 +26,7 @@ import { pushChunk } from "./chunk-push.js";
 /** Chunks that are checked and dropped together, usually those of one file. */
 const batchChunks = 256;
 
-/** Rows between two pauses for the event loop: a millisecond or two. */
+/** Rows scanned before yielding to the event loop: a millisecond or two of work. */
 const rowsPerTurn = 1024;
 
 export interface ChunkDepartureOptions {

@@ -21,8 +21,8 @@ export interface ChunkPushOptions {
 /**
  * Gives a chunk to another node just as a client would. Resolves when it is durable there.
  *
- * @throws QuorumError what the node answers: `unavailable` where it is no replica by its layout, `resource_exhausted`;
- *   `corrupt`: the chunk cannot be read here; `cancelled` by `signal`
+ * @throws QuorumError the other node's error: `unavailable` if its layout does not make it a replica, or
+ * `resource_exhausted`; `corrupt`: the chunk cannot be read here; `cancelled` by `signal`
  */
 export async function pushChunk(options: ChunkPushOptions): Promise<void> {
   const { channel, key, content, pieces, clock, signal } = options;

@@ -14,13 +14,13 @@ import type { ReplicaContext } from "../../vote/replica/replica-context.js";
 import { BackgroundThrottle } from "../background-throttle.js";
 import type { PartitionGate } from "../resync/partition-gate.js";
 
-/** As many as a large cluster has nodes; each has a page of rows in memory. */
+/** Maximum concurrent scans: one for each node of a large cluster. Each holds a page of rows in memory. */
 const walksMax = 64;
 
-/** A message is sent at this many chunks: some 100 KiB with paths of usual length, 2 MiB with the longest. */
+/** Chunks per message: about 100 KiB with typical paths, 2 MiB with the longest. */
 const messageChunksMax = 1024;
 
-/** Rows between two pauses for the event loop: a millisecond or two. */
+/** Rows scanned before yielding to the event loop: a millisecond or two of work. */
 const rowsPerTurn = 1024;
 
 /** A message at least this often tells the receiver that the scan is still running. */
@@ -63,7 +63,7 @@ export class ChunkSource {
     try {
       await gate.enter(partitions);
       yield* this.#walk(new Set(partitions.map(({ partition }) => partition)), signal);
-      // What has moved away meanwhile may have been dropped while it was read.
+      // A partition that has moved away meanwhile may have been dropped while it was read.
       gate.check(partitions);
     } finally {
       this.#walks -= 1;

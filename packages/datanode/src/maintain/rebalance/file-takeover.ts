@@ -1,4 +1,7 @@
-/** Does for one file what core's `takeoverOf` has decided: copies the value to this node's replica, or runs a transfer round. */
+/**
+ * Carries out core's `takeoverOf` decision for one file: copies the value to this node's replica, or runs a transfer
+ * round.
+ */
 import {
   type Ballot,
   type Clock,
@@ -21,10 +24,10 @@ import type { VoteLinks } from "../../vote/coordinator/vote-links.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
 import type { ReplicaTarget } from "../../store/records/messages.js";
 
-/** As long as a client would wait; whatever takes longer is tried again with the next pass. */
+/** The same timeout as a client's. A round that takes longer is retried in the next pass. */
 const roundTimeoutMs = 10_000;
 
-/** Against clients that write the file constantly, a round succeeds only by chance. */
+/** While clients write the file constantly, a round succeeds only by chance, so it is tried several times. */
 const roundsMax = 5;
 
 const noRequestId = new Uint8Array(0);
@@ -42,7 +45,7 @@ export interface FileToTake {
   readonly stays: boolean;
 }
 
-/** `held`: it was here already. */
+/** `held`: this node already had the file. */
 export type FileTaken = { readonly kind: "held" } | { readonly kind: "copied" | "settled"; readonly bytes: number };
 
 export interface FileTakeoverOptions {
@@ -61,7 +64,7 @@ export class FileTakeover {
     this.#options = options;
   }
 
-  /** What these nodes now hold of a file; nodes that do not answer are left out. */
+  /** Asks these nodes for their current state of a file. Nodes that do not answer are left out. */
   async ask(
     { bucket, path, layout }: Pick<FileToTake, "bucket" | "path" | "layout">,
     nodes: readonly NodeId[],
@@ -137,7 +140,7 @@ export class FileTakeover {
     });
   }
 
-  /** A vote that this node's replica would have given, had it been asked; it carries no promise. */
+  /** Has the local replica accept the value, as if it had taken part in the original vote. It makes no promise. */
   #vote({ bucket, path, layout, stays }: FileToTake, ballot: Ballot, value: Value): Promise<ReplicaReply> {
     const target = { bucket: bucket.id, path, layout, isMove: !stays };
     return new Promise((resolve) => {

@@ -29,7 +29,7 @@ export class Leaving {
   readonly #unsubscribe: () => void;
   /** Partitions whose records are gone, and whose chunks may not be. */
   readonly #cleared = new Set<PartitionId>();
-  /** Partitions that received chunks after they had been forgotten. */
+  /** Partitions that received chunks after this node had dropped them. */
   readonly #strayed = new Set<PartitionId>();
   #obstacle = "";
 
@@ -109,7 +109,7 @@ export class Leaving {
     if (!signal.aborted) for (const partition of due) this.#cleared.add(partition);
   }
 
-  /** The joint layout in which this node is to hold the partition; undefined: it is not. */
+  /** The number of the joint layout in which this node joins the partition; undefined if it is not joining. */
   #joinedIn(partition: PartitionId): number | undefined {
     const { self, store } = this.#options;
     const node = self.member?.nodeId;

@@ -1,6 +1,7 @@
 import { type Clock, RateLimiter } from "@quorumfs/core";
 
-// While clients need the node: a record costs some 0.4 ms of processor time on two nodes, so this is a fifth of a core.
+// Limits while the node is busy with clients. A record costs about 0.4 ms of CPU time across both nodes, so this is a
+// fifth of a core.
 const ratesWhenBusy = { recordsPerSecond: 500, bytesPerSecond: 16 * 1024 * 1024 };
 
 /** Paces partition moves: full speed while the node is idle, and a fixed rate while it is busy. */

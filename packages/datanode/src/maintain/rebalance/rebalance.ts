@@ -23,7 +23,7 @@ import { Takeover } from "./takeover.js";
 export interface RebalanceStatus {
   /** Incoming partitions that are not fully copied yet. */
   readonly joiningPartitions: number;
-  /** Fetched for them so far. */
+  /** Records and bytes fetched for incoming partitions so far. */
   readonly joinedRecords: number;
   readonly joinedBytes: number;
   /** Estimated time to finish copying; 0 if unknown or idle. */

@@ -102,7 +102,7 @@ export class RecordTakeover {
     }
   }
 
-  /** A window without a read quorum of the old group says nothing about a partition. */
+  /** Blocks the partitions for which fewer than a read quorum of the old group answered. */
   #blockShort(pass: Pass, { told, failures }: RecordWindow): void {
     const reads = [...this.#options.store.view.buckets.values()].map(({ read }) => read);
     const needed = Math.max(1, ...reads);

@@ -4,7 +4,7 @@ import { ScanPart } from "@quorumfs/proto";
 import type { StoredRecord } from "../../store/records/record.js";
 import type { WindowRequest } from "../../store/records/window.js";
 
-/** As `ScanWindowResponse.tallies` is laid out. */
+/** The size of one tally in `ScanWindowResponse.tallies`. */
 const tallyBytes = 28;
 
 /** One bucket's totals by partition; they take 20 KiB. */

@@ -24,7 +24,7 @@ export const compareEveryMsDefault = 60_000;
 /** A node that starts compares with all its peers at once, so they need not start comparisons with it meanwhile. */
 const returnedMs = 10_000;
 
-/** The peer sends votes again once its new stream is answered. What it wrote until then is all that can be missing. */
+/** A peer resumes sending votes once its new stream is answered, so only writes until then can be missing. */
 const connectedMs = 1000;
 
 /** A comparison can make the peer read all its records, so a link that keeps breaking causes one at most this often. */
@@ -38,7 +38,7 @@ export interface CatchUpStatus {
   readonly behindRecords: number;
   readonly behindBytes: number;
   readonly remainingMs: number;
-  /** 0: never since the start. */
+  /** When this node was last in sync; 0 if not since it started. */
   readonly inSyncAtMs: number;
   readonly obstacle: string;
 }
@@ -53,7 +53,10 @@ export interface CatchUpOptions extends ReplicaComparisonOptions {
 
 interface Replica extends ComparedReplica {
   dueMs: number;
-  /** An extra comparison, because it has connected; Infinity: none is planned. One that is under way does not count. */
+  /**
+   * When an extra comparison is due because the peer has connected; Infinity if none is planned or it has already
+   * started.
+   */
   extraMs: number;
   /** The next extra comparison is not earlier than this. */
   extraFromMs: number;
@@ -120,7 +123,7 @@ export class CatchUp {
     if (this.#comparison.progress.records > 0 || live.some(({ state }) => state === "lacking")) {
       return SyncState.SYNC_STATE_CATCHING_UP;
     }
-    // Before the start no replica is known, and none was compared.
+    // Before `start`, no replica is known and none has been compared.
     const isKnown = this.#isStarted && this.#options.digests.isReady && live.every(({ state }) => state === "level");
     // A node whose peers are all down cannot know what it lacks.
     return isKnown && (live.length > 0 || this.#replicas.size === 0)

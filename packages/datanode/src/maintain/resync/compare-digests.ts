@@ -28,10 +28,10 @@ export interface DigestDifference extends ComparedPartition {
 
 export type ComparisonSource = Pick<Digests, "isReady" | "digestOf" | "subRangesOf">;
 
-/** Two mebibytes of answer, if all of them differ. */
+/** Limits the response to 2 MiB if all partitions differ. */
 const partitionsMax = 1024;
 
-// Some milliseconds of work, and up to two mebibytes.
+// A comparison takes a few milliseconds, and transfers up to 2 MiB.
 const timeoutMs = 10_000;
 
 const noDigests = new Uint8Array(0);
@@ -65,11 +65,12 @@ export async function answerComparison(
 }
 
 /**
- * Compares partitions with another node, which must be a replica of all of them. What is written meanwhile differs as a
- * rule.
+ * Compares partitions with another node, which must be a replica of all of them. Writes in flight usually show up as
+ * differences.
  *
- * @returns undefined: one of the two has not counted its records yet
- * @throws QuorumError as an answer's layout does; `unavailable`; `invalid_argument`: the answer makes no sense
+ * @returns undefined if either node has not computed its digests yet
+ * @throws QuorumError what {@link PartitionGate.check} throws on the other node; `unavailable`; `invalid_argument`: the
+ * response is malformed
  */
 export async function compareDigests(options: {
   readonly channel: Channel;

@@ -1,18 +1,17 @@
 /**
- * The digests on disk, so that a start finds them instead of reading all records.
+ * Persists the digests, so that a restart loads them instead of reading all records.
  *
- * Digest changes go in the same commit, so they match the records after any crash: a dozen bytes for each
- * record, in short rows. When there are many, the digests of the partitions that have changed are written whole, and
- * the rows start over. Writing the digest of its sub-range with each record would be simpler, and one more key in LMDB
- * for each
- * write.
+ * Digest changes are committed together with their records, so the two match after any crash. They are logged in short
+ * rows, 12 bytes per record. When the log is long, the changed partitions' digests are written in full as a checkpoint,
+ * and the log starts over. Writing a sub-range's digest with each record would be simpler, but would add an LMDB key to
+ * every write.
  *
  *     0          state    the run that keeps them, and the era: a number that grows whenever they are written whole
  *     1, number  whole    digests of a partition's sub-ranges, as of the era's beginning; none: there are no records
  *     2, number  changes  the era, then what has changed since
  *
- * They are valid only for the run that follows the one which kept them: an older release keeps none, and would
- * silently leave them stale.
+ * The digests are valid only in the run directly after the one that stored them: an older release does not update them,
+ * and would silently leave them stale.
  */
 import { Buffer } from "node:buffer";
 import { type DigestChange, type Disk, DigestTable, partitionCount, type Table, type TableWrite } from "@quorumfs/core";
@@ -25,17 +24,17 @@ const changeBytes = 12;
 /** A later run always has higher eras, so rows of different eras are never confused. */
 const erasPerRun = 2 ** 20;
 
-/** The last row is written with each commit, as long as it is: some 200 bytes on average. */
+/** Each commit rewrites the whole last row, which averages about 200 bytes. */
 const changesPerRow = 32;
 
-/** 64 changes to each partition; the 2 MiB that are written then at most are 32 bytes for each. */
+/** Allows 64 changes per partition. A checkpoint writes at most 2 MiB, or 32 bytes per change. */
 const rowsMaxDefault = 2048;
 
 export interface DigestLogOptions {
   readonly disk: Disk;
   /** The incarnation of this run. */
   readonly run: number;
-  /** Rows of changes before digests are written whole. */
+  /** Rows of changes between two checkpoints. */
   readonly rowsMax?: number;
 }
 
@@ -47,7 +46,7 @@ export class DigestLog {
   readonly #records: Table;
   /** The digests being persisted; undefined if those on disk are invalid. */
   #digests: DigestTable | undefined;
-  /** Changes of records that were decided, by the key in their write: not yet handed to the disk. */
+  /** Digest changes whose record writes have not been submitted to the disk yet, by the key object of the write. */
   #decided = new Map<Uint8Array, DigestChange>();
   /** 1 for each partition that has changed in this era. */
   readonly #stale = new Uint8Array(partitionCount);
@@ -149,7 +148,7 @@ export class DigestLog {
       isNoted = false;
     }
     if (isNoted) added.push(this.#changesWrite());
-    // A Map that has grown old keeps whatever passes through it alive until the next full collection.
+    // Replace the Map: once in V8's old generation, it keeps deleted entries alive until the next full collection.
     if (this.#decided.size === 0) this.#decided = new Map();
     if (this.#row >= (this.#options.rowsMax ?? rowsMaxDefault)) this.#isWholeDue = true;
   }

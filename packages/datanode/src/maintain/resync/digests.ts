@@ -1,8 +1,8 @@
 /**
  * Digests of this node's records, for comparison with other replicas. Each write updates them in memory in under a
- * microsecond, and on disk (`digest-log.ts`) for the next start. If none are stored, a background count of all records
- * rebuilds them. Otherwise the count runs a little later anyway, because it also detects records that the disk silently
- * lost.
+ * microsecond, and on disk (`digest-log.ts`) for the next start. If none are stored, a background scan of all records
+ * (the "count") rebuilds them. Otherwise the count runs a little later anyway, because it also detects records that the
+ * disk silently lost.
  *
  * The count scans records in key order while writes continue. A write behind its position updates the counted digests.
  * A write ahead of it is left to the count, which reads not yet durable files from memory. The new digests therefore
@@ -50,7 +50,7 @@ import { BucketTotals } from "./bucket-totals.js";
 import { DigestLog } from "./digest-log.js";
 import { RecentRecords } from "./recent-records.js";
 
-/** Records between two pauses for the event loop: about a millisecond. */
+/** Records scanned before yielding to the event loop: about a millisecond of work. */
 const stepRecordsDefault = 512;
 
 // Damage comes in bursts, and counting a million records takes seconds of CPU time.
@@ -69,7 +69,7 @@ export interface DigestsOptions {
   readonly isBusy: () => boolean;
   /** How many partitions the layout has; undefined: there is none yet, and no records either. */
   readonly partitions: () => number | undefined;
-  /** Records that are counted in one piece. */
+  /** Records counted per step. */
   readonly stepRecords?: number;
   /** See `DigestLogOptions`. */
   readonly rowsMax?: number;
@@ -84,7 +84,7 @@ interface Count {
 }
 
 export class Digests implements RecordChanges {
-  /** What has changed lately, for replicas that have missed it. */
+  /** Recently changed records, for replicas that have missed them. */
   readonly recent: RecentRecords;
   readonly #options: DigestsOptions;
   readonly #kept: DigestLog;
@@ -123,12 +123,12 @@ export class Digests implements RecordChanges {
     return () => this.#listeners.delete(listener);
   }
 
-  /** Digest of a partition, 8 bytes. @returns undefined as long as they are not counted */
+  /** Digest of a partition, 8 bytes. @returns undefined until the digests are known */
   digestOf(partition: number): Uint8Array | undefined {
     return this.#digests?.digestOf(partition);
   }
 
-  /** Digests of the sub-ranges of a partition, 8 bytes each. @returns undefined as long as they are not counted */
+  /** Digests of a partition's sub-ranges, 8 bytes each. @returns undefined until the digests are known */
   subRangesOf(partition: number): Uint8Array | undefined {
     return this.#digests?.subRangesOf(partition);
   }
@@ -139,9 +139,9 @@ export class Digests implements RecordChanges {
   }
 
   /**
-   * Counts all records: at once if the digests are not known, else when the start is over.
+   * Counts all records: immediately if the digests are unknown, otherwise shortly after startup.
    *
-   * @param unsyncedFiles those whose newest state the disk may not have yet
+   * @param unsyncedFiles returns the files whose newest state may not be on disk yet
    */
   start(unsyncedFiles: () => ReadonlySet<FileState>): void {
     this.#unsyncedFiles = unsyncedFiles;
@@ -303,7 +303,7 @@ function rangeBehind(position: Count["position"]): KeyRange {
   return position === undefined || position === "end" ? wholeRange : behindKey(wholeRange, position);
 }
 
-/** Whether the count has come to this key. */
+/** Whether the count has reached this key. */
 function isUpTo(position: Count["position"], key: Buffer): boolean {
   if (position === undefined) return false;
   return position === "end" || position.compare(key) >= 0;

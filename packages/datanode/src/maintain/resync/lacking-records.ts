@@ -37,7 +37,7 @@ export interface Lack {
   readonly isPartial: boolean;
 }
 
-/** Some 30 MiB. What does not fit is found again at the next comparison, which follows at once. */
+/** About 30 MiB. Records that do not fit are found by the next comparison, which starts immediately. */
 const recordsMax = 100_000;
 
 /**

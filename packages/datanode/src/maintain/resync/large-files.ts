@@ -28,7 +28,7 @@ export class LargeFiles {
     this.#options = options;
   }
 
-  /** Whether there are files that have not been looked at. */
+  /** Whether any files are still waiting to be checked. */
   get isBusy(): boolean {
     return this.#working !== undefined;
   }

@@ -11,13 +11,13 @@ import { type PulledRecord as RecordMessage, type PullRecordsResponse, SyncServi
 import { checkBallot, checkBucketId, checkTarget, optionalBallot } from "../../vote/replica/wire-check.js";
 import { watchedStream } from "./watched-stream.js";
 
-/** The longest that one walk through a store may take: 100 million records on a busy node. */
+/** Time limit for one scan of a store: enough for 100 million records on a busy node. */
 const walkTimeoutMs = 3_600_000;
 
-/** Which records are wanted of a partition. */
+/** Selects the records to pull from a partition. */
 export interface PullSelection {
   readonly partition: number;
-  /** Number of the partition's layout, as the asker follows it. */
+  /** The partition's layout number, as the caller knows it. */
   readonly layout: number;
   /** Default: all. */
   readonly subRanges?: SubRangeSet;

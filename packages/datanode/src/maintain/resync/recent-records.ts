@@ -9,8 +9,8 @@ import { openRecord } from "../../store/records/record.js";
 const changesMax = 65_536;
 
 /**
- * Which records have changed lately. A replica that was away for a moment lacks just these, and finding them among all records
- * takes a walk through the whole table.
+ * Tracks recently changed records. A replica that was briefly down lacks only these, and finding them otherwise takes a
+ * scan of the whole table.
  */
 export class RecentRecords {
   readonly #records: Table;

@@ -40,7 +40,7 @@ const bytesMax = 1024 * 1024;
 /** Minimum weight of a record, so that both limits hold. */
 const bytesMin = bytesMax / tasksMax;
 
-// As long as a client would wait; what does not succeed is tried again after the next comparison.
+// The same timeout as a client's. A failed record is retried after the next comparison.
 const settleTimeoutMs = 10_000;
 
 const noRequestId = new Uint8Array(0);
@@ -52,7 +52,7 @@ export type FetchOutcome = (typeof fetchOutcomes)[number];
 export interface CatchUpResult {
   readonly held: number;
   readonly failed: number;
-  /** Left out, since the disk is nearly full. */
+  /** Records skipped because the disk is nearly full. */
   readonly leftOut: number;
   /** The chunked files among those now held. */
   readonly large: readonly FileOwner[];
@@ -77,15 +77,15 @@ export class RecordCatchUp {
     this.#options = options;
   }
 
-  /** What became of the records that were to be fetched, since the start. */
+  /** The outcomes of all fetches since startup. */
   get totals(): Readonly<Record<FetchOutcome, number>> {
     return this.#totals;
   }
 
   /**
-   * Fetches `records`, each as it is at `source` by then; ends early when `signal` is aborted. Never throws.
+   * Fetches the current state of `records` from `source`. Ends early when `signal` is aborted. Never throws.
    *
-   * @param onDone called for each record, whatever has become of it
+   * @param onDone called for each record, whatever the outcome
    */
   async fetch(
     source: NodeId,
@@ -140,7 +140,7 @@ export class RecordCatchUp {
     return own !== undefined && compareBallots(own, accepted) >= 0;
   }
 
-  /** @returns undefined if only an identity round can tell. @throws QuorumError why it cannot be done just now */
+  /** @returns undefined if an identity round is needed. @throws QuorumError if it cannot be copied right now */
   async #copy(source: NodeId, { bucket, path, layout }: LackingRecord): Promise<FetchOutcome | undefined> {
     const target = { bucket, path, layout };
     const found = await this.#ask(source, {

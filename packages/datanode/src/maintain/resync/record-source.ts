@@ -34,16 +34,16 @@ import type { RecentRecords } from "./recent-records.js";
 /** Concurrent scans. Each takes a few per cent of a core, and most callers want the same records. */
 const walksMax = 2;
 
-/** As many as a large cluster has nodes. */
+/** Enough for every node of a large cluster. */
 const callersMax = 64;
 
-/** A message is sent at about this many records: some 100 KiB with paths of usual length. */
+/** Approximate records per message: about 100 KiB with typical paths. */
 const messageRecordsMax = 1024;
 
 /** Paths can be 1 KiB each, so messages are also limited by size. */
 const messageBytesMax = 512 * 1024;
 
-/** About what a record takes in a message besides its path. */
+/** Approximate size of a record in a message, excluding its path. */
 const recordBytes = 64;
 
 /** A message at least this often tells the receiver that the scan is still running. */

@@ -22,10 +22,10 @@ import type { RecordCatchUp } from "./record-catch-up.js";
 import { ResyncProgress } from "./resync-progress.js";
 import type { SeenDifferences } from "./seen-differences.js";
 
-/** A write takes milliseconds from the first replica to the last. */
+/** Delay before a difference is checked again. A write reaches all its replicas within milliseconds. */
 const secondLookMs = 3000;
 
-/** Counting takes a second for each half million records. */
+/** Retry delay while digests are being computed, which takes a second per half million records. */
 const notReadyMs = 500;
 
 export interface ReplicaComparisonOptions {
@@ -51,7 +51,7 @@ export interface ReplicaComparisonOptions {
 /** The state of the comparison with another replica. */
 export interface ComparedReplica {
   readonly node: NodeId;
-  /** `unknown`: not compared since the start, or since it was away. */
+  /** `unknown`: not compared since startup, or since it was down. `level`: it has nothing that this node lacks. */
   state: "unknown" | "lacking" | "level";
   /** Pull differences without confirming them in a second comparison. */
   atOnce: boolean;
@@ -76,7 +76,7 @@ export class ReplicaComparison {
     this.progress = new ResyncProgress(options.clock);
   }
 
-  /** @returns when to compare again */
+  /** @returns the delay until the next comparison, in ms */
   async compare(replica: ComparedReplica, signal: AbortSignal): Promise<number> {
     const { peers, digests } = this.#options;
     const { node, seen } = replica;
@@ -109,7 +109,7 @@ export class ReplicaComparison {
     return this.#soon;
   }
 
-  /** Whether this node has all chunks that the other one has, and that are needed. */
+  /** Whether this node has every needed chunk that the other one has. */
   async #hasChunks(
     replica: ComparedReplica,
     place: { readonly channel: Channel; readonly partitions: readonly PartitionVersion[] },

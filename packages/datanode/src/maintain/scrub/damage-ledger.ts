@@ -36,7 +36,7 @@ export class DamageLedger {
     return this.#durable;
   }
 
-  /** Keys of what was found and neither repaired nor dropped, at most `max`. */
+  /** The keys of damaged items that are neither repaired nor dropped, at most `max`. */
   *pending(kind: DamageKind, max: number): Generator<Buffer> {
     const prefix = prefixes[kind];
     let left = max;

@@ -21,7 +21,7 @@ import { Scrub, type ScrubReport } from "./scrub.js";
 
 /** Gets a record, or its content, back from the other replicas. */
 export interface RecordRepairer {
-  /** `repaired`: it was read back from the disk, and is sound. */
+  /** Returns `repaired` only if the record was read back from the disk intact. */
   repair(file: DamagedFile): Promise<RepairOutcome>;
 }
 
@@ -41,7 +41,7 @@ export interface DataIntegrityOptions {
   /** Notified of damage and repairs. */
   readonly conditions: Pick<ConditionWatch, "found" | "repaired">;
   readonly events: Pick<EventOutbox, "notice">;
-  /** A pass over everything is complete. */
+  /** Called when a scrub pass completes. */
   readonly onScrubbed: () => void;
 }
 

@@ -7,7 +7,7 @@ import type { KeyRing, Rewritable } from "@quorumfs/storage";
 import type { StoreMeter } from "../../observe/store-meter.js";
 import { BytePace } from "./byte-pace.js";
 
-/** A TiB in nine hours, for a twentieth of a core and of a disk's time. */
+/** Encrypts a TiB in nine hours, using a twentieth of a core and of the disk's time. */
 const bytesPerSecond = 32 * 1024 * 1024;
 
 const reportEveryMs = 60_000;

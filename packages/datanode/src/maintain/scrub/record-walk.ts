@@ -7,11 +7,11 @@ import { openRecord } from "../../store/records/record.js";
 import { fileOfKey } from "./damaged-file-key.js";
 import type { ScrubWalk, WalkStep } from "./scrub-walk.js";
 
-// About a millisecond of work; a larger content ends its step.
+// About a millisecond of work. A record with large content ends its step early.
 const stepRecordsMax = 128;
 const stepBytesMax = 256 * 1024;
 
-// Enough for a rate and a progress bar.
+// The sample size for estimating the total: accurate enough for a rate and a progress bar.
 const sampledRecords = 64;
 
 export interface RecordWalkOptions {

@@ -20,7 +20,7 @@ export type RepairOutcome = "repaired" | "gone" | "failed";
 /** Queue limit; entries take about 2 KiB each. Items that do not fit are found again by the next scrub or read. */
 const entriesMaxDefault = 4096;
 
-// More than one step of a scrub can find: 128 records, or 32 chunks.
+// Free entries that the scrub needs: more than one step can find (128 records, or 32 chunks).
 const roomMin = 256;
 
 // A chunk takes a second. This long without a repair means that there is no good copy, so waiting is pointless.

@@ -29,13 +29,13 @@ const lookEveryMs = 3_600_000;
 // The pause after the store could not be read; the code that hit the error has already reported it.
 const failurePauseMs = 60_000;
 
-// A few repairs are done by then.
+// Long enough for a few repairs to finish.
 const congestedPauseMs = 1000;
 
 const atTheBeginning = new Uint8Array(0);
 
 export interface ScrubOptions {
-  /** What a pass consists of, in this order. */
+  /** The walks that make up a pass, in order. */
   readonly walks: readonly ScrubWalk[];
   readonly disk: Disk;
   readonly clock: Clock;
@@ -72,7 +72,7 @@ export class Scrub {
   /** Whether the progress has ever been saved. */
   #isStored: boolean;
   #progress: ScrubProgress;
-  /** The pass that is going on in this process. */
+  /** The pass that is running in this process. */
   #run: { readonly abort: AbortController; readonly done: Promise<void> } | undefined;
   #cancelTimer: CancelTimer | undefined;
   #savedAtMs = 0;
@@ -207,7 +207,7 @@ export class Scrub {
   #start(): void {
     const { clock, isBusy } = this.#options;
     const abort = new AbortController();
-    // A new pace, so that delays owed at an earlier rate are dropped.
+    // Use a new rate limiter, so that delays accrued at an earlier rate are dropped.
     const pace = new BytePace({ clock, isBusy });
     this.#run = { abort, done: this.#runPass(pace, abort.signal) };
   }

@@ -22,7 +22,7 @@ import {
 
 const writeEveryMs = 500;
 const retryAfterMs = 1000;
-/** Some 50,000 entries. Operations that are under way may still add theirs. */
+/** About 50,000 entries. Operations that are already running may still add theirs. */
 const waitingBytesMax = 16 * 1024 * 1024;
 
 export interface AuditLogOptions extends AuditRetention {
@@ -49,7 +49,7 @@ export class AuditLog {
   #sealed: SealedWrite | undefined;
   #failure: string | undefined;
   #isClosed = false;
-  /** Entries for which there was no room. */
+  /** The number of entries dropped for lack of room. */
   #missed = 0;
   readonly counts = { entries: 0, bytes: 0, failures: 0 };
 

@@ -9,7 +9,7 @@ import {
 } from "@quorumfs/security";
 import type { AuditFiles } from "./audit-files.js";
 
-/** Small enough to be read through at a start, and to be deleted in steps. */
+/** Small enough to read in full at startup, and to let the log be deleted gradually. */
 const segmentBytesMax = 64 * 1024 * 1024;
 /** Daily files let expired entries be deleted within a day. */
 const segmentAgeMaxMs = 24 * 60 * 60 * 1000;
@@ -25,7 +25,7 @@ export interface AuditRetention {
 
 export interface AuditSegment {
   readonly name: string;
-  /** Entries before it. */
+  /** The number of entries in the log before this file. */
   readonly entries: number;
   readonly atMs: number;
   /** Up to its last seal. */
@@ -85,7 +85,7 @@ export async function readStart(files: AuditFiles, name: string) {
   return readAuditFileStart(head.slice(0, Math.max(0, head.indexOf("\n"))));
 }
 
-/** Up to the last block; a last one that is not whole is left out. */
+/** Finds the end of a file's last block, ignoring that block if it does not match its seal. */
 async function endOf(files: AuditFiles, segment: AuditSegment): Promise<SegmentEnd> {
   const reader = new AuditChainReader((await readStart(files, segment.name))?.hash ?? firstAuditPoint.hash);
   let end: SegmentEnd = { seal: undefined, bytes: 0 };
@@ -124,7 +124,7 @@ export function isSegmentFull({ bytes, atMs }: AuditSegment, nowMs: number): boo
   return bytes >= segmentBytesMax || atMs < nowMs - segmentAgeMaxMs;
 }
 
-/** Entries that have expired: all before the first file that is to be kept. */
+/** The number of expired entries: all those before the first file that must be kept. */
 export function expiredEntries(
   segments: readonly AuditSegment[],
   { keepMs, bytesMax, nowMs }: AuditRetention & { readonly nowMs: number },

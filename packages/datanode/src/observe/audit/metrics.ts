@@ -3,7 +3,7 @@ import { readings } from "../readings.js";
 import type { AuditLog } from "./audit-log.js";
 
 export interface AuditSources {
-  /** Undefined: the node keeps none. */
+  /** Undefined if the node has no audit log. */
   readonly audit: Pick<AuditLog, "counts"> | undefined;
 }
 

@@ -85,7 +85,7 @@ export class OperationTracer {
     this.#steps?.add(TraceKind.TRACE_KIND_ASKED, { node, detail: kind });
   }
 
-  /** @param of the request; an answer to an earlier round is too late to count */
+  /** @param of identifies the request; an answer to an earlier round is recorded as too late */
   answered(
     of: { readonly round: number; readonly node: NodeId; readonly request: ReplicaRequest },
     reply: ReplicaReply | undefined,

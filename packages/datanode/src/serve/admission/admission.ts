@@ -105,7 +105,7 @@ export class Admission {
     return this.#classes[kind].refused;
   }
 
-  /** Bytes of content that the operations under way hold. */
+  /** Bytes of content held by operations in flight. */
   get contentBytes(): number {
     return this.#contentBytes;
   }

@@ -45,7 +45,7 @@ export class ChunkExchange {
       pack: (replies): ExchangeCallsResponse => ({ replies }),
       bytesOf: ({ reply }) => replyBytes + (reply?.$case === "stat" ? reply.value.chunks.length * chunkStateBytes : 0),
       dispatch: (call, send) => {
-        // A call without an id is not counted, so nothing would limit how many of them run.
+        // A call without an id is not counted as in flight, so nothing would limit how many of them run.
         if (call.id === 0) return;
         this.#answer(call, context).then(send, (thrown: unknown) => {
           const error = QuorumError.from(thrown);

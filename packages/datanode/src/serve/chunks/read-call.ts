@@ -17,7 +17,7 @@ import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import { stallMs } from "./write-call.js";
 import { ProgressWatch } from "./progress-watch.js";
 
-/** A read holds up to four pieces, so reads that start while more than this many are under way take small ones. */
+/** A read buffers up to four pieces, so a read that starts with more than this many running uses small pieces. */
 const largeReadsMax = 16;
 
 export interface ReadCallOptions {

@@ -33,7 +33,7 @@ export interface WriteCallOptions {
   readonly keyOf: (header: ChunkHeader) => ChunkKey;
 }
 
-/** One WriteChunk call: header, `proceed` unless the sender is eager, bytes, `stored`. */
+/** One WriteChunk call: the header, then `proceed` (skipped if the header says `eager`), the bytes, and `stored`. */
 export class WriteCall {
   readonly #options: WriteCallOptions;
   readonly #watch: ProgressWatch;

@@ -39,7 +39,8 @@ const lingerMs = 20;
 const waitingMax = 64;
 const pollMs = 500;
 const readTimeoutMs = 5000;
-// A response ends after the group of reads that passes either limit. One group adds 2.3 MiB at most; a message holds 4.
+// A response ends after the batch of reads that exceeds either limit. One batch adds at most 2.3 MiB, and a message
+// holds 4 MiB.
 const readsAtOnce = 128;
 const responseBytesMax = 1024 * 1024;
 const responseMsMax = 2000;

@@ -33,7 +33,7 @@ export class LocalLog {
     await context.newerLayout(() => this.#isLogging(request));
     this.#requireLogging(request);
     const head = changeLog.head(request);
-    // A crash could take back an entry that is not durable, and give its position to another one.
+    // Wait for durability: a crash could undo an entry, and its position would then be reused.
     await replica.settled();
     const page = changeLog.page(request, { prefix: request.prefix, after: request.after ?? head, head });
     return { ...page, layout: store.view.layoutNumber };

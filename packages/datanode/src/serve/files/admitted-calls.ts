@@ -135,7 +135,7 @@ function guarded(begin: Begin, bucket: BucketView, settle: Done<FileResult>): Ca
  * Whether an error only asks the client to send its request again, which the SDK does without the caller noticing. Such
  * an attempt is not the end of an operation, and is not counted as one.
  *
- * @param mayHaveRun the request says that an earlier attempt is in doubt
+ * @param mayHaveRun whether the request says that the outcome of an earlier attempt is unknown
  */
 function isInternalRetry({ code, details }: QuorumError, mayHaveRun: boolean): boolean {
   // The next attempt normally resolves the outcome. If it cannot either, that counts as a failure.

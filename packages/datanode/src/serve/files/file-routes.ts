@@ -39,7 +39,7 @@ export interface FileRoutesOptions {
   readonly lanes: LaneMeter;
   readonly dispatcher: FileDispatcher;
   readonly floors: KnownFloors;
-  /** Decides whether a pinned put or delete is declined. */
+  /** Whether another client seems to write the same file. If so, a pinned put or delete is declined. */
   readonly hasOtherWriter: (write: PutRequest | DeleteRequest) => boolean;
   readonly audit: FileAudit;
   readonly tracer: Tracer;
@@ -109,7 +109,7 @@ export function fileRoutes(options: FileRoutesOptions): FileRoutes {
   };
 }
 
-/** @throws QuorumError `permission_denied`, which is recorded */
+/** @throws QuorumError `permission_denied`, which is recorded in the audit log */
 function requireAccess(
   audit: FileAudit,
   audited: AuditedCaller,

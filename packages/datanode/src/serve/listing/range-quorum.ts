@@ -97,7 +97,7 @@ class RangeRound {
   readonly #failures: NodeFailure[] = [];
   readonly #asked = new Set<NodeId>();
   readonly #abort = new AbortController();
-  /** This node's rows; undefined if it fails or is late, so that the values have to come from the others after all. */
+  /** This node's rows; undefined if the local read fails or is late, in which case the others must send the values. */
   readonly #own: Promise<RangeRows | undefined>;
   #setOwn: (rows: RangeRows | undefined) => void = () => undefined;
   #impatient = false;
@@ -138,7 +138,7 @@ class RangeRound {
     for (const node of first) this.#ask(node, takesSharedVotes);
   }
 
-  /** Nearest first, until every electorate would have a read and a write quorum. */
+  /** Picks nodes, nearest first, until every set of voters would have a read and a write quorum. */
   #firstChoice(): readonly NodeId[] {
     const chosen = new Set<NodeId>();
     const lacking = (voters: Electorate) => !hasQuorum(voters, "read", has) || !hasQuorum(voters, "write", has);
@@ -240,9 +240,7 @@ class RangeRound {
 
 const known = new WeakMap<ClusterView, Map<BucketView, readonly Electorate[]>>();
 
-/**
- * Every different set of voters that a bucket's partitions have; computed once per view, since there may be a thousand.
- */
+/** The distinct sets of voters of a bucket's partitions. Cached per view, since there may be a thousand. */
 function electoratesOf(view: ClusterView, bucket: BucketView): readonly Electorate[] {
   const ofView = known.get(view) ?? new Map<BucketView, readonly Electorate[]>();
   known.set(view, ofView);

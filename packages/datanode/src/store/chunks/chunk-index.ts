@@ -1,7 +1,7 @@
 /**
- * The rows of the chunk store, and the only way to change them. Changes are decided one after the other, each seeing
- * the writes of those before it, and changes that arrive together share a commit. So no rule sees half of another's
- * work, and a thousand chunks that finish at once cost one fsync.
+ * The rows of the chunk store, and the only way to change them. Changes run one at a time, each seeing the writes of
+ * earlier ones, and changes that arrive together share a commit. So no change sees another one half done, and a
+ * thousand chunks that finish at once cost one fsync.
  */
 import type { Buffer } from "node:buffer";
 import { type Clock, type Disk, QuorumError, type Table } from "@quorumfs/core";
@@ -13,7 +13,7 @@ import { type KeyRange, pageOf, rangeAfter, type RowEntry, wholeTable } from "./
 /** More than writes, notices and queries can have in progress together; only a stuck disk reaches it. */
 const waitingMax = 65_536;
 
-/** Changes that share a commit: their rows are some hundred bytes each, and deciding them takes a few milliseconds. */
+/** Maximum changes per commit. Their rows are a few hundred bytes each, and running them takes a few milliseconds. */
 const changesPerCommitMax = 512;
 
 /** Rows scanned per event loop turn: a millisecond or two. */
@@ -46,7 +46,7 @@ export interface ChunkIndexOptions {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly leaseMs: number;
-  /** A chunk of a kept upload has arrived. The newest version may no longer name it. */
+  /** Called when a chunk arrives for an upload that is already kept. The newest version may no longer reference it. */
   readonly onLateChunk: (ownerKey: Buffer) => void;
   /** A commit failed. Called once; the index accepts no further changes. */
   readonly onFailure: (error: QuorumError) => void;
@@ -124,7 +124,7 @@ export class ChunkIndex {
     return !this.#failure && this.#committing?.hasWritten(table, key) !== true;
   }
 
-  /** Empties {@link newUploads} into their rows. */
+  /** Persists {@link newUploads} in their lease rows, and clears the set. */
   async persistNewUploads(): Promise<void> {
     if (this.newUploads.size > 0 && !this.#failure) await this.change((change) => change.persistNewUploads());
   }

@@ -10,8 +10,8 @@
  *     chunk-kept      upload  → u32 CRC
  *     chunk-owners    owner   → u32 CRC, ballot of the newest chosen version heard of
  *
- * An upload has a row in `chunk-leases` until a version names it, and in `chunk-kept` from then on. Few uploads are
- * leased at any time, so that table is quick to scan.
+ * An upload has a row in `chunk-leases` until a version references it, and in `chunk-kept` from then on. Few uploads
+ * are leased at any time, so that table is quick to scan.
  *
  * Release 0.1.0 treats a lease with the extra byte as damaged, and rewrites it without. So an upload that was voted on
  * under that release is never considered abortable.

@@ -158,10 +158,10 @@ export class ChunkStore {
   }
 
   /**
-   * Whole blocks that overlap with a range, in order. One piece is read ahead.
+   * Yields the whole blocks that overlap a range, in order. Reads one piece ahead.
    *
    * @param range.length 0 reads to the end of the chunk
-   * @param pieceBytes the most bytes in a piece, in whole blocks
+   * @param pieceBytes the maximum size of a piece, a multiple of the block size
    * @throws QuorumError `not_found`; `corrupt`; `invalid_argument`: the range starts past the end of the chunk
    */
   read(
@@ -195,9 +195,9 @@ export class ChunkStore {
   }
 
   /**
-   * One page of the uploads that no version is known to name, in order of path.
+   * One page of the uploads that no known version references, in path order.
    *
-   * @param prefix a bucket, and what the paths begin with
+   * @param prefix a bucket and a path prefix
    * @param after `nextAfter` of the previous page; empty for the first
    */
   listUploads(prefix: FileOwner, after: Uint8Array): UploadPage {

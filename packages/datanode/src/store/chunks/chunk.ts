@@ -60,14 +60,14 @@ export interface ChunkUsage {
   readonly bytes: number;
   /** Bytes of retired chunks and of uploads with expired leases. */
   readonly reclaimableBytes: number;
-  /** Bytes of uploads that no version names yet. */
+  /** Bytes of uploads that no version references yet. */
   readonly uploadingBytes: number;
 }
 
 export interface KeepOptions {
   /**
-   * An identity round on the file has just found this version, so nothing older than it can become chosen any more:
-   * uploads whose lease is over and which it does not name are retired.
+   * Set if an identity round has just found this version, so that no older one can still be chosen. Uploads that it
+   * does not reference are then retired if their lease has expired.
    */
   readonly afterIdentityRound?: boolean;
 }

@@ -37,8 +37,8 @@ export interface IndexChangeOptions {
 }
 
 /**
- * The next commit of the index. Its reads see its own writes, and its methods keep related rows consistent: a chunk,
- * its place, its entry among the retired chunks, the bytes of its upload, and its file.
+ * The next commit of the index. Its reads see its own writes, and its methods keep related rows consistent: the chunk,
+ * its place on disk, its entry among the retired chunks, its upload's byte count, and its owner.
  */
 export class IndexChange {
   readonly #options: IndexChangeOptions;
@@ -95,7 +95,7 @@ export class IndexChange {
     return bytes && (openChunkRow(key, bytes) ?? "damaged");
   }
 
-  /** The newest version of a file that is known to be chosen; undefined: the file has nothing here. */
+  /** The newest version of a file that is known to be chosen; undefined if this node has no chunks of the file. */
   owner(ownerKey: Buffer): Ballot | "damaged" | undefined {
     const bytes = this.#get(this.#tables.owners, ownerKey);
     return bytes && (openOwnerRow(ownerKey, bytes) ?? "damaged");

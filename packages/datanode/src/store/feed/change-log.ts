@@ -46,7 +46,7 @@ interface Tail {
 
 // With the longest paths, a page has 1 MiB.
 const pageEntriesMax = 1000;
-// Entries outside the prefix count, too, so that a page holds up votes for a few milliseconds at most.
+// Rows outside the prefix count too, so that reading a page delays votes by a few milliseconds at most.
 const pageRowsMax = 4000;
 
 export class ChangeLog {

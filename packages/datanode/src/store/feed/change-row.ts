@@ -30,7 +30,7 @@ export interface ChangeRow {
   readonly modifiedAtMs: number;
 }
 
-/** Positions follow the wall clock where they can, which gives entries an age and lines up the logs of all nodes. */
+/** Positions track the wall clock where possible, which gives entries an age and aligns the logs of all nodes. */
 export const positionsPerMs = 1024;
 
 const inKey = { bucket: 0, epoch: 4, position: 8, end: 16 } as const;

@@ -10,7 +10,7 @@ export interface FileState {
   readonly path: string;
   readonly key: RecordKey;
   readonly partition: number;
-  /** Undefined: nothing was ever accepted, or it is forgotten. */
+  /** Undefined if nothing was ever accepted, or the record is damaged (see `forgotten`). */
   record: StoredRecord | undefined;
   /** A promise higher than the record's, stored in its own row; `unread` until it is first needed. */
   promise: Ballot | "none" | "unread";

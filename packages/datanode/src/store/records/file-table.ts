@@ -107,7 +107,7 @@ export class FileTable {
   }
 
   /**
-   * The file's newest register, without content. Undefined if there is none or it is forgotten.
+   * The file's newest register, without content. Undefined if there is none, or it was lost to damage.
    *
    * @param options.withPromise if false, the promise row is not read, and `promised` may be too low
    */
@@ -237,7 +237,7 @@ export class FileTable {
     if (!isLarge(file)) this.#cache.set(file.name, file);
   }
 
-  /** Holds a file that is being written, until {@link onSynced}. */
+  /** Pins a file that is being written in the cache, until {@link onSynced}. */
   hold(file: FileState): void {
     this.#cache.set(file.name, file);
   }
@@ -251,7 +251,7 @@ export class FileTable {
 
   #takeBackRecord(owner: FileState, { value, home }: MisplacedRow, writes: TableWrite[]): void {
     const record = openRecord(home, value);
-    // The disk may already have found the row for its owner, although it is not stored there yet.
+    // A lookup may already have found the misplaced row by its checksum, although it is not under its owner's key yet.
     const hasNewer = owner.record !== undefined && !owner.record.bytes.equals(value);
     if (!record || hasNewer || owner.forgotten) return;
     owner.record = record;
@@ -263,7 +263,7 @@ export class FileTable {
   }
 
   #takeBackPromise(owner: FileState, { value, home }: MisplacedRow, writes: TableWrite[]): void {
-    // The count stays: the disk may have found this row for its owner, and a count that is too high only costs lookups.
+    // Leave the count unchanged: a lookup may have found this row for its owner, and a high count only costs lookups.
     const promised = openPromise(home, value);
     const register = this.registerOf(owner, { withPromise: true });
     if (!promised || owner.forgotten) return;

@@ -1,7 +1,7 @@
 /**
- * The floors of this node's partitions, which are what remains of erased records (PROTOCOL.md, ERASE). There are few,
- * so all are kept in memory. A floor is not visible until it is durable; replies about files erased under it wait for
- * it.
+ * The floors of this node's partitions. A floor is an upper bound on the ballot counters of the partition's erased
+ * records (PROTOCOL.md, ERASE). There are few, so all are kept in memory. A floor is not visible until it is durable;
+ * replies about files erased under it wait for it.
  */
 import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
@@ -83,7 +83,7 @@ export class Floors {
     return [...partitions].map((partition) => ({ table: this.#table, key: keyOf(partition), value: undefined }));
   }
 
-  /** The writes of {@link drop} are durable. */
+  /** Call once the writes of {@link drop} are durable. */
   onDropped(partitions: Iterable<number>): void {
     for (const partition of partitions) {
       this.#durable.delete(partition);
@@ -93,7 +93,7 @@ export class Floors {
     this.#revision += 1;
   }
 
-  /** The write of {@link raise} is durable. */
+  /** Call once the write of {@link raise} is durable. */
   onDurable(partition: number, floor: number): void {
     if (floor <= (this.#durable.get(partition) ?? 0)) return;
     this.#durable.set(partition, floor);

@@ -6,8 +6,8 @@ const none: Content = Object.freeze({ kind: "none" });
 const noRing: readonly RequestMark[] = Object.freeze([]);
 
 /**
- * A value as listings show it, without content and ring. Each field is decoded when it is asked for, so that a listing
- * can pass the attributes on as they are stored.
+ * A value as listings show it, without its content or ring of recent requests. Each field is decoded on demand, so that
+ * a listing can pass on the attributes in their stored form.
  *
  * Its fields are getters, which a spread would drop: copy it with `withContent`.
  */

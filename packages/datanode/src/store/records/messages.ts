@@ -36,7 +36,7 @@ export interface ScannedEntry {
   readonly entry: RangeEntry;
 }
 
-/** Which records a survey is about. */
+/** Selects the records of a survey: a scan that yields a summary of each. */
 export interface SurveyRequest {
   /** Resumes after this bucket and path. */
   readonly after?: { readonly bucket: BucketId; readonly path: string };

@@ -1,7 +1,6 @@
 /**
- * A flipped bit in a row's key puts the row under the wrong name. The row's checksum starts from its key, so it
- * identifies the bit. Until the row is moved back, the disk finds it for its owner by the same checksum
- * (`row-checks.ts`).
+ * A flipped bit in a row's key puts the row under the wrong name. The row's checksum is seeded with its key, so it
+ * identifies the bit. Until the row is moved back, lookups find it by the same checksum (`row-checks.ts`).
  */
 import { Buffer } from "node:buffer";
 import { type BucketId, bucketId, type Table } from "@quorumfs/core";

@@ -37,7 +37,7 @@ import {
 } from "./record-key.js";
 import { openRecord, type StoredRecord } from "./record.js";
 
-/** Records between two pauses for the event loop: about two milliseconds. */
+/** Records read before yielding to the event loop: about two milliseconds of work. */
 const stepRecordsMax = 512;
 
 /** A page ends at about this size, half of the message limit. */

@@ -1,6 +1,6 @@
 /**
  * The records of a page, packed into one buffer. A page spends most of its life waiting for the disk or for other
- * nodes, and a thousand objects that wait cost the garbage collector more than reading them did.
+ * nodes, and a thousand long-lived objects would cost more in garbage collection than it took to read them.
  *
  * A row is the record's _vote_, followed by a byte of flags and the record's header. Votes are also what replicas send
  * to a node that has the values itself (`RangeReadResponse.shared_votes`):
@@ -28,7 +28,7 @@ const restSkippedFlag = 2;
 /** Room for about fifty rows. A page that has more is usually full, so it then grows to that size at once. */
 const bytesAtFirst = 8 * 1024;
 const headroom = 1.25;
-/** Large rows close a page long before its limit. */
+/** Limits each growth step, since a page of large rows ends long before its row limit. */
 const growthBytesMax = 512 * 1024;
 
 export interface RangeRowsOptions {
@@ -109,8 +109,8 @@ export class RangeRows {
   }
 
   /**
-   * Turns another node's votes into entries. A ballot has only one value, so an equal vote means an equal entry. For
-   * any other vote the node abstains, and the file is read by a vote of its own if need be.
+   * Turns another node's votes into entries. A ballot has only one value, so an equal vote means an equal entry. Any
+   * other vote counts as an abstention, and the file is read separately if necessary.
    *
    * @throws QuorumError `invalid_argument`: the last vote is cut off
    */
@@ -165,7 +165,7 @@ export class RangeRows {
   }
 }
 
-/** The ballots are looked at only if the replicas disagree, so they are not decoded or looked up before that. */
+/** Decodes and looks up its ballots lazily, since they are needed only if the replicas disagree. */
 class RowEntry {
   readonly kind = "record";
   readonly path: string;

@@ -10,7 +10,7 @@ export interface RecordChanges {
   changed(file: FileState, before: StoredRecord | undefined): void;
   /** A record was lost to damage or restored by a repair, without a call to {@link changed}. */
   unsettled(): void;
-  /** Nothing is left of these partitions. */
+  /** Called when these partitions have been fully deleted. */
   emptied(partitions: ReadonlySet<number>): void;
 }
 

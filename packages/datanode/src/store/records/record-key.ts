@@ -21,7 +21,7 @@ export function recordKey(bucket: BucketId, path: string): RecordKey {
   return { bytes, seed: keySeed(bytes) };
 }
 
-/** FNV-1a: unlike a second CRC it costs no call out of JavaScript. Part of the storage format. */
+/** FNV-1a, which unlike a second CRC needs no native call. Part of the storage format. */
 export function keySeed(key: Uint8Array): number {
   let hash = fnvOffset;
   for (let index = 0; index < key.length; index += 1) hash = Math.imul(hash ^ (key[index] ?? 0), fnvPrime);

@@ -12,9 +12,11 @@
  *   116  the ring (16 bytes of id, f64 counter each), the attributes (u16, u16 lengths, name, value each)
  *        the content, unless it has a row of its own
  *
+ * The ring lists the file's most recent requests, one mark each, so that a retry can be recognized.
+ *
  * Content has its own checksum: votes and listings need not read it, and a flipped bit in it costs the replica its copy
- * but not its vote. Larger content is in a second table under the same key, so that listing does not pass through it.
- * The length of the content is in the checked header, so a record that was truncated is damaged, too.
+ * but not its vote. Larger content is in a second table under the same key, so that listings do not scan it. The
+ * content's length is in the checksummed header, so a truncated record is detected too.
  */
 import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
@@ -65,7 +67,7 @@ const noBytes = new Uint8Array(0);
 const noRing: readonly RequestMark[] = Object.freeze([]);
 const noAttributes: ReadonlyMap<string, string> = new Map();
 
-/** A register that has a value: what a record is made of. */
+/** A register that has a value, and so can be stored as a record. */
 export interface ValuedRegister extends Register {
   readonly value: Value;
 }
@@ -77,12 +79,12 @@ export class StoredRecord {
   #promised: Ballot | undefined;
   #accepted: Ballot | undefined;
 
-  /** Takes bytes that {@link encodeRecord} made or {@link openRecord} has checked; they belong to the record. */
+  /** Takes ownership of bytes that {@link encodeRecord} made or {@link openRecord} has checked. */
   constructor(bytes: Buffer) {
     this.bytes = bytes;
   }
 
-  /** Its value is without content: `omitted`, or `none` for a tombstone. */
+  /** The register, whose value has no content: `omitted`, or `none` for a tombstone. */
   get register(): ValuedRegister {
     return (this.#register ??= this.decode());
   }
@@ -121,7 +123,7 @@ export class StoredRecord {
     return this.bytes.readDoubleLE(at.size);
   }
 
-  /** The wall clock of the value's coordinator. */
+  /** By the wall clock of the coordinator that wrote the value. */
   get modifiedAtMs(): number {
     return this.bytes.readDoubleLE(at.modifiedAt);
   }
@@ -134,7 +136,7 @@ export class StoredRecord {
     return attributesIn(this.bytes);
   }
 
-  /** Everything but the content. */
+  /** The record's size, excluding the content. */
   get headerBytes(): number {
     return this.bytes.readUInt16LE(at.headerBytes);
   }
@@ -143,9 +145,7 @@ export class StoredRecord {
     return this.bytes[at.marks] ?? 0;
   }
 
-  /**
-   * For a record from another node: whether the parts of its header add up, and its counts could be sent in a message.
-   */
+  /** Validates a record from another node: the header's parts must add up, and its numbers must be safe integers. */
   get isWellFormed(): boolean {
     const { bytes, headerBytes } = this;
     let offset: number = at.rest;
@@ -159,7 +159,7 @@ export class StoredRecord {
     return offset === headerBytes && isCount(this.modifiedAtMs);
   }
 
-  /** The SHA-256 of the file, zeros for a tombstone, into `target` from `offset` on. */
+  /** Copies the file's SHA-256 (zeros for a tombstone) to `target` at `offset`. */
   copyEtag(target: Buffer, offset: number): void {
     this.bytes.copy(target, offset, at.etag, at.etag + etagBytes);
   }
@@ -181,12 +181,12 @@ export class StoredRecord {
     return this.headerBytes - attributesStart(this.bytes) + this.attributeCount * attributeTagBytes;
   }
 
-  /** The attributes as they are stored, into `target` from `offset` on. @returns the end offset */
+  /** Copies the encoded attributes to `target` at `offset`. @returns the end offset */
   copyAttributes(target: Buffer, offset: number): number {
     return offset + this.bytes.copy(target, offset, attributesStart(this.bytes), this.headerBytes);
   }
 
-  /** The accepted ballot as it is stored, into `target` from `offset` on. */
+  /** Copies the encoded accepted ballot to `target` at `offset`. */
   copyAccepted(target: Buffer, offset: number): void {
     for (let index = 0; index < ballotBytes; index += 1) target[offset + index] = this.bytes[at.accepted + index] ?? 0;
   }

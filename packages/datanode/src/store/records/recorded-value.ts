@@ -2,9 +2,8 @@ import type { Ballot, Content, RequestMark, Value } from "@quorumfs/core";
 import type { StoredRecord } from "./record.js";
 
 /**
- * A value together with the record that a vote for it stores. That record is the same on all replicas, so the
- * coordinator encodes it once, and the others check its bytes and store them. They rarely need the ring, which is
- * decoded only then.
+ * A value together with its encoded record. The record is the same on all replicas, so the coordinator encodes it once,
+ * and the others verify its bytes and store them. They rarely need the ring, so it is decoded lazily.
  *
  * Its fields are getters, which a spread would drop: copy it with `withContent`.
  */

@@ -1,7 +1,7 @@
 /**
- * Group commit: the writes of votes that arrive together become one commit, and when that is durable, all their answers
- * leave together. So a thousand votes cost one promise. Several batches may be under way; the disk joins what waits for
- * it.
+ * Group commit: the writes of votes that arrive together become one commit, and once that is durable, all their answers
+ * are sent together. So a thousand votes cost one Promise. Several batches may be in flight; the disk merges those that
+ * are waiting.
  *
  * A batch stays open until a turn of the event loop adds nothing to it. Frames that arrive while others are being
  * handled would otherwise just miss the commit, and need an fsync of their own. On an idle node, that turn takes
@@ -16,7 +16,7 @@ const waitingMax = 65_536;
 /** Limit on pending bytes. With a slow disk and large contents, this limit is reached first. */
 const bytesMax = 64 * 1024 * 1024;
 
-/** Under constant load no turn is quiet, and the first vote of a batch must not wait for one. */
+/** Limits how long a batch stays open, since under constant load every turn adds to it. */
 const turnsMax = 4;
 
 /** Called with the outcome of a batch. */

@@ -17,7 +17,7 @@ import { WindowRows } from "./window-rows.js";
 import { WindowTallies } from "./window-tallies.js";
 import type { Window, WindowRequest } from "./window.js";
 
-/** Records between two pauses for the event loop: about a millisecond. */
+/** Records read before yielding to the event loop: about a millisecond of work. */
 const stepRecordsMax = 512;
 
 /** A window ends at about this size, a quarter of the message limit, since many nodes' rows form one page. */

@@ -29,7 +29,7 @@ export class WindowTallies {
     this.#touch(partition);
   }
 
-  /** A record that cannot be read: the file must be looked at on all replicas. */
+  /** Counts an unreadable record, so that the file is checked on all replicas. */
   addDamaged(partition: number): void {
     this.#damaged[partition] = (this.#damaged[partition] ?? 0) + 1;
     this.#touch(partition);

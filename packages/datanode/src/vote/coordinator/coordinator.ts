@@ -233,7 +233,10 @@ export class Coordinator {
     });
   }
 
-  /** A CREATE that fails leaves the outcome in doubt, and a PREPARE does not. So it is tried only when all looks well. */
+  /**
+   * A failed CREATE leaves the outcome unknown, unlike a failed PREPARE. So it is tried only when it is likely to
+   * succeed.
+   */
   #seemsNew(file: string, { voters }: FilePlace): boolean {
     const { replica, links, hasCaughtUp } = this.#options;
     return replica.isNew(file) && hasCaughtUp() && links.takeCreates(voters.members);

@@ -30,7 +30,7 @@ export class Deadlines {
     this.#clock = clock;
   }
 
-  /** The slot is free again after {@link forget}, also if the deadline has passed meanwhile. */
+  /** The slot stays in use until {@link forget} is called, even after the deadline has passed. */
   watch(expiring: Expiring): WatchSlot {
     const slot = this.#free.pop() ?? this.#slots.length;
     this.#slots[slot] = expiring;

@@ -5,8 +5,8 @@ import { GenerationCache } from "../../store/records/generation-cache.js";
 const keptMaxDefault = 16_384;
 
 /**
- * Emptied rather than deleted: a Map that loses and gains an entry with every write is rehashed over and over. It holds
- * numbers rather than ballots, which would outlive their write and have to be moved to V8's old generation.
+ * A slot is emptied rather than deleted: a Map that loses and gains an entry with every write is rehashed constantly.
+ * It holds numbers rather than ballot objects, which would outlive their write and be moved to V8's old generation.
  */
 interface Slot {
   node: Ballot["node"];

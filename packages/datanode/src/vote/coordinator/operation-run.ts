@@ -70,7 +70,7 @@ export class OperationRun<Outcome> {
     this.#perform(this.#options.machine.onDeadline());
   }
 
-  /** Drops the operation without an outcome, if it has not had and cannot have an effect any more. */
+  /** Drops the operation without an outcome, provided that it cannot have had an effect. @returns whether it did */
   drop(): boolean {
     if (this.#accepting || this.#ended) return false;
     this.#end();
@@ -124,7 +124,7 @@ export class OperationRun<Outcome> {
       return;
     }
     if (vote.request.kind === "accept" && round !== this.#acceptRound) {
-      // The promise before a CREATE came from this node alone, which is no round trip.
+      // The promise before a CREATE is local to this node, so it does not count as a round trip.
       if (vote.request.creates) this.#localRounds = 1;
       // The previous round's timer is no longer needed.
       this.#cancelTimer?.();
@@ -143,7 +143,7 @@ export class OperationRun<Outcome> {
     if (here !== undefined) this.#ask(round, here, vote);
   }
 
-  /** Tells the voters that the value is chosen: at once if readers depend on it, else only if not all have voted soon. */
+  /** Tells the voters that the value is chosen: at once if readers depend on it, otherwise only if a vote is late. */
   #hint(to: readonly NodeId[], vote: Vote): void {
     const { voters, hedges, pauses } = this.#options;
     const post = () => this.#post(to, vote);

@@ -75,7 +75,7 @@ export interface Settled {
   readonly place: FilePlace;
 }
 
-/** What became of a tombstone. `erasing`: all N replicas have voted for it, and are told to erase it. */
+/** The outcome of collecting a tombstone. `erasing`: all N replicas have voted for it, and are told to erase it. */
 export type Collected = Exclude<CollectionOutcome, { kind: "stale_layout" }>;
 
 /** Reads need no request id, because they store nothing. */

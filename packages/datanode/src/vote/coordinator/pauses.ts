@@ -1,13 +1,13 @@
 import type { Random } from "@quorumfs/core";
 
-// Below it timers are inexact anyway; above it waiting costs more than the round that it may save.
+// Timers are inexact below the minimum. Above the maximum, waiting costs more than the round that it may save.
 const patienceMinMs = 5;
 const patienceMaxMs = 50;
 // Any sooner, and timer jitter would cause needless requests.
 const hedgeMinMs = 5;
-// A paused or vanished node delays the reads that have asked it by no more than this, until it is seen to be slow.
+// The longest that a paused or dead node can delay a read, until it is known to be slow.
 const hedgeMaxMs = 100;
-// Two colliding coordinators separate after one or two doublings of a round's few milliseconds.
+// A round takes a few milliseconds, and two colliding coordinators separate after one or two doublings of that.
 const backOffFirstMs = 3;
 const backOffMaxMs = 200;
 // Weight of a new sample in the running mean.
@@ -27,12 +27,12 @@ export class Pauses {
     this.#meanMs += (roundTripMs - this.#meanMs) * smoothing;
   }
 
-  /** Long enough for a node that is alive to answer, as a rule. */
+  /** How long to wait for stragglers: usually enough for a live node to answer. */
   get patienceMs(): number {
     return Math.min(patienceMaxMs, Math.max(patienceMinMs, this.#meanMs * 3));
   }
 
-  /** Longer than most rounds take. */
+  /** The time after which a vote counts as late: longer than most rounds take. */
   get lateMs(): number {
     return Math.min(hedgeMaxMs, Math.max(hedgeMinMs, this.#meanMs * 4));
   }

@@ -12,10 +12,10 @@ import type { DamagedFile } from "../../store/records/file-table.js";
 import type { ReplicaRepair } from "../replica/replica-repair.js";
 import type { Coordinator } from "./coordinator.js";
 
-/** `gone`: there is nothing left here to repair. `failed`: the others cannot help just now. */
+/** `gone`: nothing is left here to repair. `failed`: the other replicas cannot supply it right now. */
 export type RecordRepaired = "repaired" | "gone" | "failed";
 
-// As long as a client would wait. A round takes milliseconds, and a failed one is retried later.
+// The same timeout as a client's. A round takes milliseconds, and a failed one is retried later.
 const roundTimeoutMs = 10_000;
 
 export interface RecordRepairOptions {

@@ -16,7 +16,7 @@ export class RelaxedReading implements RegisterOperation<ReadingOutcome> {
   readonly #nodes: readonly NodeId[];
   readonly #withContent: boolean;
   readonly #failures: NodeFailure[] = [];
-  /** How many were asked; each in a round of its own. */
+  /** How many replicas have been asked, each in its own round. */
   #asked = 0;
 
   /** @param options.nodes in the order in which they are asked */

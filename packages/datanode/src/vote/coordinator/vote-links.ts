@@ -41,7 +41,7 @@ const contentBytesPerPeerMax = 32 * 1024 * 1024;
 
 /** Sends votes to replicas: directly to the local one, and over lanes to the others. */
 export class VoteLinks {
-  /** Replicas without room for new values, as far as their refusals tell. */
+  /** Replicas that recently reported having no room for new values. */
   readonly full: FullNodes;
   readonly #options: VoteLinksOptions;
 
@@ -162,7 +162,7 @@ export interface VoteLinksOptions {
   readonly voteTimeoutMs: number;
 }
 
-// Infinite costs are equal, and not NaN.
+// Subtracting two infinite costs would give NaN; they count as equal.
 function difference(a = Infinity, b = Infinity): number {
   return a === b ? 0 : a - b;
 }

@@ -1,4 +1,4 @@
-/** What coordinating costs: rounds and votes by kind of operation. Numbers only grow; metrics read them. */
+/** Counts the rounds and votes that each kind of operation costs. The counters only grow, and feed the metrics. */
 import type { ReplicaReply } from "@quorumfs/core";
 import { Histogram } from "@quorumfs/service/metrics";
 

@@ -25,7 +25,10 @@ export function callerOf(call: CallContext, context: ReplicaContext): Caller {
   return { kind: "node", node };
 }
 
-/** Whether the caller says that it is a node, not a client. Not checked: use it only where a lie makes this node more careful. */
+/**
+ * Whether the caller claims to be a node rather than a client. Unverified: use it only where a false claim makes this
+ * node more cautious.
+ */
 export function isFromNode(call: CallContext): boolean {
   return call.identity.has("quorumfs-node");
 }

@@ -4,7 +4,7 @@ import type { ReplicaContext } from "./replica-context.js";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { LocalNode } from "../../cluster/local-node.js";
 
-// A new layout takes milliseconds to all nodes that are connected. A coordinator gives up on a vote after a second.
+// A new layout reaches all connected nodes within milliseconds. A coordinator gives up on a vote after a second.
 const newerLayoutWaitMs = 500;
 
 /** The cluster as this node's replica sees it: always the newest view. */

@@ -22,7 +22,7 @@ export class EarlyVotes {
     this.#context = context;
   }
 
-  /** Votes that wait. */
+  /** The number of waiting votes. */
   get size(): number {
     return this.#waiting;
   }

@@ -172,7 +172,7 @@ export class LocalReplica {
     return this.#state.fileOf(bucket, path).record?.decode();
   }
 
-  /** What is in memory of the file. As a rule, that includes files that are being overwritten. */
+  /** The file's cached state, if any. Files that are being overwritten are usually cached. */
   cachedState(bucket: BucketId, path: string): Readonly<Pick<FileState, "record" | "promise">> | undefined {
     return this.#state.files.find(nameOf(bucket, path));
   }
@@ -183,18 +183,18 @@ export class LocalReplica {
     return file !== undefined && !file.record && !file.forgotten && file.promise === "none";
   }
 
-  /** What this node remembers of the file's mutations beyond its ring, for a `Mutation`. */
+  /** The file's earlier requests that this node remembers beyond those in its ring, for a `Mutation`. */
   earlierMarks(bucket: BucketId, path: string): KnownMarks | undefined {
     return this.#recentMarks.of(nameOf(bucket, path));
   }
 
-  /** The floors of the partitions here, as far as they are above 0; `revision` grows when they change. */
+  /** The non-zero floors of this node's partitions; `revision` grows when they change. */
   get floors(): Pick<Floors, "all" | "revision"> {
     return this.#state.floors;
   }
 
   /**
-   * The floors of partitions. They cover everything erased before the call, and so missing from a finished survey.
+   * The floors of partitions. They cover every record erased before the call, which a finished survey may have missed.
    *
    * @returns undefined for a partition whose floor is damaged
    * @throws QuorumError `unavailable`: the disk failed

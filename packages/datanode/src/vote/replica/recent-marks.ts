@@ -7,7 +7,7 @@ const filesMax = 256;
 
 // A history starts after this many writes in a row. The ring still has them all, and most files never get this far.
 const busyHeat = 4;
-// A busy file keeps its history through so many pauses in a row, such as back-offs when two coordinators compete for it.
+// A busy file keeps its history through this many pauses in a row, such as back-offs when two coordinators compete.
 const heatMax = 16;
 
 interface Seen {
@@ -16,14 +16,16 @@ interface Seen {
   history: MarkHistory | undefined;
 }
 
-/** Keeps more request history for frequently written files than fits in their rings. */
+/**
+ * Keeps more request history for frequently written files than fits in the ring of recent requests in their records.
+ */
 export class RecentMarks {
   /** Every file that is overwritten passes through here, so under load an entry lasts only milliseconds. */
   readonly #recent = new GenerationCache<string, Seen>({ entriesMax: filesMax });
   /** Files that have reached {@link busyHeat}, until they have cooled down. Only other busy files push them out. */
   readonly #busy = new GenerationCache<string, Seen>({ entriesMax: filesMax });
 
-  /** This node has voted for a value that follows a chosen one. */
+  /** Call when this node has voted for a value that directly follows a chosen one. */
   note(file: string, value: Value): void {
     const ringSize = ringSizeOf(value);
     if (ringSize <= 1) return;

@@ -20,7 +20,7 @@ export type AcceptRequest = Extract<ReplicaRequest, { kind: "accept" }>;
 type File = Pick<ReplicaTarget, "bucket" | "path">;
 
 /**
- * The same request with its record, if it is an ACCEPT whose content fits into that.
+ * Attaches the encoded record to an ACCEPT whose content fits into one. Other requests are returned unchanged.
  *
  * @param encoded the value of an earlier request of the same round
  */

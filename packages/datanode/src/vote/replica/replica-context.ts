@@ -20,9 +20,9 @@ export interface ReplicaContext {
   bucket(id: BucketId): ReplicaBucket | undefined;
   /** Whether this is a DataNode of the cluster. */
   isMember(node: number): boolean;
-  /** Whether this is, or once was, a DataNode of the cluster: the ballots of nodes that have left live on. */
+  /** Whether this is, or once was, a DataNode of the cluster. Records still hold ballots of nodes that have left. */
   wasMember(node: number): boolean;
-  /** Whether this node holds the partition, which it must before voting on it, and is not dropping it. */
+  /** Whether this node holds the partition and is not dropping it. It may vote only on partitions that it holds. */
   holds(partition: number): boolean;
   /** Whether this node holds every partition on which it must vote. */
   readonly holdsAll: boolean;

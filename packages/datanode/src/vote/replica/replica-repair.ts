@@ -18,7 +18,7 @@ export class ReplicaRepair {
     this.#log = log;
   }
 
-  /** Reads the file from disk again. If it was forgotten and is readable now, the node votes on it again. */
+  /** Rereads the file from disk. If it was considered lost and is readable now, the node votes on it again. */
   async check(file: DamagedFile): Promise<"sound" | "damaged" | "absent"> {
     await this.#state.batches.settled();
     const found = this.#state.files.check(recordKey(file.bucket, file.path));
@@ -66,7 +66,7 @@ export class ReplicaRepair {
     return true;
   }
 
-  /** Makes the next access to a forgotten file read it from disk again. */
+  /** Makes the next access to a file that is considered lost read it from disk again. */
   reconsider({ bucket, path }: DamagedFile): void {
     const known = this.#state.files.find(nameOf(bucket, path));
     if (known?.forgotten && known.unsynced === 0) this.#state.files.drop(known);

@@ -87,7 +87,7 @@ export class ReplicaScans {
   }
 
   /**
-   * Outlines of the wanted records, ordered by bucket id and path. Batches are read on demand and may be empty.
+   * Summaries of the wanted records, ordered by bucket id and path. Batches are read on demand and may be empty.
    * Includes all votes that were decided before the call.
    */
   async *survey(request: SurveyRequest): AsyncIterable<readonly SurveyedRecord[]> {

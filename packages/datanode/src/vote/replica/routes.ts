@@ -33,7 +33,7 @@ import type { ReplicaContext } from "./replica-context.js";
 import { rangePageToWire, rangeRequestFromWire, sharedPageToWire } from "./range-wire.js";
 import { windowRequestFromWire, windowToWire } from "./window-wire.js";
 
-// About what a reply takes in a frame: id and tags; a value's numbers, etag and full ring.
+// Approximate size of a reply in a frame: its id and tags, and a value's numbers, etag and full ring.
 const voteBytes = 32;
 const stateBytes = 320;
 

@@ -43,14 +43,17 @@ export function checkTarget(bucket: number, path: string): { readonly bucket: Bu
   return { bucket: checkBucketId(bucket), path: checkPath(path) };
 }
 
-/** Where a page resumes: a path, or what follows all paths that share a prefix. Only compared, so any text does. */
+/**
+ * Where a page resumes: a path, or the position after all paths with a prefix. It is only compared, so any text is
+ * valid.
+ */
 export function checkAfter(after: string): string {
   const bytes = Buffer.byteLength(after);
   if (bytes > afterBytesMax) throw malformed(`the position has ${bytes} bytes; the limit is ${afterBytesMax}`);
   return after;
 }
 
-/** Checks a ballot that can be proposed under. The decoder has already refused counters above 2^53 - 1. */
+/** Checks that a ballot is valid for a proposal. The decoder has already refused counters above 2^53 - 1. */
 export function checkBallot(ballot: BallotMessage | undefined, what: string): Ballot {
   if (!ballot || ballot.counter === 0 || ballot.node === 0) throw malformed(`${what} is not valid`);
   return ballot;

@@ -41,7 +41,7 @@ export interface VoteEnvelope {
   readonly requestId: Uint8Array;
   /** The caller's W3C Trace Context. Default: none. */
   readonly traceparent?: string;
-  /** Whether an ACCEPT that has a record is sent as that; default: no. */
+  /** Whether to send an ACCEPT as its encoded record, if it has one; default: no. */
   readonly asRecord?: boolean;
 }
 

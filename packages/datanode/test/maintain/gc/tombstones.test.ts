@@ -61,7 +61,7 @@ describe("a tombstone (N=3 R=2 W=2)", () => {
     }
   });
 
-  test("once erased, leaves the retry of an earlier put unapplied and its outcome unknown", async () => {
+  test("once erased, makes the retry of an earlier put report an unknown outcome without applying it", async () => {
     await start();
     await cluster.files(0).put("a", "x", { requestId: requestId(1) });
     await cluster.files(0).delete("a", { requestId: requestId(2) });

@@ -182,7 +182,7 @@ describe("a connection that broke for a moment (N=3 R=2 W=2)", () => {
     expect(comparisons.count).toBe(3);
   });
 
-  test("a peer that has restarted is left to catch up first", async () => {
+  test("a restarted peer gets time to catch up before it is compared with", async () => {
     await startAndSettle();
     await takeAway(2);
     await bringBack(2);

@@ -219,14 +219,14 @@ describe("a start loads the previous run's digests", () => {
   test.each([
     ["an older release, which stores no digests, ran in between", 3],
     ["the incarnation has not increased", 1],
-  ])("but not if %s", async (_name, run) => {
+  ])("unless %s", async (_name, run) => {
     const before = await new Subject(new MemoryDisk(), partitionCount, 1).counted();
     await ask(before.replica, "a", accept(1));
     expect(new Subject(before.disk.crash(), partitionCount, run).digests.isReady).toBe(false);
     expect(new Subject(before.disk.crash(), partitionCount, 2).digests.isReady).toBe(true);
   });
 
-  test("but not after a damaged record was found, until they are recounted", async () => {
+  test("unless a damaged record was found and they have not been recounted since", async () => {
     const before = await new Subject(new MemoryDisk(), partitionCount, 1).counted();
     before.digests.unsettled();
     await ask(before.replica, "a", accept(1));

@@ -115,7 +115,7 @@ function withLayout(partition: number, number: number): Layout {
 }
 
 describe("the records of all partitions", () => {
-  test("are listed as outlines in path order, followed by the floors", async () => {
+  test("are listed as summaries in path order, followed by the floors", async () => {
     const { replica, all } = await started();
     await ask(replica, "b", accept(3));
     await ask(replica, "a", accept(2, tombstoneOf(2)));
@@ -166,7 +166,7 @@ test("can be limited to some partitions and sub-ranges", async () => {
   expect([...new Set(paths(only))]).toEqual(paths(one).filter((path) => subRangeWith(path) === subRangeWith("file-7")));
 });
 
-test("recent changes of a sub-range come first, so a peer that needs no more saves the scan", async () => {
+test("recent changes of a sub-range come first, so that a peer that needs no more can skip the full scan", async () => {
   const subject = await started();
   const { replica } = subject;
   await Promise.all(Array.from({ length: 100 }, (_, index) => ask(replica, `file-${index}`, accept(1))));
@@ -198,7 +198,7 @@ describe("a listing", () => {
     expect(paths(await pulled)).toEqual(["a"]);
   });
 
-  test("covers a concurrently erased record either by listing it or by a floor", async () => {
+  test("reports a concurrently erased record, either by listing it or through the partition's floor", async () => {
     const { replica, pull } = await started();
     const names = Array.from({ length: 3000 }, (_, index) => `file-${index}`);
     await Promise.all(names.map((name) => ask(replica, name, accept(5, tombstoneOf(5)))));

@@ -46,7 +46,7 @@ describe("a digest difference", () => {
     });
   });
 
-  test("whose pull found nothing is not pulled again until it changes", () => {
+  test("is not pulled again until it changes, if pulling it found nothing", () => {
     const seen = new SeenDifferences();
     seen.markFruitless([difference(3, [1, 2])]);
     expect(shown(seen.confirm([difference(3, [1, 2])], { atOnce: true }))).toEqual({ confirmed: [], pending: false });

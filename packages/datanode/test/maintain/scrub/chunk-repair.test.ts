@@ -40,7 +40,7 @@ function subject(before: State, after: State = "intact") {
   return { repair, replaced };
 }
 
-test("a damaged chunk is replaced, and repaired once the copy was read back", async () => {
+test("a damaged chunk is replaced, and counts as repaired once the copy has been read back", async () => {
   const { repair, replaced } = subject("damaged");
   expect(await repair.repair(key, never)).toBe("repaired");
   expect(replaced).toEqual([content]);

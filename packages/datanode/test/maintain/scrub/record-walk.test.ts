@@ -63,7 +63,7 @@ test.each([
   ["a record's header", "records", "small", 44],
   ["content in a record", "records", "small", -3],
   ["content in its own row", "contents", "large", 3000],
-])("a flipped bit in %s is found, and nothing else", async (_what, table, path, byte) => {
+])("a flipped bit in %s is found, with no false reports", async (_what, table, path, byte) => {
   const disk = await diskWith({ small: 100, large: 60_000, other: 100, "other large": 60_000 });
   expect(await walkOver(disk)).toMatchObject({ records: 4, damaged: [] });
   flip(disk, table, path, byte);

@@ -212,7 +212,7 @@ describe("scrub: pause and restart", () => {
     expect(second.scrub.report.progress).toMatchObject({ records: 10, bytes: 10 * mebibyte, isUnderWay: false });
   });
 
-  test("a crash costs a few seconds of reading", async () => {
+  test("a crash repeats only a few seconds of scrubbing", async () => {
     const clock = new StepClock();
     const first = open({ items: 60, clock });
     await first.scrub.start(slowly);

@@ -71,7 +71,7 @@ async function exchange({ channel }: Awaited<ReturnType<typeof start>>, calls: C
   return replies.sort((a, b) => a.id - b.id);
 }
 
-test("calls about up to 64 chunks share the lane, and larger ones travel on their own", async () => {
+test("calls for up to 64 chunks share the lane, and larger ones are sent separately", async () => {
   const { store, lane, ownCalls, untilUp } = await start();
   await untilUp();
   const { chunks } = await lane.stat(statOf(range(1, 1, 63), range(1, 0, 1)), options);

@@ -265,7 +265,7 @@ describe("WriteChunk and ReadChunk", () => {
     await expectNothingLeft(server);
   });
 
-  test("a stream that ends before it may send fails as corrupt and stores nothing", async () => {
+  test("a stream that ends before the server says proceed fails as corrupt and stores nothing", async () => {
     const server = await serve();
     const writer = new Writer(connect(server));
     writer.stream.write(headerOf(bytesOf(1, 1000)));
@@ -627,7 +627,7 @@ describe("StatChunks and KeepChunks", () => {
   });
 });
 
-test("at most sixteen reads at a time get the large pieces that they ask for", async () => {
+test("at most sixteen concurrent reads get large pieces", async () => {
   const readers = 18;
   const firstPiecesKib: number[] = [];
   class SlowFiles extends MemoryContentFiles {

@@ -121,7 +121,7 @@ describe("a copy on the wire", () => {
   });
 
   test.each([CopyState.COPY_STATE_DAMAGED, CopyState.COPY_STATE_FORGOTTEN])(
-    "state %i without a ballot abstains",
+    "a copy in state %i without a ballot counts as an abstention",
     (state) => {
       expect(stateFromWire(copyToWire({ kind: "forgotten" }, state))).toBeUndefined();
     },

@@ -18,7 +18,7 @@ async function lastWriteAgoMs(): Promise<number | undefined> {
   return responses[0]?.lastWriteAgoMs;
 }
 
-test("a probe tells how long ago the node completed a write; reads do not count", async () => {
+test("a probe reports the time since the node's last completed write, ignoring reads", async () => {
   expect(await lastWriteAgoMs()).toBeUndefined();
   await cluster.files(0).put("a", "1");
   await cluster.clock.pass(40);
@@ -26,14 +26,14 @@ test("a probe tells how long ago the node completed a write; reads do not count"
   expect(await lastWriteAgoMs()).toBe(40);
 });
 
-test("a write whose condition does not hold counts", async () => {
+test("a write whose condition fails counts as completed", async () => {
   await cluster.files(1).put("a", "1");
   const refused = cluster.files(0).put("a", "2", { condition: { $case: "ifAbsent", value: true } });
   await expect(refused).rejects.toMatchObject({ code: "precondition_failed" });
   expect(await lastWriteAgoMs()).toBe(0);
 });
 
-test("a write that finds no quorum does not count", async () => {
+test("a write that finds no quorum does not count as completed", async () => {
   cluster.holdVotesFrom(0);
   const failed = expect(cluster.files(0).put("a", "1")).rejects.toMatchObject({ code: "quorum_unavailable" });
   await cluster.clock.pass(1500);

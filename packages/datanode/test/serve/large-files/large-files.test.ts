@@ -19,7 +19,7 @@ const bytes = noise(inlineBytesMax + 70_000, 1);
 const more = noise(100_000, 2);
 const ifVersion = (value: number) => ({ $case: "ifVersion", value }) as const;
 
-describe("files of chunks (N=3 R=2 W=2)", () => {
+describe("chunked files (N=3 R=2 W=2)", () => {
   test("every node reads back the file, and stat and list describe all of it", async () => {
     await start();
     const { file, vote } = await client.write("a", 1, bytes, { attributes: new Map([["k", "v"]]) });

@@ -107,7 +107,7 @@ describe("listing (N=3 R=2 W=2)", () => {
     await expect(cluster.files(0).list()).rejects.toMatchObject({ code: "quorum_unavailable", details: { needed: 2 } });
   });
 
-  it("a node that does not answer is left out after a moment", async () => {
+  it("continues without a node that does not answer promptly", async () => {
     cluster = await SmallCluster.start();
     await fill(paths);
     let silent: string | undefined;

@@ -32,7 +32,7 @@ describe("store and read", () => {
     },
   );
 
-  test("writes of any length make the same file", async () => {
+  test("the same file results however the bytes are split into writes", async () => {
     await fc.assert(
       fc.asyncProperty(
         fc.integer({ min: 1, max: 300_000 }),
@@ -312,7 +312,7 @@ describe("walks", () => {
   });
 });
 
-test("a read that stops early gives back the piece that it has read ahead", async () => {
+test("a read that stops early releases the buffer that it has read ahead", async () => {
   const node = await start();
   await node.put(keyOf(1, 1), bytesOf(1, 4 * 1024 * 1024));
   const giveBack = jest.spyOn(alignedBuffers, "giveBack");

@@ -6,7 +6,7 @@ import { SmallCluster } from "../../support/small-cluster.js";
 
 const { exchange } = ReplicaServiceService;
 
-test("a peer of an earlier release gets an ACCEPT in separate fields, and nobody gets a CREATE", async () => {
+test("a peer of an earlier release gets an ACCEPT in separate fields, and no peer gets a CREATE", async () => {
   const cluster = await SmallCluster.start({ nodes: 2, replicas: 3 });
   const [earlier = "", current = ""] = cluster.nodes.map(({ address }) => address);
   const forms: Record<string, string> = {};

@@ -78,7 +78,7 @@ describe("a new file (N=3 R=2 W=2)", () => {
     await expect(cluster.files(0).put("a", "1")).rejects.toMatchObject({ code: "quorum_unavailable" });
   });
 
-  test("has an unknown outcome if both peers are silent, and fails definitely once that is noticed", async () => {
+  test("has an unknown outcome if both peers are silent, and fails definitely once they count as down", async () => {
     cluster.holdVotesFrom(0);
     const unknown = expect(cluster.files(0).put("a", "1")).rejects.toMatchObject({ code: "unknown_outcome" });
     await cluster.clock.pass(15_000);
@@ -86,7 +86,7 @@ describe("a new file (N=3 R=2 W=2)", () => {
     await expect(cluster.files(0).put("b", "1")).rejects.toMatchObject({ code: "quorum_unavailable" });
   });
 
-  test("has a definite outcome if a returning coordinator missed a busy file of that name", async () => {
+  test("has a definite outcome if a restarted coordinator missed a frequently written file of that name", async () => {
     await cluster.nodes[0]?.close();
     await settle();
     for (let write = 0; write < 12; write += 1) await cluster.files(1).put("a", "1");

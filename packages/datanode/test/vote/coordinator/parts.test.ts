@@ -169,7 +169,7 @@ describe("pauses", () => {
     expect(pauses.patienceMs).toBe(50);
   });
 
-  it("hedge after the usual time, within bounds", () => {
+  it("hedge after the usual response time, within bounds", () => {
     const pauses = new Pauses(new CountingRandom());
     expect([1, 30, 1000, Infinity].map((p95Ms) => pauses.hedgeMs(p95Ms))).toEqual([5, 30, 100, 100]);
   });

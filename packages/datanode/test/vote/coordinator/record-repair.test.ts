@@ -233,7 +233,7 @@ describe.each([
     expect(replicas.rounds).toBe(2);
   });
 
-  test("such a value is reinstated if the other replicas are down", async () => {
+  test("a value that only this node has is not abandoned if the other replicas are down", async () => {
     const replicas = start();
     await replicas.askAll(accept(3));
     await ask(replicas.replica(0), "a", accept(4, valueOf(4, "dangling")));

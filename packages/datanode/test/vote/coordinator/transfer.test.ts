@@ -30,7 +30,7 @@ async function promising({ ballot, place }: Settled): Promise<readonly number[]>
   return found;
 }
 
-describe("settling a file on its way to another group", () => {
+describe("settling a file that is moving to another group", () => {
   test("W = N, one old node lost: a transfer round needs W of the new group only", async () => {
     await startMoving();
     group.kill(3);

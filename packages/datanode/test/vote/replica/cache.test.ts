@@ -15,7 +15,7 @@ test("a record stays in memory once it has been read or overwritten, not after i
   expect(await ask(replica, "overwritten", read)).toMatchObject({ accepted: { counter: 2 } });
 });
 
-test("a deleted file leaves memory", async () => {
+test("a deleted file is evicted from the cache", async () => {
   const disk = new MemoryDisk();
   const { replica } = openReplica(disk);
   await ask(replica, "deleted", accept(1));

@@ -135,7 +135,7 @@ describe("a flipped bit in a record", () => {
     expect(await replica.repair.check({ bucket: files, path: "other" })).toBe("absent");
   });
 
-  test("a page flags the record and shows the others", async () => {
+  test("a listing page flags the damaged record and returns the others", async () => {
     const { subject } = await withFlippedBit({
       prepare: ({ replica }) => Promise.all(["a", "b", "c"].map((path) => ask(replica, path, accept(1)))),
       table: "records",
@@ -157,7 +157,7 @@ describe("a flipped bit in content", () => {
   test.each([
     ["within the record", "records", 100],
     ["in its own row", "contents", 60_000],
-  ])("%s: the replica still votes, and offers no copy", async (_where, table, size) => {
+  ])("%s: the replica still votes, but does not serve the content", async (_where, table, size) => {
     const { subject } = await withFlippedBit({
       prepare: ({ replica }) => ask(replica, "a", accept(3, valueOf(3, "x".repeat(size)))),
       table,

@@ -160,7 +160,7 @@ describe("nothing that a crash could undo is exposed", () => {
     expect(ballots.labels).toEqual(["accept", "read"]);
   });
 
-  test("a page shows nothing before it is durable", async () => {
+  test("a listing page shows nothing before it is durable", async () => {
     const { disk, clock, ballots, subject } = start();
     disk.hold();
     ballots.send("accept", "a", accept(1));
@@ -234,8 +234,8 @@ describe("group commit", () => {
   });
 });
 
-describe("buckets of class memory", () => {
-  test("votes are answered at once, and read at once", () => {
+describe("buckets with memory durability", () => {
+  test("votes are answered and readable without waiting for the disk", () => {
     const { disk, clock, ballots } = start();
     disk.hold();
     ballots.send("accept", "a", accept(1), scratch);

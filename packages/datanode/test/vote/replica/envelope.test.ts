@@ -26,7 +26,7 @@ const votes: [string, ReplicaRequest][] = [
   ["erase", { kind: "erase", ballot: ballot(1) }],
 ];
 
-test.each(votes)("%s under an older layout gets the newer layout number", async (_name, request) => {
+test.each(votes)("%s under an older layout is answered with the newer layout number", async (_name, request) => {
   const replica = replicaWith({ layout: () => layoutOn([1, 2, 3], { number: 4 }) });
   expect(await ask(replica, "a", request, { layout: 3 })).toEqual({ kind: "stale_layout", layout: 4 });
   expect(await ask(replica, "a", request, { layout: 4 })).not.toMatchObject({ kind: "stale_layout" });

@@ -96,7 +96,7 @@ describe("votes", () => {
     expect(await ask(replica, "a", accept(4))).toEqual({ kind: "nack", promised: ballot(5), floor: 0 });
   });
 
-  test("a tombstone that was read here and is written back at a higher ballot counts at that ballot", async () => {
+  test("a cached tombstone that is written back at a higher ballot is reported at that ballot", async () => {
     const { replica } = openReplica(await store.reopen());
     await ask(replica, "a", accept(1, tombstoneOf(1)));
     const state = await ask(replica, "a", read);
@@ -125,7 +125,7 @@ describe("votes", () => {
     expect(await ask(restarted, "a", read)).toMatchObject({ accepted: ballot(3), committed: zeroBallot });
   });
 
-  test("erase: the record goes, the floor stays, and no older ballot brings the file back", async () => {
+  test("erase: removes the record and keeps the floor, so that no older ballot brings the file back", async () => {
     const { replica } = openReplica(await store.reopen());
     await ask(replica, "a", accept(5, tombstoneOf(5), ballot(6)));
     await ask(replica, "a", prepare(9, 2));
@@ -141,7 +141,7 @@ describe("votes", () => {
     expect(restarted.counterHint(files, "a")).toBe(10);
   });
 
-  test("two erasures in one partition: the floor keeps the higher", async () => {
+  test("after two erasures in one partition, the floor is the higher of the two", async () => {
     const { replica } = openReplica(await store.reopen());
     await ask(replica, "a", accept(20, tombstoneOf(20)));
     await ask(replica, "a", { kind: "erase", ballot: ballot(20) });
@@ -194,7 +194,7 @@ describe("content", () => {
   });
 });
 
-describe("against core's answer() on a map", () => {
+describe("compared with core's answer() on an in-memory map", () => {
   const paths = ["a", "b", "dir/ä", "dir/b"];
   const nodes = fc.integer({ min: 1, max: 3 });
   const counters = fc.integer({ min: 1, max: 12 });

@@ -106,7 +106,7 @@ describe("range read", () => {
     }
   });
 
-  test("after may point before, within or past the prefix", async () => {
+  test("the start position may be before, within or past the prefix", async () => {
     const { replica } = openReplica(await store.reopen());
     for (const path of ["a/1", "b/1", "b/2", "b/3", "c/1"]) await ask(replica, path, accept(1));
     const list = async (after: string) => pathsOf((await page(replica, { prefix: "b/", after })).entries);
@@ -150,7 +150,7 @@ describe("range read", () => {
     expect(pathsOf((await page(replica, { limit: 700, after: "file-0099" })).entries)).toEqual(stored.slice(100, 800));
   });
 
-  test("large attributes close a page early", async () => {
+  test("large attributes end a page early", async () => {
     const { replica } = openReplica(await store.reopen());
     const attributes = new Map([["note", "n".repeat(8000)]]);
     const paths = Array.from({ length: 400 }, (_, index) => `file-${String(index).padStart(3, "0")}`);

@@ -28,7 +28,7 @@ function withByte(offset: number, byte: number): Buffer {
   return bytes;
 }
 
-describe("an ACCEPT as a record", () => {
+describe("an ACCEPT sent as an encoded record", () => {
   test.each([
     ["the next ballot", ballot(6)],
     ["a next ballot below its own", ballot(4)],

@@ -234,7 +234,7 @@ describe("callers", () => {
     await expect(scanWindow(channel, given)).rejects.toMatchObject({ code: "invalid_argument" });
   });
 
-  test("the SuperNode scans, and does not vote or list", async () => {
+  test("the SuperNode may scan, but may not vote or list", async () => {
     const server = await serve();
     await voter(connect(server))(acceptOfPeer(1));
     const channel = connect(server, superNode);

@@ -64,7 +64,7 @@ const replies: fc.Arbitrary<ReplicaReply> = fc.oneof(
 );
 
 describe("round trips through bytes", () => {
-  test("requests", () => {
+  test("requests survive encoding and decoding", () => {
     const envelopes = fc.record({
       id: fc.nat(),
       target: fc.record({
@@ -83,7 +83,7 @@ describe("round trips through bytes", () => {
     );
   });
 
-  test("replies", () => {
+  test("replies survive encoding and decoding", () => {
     fc.assert(
       fc.property(fc.nat(), replies, (id, reply) => {
         const message = ResponseMessage.decode(ResponseMessage.encode(replyToWire(id, reply)).finish());
@@ -93,7 +93,7 @@ describe("round trips through bytes", () => {
     );
   });
 
-  test("pages", () => {
+  test("pages survive encoding and decoding", () => {
     const entries: fc.Arbitrary<RangeEntry> = fc.oneof(
       fc.record(
         {

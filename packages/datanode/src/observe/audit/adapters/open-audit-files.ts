@@ -13,9 +13,9 @@ const directoryMode = 0o700;
 const keyFile = "key";
 
 /**
- * An audit log in a directory, which is made with its first entry.
+ * Opens an audit log in a directory, which is created with the first entry.
  *
- * @param options.keys of a node that encrypts its data
+ * @param options.keys the data keys, if the node encrypts its data
  */
 export function openAuditFiles(options: {
   readonly directory: string;

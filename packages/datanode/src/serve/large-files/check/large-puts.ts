@@ -2,7 +2,8 @@
  * Puts of chunked files: check that the chunks are durable, then vote.
  *
  * A retry of a put that already took effect may find its chunks gone, because the file has since been overwritten. So a
- * failed check says nothing about a mutation that may have run; only its mark in the file does.
+ * failed check says nothing about a mutation that may have run; only its entry in the file's ring of recent requests
+ * does.
  */
 import {
   type CancelSignal,
@@ -110,7 +111,7 @@ export class LargePuts {
       throw conditionError({ intent: "put", condition, file, currentVersion: undefined });
     }
     if (mark && value) return { ...settled, value, version: mark.counter, replaced: undefined, ranges: undefined };
-    // The condition can no longer hold. The vote leaves a mark that records this for all other attempts.
+    // The condition can no longer hold. Vote anyway, so that the file records the refusal for all other attempts.
     if (condition.kind === "version" && value && value.version.counter > condition.counter) {
       return { ...(await this.#mutate(request, signal)), ranges: undefined };
     }

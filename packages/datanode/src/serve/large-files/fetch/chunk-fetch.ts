@@ -69,7 +69,10 @@ export class ChunkFetch {
     throw new QuorumError({ code: "not_found", message: `no other DataNode has ${nameOf(key)}` });
   }
 
-  /** As {@link fetch}, for a target with another name. The nearest replica is tried first, which may be this node. */
+  /**
+   * Like {@link fetch}, but stores the chunk under another key. Tries the nearest replica first, which may be this
+   * node.
+   */
   copy(key: ChunkKey, options: Required<Omit<FetchOptions, "from">>): Promise<void> {
     const [from] = this.#places.nearestFirst(key);
     return this.fetch(key, from === undefined ? options : { ...options, from });

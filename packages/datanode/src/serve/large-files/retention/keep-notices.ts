@@ -23,11 +23,11 @@ export interface KeepNotice {
   readonly ranges: readonly ChunkRange[];
 }
 
-// A second's worth of writes of a busy node; all queues share the ranges of a notice.
+// About a second of writes on a busy node. All queues share a notice's ranges.
 const waitingMax = 1024;
 // Limit on the ranges queued for one node: about 8 MiB.
 const rangesMax = 65_536;
-// The notices of a batch share a message and a commit. A receiver takes a batch from each of 64 nodes at once.
+// The notices of a batch share a message and a commit. A receiver can handle batches from 64 nodes at once.
 const batchMax = 16;
 // While files are written concurrently, notices are collected for this long, so that they cost few commits.
 const gatherMs = 200;

@@ -1,7 +1,7 @@
 /**
- * Schedules the walks. The `lapsed` walk runs every minute. The `owners` walk runs after startup, after this node was
- * considered down, and after a scrub. The `holders` walk runs for a node that has returned, and for all nodes after a
- * scrub.
+ * Schedules the background scans of `owner-walks.ts`. The `lapsed` walk runs every minute. The `owners` walk runs after
+ * startup, after this node was considered down, and after a scrub. The `holders` walk runs for a node that has
+ * returned, and for all nodes after a scrub.
  *
  * Walks run one at a time in rotation, so a long or failing one cannot starve the others. A walk that is incomplete for
  * lack of a quorum is retried later.

@@ -29,7 +29,7 @@ const operationTimeoutMs = 10_000;
 // Clients have priority: a busy node pauses this long before checking again, a limited number of times.
 const busyPauseMs = 50;
 const busyPausesMax = 20;
-// Between two pages of records, each of which takes about two milliseconds.
+// Pause between pages of records, each of which takes about two milliseconds.
 const pagePauseMs = 10;
 
 export interface OwnerWalksOptions {

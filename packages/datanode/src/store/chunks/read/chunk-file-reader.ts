@@ -14,7 +14,7 @@ import {
 import type { ChunkRow } from "../chunk-rows.js";
 import type { StoredPiece } from "../chunk.js";
 
-/** Footers in memory, some 600 bytes each: those of 32 GiB of chunks. */
+/** Maximum cached footers, about 600 bytes each: enough for 32 GiB of chunks. */
 const footersMax = 8192;
 
 /** A chunk as its row describes it. */
@@ -42,7 +42,7 @@ export class ChunkFileReader {
   async footerOf({ keyBytes, row }: StoredChunk, bypassCache = false): Promise<ChunkFooter | undefined> {
     const cached = this.#footers.get(row.place);
     if (cached) return cached;
-    // One byte more than there should be: a file that has grown is damaged, too.
+    // Read one extra byte, because a file that has grown is damaged too.
     const target = Buffer.allocUnsafe(footerBytes({ size: row.size, keyBytes: keyBytes.length }) + 1);
     const length = await this.#read(row.place, row.size, target, bypassCache);
     const footer = openFooter(keyBytes, row.size, target.subarray(0, length));
@@ -51,7 +51,7 @@ export class ChunkFileReader {
     return footer;
   }
 
-  /** The blocks from `start` on, as many as fit into a piece. @returns undefined if they are damaged */
+  /** Reads as many blocks from `start` as fit into a piece. @returns undefined if they are damaged */
   async piece(chunk: StoredChunk, start: number, end: number, mode: ReadMode): Promise<StoredPiece | undefined> {
     const footer = await this.footerOf(chunk, mode.bypassCache);
     if (!footer) return undefined;
@@ -66,7 +66,7 @@ export class ChunkFileReader {
     return undefined;
   }
 
-  /** Reads all of a chunk and its footer; by default from the disk itself, whatever the page cache holds. */
+  /** Verifies a whole chunk and its footer. By default, reads from the disk and not from the page cache. */
   async isIntact(chunk: StoredChunk, { bypassCache = true } = {}): Promise<boolean> {
     const { place, size, checksum } = chunk.row;
     const fileBytes = size + footerBytes({ size, keyBytes: chunk.keyBytes.length });

@@ -12,7 +12,7 @@ export interface ChunkReaderOptions {
   readonly index: ChunkIndex;
   readonly reader: ChunkFileReader;
   readonly damage: ChunkDamage;
-  /** A retired upload is still in use. */
+  /** Called when a retired upload is read, to postpone its deletion. */
   readonly onUse: (uploadKey: Buffer) => void;
 }
 
@@ -40,7 +40,7 @@ export class ChunkReader {
     }
     const end = range.length === 0 ? size : Math.min(size, range.offset + range.length);
     let start = range.offset - (range.offset % blockBytes);
-    // At the start of a file and after a seek, the reader waits for the first bytes, and may not want the rest.
+    // Use the page cache at the start of a file and after a seek: the reader is waiting, and may not want the rest.
     const isStreaming = key.index > 0 && start === 0 && end >= bulkPieceBytesMax;
     const mode = { pieceBytes, bypassCache: isStreaming && this.#history.isFirstRead(place) };
     let next: Promise<StoredPiece> | undefined = this.#piece(chunk, { start, end, mode });
@@ -96,7 +96,7 @@ export class ChunkReader {
     return row;
   }
 
-  /** Moves `chunk.row` on if a repair has replaced the file. */
+  /** Updates `chunk.row` if a repair has replaced the file. */
   async #piece(
     chunk: { readonly key: ChunkKey; readonly keyBytes: Buffer; row: ChunkRow },
     { start, end, mode }: { readonly start: number; readonly end: number; readonly mode: ReadMode },

@@ -4,12 +4,12 @@ import { crc32 } from "@quorumfs/platform";
 /** 128 KiB of memory. */
 const bits = 2 ** 20;
 
-/** The history starts over after this many files (at least 128 GiB), when one new file in eight looks already read. */
+/** The history is reset after this many files (at least 128 GiB). By then one new file in eight is a false positive. */
 const filesMax = bits / 8;
 
 /**
- * Which files have been read, as one bit for each hash of their places. A file that is read once should not push others
- * out of the page cache, but one that is read again belongs there. A wrong answer costs only time.
+ * Remembers which files have been read, in a bitmap indexed by a hash of their place. A file that is read once should
+ * not push others out of the page cache, but one that is read again belongs there. A wrong answer only costs time.
  */
 export class ReadHistory {
   #seen: Uint8Array | undefined;

@@ -3,8 +3,8 @@
  *
  * The notice of an ordinary file is one change of the index, so notices that arrive together share a commit. A file may
  * have a million chunks, though, so the work is a generator that yields after every 1,024 and continues in a later
- * change. The order makes a crash between two changes harmless: first protect what the version names, then record the
- * version, which refuses older ones, and only then retire what it does not name.
+ * change. The order makes a crash between two changes harmless: first protect the chunks that the version references,
+ * then record the version, so that older ones are refused, and only then retire the other chunks.
  */
 import { Buffer } from "node:buffer";
 import {
@@ -35,7 +35,7 @@ import type { IndexChange } from "../index-change.js";
 import { type KeyRange, prefixRange, rangeAfter, type RowEntry } from "../row-range.js";
 import { NamedChunks } from "./named-chunks.js";
 
-/** Rows per change: a commit of some hundred KiB, a few milliseconds. */
+/** Rows per change: a commit of a few hundred KiB, which takes a few milliseconds. */
 const stepRows = 1024;
 
 /** The most notices in progress at once; refusing more is safe, since notices are hints. */
@@ -43,7 +43,7 @@ const keepsMax = 1024;
 
 const retryAfterMs = 200;
 
-/** A few MiB. Files with more uploads are scanned for every notice. */
+/** Limits the `#applied` cache to a few MiB. Files with more uploads are scanned in full for every notice. */
 const appliedMax = 1024;
 const appliedUploadsMax = 64;
 
@@ -85,8 +85,8 @@ export class ChunkKeeper {
   readonly #turns = new KeyedQueue();
   readonly #underWay = new Set<Promise<void>>();
   /**
-   * For files that were scanned recently, what their newest version names. All their other chunks are retired or
-   * leased, so the next notice scans only the uploads that differ, however many retired chunks a thousand appends have
+   * For recently scanned files, the chunks that their newest version references. All their other chunks are retired or
+   * leased, so the next notice scans only the uploads that differ, however many retired chunks earlier appends have
    * left.
    */
   readonly #applied = new GenerationCache<string, NamedChunks>({ entriesMax: appliedMax });
@@ -101,7 +101,7 @@ export class ChunkKeeper {
     return [...this.#doubtful.values()];
   }
 
-  /** A chunk of a kept upload has arrived, which the next notice may have to retire. */
+  /** Called when a chunk arrives for an upload that is already kept. The next notice may have to retire it. */
   cameLate(ownerKey: Buffer): void {
     this.#applied.delete(ownerKey.toString("latin1"));
   }
@@ -188,14 +188,14 @@ export class ChunkKeeper {
   #knownVersion(change: IndexChange, job: Job): Ballot | "unknown" | undefined {
     const known = change.owner(job.ownerKey);
     if (known !== undefined && known !== "damaged") return known;
-    // A file with a kept upload must have a row, so then the row was lost.
+    // A file with a kept upload always has an owner row. If it has such an upload, the row was lost.
     if (known === undefined && !change.hasAny(this.#options.index.tables.kept, job.ownerKey)) return undefined;
     if (job.afterIdentityRound) return zeroBallot;
     if (this.#doubtful.size < keepsMax) this.#doubtful.set(job.name, job.owner);
     return "unknown";
   }
 
-  /** Marks the upload as kept and revives its named chunks. @returns whether any is here, or should be */
+  /** Marks the upload as kept and revives its referenced chunks. @returns whether any is here, or should be */
   #protect(
     change: IndexChange,
     { owner, ownerKey, missing, foreign }: Job,
@@ -203,7 +203,7 @@ export class ChunkKeeper {
   ): boolean {
     const { index, belongsHere } = this.#options;
     const uploadKey = Buffer.concat([ownerKey, upload]);
-    // The last chunk is looked up by itself: there may be no index after it, and a single chunk then needs no scan.
+    // Look up the last chunk separately: its index may be the highest possible, and a single chunk then needs no scan.
     const lastKey = indexedKeyBytes(uploadKey, end - 1);
     const others = { start: indexedKeyBytes(uploadKey, start), end: lastKey };
     const keys = end - start > 1 ? change.rows(index.tables.chunks, others, stepRows).map(({ key }) => key) : [];
@@ -242,7 +242,7 @@ export class ChunkKeeper {
         if (range) change = yield;
       }
     }
-    // Forget the uploads that are no longer named and have no chunks here.
+    // Forget the uploads that are no longer referenced and have no chunks here.
     for (const prefix of prefixes) {
       for (let range: KeyRange | undefined = prefixRange(prefix); range;) {
         const page = change.rows(tables.kept, range, stepRows);
@@ -256,7 +256,7 @@ export class ChunkKeeper {
     }
   }
 
-  /** @param scan.withChunks collects the uploads that have an unnamed chunk here */
+  /** @param scan.withChunks collects the uploads that have an unreferenced chunk here */
   #retire(
     change: IndexChange,
     { ownerKey, named, afterIdentityRound }: Job,

@@ -2,7 +2,7 @@ import { Buffer } from "node:buffer";
 import { type ChunkRange, invalidArgument } from "@quorumfs/core";
 import { uploadIdBytes } from "../chunk-key.js";
 
-/** More than the manifest of the largest file can name, with its pages. */
+/** More chunks than the largest file can have, including its manifest pages. */
 const chunksMax = 8 * 1024 * 1024;
 
 interface Span {

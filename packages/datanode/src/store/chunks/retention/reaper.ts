@@ -15,7 +15,7 @@ const reapedPerTick = 256;
 /** Entries scanned per tick. */
 const seenPerTick = 4096;
 
-/** Retired uploads whose last use is remembered; a forgotten one counts from its retirement. */
+/** How many retired uploads have their last use remembered. For the others, the delay counts from retirement. */
 const usesMax = 65_536;
 
 const leasesEveryTicks = 30;

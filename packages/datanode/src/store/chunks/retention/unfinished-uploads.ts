@@ -1,4 +1,4 @@
-/** Lists the uploads that no version is known to name, and aborts them (PROTOCOL.md, "Aborting an upload"). */
+/** Lists and aborts the uploads that no known version references (PROTOCOL.md, "Aborting an upload"). */
 import { Buffer } from "node:buffer";
 import { type Clock, type ContentFiles, isAbortable } from "@quorumfs/core";
 import type { ChunkIndex } from "../chunk-index.js";
@@ -78,7 +78,7 @@ export class UnfinishedUploads {
     }
   }
 
-  /** Each step checks again, since a coordinator may count the remaining chunks in between. Undefined means stop. */
+  /** Checks at each step, since a coordinator may come to rely on the remaining chunks. Returns undefined to stop. */
   #dropSome(
     change: IndexChange,
     uploadKey: Buffer,

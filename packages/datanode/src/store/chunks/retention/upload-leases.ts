@@ -1,5 +1,6 @@
 /**
- * The leases of uploads that no version names yet, and StatChunks, which renews them and protects them from an abort.
+ * The leases of uploads that no version references yet, and StatChunks, which renews them and protects them from an
+ * abort.
  *
  * Every large write waits for a StatChunks, which usually concerns an upload that arrived a moment ago. Its rows are
  * durable, its lease is new, and only memory says that it is abortable (`ChunkIndex.newUploads`), so the answer needs
@@ -14,7 +15,7 @@ import { type FileOwner, indexedKeyBytes, uploadKeyBytes } from "../chunk-key.js
 import { type ChunkRow, openLeaseRow } from "../chunk-rows.js";
 import type { IndexChange } from "../index-change.js";
 
-/** A renewal that gains less than this share of a lease is not worth a write. */
+/** A renewal that extends a lease by less than this fraction is not worth a write. */
 const slack = 1 / 64;
 
 /** Chunks that are looked up in one turn of the event loop. */
@@ -25,14 +26,16 @@ export interface UploadLeasesOptions {
   readonly damage: ChunkDamage;
   readonly clock: Clock;
   readonly leaseMs: number;
-  /** A retired upload is still in use. */
+  /** Called when a retired upload is renewed, to postpone its deletion. */
   readonly onUse: (uploadKey: Buffer) => void;
 }
 
 export interface StatTerms {
-  /** Restarts the lease, postpones the deletion of retired chunks, and revives those that no version has ever named. */
+  /**
+   * Restarts the lease, postpones the deletion of retired chunks, and revives those that no version ever referenced.
+   */
   readonly renew: boolean;
-  /** Leaves out chunks that were retired after a version had named them: no other version may name them. */
+  /** Omits chunks that were retired after a version had referenced them, because no other version may use them. */
   readonly forVote: boolean;
   /** The caller relies on the answer, so an abort must not delete what is reported. */
   readonly reliedOn: boolean;
@@ -53,7 +56,7 @@ export class UploadLeases {
     change.updateUpload(uploadKey, (upload) => renewed(upload, { nowMs: clock.wallMs(), leaseMs }));
   }
 
-  /** Restarts the lease and revives those of `chunks` that are retired, unless a version has named the upload. */
+  /** Restarts the lease and revives those of `chunks` that are retired, unless a version has referenced the upload. */
   renew(change: IndexChange, uploadKey: Buffer, chunks: readonly Buffer[]): void {
     const upload = change.upload(uploadKey);
     if (!upload || !isRevivable(upload)) return;
@@ -126,7 +129,7 @@ export class UploadLeases {
       if (isDue || retired.length > 0) this.renew(change, uploadKey, retired);
     }
     if (terms.reliedOn) this.protect(change, uploadKey);
-    // A download may still read the retired chunks of a version. Those that no version ever named count as gone.
+    // A download may still read the retired chunks of a version. Those that no version ever referenced count as gone.
     const showsRetired = !terms.forVote && upload?.kind === "kept";
     return keys.map((key) => {
       const row = change.chunk(key);

@@ -22,7 +22,9 @@ import type { DiskRoom } from "./disk-room.js";
 import { tooManyUnderWay } from "../too-many-under-way.js";
 import type { UploadLeases } from "../retention/upload-leases.js";
 
-/** Limit on incoming bytes: eight chunks, enough to keep a disk busy, and half of the node's allowance. */
+/**
+ * Limit on incoming bytes: eight chunks, enough to keep a disk busy, and half of the node's memory budget for content.
+ */
 const incomingBytesMax = 32 * 1024 * 1024;
 
 /** Limit on writers waiting for buffer space: far more than our clients send at once. */
@@ -45,12 +47,12 @@ export interface ChunkWriterOptions {
   readonly onDiskError: (error: QuorumError) => void;
 }
 
-/** A chunk's content as it is announced. */
+/** A chunk as its sender announces it, before the bytes arrive. */
 interface Announced {
   readonly key: ChunkKey;
   readonly keyBytes: Buffer;
   readonly content: ChunkContent;
-  /** Otherwise it comes from another DataNode, which may delete its own copy afterwards. */
+  /** False if it comes from another DataNode, which may delete its own copy afterwards. */
   readonly fromClient: boolean;
 }
 
@@ -140,7 +142,7 @@ export class ChunkWriter {
     checkSame(row, content);
     if (damage.has(keyBytes)) return false;
     if (!(await reader.footerOf({ keyBytes, row }))) {
-      // Unless it has just been removed or replaced.
+      // Report damage, unless the chunk has just been removed or replaced.
       const now = index.chunk(keyBytes);
       if (now !== undefined && now !== "damaged" && now.place === row.place) damage.tell(key, keyBytes);
       return false;
@@ -263,7 +265,7 @@ function announced(key: ChunkKey, content: ChunkContent): Announced {
   return { key, keyBytes: chunkKeyBytes(key), content, fromClient: false };
 }
 
-/** Short chunks cost a stream and an open file, too. */
+/** A short chunk counts as one block, because it also costs a stream and an open file. */
 function unitsOf({ size }: ChunkContent): number {
   return Math.max(size, blockBytes);
 }

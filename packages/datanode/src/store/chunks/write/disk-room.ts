@@ -3,12 +3,12 @@ import { blockBytes, chunkBytesMax, type Clock, type ContentFiles, type Disk, Qu
 /** Querying the file system takes a few microseconds, and every client write checks for space. */
 const sampleMs = 100;
 
-/** With more room than this, what was written since the last sample is subtracted instead of measured. */
+/** With more free space than this, the bytes written since the last sample are subtracted instead of sampling again. */
 const exactBelowBytes = 1024 ** 3;
 
 const retryAfterMs = 1000;
 
-/** The file of the largest chunk: its footer is smaller than a block. */
+/** Upper bound on the size of a chunk's file: the footer is smaller than a block. */
 const chunkFileBytesMax = chunkBytesMax + blockBytes;
 
 export interface DiskRoomOptions {
@@ -52,7 +52,7 @@ export class DiskRoom {
     throw full();
   }
 
-  /** Files were deleted: the last sample is out of date. */
+  /** Call after deleting files, so that free space is sampled again. */
   freed(): void {
     this.#sampledAtMs = -Infinity;
   }

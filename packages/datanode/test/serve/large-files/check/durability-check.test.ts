@@ -103,7 +103,7 @@ describe("chunk durability check (N=3 W=2, 5 nodes)", () => {
     await expect(done).rejects.toMatchObject({ code: "unavailable", details: { nodes } });
   });
 
-  test("checks a large file in batches, to bound message size and turn length", async () => {
+  test("checks a large file in batches, to bound message size and event loop delay", async () => {
     const checksums = Array.from({ length: 20_000 }, (_, index) => index);
     const large = [extent(1, { checksums })];
     const { asked, done } = checkWith(large, async (_node, ranges) => holding(large, ranges));

@@ -54,7 +54,7 @@ describe("a large put that may have run", () => {
     await expect(again).rejects.toMatchObject({ code: "unknown_outcome" });
   });
 
-  test("is not applied twice if it is resent as a first attempt after its mark is gone", async () => {
+  test("is not applied twice if resent as a first attempt after its request id is forgotten", async () => {
     await start();
     const extent = await client.upload("a", 1, bytes);
     await client.put("a", 1, { extents: [extent] }, { bytes });

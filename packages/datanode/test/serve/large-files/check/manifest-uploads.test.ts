@@ -13,7 +13,7 @@ function check(extents: readonly Extent[], condition: Condition, pages?: Extent)
 
 const page = extent(1, { first: firstPageIndex });
 
-describe("uploads that a mutation may name", () => {
+describe("uploads that a mutation may reference", () => {
   test("allows its own upload under any condition", () => {
     for (const condition of [onVersion, { kind: "none" } as const, { kind: "absent" } as const]) {
       expect(() => check([extent(1)], condition)).not.toThrow();

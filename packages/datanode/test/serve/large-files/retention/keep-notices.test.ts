@@ -94,7 +94,7 @@ describe("KEEP notices", () => {
     expect(subject.sent).toHaveLength(8);
   });
 
-  test("leave a backlog sixteen at a time, without a pause", async () => {
+  test("are sent from a backlog sixteen at a time, without a pause", async () => {
     subject = new Subject();
     subject.held = true;
     subject.tellFiles(0, 49);

@@ -53,8 +53,8 @@ function nameOf(audience: Audience): string {
 let subject: Subject;
 afterEach(() => subject.checks.close());
 
-describe("walks over owners", () => {
-  test("checks lapsed uploads and local owners at startup, then lapsed uploads every minute", async () => {
+describe("scheduling the checks of chunk owners", () => {
+  test("checks expired uploads and local files at startup, then expired uploads every minute", async () => {
     subject = new Subject();
     subject.checks.start();
     await subject.clock.pass(5000);
@@ -100,7 +100,7 @@ describe("walks over owners", () => {
     expect(subject.walked).toEqual(["owners", "holders for all"]);
   });
 
-  test("retries an incomplete walk with backoff; lapsed uploads wait for the next sweep", async () => {
+  test("retries an incomplete walk with backoff; expired uploads wait for the next sweep", async () => {
     subject = new Subject();
     subject.result = failed;
     subject.checks.checkAll();

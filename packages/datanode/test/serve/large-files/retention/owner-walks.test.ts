@@ -112,7 +112,7 @@ function nameOf({ path, orTombstone }: SettleRequest): string {
 
 const file = (path: string): FileOwner => ({ ...owner, path });
 
-describe("the walk over lapsed uploads", () => {
+describe("the walk over uploads with expired leases", () => {
   test("settles each file once, writing a tombstone if it is absent, and applies the result", async () => {
     const subject = new Subject();
     subject.lapsed = [file("a"), file("a"), file("b")];
@@ -144,8 +144,8 @@ describe("the walk over lapsed uploads", () => {
   );
 });
 
-describe("the walk over owners", () => {
-  test("reads each file and applies it", async () => {
+describe("the walk over files with local chunks", () => {
+  test("reads each file and applies its current version to the local chunks", async () => {
     const subject = new Subject();
     subject.owners = [file("a"), file("b")];
     expect(await subject.walk("owners")).toEqual({ checked: 2, failed: 0 });
@@ -205,7 +205,7 @@ describe("the walk over owners", () => {
   });
 });
 
-describe("the walk over holders", () => {
+describe("the walk that notifies other nodes of large files", () => {
   const record = (path: string, size: number, kind: Value["kind"] = "live"): RangeEntry => ({
     kind: "record",
     path,

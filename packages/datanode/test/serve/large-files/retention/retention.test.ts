@@ -77,7 +77,7 @@ describe("only the chunks that the new version references are kept (N=3 R=2 W=2)
     expect(await heldByEach(2)).toEqual([all, all, all]);
   });
 
-  test("an upload that was put stays beyond its lease", async () => {
+  test("an upload that a put references is kept beyond its lease", async () => {
     await start();
     await client.write("a", 1, bytes);
     await cluster.clock.pass(sweptMs);

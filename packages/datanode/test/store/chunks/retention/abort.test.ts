@@ -39,7 +39,7 @@ describe("an abort", () => {
     ["a coordinator has counted", () => countForVote(1)],
     ["another node has asked about", () => node.store.stat(owner, [range(1, 0, 1)], { reliedOn: true })],
     ["another node has sent, too", () => node.put(keyOf(1, 0), bytes)],
-  ])("leaves a chunk that %s, also after more chunks and a restart", async (_, relyOn) => {
+  ])("keeps a chunk that %s, even after more chunks and a restart", async (_, relyOn) => {
     await fromClient(keyOf(1, 0));
     await relyOn();
     await fromClient(keyOf(1, 1));
@@ -47,7 +47,7 @@ describe("an abort", () => {
     expect(await abort()).toEqual({ freedBytes: 0, keptBytes: 200 });
   });
 
-  test("leaves a new upload that a coordinator has counted, which costs no commit", async () => {
+  test("keeps a new upload that a coordinator has checked, without an extra commit", async () => {
     await fromClient(keyOf(1, 0));
     const { commits } = node.disk;
     expect(await node.store.stat(owner, [range(1, 0, 1)], { renew: true, forVote: true })).toEqual([contentOf(bytes)]);
@@ -56,7 +56,7 @@ describe("an abort", () => {
     expect(await abort()).toEqual({ freedBytes: 0, keptBytes: 100 });
   });
 
-  test.each([0, 2000])("leaves a chunk that was counted after %i ms, just before a crash", async (ageMs) => {
+  test.each([0, 2000])("keeps a chunk that a coordinator checked after %i ms, just before a crash", async (ageMs) => {
     await fromClient(keyOf(1, 0));
     await node.clock.pass(ageMs);
     expect(await countForVote(1)).toBe(1);
@@ -64,7 +64,7 @@ describe("an abort", () => {
     expect(await abort()).toEqual({ freedBytes: 0, keptBytes: 100 });
   });
 
-  test("keeps a chunk that a coordinator counts while its upload is being marked as abortable", async () => {
+  test("keeps a chunk that a coordinator checks while its upload is being marked as abortable", async () => {
     await fromClient(keyOf(1, 0));
     node.disk.hold();
     await node.clock.pass(1000);
@@ -76,35 +76,38 @@ describe("an abort", () => {
     expect(await abort()).toEqual({ freedBytes: 0, keptBytes: 100 });
   });
 
-  test("deletes an upload that no coordinator counted, even after a crash a second later", async () => {
+  test("deletes an upload that no coordinator checked, even after a crash a second later", async () => {
     await fromClient(keyOf(1, 0));
     await node.clock.pass(1000);
     node = await node.restart(node.disk.crash());
     expect(await abort()).toEqual({ freedBytes: 100, keptBytes: 0 });
   });
 
-  test("leaves a chunk that came from another node", async () => {
+  test("keeps a chunk that came from another node", async () => {
     await node.put(keyOf(1, 0), bytes);
     expect(await abort()).toEqual({ freedBytes: 0, keptBytes: 100 });
   });
 
-  test("leaves the chunks of a file", async () => {
+  test("keeps chunks that a file references", async () => {
     await fromClient(keyOf(1, 0));
     await node.store.keep(owner, { counter: 1, node: 1, incarnation: 1 }, [range(1, 0, 1)]);
     expect(await abort()).toEqual({ freedBytes: 0, keptBytes: 0 });
     expect(await node.isHere(keyOf(1, 0))).toBe(true);
   });
 
-  test.each([0, 1, 2, 3, 5, 8])("leaves what a coordinator counts %i turns after it began", async (turns) => {
-    await Promise.all(Array.from({ length: 800 }, (_, index) => fromClient(keyOf(1, index))));
-    const aborting = abort();
-    for (let turn = 0; turn < turns; turn += 1) await new Promise<void>((resolve) => node.clock.endOfTurn(resolve));
-    const counted = await countForVote(800);
-    await aborting;
-    expect(node.store.usage().chunks).toBe(counted);
-  });
+  test.each([0, 1, 2, 3, 5, 8])(
+    "keeps the chunks that a coordinator checks %i event loop turns after the abort began",
+    async (turns) => {
+      await Promise.all(Array.from({ length: 800 }, (_, index) => fromClient(keyOf(1, index))));
+      const aborting = abort();
+      for (let turn = 0; turn < turns; turn += 1) await new Promise<void>((resolve) => node.clock.endOfTurn(resolve));
+      const counted = await countForVote(800);
+      await aborting;
+      expect(node.store.usage().chunks).toBe(counted);
+    },
+  );
 
-  test("leaves the counted chunks of an upload that starts during the coordinator's stat", async () => {
+  test("keeps the checked chunks of an upload that starts during the coordinator's stat", async () => {
     // A large stat takes several turns.
     const counting = countForVote(60_000);
     await fromClient(keyOf(1, 59_999));

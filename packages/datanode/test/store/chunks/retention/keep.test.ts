@@ -181,7 +181,7 @@ describe("KEEP", () => {
     expect(await node.store.verify(keyOf(1, 1))).toBe("intact");
   });
 
-  test("a crash in mid-notice keeps its chunks safe, and older notices do no harm", async () => {
+  test("a crash while a notice is applied loses none of its chunks, and older notices do no harm", async () => {
     for (let commits = 0; commits < 6; commits += 1) {
       const node = await start();
       await putAll(node, 1, 2);
@@ -262,7 +262,7 @@ describe("KEEP", () => {
 describe("leases", () => {
   const leaseMs = 60_000;
 
-  test("an abandoned upload waits for its lease and an identity round", async () => {
+  test("an abandoned upload is deleted only after its lease has expired and an identity round has run", async () => {
     const node = await start({ leaseMs });
     await putAll(node, 1, 2);
     await node.store.keep(owner, version(1), [], { afterIdentityRound: true });
@@ -402,7 +402,7 @@ describe("random sequences of operations", () => {
     { maxLength: 25 },
   );
 
-  test("the store's durable contents and totals match the oracle", async () => {
+  test("the store's durable contents and totals match a reference model", async () => {
     await fc.assert(
       fc.asyncProperty(steps, namesOf, async (history, named) => {
         // Nothing is reaped within this time, so that the oracle need not know when.
