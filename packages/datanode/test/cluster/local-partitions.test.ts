@@ -108,7 +108,7 @@ describe("local partitions", () => {
     expect(subject.restarted().held()).toEqual([true]);
   });
 
-  test("a superseding joint layout restarts the join, but completing one does not", async () => {
+  test("a join restarts if a new move supersedes its layout, but not if the move completes", async () => {
     const subject = new Subject(new MemoryDisk());
     await subject.follow({ nodes: others, layout: 1 });
     await subject.follow({ nodes: others, joining: [1, 2, 4], layout: 2 });

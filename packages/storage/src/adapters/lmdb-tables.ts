@@ -1,10 +1,10 @@
 /**
  * Tables in LMDB. lmdb-js writes them; `StoreReader` reads them, because LMDB does not notice damaged pages.
  *
- * lmdb-js by default turns on `overlappingSync`: a commit becomes visible first and is flushed behind the writer's
- * lock, and an error in writing the flushed meta page is lost (its mdb.c returns success all the same). It is turned
- * off here: then `mdb_txn_commit` writes the pages, calls fdatasync, and writes the meta page through an O_DSYNC
- * descriptor before a batch's promise resolves, and every error along the way rejects it.
+ * By default lmdb-js turns on `overlappingSync`: a commit becomes visible before it is flushed, and an error in writing
+ * the meta page is lost, because its mdb.c still returns success. We turn it off. Then `mdb_txn_commit` writes the
+ * pages, calls fdatasync, and writes the meta page through an O_DSYNC descriptor before a batch's promise resolves, and
+ * any error rejects it.
  */
 import { closeSync, openSync } from "node:fs";
 import { join } from "node:path";

@@ -6,9 +6,9 @@
  * node    low 4 | flags 2 | key length 2 | key | value, of a leaf
  * tree    unused 4 | flags 2 | depth 2 | branch pages 8 | leaf pages 8 | overflow pages 8 | entries 8 | root 8
  * ```
- * `lower` and `upper` bound the free space in the middle; they and the offsets count from the header's end. `low` is a
- * value's length, and together with the flags the number of a branch's child. The key of a branch's first node is
- * ignored.
+ * `lower` and `upper` bound the free space in the middle; they and the offsets count from the end of the header. In a
+ * leaf, `low` is the value's length. In a branch, `low` and the flags together hold the child's page number, and the
+ * first node's key is ignored.
  */
 import type { Buffer } from "node:buffer";
 import { differsByOneBitAt } from "../journal/flipped-bit.js";

@@ -120,7 +120,7 @@ describe("directory", () => {
     expect(fileSystem.count("syncDirectory") - directorySyncs).toBeLessThanOrEqual(4);
   });
 
-  test("shelves fill in turn, continue after reopening and are removed when empty", async () => {
+  test("numbered directories fill in turn, continue after reopening and are removed when empty", async () => {
     const directory = await temporaryDirectory();
     const first = await opened({ in: directory, shelfFilesMax: 4 });
     const places: string[] = [];

@@ -69,7 +69,7 @@ describe.each([
   ["LMDB", undefined, {}],
   ["LMDB, encrypted", testKeys(), {}],
   ["LMDB, direct I/O", undefined, { directIo: true, mayBlock: true }],
-])("%s: crash", (_name, keys, journal) => {
+])("%s: crash recovery", (_name, keys, journal) => {
   // Apply writes to the tables only when the journal fills, so that nothing runs in the background.
   const never = 2 ** 30;
 

@@ -2,7 +2,7 @@ import type { ChunkKey } from "./chunk-key.js";
 
 /** The size and checksum of a chunk, which the sender computed from the same bytes. */
 export interface ChunkContent {
-  /** 1 to 4 MiB. */
+  /** From 1 byte to 4 MiB. */
   readonly size: number;
   /** CRC-32C of the whole chunk. */
   readonly checksum: number;

@@ -112,7 +112,11 @@ export class IndexChange {
     return this.#upload(uploadKey)?.standing;
   }
 
-  /** @param update gets what {@link upload} returns; returns undefined to change nothing. A kept upload stays kept */
+  /**
+   * Changes the state of an upload, unless it is already kept (referenced by a version).
+   *
+   * @param update receives what {@link upload} returns; returns undefined to change nothing
+   */
   updateUpload(uploadKey: Buffer, update: (before: UploadStanding | undefined) => UploadStanding | undefined): void {
     const { leases, kept } = this.#tables;
     const { newUploads } = this.#options;

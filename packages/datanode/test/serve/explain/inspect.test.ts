@@ -68,7 +68,7 @@ describe("inspecting a file on a replica", () => {
     else expect((await asking).kind).toBe("readable");
   });
 
-  test("reports a damaged record as forgotten, and damaged content as still voting", async () => {
+  test("reports a damaged record as lost, but a record with only damaged content as able to vote", async () => {
     const first = openReplica(await store.reopen());
     await ask(first.replica, "a", accept(3));
     await ask(first.replica, "b", accept(3));

@@ -140,7 +140,7 @@ describe("window", () => {
     expect(seen).toEqual(all);
   });
 
-  test("rows have version, SHA-256 and partition; counts have no rows; copies include tombstones", async () => {
+  test("returns version, SHA-256 and partition for rows, no rows for counts, and tombstones for copies", async () => {
     const { replica } = openReplica(await store.reopen());
     await put(replica, "a", 4, "four");
     await ask(replica, "b", accept(2, tombstoneOf(2)));
