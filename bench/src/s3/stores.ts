@@ -115,7 +115,7 @@ async function setUpMinio(minio: PeerProcesses): Promise<readonly Endpoint[]> {
       MINIO_CALLHOME_ENABLE: "off",
     });
   }
-  // A server that reports that it can be taken down sees both others, so it writes all three shards.
+  // The maintenance check passes only once a server sees both others. From then on it writes all three shards.
   for (const server of servers) {
     await retry(async () => {
       const { status } = await fetch(`http://${addressOf(server)}/minio/health/cluster?maintenance=true`);

@@ -16,8 +16,8 @@ export interface WatchOptions {
 }
 
 /**
- * Streams the cluster whenever its revision changes, and loads in between. Nothing is queued: each message is built
- * when the watcher is ready for it, so a slow reader skips to the newest revision.
+ * Streams the cluster view whenever its revision changes, and the nodes' load figures in between. Nothing is queued:
+ * each message is built when the watcher is ready for it, so a slow reader skips to the newest revision.
  */
 export async function* watchCluster(options: WatchOptions): AsyncGenerator<WatchLayoutResponse> {
   const { state, loadsEveryMs, principal, clock, signals } = options;
@@ -38,7 +38,7 @@ export async function* watchCluster(options: WatchOptions): AsyncGenerator<Watch
   }
 }
 
-/** Until the cluster changes, loads are due, or the watch is over. */
+/** Sleeps until the cluster changes, the next load figures are due, or the watch is over. */
 function sleepUntilNews({ state, clock, signals }: WatchOptions, untilMs: number): Promise<void> {
   const wake = new AbortController();
   const end = (): void => wake.abort();

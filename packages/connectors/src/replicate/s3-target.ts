@@ -53,7 +53,7 @@ export function s3Target(
     async put(task, source, replacing) {
       const { file } = source;
       const key = prefix + task.path;
-      // Through a gateway of the source cluster, each copy would be copied again under a longer name.
+      // If the target is a gateway to the source bucket, each copy would be copied again under a longer name, forever.
       if (
         sourceEntry in file.attributes &&
         file.name.startsWith(`${bucket}/${prefix}`) &&

@@ -1,7 +1,7 @@
 import { type Explanation as Explained, type Json, toJson } from "@quorumfs/client";
 import type { Explanation, ReplicaVoteView } from "../api.js";
 
-/** The SDK's explanation, except that each vote has one flag per group. */
+/** The SDK's explanation, with flags for whether each voter is a current or a future replica. */
 export function explanationView(explained: Explained): Explanation {
   const { votes, ...rest } = toJson(explained);
   return { ...rest, votes: votes.map(voteView) };

@@ -135,7 +135,7 @@ describe("hub", () => {
 });
 
 describe("sample history", () => {
-  test("keeps fifteen minutes, without repeats, in pieces that fit", () => {
+  test("keeps fifteen minutes without duplicates, and returns them in pieces of limited size", () => {
     const history = new SampleHistory();
     for (let second = 1; second <= historySeconds + 10; second += 1) history.add(sampleAt(second * 1000));
     expect(history.add(sampleAt((historySeconds + 10) * 1000))).toBe(false);

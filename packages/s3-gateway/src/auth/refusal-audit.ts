@@ -1,6 +1,6 @@
 /**
- * Records requests that the gateway refused in the audit log. They never reach a DataNode otherwise, so they are sent
- * to one in the background. While no DataNode responds they queue in memory, bounded by the rate limit on refusals.
+ * Adds the gateway's refusals to the audit log. Refused requests never reach a DataNode, so their entries are sent to
+ * one in the background. While no DataNode responds they queue in memory, bounded by the rate limit on refusals.
  */
 import type { QuorumFs } from "@quorumfs/client";
 import { type Clock, type Log, pause, QuorumError, type Right } from "@quorumfs/core";

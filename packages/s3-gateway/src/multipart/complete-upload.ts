@@ -68,8 +68,8 @@ async function completedBefore(
   const file = await currentFile(fs, name);
   const facts = file && factsOf(file);
   if (facts?.upload === uploadId) return facts;
-  // The object may have been replaced since. That check would block a later completion, so it runs only if the upload
-  // is already gone.
+  // The upload may have completed, and its object been overwritten since. `hasTakenEffect` detects that, but would
+  // block a later completion, so call it only if the upload is already gone.
   const isReplaced = refusal.code === "NoSuchUpload" && (await hasTakenEffect(fs, name, uploadId));
   return isReplaced ? { etag: etagOfParts(lastOfEach(named).map(([, element]) => md5Of(element))) } : undefined;
 }

@@ -214,7 +214,7 @@ async function until(what: string, isSo: () => boolean): Promise<void> {
 }
 
 describe("a body", () => {
-  it("is not checked against the checksum of the object that it completes", async () => {
+  it("of CompleteMultipartUpload is not checked against the checksum header, which describes the object", async () => {
     const sent = withHeaders({ "x-amz-checksum-crc32": "AAAAAA==" }, { options: { isChecksumOfObject: true } });
     expect(await outcome(sent)).toBe("hello");
   });

@@ -3,7 +3,7 @@
  * the size of the file system does not matter. An unreachable node is named in the summary, and does not fail the
  * query.
  *
- * Only copies on the nodes that hold or are taking over a file's partition count. Another node may still have an old
+ * A copy counts only if its node holds the file's partition or is taking it over. Another node may still have an old
  * record of a file that has since been deleted and collected.
  *
  * Each file is reported as it was at some instant during the query; the result as a whole is not a snapshot.

@@ -1,7 +1,7 @@
 /**
- * Scans a bucket window by window. The plan's first node scans a number of records and reports the last path. The
- * others then scan the same range, while the first starts on the next. For partitions that differ, all replicas send
- * all their copies. A node that fails is left out from then on, and the window is requested again.
+ * Scans a bucket in windows: consecutive ranges of paths. The plan's first node scans a number of records and reports
+ * the last path. The others then scan the same range, while the first starts on the next. For partitions that differ,
+ * all replicas send all their copies. A node that fails is left out from then on, and the window is requested again.
  */
 import {
   bucketId,

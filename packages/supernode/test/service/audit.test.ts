@@ -34,7 +34,7 @@ async function list(): Promise<ListAuditHeadsResponse> {
 }
 const entries = async () => (await list()).heads.map((head) => head.entries);
 
-test("heads survive restarts, and never replace each other", async () => {
+test("reported heads of audit logs survive restarts, and never replace each other", async () => {
   await record(5);
   await fixture.clock.advance(10_000);
   await record(5, { hash: 99 });

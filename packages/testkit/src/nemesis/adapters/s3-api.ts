@@ -62,7 +62,7 @@ export class S3Api implements FileApi {
       region: "us-east-1",
       forcePathStyle: true,
       credentials: { accessKeyId: key.accessKey, secretAccessKey: key.secretKey },
-      // Given only an agent's options, the SDK would send large bodies through an agent that lacks them.
+      // Pass an agent, not its options: the SDK would otherwise send large bodies through another agent without them.
       requestHandler: { httpsAgent: new Agent({ ca: authority, keepAlive: true }) },
       // Spelled out, so that the user's own settings for AWS do not change the load.
       ...{ defaultsMode: "legacy", retryMode: "standard", maxAttempts: 4 },

@@ -27,7 +27,7 @@ interface OpenListener {
   readonly connections: Set<Connection>;
 }
 
-/** The network that all machines share. Every process gets its own {@link Network} of it. */
+/** The network that all machines share. Each process uses it through its own {@link Network}. */
 export class SimulatedNetwork {
   readonly links: Links;
   /** Called for every message that is received. */
