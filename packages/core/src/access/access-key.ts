@@ -3,7 +3,7 @@ import { invalidArgument } from "../errors/invalid-argument.js";
 import type { Random } from "../ports/random.js";
 import { type AccessRule, everyBucket, formatAccessRule } from "./access-rule.js";
 
-/** The name whose rules hold for requests without a key. */
+/** The key name whose rules apply to requests without a key. */
 export const anonymousName = "anonymous";
 
 const namePattern = /^[A-Za-z0-9][A-Za-z0-9._@-]{0,63}$/;

@@ -3,8 +3,8 @@ import { mix32 } from "../layout/hash.js";
 import { partitionCount } from "../layout/partition.js";
 
 /**
- * The partition of a chunk, by its upload and index: neighbours lie in different partitions, so that a large file uses all
- * nodes. Part of the storage format: it never changes for a given number of partitions.
+ * The partition of a chunk, by its upload and index. Consecutive chunks fall into different partitions, so that a large
+ * file uses all nodes. Part of the storage format: it never changes for a given number of partitions.
  *
  * @param upload 16 bytes
  */

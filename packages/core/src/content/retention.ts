@@ -17,7 +17,10 @@ export type UploadStanding =
   | {
       readonly kind: "leased";
       readonly untilMs: number;
-      /** Set while only clients know of these copies: no coordinator has counted them, no node has handed its own over. */
+      /**
+       * Set while only clients know of these copies: no coordinator has counted them, and no node has handed its copies
+       * over to this one.
+       */
       readonly abortable?: true;
     }
   /** A chosen version has referenced it. */

@@ -14,7 +14,7 @@ export interface Rates {
 /** Limits work to a rate of records and of bytes per second. Idle time earns no credit, so there are no bursts. */
 export class RateLimiter {
   readonly #clock: Clock;
-  /** The time at which the work done so far is within the rates. */
+  /** When the work done so far would have finished, had it run at exactly the allowed rates. */
   #paidMs = 0;
 
   constructor(clock: Clock) {

@@ -121,7 +121,7 @@ class Draft {
     for (const [partition, members] of this.#members.entries()) {
       while (members.length < this.#replicas) {
         const best = this.#furthestBelowShare(partition, this.#leastCrowdedZones(partition));
-        // Waiting for a node that should get nothing new is better than having a replica too few.
+        // A node that should get no new partitions is still better than a missing replica.
         const node = best ?? this.#nodes.findIndex((_, index) => this.#isMachineFree(index, partition));
         assert(node >= 0, "fewer machines than replicas");
         members.push(node);

@@ -91,7 +91,7 @@ export function mergeRange(options: {
   }));
   const isDecisive = decisiveAmong(options.pages);
   const merged: MergedEntry[] = [];
-  /** The latest common prefix that a replica skipped, and the earliest path after which one did. */
+  /** The latest common prefix that any replica skipped, and the earliest path at which a replica began to skip it. */
   let skipped: { readonly prefix: string; readonly path: string } | undefined;
   let settled: string | undefined;
   for (;;) {
@@ -163,7 +163,7 @@ function agreedEntry(cursors: readonly Cursor[]): RecordEntry | undefined {
   return first;
 }
 
-/** Whether these nodes are a read and a write quorum, so that what they agree on is newest and chosen. */
+/** Whether these nodes form both a read and a write quorum, so that a value they agree on is the newest and chosen. */
 function decisiveAmong(nodes: ReadonlyMap<NodeId, unknown>): (voters: Electorate) => boolean {
   const known = new Map<Electorate, boolean>();
   const has = (node: NodeId): boolean => nodes.has(node);
@@ -198,7 +198,7 @@ function newestOf(cursors: readonly Cursor[], voters: Electorate): RecordEntry |
   return newest;
 }
 
-/** As for a read of one file: W votes for this ballot, or a voter that has been told that it is chosen. */
+/** As for a read of one file: the ballot has W votes, or a voter has a commit hint for it. */
 function isKnown(accepted: Ballot, cursors: readonly Cursor[], voters: Electorate): boolean {
   const entryOf = (node: NodeId) => {
     const entry = cursors.find((cursor) => cursor.node === node)?.entry;

@@ -104,7 +104,7 @@ interface Groups<Node extends number> {
   readonly joining: readonly Node[];
 }
 
-/** Whether a partition is on its way to other nodes. */
+/** Whether a partition is moving to other nodes. */
 export function isMoving({ joining }: Groups<number>): boolean {
   return joining.length > 0;
 }

@@ -2,8 +2,8 @@
 export type CancelTimer = () => void;
 
 /**
- * Time as the services see it. Production hands in the operating system's, the simulator a virtual one, so that a
- * ten-minute outage takes milliseconds and a seed reproduces a run.
+ * The services' source of time. Production injects the operating system's clock. The simulator injects a virtual one,
+ * so that a ten-minute outage takes milliseconds and a seed reproduces a run.
  *
  * The register's safety does not depend on the clock: it decides when to give up, never what is true.
  */
@@ -14,6 +14,8 @@ export interface Clock {
   wallMs(): number;
   /** Runs `action` once after `delayMs`; never keeps a process alive by itself. */
   after(delayMs: number, action: () => void): CancelTimer;
-  /** Runs `action` when the current turn of the event loop has ended: what was queued in one turn goes out in one batch. */
+  /**
+   * Runs `action` at the end of the current event loop turn, so that work queued in one turn can be sent as one batch.
+   */
   endOfTurn(action: () => void): void;
 }

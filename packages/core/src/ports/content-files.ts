@@ -1,4 +1,4 @@
-/** A file that is being written; it exists for others only once it is published. */
+/** A file that is being written. It becomes visible only once it is published. */
 export interface ContentDraft {
   /** Appends; resolves when the bytes may be reused by the caller. One write at a time. */
   write(bytes: Uint8Array): Promise<void>;
@@ -15,8 +15,8 @@ export interface ContentDraft {
 }
 
 /**
- * Immutable files of bytes on one disk, for content that does not fit into records. Names are given by the caller
- * (hashes); a file is found again by the place that `publish` returned.
+ * Immutable files on one disk, for content that does not fit into records. The caller names each file (by a hash), and
+ * later refers to it by the location that `publish` returned.
  */
 export interface ContentFiles {
   /**
@@ -25,10 +25,10 @@ export interface ContentFiles {
    */
   create(name: string): ContentDraft;
   /**
-   * Bytes from `offset` into `target`, as many as there are up to its length.
+   * Reads from `offset` into `target`, until that is full or the file ends.
    *
    * @param options.bypassCache reads the disk itself and leaves the page cache alone, where that is possible
-   * @returns how many; undefined if there is no such file
+   * @returns the number of bytes read; undefined if there is no such file
    */
   read(
     place: string,
@@ -36,11 +36,11 @@ export interface ContentFiles {
     target: Uint8Array,
     options?: { readonly bypassCache?: boolean },
   ): Promise<number | undefined>;
-  /** Memory that a read with `bypassCache` can fill without a copy. Missing where any memory will do. */
+  /** Allocates memory that a read with `bypassCache` can fill without a copy. Absent if any memory will do. */
   readonly allocate?: (bytes: number) => Uint8Array;
-  /** Bytes of the file; undefined if there is none. */
+  /** The file's size in bytes; undefined if there is no such file. */
   size(place: string): Promise<number | undefined>;
-  /** Removes files; missing ones are ignored. Not durable at once: after a crash they may be there again. */
+  /** Removes files; missing ones are ignored. Not durable at once: they may reappear after a crash. */
   remove(places: readonly string[]): Promise<void>;
   /**
    * Moves a damaged file to `quarantine/` for inspection. That folder is bounded: its oldest files are deleted first.
@@ -50,6 +50,6 @@ export interface ContentFiles {
   list(): AsyncIterable<string>;
   /** Free and total bytes of the volume. */
   space(): { readonly freeBytes: number; readonly totalBytes: number };
-  /** Waits for what is under way. Idempotent. */
+  /** Waits for running operations. Idempotent. */
   close(): Promise<void>;
 }

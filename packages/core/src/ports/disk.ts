@@ -9,7 +9,7 @@ export interface TableWrite {
 export interface TableRange {
   /** First key, inclusive. */
   readonly start: Uint8Array;
-  /** First key that no longer belongs to the range; without it the scan runs to the table's end. */
+  /** End key, exclusive. Default: the end of the table. */
   readonly end?: Uint8Array;
   /** Walks from the highest key down instead. */
   readonly reverse?: boolean;
@@ -18,8 +18,8 @@ export interface TableRange {
 }
 
 /**
- * An ordered map of byte keys (1 to 1,978 bytes) to byte values. Reads see a commit when its promise has resolved; before
- * that they may see it or not, durable or not.
+ * An ordered map of byte keys (1 to 1,978 bytes) to byte values. Reads see a commit once its promise has resolved. They
+ * may also see it earlier, even before it is durable.
  */
 export interface Table {
   readonly name: string;
@@ -45,8 +45,8 @@ export interface Disk {
   table(name: string): Table;
   commit(writes: readonly TableWrite[]): Promise<void>;
   /**
-   * How many groups of commits have become durable since the store was made: it grows with every commit, and never goes
-   * back over restarts and crashes. A store that shows less than it did before is an old copy.
+   * The number of group commits that have become durable since the store was created. It grows with every commit and
+   * never decreases, even across crashes, so a store that reports a lower number than before is an old copy.
    */
   readonly commits: number;
   /** Free and total bytes of the volume that holds the store. */

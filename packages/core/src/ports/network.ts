@@ -9,7 +9,7 @@ export interface CancelSignal {
   removeEventListener(type: "abort", listener: () => void): void;
 }
 
-/** A remote procedure: its path and how its messages become bytes. The generated service definitions are made of these. */
+/** A remote procedure: its path and its serializers. The generated service definitions consist of these. */
 export interface Method<Request, Response> {
   readonly path: string;
   readonly requestStream: boolean;
@@ -37,7 +37,7 @@ export interface Duplex<Out, In> {
   readonly isBulk?: boolean;
   /** How much of the next incoming message has arrived, if the transport knows. */
   readonly partialBytes?: number;
-  /** Queues a message; `false` asks the caller to hold back until `onDrain`. Ignored after the end. */
+  /** Queues a message. `false` signals backpressure: wait for `onDrain`. Ignored once the stream has ended. */
   write(message: Out): boolean;
   /** Half-closes: nothing more is written, replies still arrive. */
   end(): void;
@@ -92,11 +92,11 @@ export interface CallContext {
   readonly proved?: ProvedCaller | undefined;
   /** The caller's identity and rights; set for every call that the server's guard has admitted. */
   readonly principal?: Principal | undefined;
-  /** Aborted when the caller has gone, has cancelled, or its deadline has passed. */
+  /** Aborted when the caller has disconnected or cancelled, or its deadline has passed. */
   readonly signal: CancelSignal;
 }
 
-/** One procedure that a server offers; `unary`, `serverStream` and `duplex` of this module make them. */
+/** One procedure that a server offers. Create it with `unaryRoute`, `serverStreamRoute` or `duplexRoute`. */
 export type Route =
   | {
       readonly kind: "unary";
@@ -143,9 +143,9 @@ export interface ListenOptions {
 }
 
 export interface Listener {
-  /** `host:port` under which it was bound, with the real port. */
+  /** The bound `host:port`, with the actual port if 0 was requested. */
   readonly address: string;
-  /** Stops accepting, lets running calls finish for `graceMs`, then cuts them. Never hangs. Idempotent. */
+  /** Stops accepting calls, gives running ones `graceMs` to finish, then aborts them. Never hangs. Idempotent. */
   close(graceMs: number): Promise<void>;
 }
 

@@ -10,7 +10,7 @@ export interface QuorumSettings {
   readonly write: number;
 }
 
-/** More replicas than this cost more than they protect; it also bounds what a vote keeps in memory. */
+/** More replicas would cost more than they add in safety. The limit also bounds the memory that a vote needs. */
 export const replicasMax = 15;
 
 /** Fills in missing quorums: majorities if both are missing, otherwise the smallest one that overlaps the given one. */

@@ -11,7 +11,7 @@ export interface Ballot {
   readonly incarnation: number;
 }
 
-/** Below every ballot that anyone may use; the accepted ballot of a file that was never written. */
+/** Lower than every usable ballot. It is the accepted ballot of a file that was never written. */
 export const zeroBallot: Ballot = Object.freeze({ counter: 0, node: 0, incarnation: 0 });
 
 /** No single message may raise a counter by more than this, so that none can exhaust a file's counters. */

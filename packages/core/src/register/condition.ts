@@ -3,7 +3,7 @@ import type { Value } from "./value.js";
 /** What the current state must satisfy for a mutation to take effect. */
 export type Condition =
   | { readonly kind: "none" }
-  /** The file exists; what a delete asks for. */
+  /** The file exists. This is the default condition of a delete. */
   | { readonly kind: "exists" }
   | { readonly kind: "absent" }
   /** The file exists and has this version. */

@@ -1,9 +1,9 @@
 /**
- * A new file in one round trip (PROTOCOL.md, "New files").
+ * Creates a file in one round trip (PROTOCOL.md, "New files").
  *
- * Where two promises make a quorum, the coordinator gets the first from its own replica and leaves the second to each of the
- * others: CREATE is a PREPARE and an ACCEPT in one message, for a replica that has no record of the file. Such a replica
- * completes a promise quorum that has found nothing, so it knows what the coordinator would propose next.
+ * This works where two promises make a quorum. The coordinator gets the first from its own replica, then sends the
+ * others CREATE: a PREPARE and an ACCEPT in one message, valid only at a replica that has no record of the file. Such a
+ * replica's own promise completes a quorum that found no value, so it can vote for the new value at once.
  *
  * The coordinator's own replica votes last. Its promise alone is not a quorum: the others may hold a file that it has
  * missed.

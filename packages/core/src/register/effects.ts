@@ -4,7 +4,7 @@ import type { ReplicaReply, ReplicaRequest } from "./messages.js";
 import type { Value } from "./value.js";
 import type { Ballot } from "./ballot.js";
 
-/** An action that a coordinator's state machine asks its shell to perform. */
+/** An action that a coordinator's state machine asks its caller to perform, since it does no I/O itself. */
 export type Effect<Outcome> =
   /** Replies come back through `onReply` with the same `round`; for round 0 none is expected. */
   | {
@@ -23,7 +23,7 @@ export type Effect<Outcome> =
       readonly purpose: "patience" | "backoff";
       readonly attempt: number;
     }
-  /** The end: no further effect follows. */
+  /** The operation has ended; no further effect follows. */
   | { readonly kind: "done"; readonly outcome: Outcome };
 
 export type Effects<Outcome> = readonly Effect<Outcome>[];
@@ -52,7 +52,10 @@ export type CommonOutcome =
   | { readonly kind: "contended" }
   /** A replica follows a newer layout; nothing is known to have been changed unless `mayHaveRun`. */
   | { readonly kind: "stale_layout"; readonly layout: number; readonly mayHaveRun: boolean }
-  /** The mutation may or may not have taken effect. `contended`: other coordinators were in the way, so a retry may find out. */
+  /**
+   * The mutation may or may not have taken effect. `contended`: other coordinators interfered, so a retry may learn the
+   * outcome.
+   */
   | { readonly kind: "unknown"; readonly reason: string; readonly contended?: boolean };
 
 /** What a coordinator keeps after its own write: the value that it wrote and the promise that came with the votes. */

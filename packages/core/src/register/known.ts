@@ -6,13 +6,13 @@ import { type Value, hasContent } from "./value.js";
 
 /** What a set of replies says about a file. */
 export interface Finding {
-  /** Highest ballot at which any of them accepted a value; zero if none did. */
+  /** The highest ballot at which any of the replicas accepted a value; zero if none did. */
   readonly accepted: Ballot;
-  /** The value of that ballot, with its content if any reply brought that. */
+  /** The value accepted at that ballot, with its content if any reply included it. */
   readonly value: Value | undefined;
-  /** The highest floor among them. */
+  /** The highest floor among the replies. */
   readonly floor: number;
-  /** None of them has erased a version of this file with a higher counter. */
+  /** No replica that replied has erased a version of this file with a higher counter. */
   readonly erased: number;
 }
 

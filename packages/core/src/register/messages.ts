@@ -12,7 +12,9 @@ export type ReplicaRequest =
       readonly value: Value;
       /** Promised along with the vote: lets this coordinator skip its next prepare. */
       readonly next?: Ballot | undefined;
-      /** What the value replaces is known to be chosen, and so are all marks in its ring but the newest. */
+      /**
+       * The value that this one replaces is known to be chosen, and so is every mark in this one's ring but the newest.
+       */
       readonly followsChosen?: boolean;
       /** CREATE: only the sender has promised the ballot so far, so a replica that has any record must refuse it. */
       readonly creates?: boolean;
@@ -28,7 +30,7 @@ export interface ReplicaState {
   readonly value: Value | undefined;
   /** Highest ballot that the replica knows to be chosen: a hint that saves rounds, zero if it knows none. */
   readonly committed: Ballot;
-  /** No file without a record may use a ballot whose counter is at or below it. */
+  /** If the replica has no record of the file, it refuses ballots whose counter is at or below this. */
   readonly floor: number;
   /**
    * The highest counter of any version of this file that the replica may have erased. If absent, it knows only the

@@ -9,13 +9,13 @@
  *         │                       └──▶ unknown
  *         └──back off── NACK, in any phase, at most five times
  *
- * Not drawn: a mark of this mutation in the current value ends it as that mark says. A new file may skip
- * most of the prepare round; see `creation.ts`.
+ * Not drawn: if the current value already has this mutation's mark (its request id; see `request-ring.ts`), the
+ * mutation ends with the outcome recorded there. A new file may skip most of the prepare round; see `creation.ts`.
  *
- * The hard part is not the vote but the answer. Once an ACCEPT with our value has left, the value may become chosen by
- * anybody who finds it, at any time, until a value without it is chosen at a higher ballot. Until then neither "failed"
- * nor "condition not met" may be said. The same goes for other attempts of this mutation, which may still be running at
- * another coordinator: what one of them was told stands in the value's ring for the others to find.
+ * The hard part is reporting the right outcome. Once an ACCEPT with our value has been sent, any coordinator that finds
+ * the value may get it chosen, at any time, until a value without it is chosen at a higher ballot. Until then we may
+ * report neither "failed" nor "condition not met". The same goes for other attempts of this mutation, which may still
+ * be running at another coordinator: each records its outcome in the value's ring, where the others find it.
  */
 import { assert } from "../assert.js";
 import type { NodeId } from "../ids.js";
@@ -76,7 +76,7 @@ export interface MutationRequest {
   readonly counterHint: number;
   /** Kept from this coordinator's own last write to the file. */
   readonly kept?: Kept | undefined;
-  /** A guess that no replica has a record of the file. If it is right, it saves a round trip; if not, it costs one. */
+  /** A guess that no replica has a record of the file. A right guess saves a round trip; a wrong one costs one. */
   readonly seemsNew?: boolean;
   readonly nowMs: number;
 }
@@ -108,8 +108,8 @@ export type MutationOutcome =
       readonly before: boolean;
     }
   /**
-   * Too much has happened to the file since `seenVersion` to prove that no other attempt of this mutation has run. This
-   * one has changed nothing. A client that has made no other attempt makes the next one with the version given here.
+   * The file has changed too often since `seenVersion` to prove that no other attempt of this mutation has run. This
+   * attempt has changed nothing. A client that has made no other attempt retries with `version` as its `seenVersion`.
    */
   | { readonly kind: "unproven"; readonly version: number }
   | CommonOutcome;
@@ -148,7 +148,7 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
   #replies = new Map<NodeId, ReplicaState>();
   #tally: Tally;
   #proposal: Proposal | undefined;
-  /** Whether this round has heard of a higher promise than ours. */
+  /** Whether a replica has reported a higher promise than ours in this round. */
   #overtaken = false;
   /** The last value of ours that was sent. */
   #sent: Value | undefined;

@@ -1,5 +1,5 @@
 /**
- * A linearizable read. The vote settles which version counts; the content then comes from any one replica that has it.
+ * A linearizable read. A quorum decides which version is current; the content then comes from any replica that has it.
  *
  *   ask ──R replies, known──────────────────────────────────────▶ done       one round trip, no fsync
  *    └─R replies, not known, stragglers given a chance─▶ write back ─W votes─▶ done
@@ -59,7 +59,7 @@ export class Reading implements RegisterOperation<ReadingOutcome> {
   #replies = new Map<NodeId, ReplicaState>();
   #tally: Tally;
   #finding: Finding | undefined;
-  /** What to do once the content is there. */
+  /** What to do once the content has been fetched. */
   #afterFetch: "answer" | "write_back" = "answer";
   #holders: readonly NodeId[] = [];
   /** The highest counter in a NACK of the write-back. */

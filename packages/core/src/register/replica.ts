@@ -1,9 +1,10 @@
 /**
- * The replica's side of the protocol: what a DataNode answers about one file, and what it must have on disk before
- * the answer leaves. Pure: the DataNode calls it with what LMDB holds, the simulator with what its own disk holds.
+ * The replica's side of the protocol: what a DataNode answers about one file, and what it must have on disk before it
+ * answers. Pure: the DataNode passes in what LMDB holds, the simulator what its own disk holds.
  *
- * See PROTOCOL.md, "What a replica answers". Equal ballots are refused by PREPARE, since a promise that is given twice
- * for one ballot could be counted by two coordinators; ACCEPT takes them, since its sender was promised exactly that.
+ * See PROTOCOL.md, "What a replica answers". PREPARE refuses a ballot equal to the promised one, since a promise given
+ * twice for one ballot could be counted by two coordinators. ACCEPT allows it, since its sender holds that very
+ * promise.
  */
 import { type Ballot, compareBallots, counterJumpMax, maxBallot, sameBallot, zeroBallot } from "./ballot.js";
 import type { ReplicaReply, ReplicaRequest } from "./messages.js";
@@ -24,7 +25,7 @@ export interface Forgotten {
   readonly ceiling: number | undefined;
 }
 
-/** Everything that decides an answer. */
+/** All the state that an answer depends on. */
 export interface ReplicaView {
   /** Undefined if there is no record, or if it is damaged (see `forgotten`). */
   readonly register: Register | undefined;
@@ -101,8 +102,7 @@ function accept(view: ReplicaView, request: Extract<ReplicaRequest, { kind: "acc
   if (isBelowFloor(view, ballot)) return nack(view);
   if (request.creates && view.register) return nack(view);
   // This ballot already has our vote, which stands despite later promises. A write-back needs nothing more. With
-  // `next`,
-  // the reply would also be a promise, and another coordinator may hold that by now.
+  // `next`, the reply would also be a promise, and another coordinator may hold that by now.
   if (!next && sameBallot(ballot, accepted)) return { reply: ok };
   if (compareBallots(ballot, promised) < 0 || compareBallots(ballot, accepted) < 0) return nack(view);
   const promise = maxBallot(promised, next ? maxBallot(ballot, next) : ballot);

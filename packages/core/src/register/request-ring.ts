@@ -1,8 +1,8 @@
 /**
- * The last mutations of a file, kept inside its value, so that a retry that reaches any coordinator learns that it has
- * run already. Each mark carries the counter of the version that it made. That tells apart two cases in which a request
- * is not in a full ring: all marks since the request's first attempt are there (so it never ran), or older ones have been
- * pushed out (so nobody can tell).
+ * A file's value keeps its last mutations in a ring buffer, so that any coordinator can tell that a retry has already
+ * run. Each entry, a *mark*, holds the request id and the counter of the version that it created. The counters tell why
+ * a request is missing from a full ring: either the ring reaches back to the request's first attempt, so it never ran,
+ * or marks since then have been evicted, so the outcome is unknown.
  */
 import { sameBytes } from "./condition.js";
 import { type RequestMark, type Value, ringSizeMax } from "./value.js";

@@ -12,8 +12,8 @@ export interface RequestMark {
 export const ringSizeMax = 8;
 
 /**
- * Where a value's bytes are. A vote moves version numbers, not copies of the bytes: replicas answer `omitted` unless
- * they were asked for the content.
+ * Where a value's bytes are. Replies carry version numbers rather than content: replicas answer `omitted` unless they
+ * were asked for the content.
  */
 export type Content =
   | { readonly kind: "inline"; readonly bytes: Uint8Array }

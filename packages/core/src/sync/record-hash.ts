@@ -1,7 +1,8 @@
 /**
- * The hash that digests are made of. 64 bits, as two halves of 32, because JavaScript has no fast 64-bit integers:
- * among a million differences, the chance that two sets of records look alike is one in 2^44. It guards against
- * accidents only; an attacker who makes digests collide can hide missing records from repair, but not from a vote.
+ * The record hash from which anti-entropy digests are built. It has 64 bits, in two halves of 32, because JavaScript
+ * has no fast 64-bit integers. Among a million differences, the chance that two sets of records look alike is one in
+ * 2^44. It guards against accidents only: an attacker who makes digests collide can hide missing records from repair,
+ * but not from a vote.
  *
  * Both ends of a comparison compute it, so it never changes within a cluster.
  */

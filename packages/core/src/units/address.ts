@@ -16,7 +16,7 @@ const bareIpv6 = /^[0-9a-f]*:[0-9a-f:.]*:\d+$/i;
 export function parseEndpoint(text: string): string {
   const address = text.replace(/^http:\/\/([^/]*)\/?$/i, "$1");
   const port = Number(/^.+:(\d{1,5})$/.exec(address)?.[1]);
-  // gRPC also understands names such as `dns:///HOST:PORT`.
+  // Only web URLs are refused, since gRPC also understands names such as `dns:///HOST:PORT`.
   const isWeb = /^https?:/i.test(address);
   if (port >= 1 && port <= 65_535 && !isWeb && !bareIpv6.test(address)) return address;
   throw invalidArgument(`endpoint ${JSON.stringify(text)} is not HOST:PORT, for example 127.0.0.1:7000 or [::1]:7000`);

@@ -182,7 +182,7 @@ function play(history: readonly Step[]): string | undefined {
   return undefined;
 }
 
-describe("histories", () => {
+describe("retention over random histories", () => {
   test("never deletes a chunk of the newest version, despite late, lost and repeated notices", () => {
     fc.assert(
       fc.property(steps, (history) => {

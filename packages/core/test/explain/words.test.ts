@@ -28,7 +28,7 @@ function explained(testimonies: readonly Testimony[], voters: Electorate = three
   return { voters, testimonies: said, judgement: judge(voters, said), contentDamaged: [] };
 }
 
-describe("a judgement in words", () => {
+describe("explaining a verdict in sentences", () => {
   test("says how many replicas may fail when all are healthy", () => {
     const all = explained([holds(ballot(5), ballot(6)), holds(ballot(5), ballot(6)), holds(ballot(5), ballot(6))]);
     expect(reasonsOf(all)).toEqual([

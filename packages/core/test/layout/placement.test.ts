@@ -146,7 +146,7 @@ describe("placement", () => {
 describe("layout", () => {
   const layout = firstLayout(nodes(5), 3);
 
-  test("the first one is number 1 and moves nothing", () => {
+  test("the first layout has number 1 and no moving partitions", () => {
     expect(layout).toMatchObject({ number: 1, replicas: 3 });
     expect(layout.partitions).toHaveLength(partitionCount);
     expect(layout.partitions.every(({ joining, layout: number }) => joining.length === 0 && number === 1)).toBe(true);

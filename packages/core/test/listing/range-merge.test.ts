@@ -28,24 +28,24 @@ const summary = (held: ReadonlyMap<NodeId, RangePage>, electorateOf?: Electorate
   merge(held, electorateOf).entries.map((entry) => `${entry.path}:${entry.kind}`);
 
 describe("range merge (N=3 R=2 W=2)", () => {
-  it("two equal votes: the file is live", () => {
+  it("lists a file that has two equal votes", () => {
     expect(summary(pages(page([record("a", 4)]), page([record("a", 4)])))).toEqual(["a:live"]);
   });
 
-  it("one vote out of two: the file has to be read", () => {
+  it("needs a read of a file that only one of two replicas has", () => {
     expect(summary(pages(page([record("a", 4)]), page([])))).toEqual(["a:unknown"]);
   });
 
-  it("one vote that is known to be committed: the file is live", () => {
+  it("lists a file that has one vote and a commit hint", () => {
     expect(summary(pages(page([record("a", 4, { committed: 4 })]), page([])))).toEqual(["a:live"]);
   });
 
-  it("a newer ballot beside a committed older one: the file has to be read", () => {
+  it("needs a read if a newer ballot appears beside a committed older one", () => {
     const held = pages(page([record("a", 5, { committed: 4 })]), page([record("a", 4, { committed: 4 })]));
     expect(summary(held)).toEqual(["a:unknown"]);
   });
 
-  it("a commit hint above the newest value says nothing about it", () => {
+  it("a commit hint for a higher ballot does not prove that the newest value is chosen", () => {
     expect(summary(pages(page([record("a", 4, { committed: 6 })]), page([])))).toEqual(["a:unknown"]);
   });
 

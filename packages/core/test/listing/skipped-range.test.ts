@@ -46,7 +46,7 @@ describe("range merge of pages that skip the rest of a common prefix (N=3 R=2 W=
   });
 });
 
-describe("listing of directories from pages that skip", () => {
+describe("listing directories when replicas skip common prefixes", () => {
   interface Cell {
     /** What W nodes voted for. */
     readonly chosen: "live" | "tombstone" | "nothing";

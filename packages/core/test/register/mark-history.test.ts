@@ -18,7 +18,7 @@ const ringAt = (newest: number) => marks(Math.max(1, newest - ringSizeMax + 1), 
 const noteRing = (history: MarkHistory, ring: readonly RequestMark[]) =>
   history.note({ marks: ring, fromStart: ring.length < ringSizeMax });
 
-describe("the history of a file's marks", () => {
+describe("the history of a file's mutations beyond its request ring", () => {
   test("reaches back beyond the ring to the file's creation", () => {
     const history = new MarkHistory();
     for (let newest = 5; newest <= 100; newest += 1) noteRing(history, ringAt(newest));

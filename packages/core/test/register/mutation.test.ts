@@ -46,7 +46,7 @@ function run(request: MutationRequest, held: ReplicaState): MutationOutcome {
   throw new Error("the mutation came to no end");
 }
 
-describe("what an applied mutation replaced", () => {
+describe("the previous value that an applied mutation reports", () => {
   const before = live({ version: ballot(3), size: 700 });
   const holding = state({ accepted: ballot(3), value: before, committed: ballot(3) });
   const { content: _, ...described } = before;
@@ -111,7 +111,7 @@ describe("a transfer round", () => {
     ]);
   });
 
-  test("needs votes of the new group only, leaves no hint, and keeps no promise", () => {
+  test("needs votes of the new group only, sends no commit hint, and keeps no promise", () => {
     const { round, effects } = promised(n1, n3, n4);
     expect(effects).toEqual([
       expect.objectContaining({ request: expect.not.objectContaining({ next: expect.anything() }) }),
@@ -150,13 +150,13 @@ describe("a mutation whose ACCEPT gets no quorum", () => {
     return mutation.onDeadline();
   }
 
-  test("is contended if another coordinator was in the way", () => {
+  test("reports contention if another coordinator interfered", () => {
     const nack = { kind: "nack", promised: ballot(9), floor: 0 } as const;
     const end = outcomeAfter((mutation, round) => mutation.onReply(round, nodeId(2), nack));
     expect(end).toMatchObject([{ outcome: { kind: "unknown", contended: true } }]);
   });
 
-  test("is not contended if the replicas did not answer", () => {
+  test("does not report contention if the replicas did not answer", () => {
     const end = outcomeAfter((mutation, round) => mutation.onFailure(round, nodeId(2), "timed out"));
     expect(end).toMatchObject([{ outcome: { kind: "unknown", contended: false } }]);
   });

@@ -37,7 +37,7 @@ const anyMarks = fc
   });
 
 describe("request ring", () => {
-  test("holds the last marks, oldest first", () => {
+  test("holds the most recent mutations, oldest first", () => {
     fc.assert(
       fc.property(anyMarks, (marks) => {
         expect(valueAfter(marks).ring).toEqual(marks.slice(-ringSizeMax));
@@ -45,7 +45,7 @@ describe("request ring", () => {
     );
   });
 
-  test("finds a mark by its id", () => {
+  test("finds a mutation by its request id", () => {
     const value = valueAfter([{ requestId: id(1), counter: 4 }, refusalOf(id(2))]);
     expect(findMark(value, id(1))).toEqual({ requestId: id(1), counter: 4 });
     expect(findMark(value, id(2))?.counter).toBe(0);

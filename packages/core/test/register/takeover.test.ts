@@ -66,7 +66,7 @@ const histories = fc.integer({ min: 1, max: 5 }).chain((replicas) =>
   ),
 );
 
-test("any R members find what W members voted for last, and miss nothing above it", () => {
+test("any R members detect a chosen value, and never copy an older or unchosen one", () => {
   fc.assert(
     fc.property(histories, ({ replicas, read, write, votes, answering, damaged }) => {
       const members = Array.from({ length: replicas }, (_, index) => nodeId(index + 1));

@@ -87,7 +87,7 @@ describe("the digests of a set of records", () => {
     expect(table.digestOf(4)).not.toEqual(new Uint8Array(8));
   });
 
-  test("are fixed, because both ends of a comparison compute them", () => {
+  test("never change between releases, because both ends of a comparison compute them", () => {
     const table = new DigestTable(1);
     const ballot = { counter: 2 ** 40 + 7, node: 3, incarnation: 9 };
     toggle(table, { partition: 0, bucket: 1, path: "dir/file", ballot });
