@@ -37,9 +37,9 @@ interface ClientCall extends Cancellable {
 }
 
 /**
- * A channel to one peer, with connections of its own: one by grpc-js for ordinary calls and server streams, one for
- * duplex streams, one for direct calls, which must not queue behind bulk data, and bulk connections for chunks. Each is
- * made when first used.
+ * A channel to one peer, with connections of its own: a grpc-js one for ordinary calls and server streams, one for
+ * duplex streams, one for direct calls (see `direct-call.ts`), which must not queue behind bulk data, and bulk
+ * connections for chunks. Each is opened on first use.
  */
 export class GrpcChannel implements Channel {
   readonly address: string;

@@ -13,8 +13,8 @@ import {
 } from "./limits.js";
 
 /**
- * The HTTP/2 connection under a channel's duplex streams: made when first needed, and again when it is needed after it
- * was lost. The code that opens streams limits the rate of attempts.
+ * The HTTP/2 connection that carries a channel's duplex streams. It is opened on demand, and reopened on demand if it
+ * was lost. Callers limit the rate of attempts.
  */
 export class Connection {
   readonly #address: string;
@@ -36,7 +36,7 @@ export class Connection {
     headers: OutgoingHttpHeaders,
   ): { readonly stream: ClientHttp2Stream; readonly session: ClientHttp2Session } | undefined {
     if (this.#closed) return undefined;
-    // One that is being closed takes no more streams.
+    // A session that is closing accepts no new streams.
     const usable = this.#session?.closed === false && !this.#session.destroyed;
     const session = usable && this.#session ? this.#session : this.#connect();
     return { stream: session.request(headers), session };

@@ -9,7 +9,7 @@ const directPaths: ReadonlySet<string> = new Set([
   // Large writes make these calls to several nodes, unless they travel on a lane.
   ChunkServiceService.statChunks.path,
   ChunkServiceService.keepChunks.path,
-  // An election waits for this one.
+  // Leader elections wait for this call.
   ControlServiceService.controlVote.path,
 ]);
 
@@ -18,8 +18,8 @@ export function isDirect({ path }: { readonly path: string }): boolean {
 }
 
 /**
- * `signal` only ends the wait; the call runs on to its answer or deadline. Most writes give up on their slowest replica,
- * and Node.js closes a connection on which streams are reset more than 33 times a second for long.
+ * `signal` only ends the wait; the call runs on until its answer or deadline. Most writes give up on their slowest
+ * replica, and Node.js closes a connection that keeps resetting more than 33 streams a second.
  */
 export function callOnce<Request, Response>(
   open: () => Duplex<Request, Response>,

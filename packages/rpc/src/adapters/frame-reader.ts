@@ -5,7 +5,10 @@ import { messageBytesMax } from "./limits.js";
 // A compression flag of one byte, then a length of four.
 export const frameHeadBytes = 5;
 
-/** Only messages of about the size of a chunk's piece are pooled. Others are votes, whose memory nobody gives back. */
+/**
+ * Only messages about the size of a chunk piece use pooled buffers. The others are votes, whose buffers are never
+ * returned.
+ */
 const isPooled = (length: number): boolean => length >= pieceBytesMax / 2 && length <= pieceBytesMax + pageBytes;
 
 const nothing = Buffer.alloc(0);

@@ -18,7 +18,7 @@ export class FrameWindow {
     return this.#underWay >= framesUnderWayMax;
   }
 
-  /** To be called when a frame has left. */
+  /** Call this when a frame has been sent. */
   readonly leave = (): void => {
     this.#underWay -= 1;
     if (this.#underWay === framesUnderWayMax - 1) this.#onDrain?.();

@@ -3,7 +3,7 @@ import { AssertionError, type ProvedCaller } from "@quorumfs/core";
 import { provedOf } from "@quorumfs/platform";
 import { connectionWindowBytes, headerBytesMax, streamWindowBytes } from "./limits.js";
 
-/** Takes a call on an HTTP/2 stream. */
+/** Handles a call on an HTTP/2 stream. */
 export type StreamHandler = (stream: ServerHttp2Stream, headers: IncomingHttpHeaders) => void;
 
 /** A server's open sessions. */
@@ -34,15 +34,15 @@ export class OpenSessions {
     return this.#callers.get(peer);
   }
 
-  /** Resolves when all that are open now are closed. */
+  /** Resolves when all currently open sessions have closed. */
   async ended(): Promise<void> {
     await Promise.all([...this.#sessions].map((session) => new Promise((resolve) => session.once("close", resolve))));
   }
 }
 
 /**
- * The one place that reaches into grpc-js' `Server`: into the settings from which it makes its HTTP/2 servers, and
- * the method that makes them. Two things need it:
+ * The only code that uses internals of grpc-js' `Server`: the settings of its HTTP/2 servers, and the method that
+ * creates them. There are two reasons:
  *
  * - **Receive windows.** grpc-js lets a client raise its window (`grpc-node.flow_control_window`) but leaves its server
  *   at HTTP/2's 64 KiB (grpc-node, pull request 3058), which makes an upload several times slower even on loopback.
@@ -52,7 +52,7 @@ export class OpenSessions {
  *
  * @param handlers by path, `/package.Service/Method`
  * @param loadFor awaited before grpc-js gets a call; never rejects
- * @throws AssertionError if this grpc-js is not built the way that the pinned version is
+ * @throws AssertionError if the internals of this grpc-js differ from those of the pinned version
  */
 export function adaptHttp2Server(
   server: object,

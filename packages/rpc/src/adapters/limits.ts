@@ -1,17 +1,17 @@
 import type { ChannelOptions } from "@grpc/grpc-js";
 import { bulkPieceBytesMax, type ConnectOptions } from "@quorumfs/core";
 
-/** The largest message: 4 MiB of payload and room for what surrounds it. Larger ones are refused, never buffered. */
+/** The largest message: 4 MiB of payload plus its envelope. Larger ones are refused, never buffered. */
 export const messageBytesMax = 4 * 1024 * 1024 + 64 * 1024;
 /**
- * The receive window of one stream. HTTP/2's default of 64 KiB makes every message of a larger size wait for a round
- * trip; this much lets one stream carry 1 GB/s over 1 ms. It is also what a stream that is paused holds in memory, up
- * to four times that where others share its socket's reads: 16 paused downloads stay within 64 MiB.
+ * The receive window of one stream. With HTTP/2's default of 64 KiB, every larger message waits for a round trip; this
+ * size allows 1 GB/s at a round trip of 1 ms. A paused stream holds this much memory, or up to four times as much if it
+ * shares socket read buffers with other streams, so 16 paused downloads stay within 64 MiB.
  */
 export const streamWindowBytes = 1024 * 1024;
 /**
- * The same for one connection with all its streams. Node gives this window back as bytes come in, and a stream's window
- * as its bytes are read, so a paused stream takes nothing from the others.
+ * The receive window of a whole connection. Node replenishes it as bytes arrive, and a stream's window only as its
+ * bytes are read, so a paused stream does not block the others.
  */
 export const connectionWindowBytes = 8 * 1024 * 1024;
 /**
@@ -19,7 +19,7 @@ export const connectionWindowBytes = 8 * 1024 * 1024;
  * plus the streams' pending writes; each of these has its own bound.
  */
 export const sessionMemoryMbMax = 64;
-/** Calls at a time on one connection; SDK and peers need a dozen, other gRPC clients share this. */
+/** Concurrent calls on one connection. The SDK and peers need a dozen; the limit also applies to other gRPC clients. */
 export const concurrentStreamsMax = 256;
 /**
  * The advertised limit on one call's decoded header names and values; identity takes about 200 bytes. Node enforces 64
@@ -28,7 +28,7 @@ export const concurrentStreamsMax = 256;
 export const headerBytesMax = 16 * 1024;
 /** Connections to one listener; beyond it new ones are closed at once. A connection costs some 50 KiB. */
 export const connectionsMax = 4096;
-/** Frames that one stream hands to the transport before it asks its writer to hold back. */
+/** Frames that one stream hands to the transport before it signals backpressure. */
 export const framesUnderWayMax = 2;
 
 /** The largest message on a bulk connection: a piece of a chunk and its checksums. */
@@ -70,9 +70,9 @@ const channelOptions: ChannelOptions = {
   "grpc.keepalive_time_ms": keepAliveMs,
   "grpc.keepalive_permit_without_calls": 1,
   "grpc.initial_reconnect_backoff_ms": 100,
-  // The default of two minutes would keep a node away long after it is back.
+  // With the default of two minutes, a node would stay unreachable long after it is back.
   "grpc.max_reconnect_backoff_ms": 1_000,
-  // So would the default DNS interval of 30 s, if the node comes back at another address.
+  // The default DNS interval of 30 s would do the same to a node that comes back at another address.
   "grpc.dns_min_time_between_resolutions_ms": 1_000,
   // Every channel has its own connection, so that bulk data delays no vote.
   "grpc.use_local_subchannel_pool": 1,

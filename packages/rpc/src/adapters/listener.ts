@@ -14,7 +14,7 @@ import { connectionsMax, serverOptions } from "./limits.js";
 import { registerRoute } from "./routes.js";
 import { StandardServices } from "./standard-services.js";
 
-/** Opens a gRPC server at an address. With a certificate it speaks TLS there, too. */
+/** Opens a gRPC server. Given a certificate, it also accepts TLS on the same port. */
 export async function openListener(
   options: ListenOptions,
   { log, tls }: { readonly log: Log; readonly tls?: TlsSource | undefined },

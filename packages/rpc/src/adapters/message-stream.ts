@@ -23,9 +23,9 @@ export class MessageStream {
   }
 
   /**
-   * Sends a message, given in pieces; false asks to hold back until `onDrain`.
+   * Sends a message, given in pieces. Returns false if the caller should wait for `onDrain`.
    *
-   * @param onSent called when the system has taken all of it; not if the stream breaks before
+   * @param onSent called once all of it has been written to the kernel; never if the stream breaks first
    */
   write(pieces: readonly Uint8Array[], onSent?: () => void): boolean {
     const free = this.#window.enter();
@@ -93,7 +93,7 @@ export class MessageStream {
     return this.#listener !== undefined;
   }
 
-  /** Calls `action` once everything that has come in was delivered: now, or when a pause is over. */
+  /** Calls `action` once all received messages have been delivered: now, or when the pause ends. */
   whenRead(action: () => void): void {
     if (this.#paused) this.#onRead = action;
     else action();

@@ -2,7 +2,7 @@ import type { Server, ServerDuplexStream, UntypedHandleCall, UntypedServiceImple
 import { ReflectionService } from "@grpc/reflection";
 import { fileDescriptors } from "@quorumfs/proto";
 
-// The form in which the reflection package takes descriptors; it looks at nothing else of a definition.
+// The descriptors, in the form that the reflection package expects. It ignores the rest of a definition.
 const contracts = {
   quorumfs: {
     format: "Protocol Buffer 3 DescriptorProto" as const,
@@ -22,7 +22,7 @@ export function addReflection(server: Server, services: string[]): void {
   });
 }
 
-/** The package answers a 50-byte request with 50 KiB, and keeps reading even if its answers are not read. */
+/** Without this, the reflection package answers 50-byte requests with 50 KiB each, even if the client reads nothing. */
 function withBackPressure(handle: UntypedHandleCall) {
   return (stream: ServerDuplexStream<unknown, unknown>): void => {
     Reflect.apply(handle, undefined, [stream]);

@@ -54,8 +54,8 @@ function streamHandler(route: StreamRoute, { log, sessions }: RouteDeps) {
 }
 
 /**
- * Sends what the handler yields, no faster than the caller reads, until it ends or the caller has gone. A handler that
- * waits for news must heed its signal: it cannot be interrupted otherwise.
+ * Sends what the handler yields, no faster than the caller reads, until it ends or the caller disconnects. A handler
+ * that waits for events must watch its signal, since nothing else can interrupt it.
  */
 async function sendAll(route: StreamRoute, call: StreamCall, sessions: OpenSessions): Promise<void> {
   const messages = route.handle(decoded(call.request), new GrpcCallContext(call, sessions));

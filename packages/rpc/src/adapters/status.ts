@@ -22,7 +22,7 @@ const statusOf: Readonly<Record<ErrorCode, Status>> = {
   internal: Status.INTERNAL,
 };
 
-// Trailers share the peer's limit for headers; a failure that names many nodes is cut rather than lost.
+// Trailers count towards the peer's header limit, so an error that names many nodes is truncated rather than lost.
 const detailBytesMax = 8 * 1024;
 const messageCharsMax = 1024;
 

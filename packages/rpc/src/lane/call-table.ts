@@ -6,12 +6,12 @@ export type CallDone<Response> = (error: QuorumError | undefined, response: Resp
 const slotsMin = 64;
 
 /**
- * The calls under way on a lane, by id.
+ * The pending calls of a `Lane`, by id.
  *
- * A Map would allocate and hash for every call. Here a call's slot is the low bits of its id, and ids count up, taking
- * the next one whose slot is free; so an id comes back only after 2^32 calls, and a reply that is late by hours
- * still finds nothing rather than another call's callback. A vote that is counted for the wrong question would break
- * the register, which is why ids are not simply slot numbers.
+ * A Map would allocate and hash for every call. Here a call's slot is the low bits of its id, and a new call gets the
+ * next id whose slot is free. An id thus recurs only after 2^32 calls, and even a reply that is hours late cannot reach
+ * another call's callback. Plain slot numbers would not do as ids: a vote counted for the wrong request would break
+ * consistency.
  */
 export class CallTable<Response> {
   #ids = new Uint32Array(slotsMin);

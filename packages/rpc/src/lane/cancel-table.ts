@@ -1,11 +1,11 @@
 import { CancelSource } from "@quorumfs/core";
 
 /**
- * The signals of the requests under way on a served lane, by request id.
+ * The cancellation signals of the requests that `serveLane` is running, by request id.
  *
- * A Map would waste memory: requests come and go by the thousand, and each time V8 rehashes a Map, the old table keeps
- * its entries alive until the next full collection: every second request, in measurements. There are never many at
- * once, so scanning an array of numbers is just as fast.
+ * A Map would waste memory. Each time V8 rehashes one, the old table keeps its entries alive until the next full
+ * garbage collection; in measurements, that affected every second request. Few requests run at once, so scanning an
+ * array of numbers is just as fast.
  */
 export class CancelTable {
   readonly #ids: number[] = [];
@@ -34,7 +34,7 @@ export class CancelTable {
     this.#sources[index] = lastSource;
   }
 
-  /** Aborts all of them, and forgets them. */
+  /** Aborts and removes all signals. */
   abortAll(reason: unknown): void {
     this.#ids.length = 0;
     for (const source of this.#sources.splice(0)) source.abort(reason);

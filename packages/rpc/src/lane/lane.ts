@@ -6,7 +6,7 @@ export type { CallDone } from "./call-table.js";
 /** Cancels a call, so that `done` is not called. Does nothing if repeated, or after `done`. */
 export type CancelCall = () => void;
 
-/** What travels on a lane: the lane sets `id`, and the peer's reply carries the same. 0: no reply is wanted. */
+/** A request or reply. The lane sets `id`, and the peer's reply echoes it. 0 means that no reply is wanted. */
 export interface LaneMessage {
   id: number;
 }
@@ -28,25 +28,28 @@ export interface LaneOptions<Request extends LaneMessage, Response extends LaneM
   readonly cancelRequest?: (id: number) => Request;
   readonly clock: Clock;
   readonly random: Random;
-  /** Calls that were sent and not yet answered; more wait in the queue. Default {@link inFlightMaxDefault}. */
+  /** The most calls that may be sent and unanswered; further ones are queued. Default {@link inFlightMaxDefault}. */
   readonly inFlightMax?: number;
-  /** Calls and posts that wait to be sent; more are refused. Default {@link queuedMaxDefault}. */
+  /** The most calls and posts that may be queued; further ones are refused. Default {@link queuedMaxDefault}. */
   readonly queuedMax?: number;
   /** A frame is closed when it has this many bytes; a single larger request travels alone. Default {@link batchBytesMaxDefault}. */
   readonly batchBytesMax?: number;
   /** Called when the peer has answered on a new stream (true), and when that stream is lost (false). */
   readonly onChange?: (up: boolean) => void;
-  /** Calls fail with `permission_denied` while the peer refuses the stream for that. Default: `unavailable`, as for any other reason. */
+  /**
+   * If the peer refuses the stream with `permission_denied`, calls fail with that code. By default they fail with
+   * `unavailable`.
+   */
   readonly tellsDenials?: boolean;
   /** Called for each frame sent, with its number of requests. */
   readonly onFrame?: (requests: number) => void;
 }
 
-// Enough for 60,000 operations/s at a round trip of 17 ms, and few enough that a peer that stalls holds little of ours.
+// Enough for 60,000 operations/s at a round trip of 17 ms, yet few enough that a stalled peer ties up little memory.
 export const inFlightMaxDefault = 1024;
 export const queuedMaxDefault = 4096;
-// Far below the receive limit of 4 MiB, so that an inexact `bytesOf` does no harm. Larger frames save nothing more, and
-// the peer can begin only when it has the whole of one.
+// Far below the receive limit of 4 MiB, so that an inexact `bytesOf` does no harm. Larger frames would save nothing
+// more, and the peer cannot start on a frame until all of it has arrived.
 export const batchBytesMaxDefault = 256 * 1024;
 // A peer that has not answered a new stream's first, empty frame by then counts as unreachable.
 const openTimeoutMs = 3000;
@@ -61,19 +64,20 @@ const lingerInFlightMin = 4;
 const lingerMs = 5;
 
 /**
- * Many small calls to one peer over one duplex stream.
+ * Multiplexes many small calls to one peer over one duplex stream, and sends them in batches.
  *
- * A gRPC frame costs some 30 microseconds of CPU on each side, an operation in it one or two. So requests are collected while the
- * turn of the event loop lasts, and for as long as earlier frames have not left, and go out as one frame; replies come
- * in any order and are matched by id. No promise, timer or closure chain per call: callbacks, and one sweep for all deadlines.
+ * A gRPC frame costs about 30 microseconds of CPU on each side, and each operation in it one or two. So requests are
+ * collected until the event loop turn ends and earlier frames have been sent, and then go out as one frame. Replies
+ * come in any order and are matched by id. There is no promise or timer per call: only callbacks, and one timer for all
+ * deadlines.
  *
- * Under load, each frame of replies causes requests to several peers, so frames would get smaller with every round. Requests
- * therefore wait briefly while they are fewer than those that the peer has yet to answer.
+ * Under load, each frame of replies causes requests to several peers, so frames would get smaller with every round.
+ * Queued requests therefore wait briefly while they are fewer than the requests in flight.
  *
- * A stream counts as up once the peer has answered an empty frame on it. Before the first time, calls wait for that;
- * after a stream was lost, calls fail at once until a new one is up, so that an operation can turn to other peers.
- * Attempts to get there go on by themselves, with capped and jittered back-off. Therefore what a broken stream means
- * for a call is always known: `details.mayHaveRun` is false if its request never left, true if it did.
+ * A stream counts as up once the peer has answered an empty frame on it. Calls wait for the first stream to come up.
+ * After a stream is lost, they fail at once until a new one is up, so that an operation can turn to other peers; the
+ * lane reconnects by itself, with capped and jittered back-off. So the lane always knows whether a failed call was
+ * sent, and reports that as `details.mayHaveRun`.
  */
 export class Lane<Request extends LaneMessage, Response extends LaneMessage, RequestFrame, ResponseFrame> {
   readonly #options: LaneOptions<Request, Response, RequestFrame, ResponseFrame>;
@@ -82,7 +86,7 @@ export class Lane<Request extends LaneMessage, Response extends LaneMessage, Req
   readonly #batchBytesMax: number;
   readonly #backOff: BackOff;
   readonly #calls = new CallTable<Response>();
-  /** Requests that wait to be sent, from `#head` on; those whose call is over are skipped when their turn comes. */
+  /** Requests waiting to be sent, from `#head` on. Those whose call has ended meanwhile are skipped. */
   #queue: Request[] = [];
   #head = 0;
   #state: "idle" | "connecting" | "up" | "down" | "closed" = "idle";
@@ -154,8 +158,8 @@ export class Lane<Request extends LaneMessage, Response extends LaneMessage, Req
   }
 
   /**
-   * Sends a message that gets no reply, in order with the calls. False if it was dropped because the peer is
-   * not reachable or too much waits already; true promises nothing more than that it was queued.
+   * Sends a message that gets no reply, in order with the calls. Returns false if it was dropped because the peer is
+   * unreachable or the queue is full. True only means that it was queued.
    */
   post(request: Request): boolean {
     if (this.#refusal() !== undefined) return false;

@@ -12,9 +12,11 @@ import { batchBytesMaxDefault, inFlightMaxDefault, type LaneMessage } from "./la
 
 /** The peer of a served lane, as a request's handler sees it. */
 export interface LaneCaller {
-  /** Aborted when the peer has gone. */
+  /** Aborted when the peer has disconnected. */
   readonly gone: CancelSignal;
-  /** Aborted when the peer has cancelled this request or has gone. Made when first asked for; only while the request runs. */
+  /**
+   * Aborted when the peer cancels this request or disconnects. Created on first use; valid only while the request runs.
+   */
   signalOf(request: LaneMessage): CancelSignal;
 }
 
@@ -30,9 +32,9 @@ export interface ServeLaneOptions<
   /** About how many bytes the response takes in a frame; need not be exact. */
   readonly bytesOf: (response: Response) => number;
   /**
-   * Handles one request. For every request with an id other than 0 it calls `reply` exactly once, now or later and in
-   * any order, with a response that carries the request's id; also when the request was cancelled. `reply` is the
-   * same function for all requests of a lane, and ignores what comes after the peer has gone.
+   * Handles one request. Unless its id is 0, it must call `reply` exactly once, now or later and in any order, with a
+   * response that carries that id, even if the request was cancelled. `reply` is the same function for all requests of
+   * a lane, and does nothing once the peer has disconnected.
    */
   readonly dispatch: (request: Request, reply: (response: Response) => void, caller: LaneCaller) => void;
   /** Builds the error response for a handler that throws. */
@@ -56,7 +58,7 @@ export interface ServeLaneOptions<
 
 /** The server's end of a lane. */
 export interface ServedLane {
-  /** Takes no more requests; resolves when those under way were answered and the stream has ended. Idempotent. */
+  /** Accepts no more requests. Resolves when running ones have been answered and the stream has ended. Idempotent. */
   drain(): Promise<void>;
 }
 
@@ -71,9 +73,9 @@ const requestsPerFrameMax = 16_384;
 const replyBytesMax = 8 * 1024 * 1024;
 
 /**
- * Serves the requests of a `Lane`. Replies of one turn of the event loop leave in one frame, and so do those that pile
- * up while the peer reads slowly. A peer that never reads is held back: when the
- * stream takes no more or `inFlightMax` requests are under way, reading stops, and flow control then stops the peer.
+ * Serves the requests of a `Lane`. The replies of one event loop turn are sent as one frame, and so are those that pile
+ * up while the peer reads slowly. If the stream is full or `inFlightMax` requests are pending, reading stops, and flow
+ * control then stops the peer.
  */
 export function serveLane<Request extends LaneMessage, Response extends LaneMessage, RequestFrame, ResponseFrame>(
   stream: Duplex<ResponseFrame, RequestFrame>,

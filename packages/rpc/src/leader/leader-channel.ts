@@ -1,8 +1,9 @@
 /**
- * A channel to whichever SuperNode leads. While it knows only one SuperNode, it is a plain channel to that one.
+ * A channel to the leading SuperNode. While only one SuperNode is known, it is a plain channel to that one.
  *
- * With several, it asks who leads before each call, so that a request is rarely sent to a leader that has just died. It keeps
- * asking while calls are open, and breaks them off once there is a new leader: a SuperNode that hangs closes no connection.
+ * With several, it looks up the leader before each call, so that a request is rarely sent to one that has just died. It
+ * keeps checking while calls are open, and aborts them once there is a new leader, because a hung SuperNode does not
+ * close its connections.
  */
 import {
   type CallOptions,
@@ -33,7 +34,7 @@ export interface LeaderChannelOptions {
   readonly clock: Clock;
 }
 
-/** A call under way. Its signal is aborted by the caller, or by a change of leader. */
+/** A running call. Its signal is aborted by the caller, or by a change of leader. */
 interface OpenCall {
   readonly options: CallOptions;
   /** Turns the cancellation by a change of leader into `unavailable`. */

@@ -2,7 +2,7 @@ import { setMaxListeners } from "node:events";
 import { type Clock, pause, QuorumError } from "@quorumfs/core";
 import type { FindLeaderResponse } from "@quorumfs/proto";
 
-/** The likely leader is asked this much earlier than the others. It is all that a hanging SuperNode costs. */
+/** The likely leader is asked this much earlier than the others, so a hung one delays the search by only this much. */
 const headStartMs = 100;
 const askEveryMs = 100;
 /** Several times as long as a takeover. */
@@ -10,7 +10,7 @@ const searchTimeoutMs = 4000;
 
 export interface FoundLeader {
   readonly address: string;
-  /** The same under every address of one leader, and different for the next one. */
+  /** Identifies the leader's term, whichever address it was reached at. */
   readonly term: string;
 }
 
@@ -24,7 +24,7 @@ export interface LeaderSearchOptions {
 }
 
 /**
- * Asks all SuperNodes, again and again, until one says that it leads.
+ * Polls all SuperNodes until one says that it is the leader.
  *
  * @throws QuorumError `unavailable` at once if none can be reached, and after some seconds if none leads; `permission_denied`
  */

@@ -122,7 +122,7 @@ test("cancelling a call aborts its signal at the server", async () => {
   await aborted.promise;
 });
 
-test("a server that has paused holds the sender back", async () => {
+test("a paused server applies backpressure to the sender", async () => {
   const { channel } = await start((stream) => stream.pause());
   const stream = channel.duplex(writeChunk, {});
   let sent = 0;
@@ -192,7 +192,7 @@ test("a client that makes calls without waiting for their answers is disconnecte
   expect(calls).toBe(2);
 });
 
-test("the server sees how much of a message has arrived, and takes a half-closed socket as a cancel", async () => {
+test("the server sees how much of a message has arrived, and treats a half-close as a cancellation", async () => {
   const aborted = deferred();
   let served: Stream | undefined;
   const { port } = await start((stream, { signal }) => {

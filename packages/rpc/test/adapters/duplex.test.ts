@@ -168,7 +168,7 @@ test("the caller's signal cancels a stream", async () => {
   expect(await ended).toMatchObject({ code: "cancelled" });
 });
 
-test("pausing holds back the remaining messages of a packet, and keeps their order", async () => {
+test("pausing delays the remaining messages of a packet, and keeps their order", async () => {
   const listener = await serve(0, (stream) => {
     stream.onMessage(() => {
       for (let index = 0; index < 100; index += 1) stream.write({ text: String(index) });

@@ -144,7 +144,7 @@ describe("unary", () => {
 });
 
 describe("server stream", () => {
-  test("holds the sender back, and leaving the loop ends the handler", async () => {
+  test("applies backpressure to the sender, and leaving the loop ends the handler", async () => {
     let sent = 0;
     const { promise: ended, resolve: end } = deferred<void>();
     const listener = await listen(

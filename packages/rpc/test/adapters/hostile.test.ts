@@ -134,7 +134,7 @@ async function expectAlive(): Promise<void> {
   expect(await channel.unary(echo, { text: "alive" }, { timeoutMs: 30_000 })).toEqual({ text: "alive" });
 }
 
-describe("garbage", () => {
+describe("malformed input", () => {
   test.each([
     ["text of another protocol", Buffer.from("GET / HTTP/1.1\r\nHost: x\r\n\r\n")],
     ["zeros", Buffer.alloc(64 * 1024)],
@@ -271,7 +271,7 @@ describe("resources", () => {
     await expectAlive();
   });
 
-  test("a lane's peer that never reads is held back, then cut off", async () => {
+  test("a peer that never reads its replies gets backpressure, then is disconnected", async () => {
     const session = http2();
     const stream = post(session, lane.path);
     stream.pause();

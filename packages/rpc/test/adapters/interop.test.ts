@@ -124,7 +124,7 @@ describe("our client calling a grpc-js server", () => {
     expect(texts).toEqual(["1", String(large.length), "0", "7"]);
   });
 
-  test("a foreign status becomes a QuorumError", async () => {
+  test("a plain gRPC status becomes a QuorumError", async () => {
     const channel = await theirServer((call) => {
       call.emit("error", { code: status.RESOURCE_EXHAUSTED, details: "come back later: 50 %" });
     });

@@ -92,7 +92,7 @@ async function errorOf(work: Promise<unknown>): Promise<QuorumError> {
   throw new Error(`expected a QuorumError, got ${String(thrown)}`);
 }
 
-describe("one port", () => {
+describe("TLS and plaintext on one port", () => {
   test.each([
     ["a certificate", () => authority.source(clientCertificate), "client ci"],
     ["TLS without a certificate", () => authority.source(), "tls"],

@@ -58,7 +58,7 @@ describe("call table", () => {
     );
   });
 
-  test("a late reply finds nothing, though its slot is in use again", () => {
+  test("a late reply matches no call, even if its slot has been reused", () => {
     const table = new CallTable<string>();
     const late = table.add(0, ignore);
     table.take(late);

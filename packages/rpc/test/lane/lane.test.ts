@@ -87,7 +87,7 @@ function upBench(options: Options = {}): Bench {
   return bench;
 }
 
-describe("lingering", () => {
+describe("waiting for a larger batch", () => {
   function busyBench(): Bench {
     const bench = upBench();
     bench.send("a", "b", "c", "d");
@@ -104,19 +104,19 @@ describe("lingering", () => {
     expect(bench.frames.at(-1)).toEqual(["d"]);
   });
 
-  test("calls to a busy peer leave together when it answers", () => {
+  test("calls to a busy peer are sent together when it answers", () => {
     const bench = busyBench();
     bench.reply(0, "A");
     expect(bench.frames.at(-1)).toEqual(["e", "f"]);
   });
 
-  test("queued calls leave once they are as many as the unanswered ones", () => {
+  test("queued calls are sent once they are as many as the unanswered ones", () => {
     const bench = busyBench();
     bench.send("g", "h");
     expect(bench.frames.at(-1)).toEqual(["e", "f", "g", "h"]);
   });
 
-  test("queued calls leave after 5 ms at the latest", () => {
+  test("queued calls are sent after 5 ms at the latest", () => {
     const bench = busyBench();
     bench.clock.advance(5);
     expect(bench.frames.at(-1)).toEqual(["e", "f"]);
@@ -124,7 +124,7 @@ describe("lingering", () => {
 });
 
 describe("batching", () => {
-  test("one turn's calls share a frame; replies find their calls in any order", () => {
+  test("the calls of one event loop turn share a frame, and replies are matched in any order", () => {
     const bench = upBench();
     bench.send("a", "b", "c");
     expect(bench.frames).toEqual([["a", "b", "c"]]);
@@ -135,7 +135,7 @@ describe("batching", () => {
     expect(bench.lane.pending).toBe(0);
   });
 
-  test("while the stream holds back, calls collect into one frame", () => {
+  test("under backpressure, calls are batched into one frame", () => {
     const bench = upBench();
     bench.stream.free = false;
     bench.send("a");
@@ -153,7 +153,7 @@ describe("batching", () => {
     expect(bench.frames).toEqual([["aaa", "bb"], ["c"], ["dddddddd"], ["e"]]);
   });
 
-  test("posts keep their place among the calls and need no reply", () => {
+  test("one-way messages keep their order among the calls and need no reply", () => {
     const bench = upBench();
     bench.call("a");
     expect(bench.lane.post({ id: 5, text: "post" })).toBe(true);
@@ -359,7 +359,7 @@ describe("connecting", () => {
     expect(bench.ended).toEqual(["a: A"]);
   });
 
-  test("a peer that owes nothing may be silent", () => {
+  test("keeps a silent peer that has no unanswered calls", () => {
     const bench = upBench();
     bench.send("a");
     bench.reply(0, "A");

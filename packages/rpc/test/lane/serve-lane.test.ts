@@ -55,7 +55,7 @@ class Bench {
 }
 
 describe("replies", () => {
-  test("of one turn share a frame, whose size is reported", () => {
+  test("from one event loop turn share a frame, whose size is reported", () => {
     const sizes: number[] = [];
     const bench = new Bench({ onFrame: (responses) => sizes.push(responses) });
     bench.receive(1, 2, 3);
@@ -64,7 +64,7 @@ describe("replies", () => {
     expect(sizes).toEqual([3]);
   });
 
-  test("collect while the stream holds back, and are cut at batchBytesMax", () => {
+  test("are batched under backpressure, and split at batchBytesMax", () => {
     const bench = new Bench({ batchBytesMax: 5 });
     bench.stream.free = false;
     bench.receive(1, 2, 3, 4);
@@ -77,7 +77,7 @@ describe("replies", () => {
     ]);
   });
 
-  test("an empty frame is answered by one, and only by one while the peer does not read", () => {
+  test("an empty frame gets an empty reply, but only one while the peer is not reading", () => {
     const bench = new Bench();
     bench.stream.receive([]);
     expect(bench.frames).toEqual([[]]);
@@ -151,7 +151,7 @@ describe("bounds", () => {
     expect(bench.log.events).toEqual(["lane.stalled"]);
   });
 
-  test("posts do not count towards inFlightMax", () => {
+  test("one-way messages do not count towards inFlightMax", () => {
     const bench = new Bench({ inFlightMax: 2 });
     bench.receive(0, 0, 0, 0);
     expect(bench.stream.paused).toBe(false);

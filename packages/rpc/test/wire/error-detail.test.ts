@@ -27,7 +27,7 @@ describe("error detail", () => {
   });
 
   test.each(["rolled_back", "retired", "number_taken", "foreign", "in_use"] as const)(
-    "a store that is %s",
+    "the store fault %s survives the wire",
     (storeFault) => {
       expect(
         roundTrip(new QuorumError({ code: "permission_denied", message: "", details: { storeFault } })).details,

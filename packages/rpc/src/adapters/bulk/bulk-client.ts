@@ -138,7 +138,7 @@ class BulkConnection implements FrameHandler {
     return call;
   }
 
-  /** A call under way ends as cancelled. */
+  /** Ends a running call as cancelled. */
   close(): void {
     this.#leavePool(false);
     this.#frames.close();
@@ -208,7 +208,7 @@ class ClientCall<Request, Response> extends BulkStream<Request, Response> {
     this.hasEnded = true;
   }
 
-  /** Closing the connection is the only way to stop what is on it. */
+  /** A call can only be stopped by closing its connection. */
   cancel(): void {
     if (this.socket) this.#onCancel();
   }
@@ -217,7 +217,7 @@ class ClientCall<Request, Response> extends BulkStream<Request, Response> {
     this.listener(this.#method.responseDeserialize(bytes));
   }
 
-  /** @param onDetached called when the connection is free, before the caller hears of the end and may start another call */
+  /** @param onDetached called when the connection is free, before the caller is notified and can start another call */
   finish(error: QuorumError | undefined, onDetached?: () => void): void {
     this.end();
     this.socket = undefined;

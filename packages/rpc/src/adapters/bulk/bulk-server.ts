@@ -21,8 +21,8 @@ import { FramedSocket, type FrameHandler, type FrameKind, frameKinds } from "./f
 const idleMs = 6 * bulkIdleMs;
 
 /**
- * A client starts a call only after it has read the previous answer, whose write may still have to be confirmed here.
- * One that is further ahead does not read its answers, and they would pile up in memory.
+ * A client starts a call only after it has read the previous answer, whose write callback may still be pending here. A
+ * client that is further ahead is not reading its answers, which would pile up in memory.
  */
 const unsentAnswersMax = 1;
 
@@ -73,7 +73,7 @@ class ServedConnection implements FrameHandler {
   #call: ServedCall | undefined;
   /** From a `call` frame until the client's `end` frame. */
   #isReceiving = false;
-  /** Calls that have ended, but whose last frame the system has not taken. */
+  /** Calls that have ended, but whose last frame has not been written to the kernel yet. */
   #unsentAnswers = 0;
   #isDraining = false;
   #onClosed: () => void = noop;
@@ -144,7 +144,7 @@ class ServedConnection implements FrameHandler {
 interface CallEvents {
   /** The server has ended the call. */
   readonly onEnded: () => void;
-  /** The system has taken its last frame. */
+  /** The call's last frame has been written to the kernel. */
   readonly onSent: () => void;
 }
 
@@ -211,7 +211,7 @@ class ServedCall extends BulkStream<unknown, unknown> implements ServedDuplex<un
     this.#events.onEnded();
     this.settle(outcome);
     if (outcome) this.signal.abort(over);
-    // What the client still sends is skipped.
+    // Discard whatever the client still sends.
     socket.resume();
   }
 }

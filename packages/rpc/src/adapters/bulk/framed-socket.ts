@@ -1,6 +1,6 @@
 /**
- * The frames of a bulk connection (PROTOCOL.md, "Bulk connections"). A large frame is read from the socket straight into a
- * pooled buffer, placed so that its content starts a page and can go to a disk without a copy.
+ * The frames of a bulk connection (PROTOCOL.md, "Bulk connections"). A large frame is read from the socket straight
+ * into a pooled buffer, with its content page-aligned, so that it can be written to disk without a copy.
  */
 import { Buffer } from "node:buffer";
 import type { Socket } from "node:net";
@@ -16,14 +16,14 @@ export type FrameKind = (typeof frameKinds)[keyof typeof frameKinds];
 const at = { kind: 0, length: 1, contentOffset: 5 } as const;
 const headBytes = 7;
 
-/** Heads and small frames arrive here and are copied out at once, so all connections can share it. */
+/** Frame headers and small frames arrive here and are copied out at once, so all connections can share this buffer. */
 const staging = Buffer.allocUnsafeSlow(4096);
 
 /** Up to this size, copying a piece is cheaper than writing it separately. */
 const copyBytesMax = 4096;
 
 export interface FrameHandler {
-  /** Whether the frame that begins is needed; if not, it is skipped. @throws to close the connection */
+  /** Whether the incoming frame is needed; if not, it is skipped. @throws to close the connection */
   wants(kind: FrameKind): boolean;
   /** @throws to close the connection */
   onFrame(kind: FrameKind, body: Buffer): void;
@@ -40,7 +40,7 @@ export class FramedSocket implements Reader {
 
   readonly #head = Buffer.alloc(headBytes);
   #headFilled = 0;
-  /** The frame whose head has arrived; without a body if it is skipped. */
+  /** The frame whose header has arrived. It has no body if it is being skipped. */
   #frame: { readonly kind: FrameKind; readonly body: Buffer | undefined; missing: number } | undefined;
   #target: Buffer = staging;
   #isPaused = false;
@@ -70,7 +70,7 @@ export class FramedSocket implements Reader {
     this.#flush();
   }
 
-  /** Whether the system has taken all that was written before this turn. */
+  /** Whether everything written before this turn has reached the kernel. */
   get isFlushed(): boolean {
     return this.#socket.writableLength === 0;
   }

@@ -1,16 +1,16 @@
 import type { Socket } from "node:net";
 
 export interface Reader {
-  /** Where the next bytes are to go. Asked before the first read and after each. */
+  /** The buffer for the next read. Called before the first read and after each one. */
   target(): Uint8Array;
-  /** Some bytes have been put at the start of the last target. */
+  /** Called when `bytes` bytes have been read into the start of the last target. */
   filled(bytes: number): void;
 }
 
 /**
- * Lets the system put a connected socket's bytes straight into the reader's memory. This is `onread` of `net.connect`, which
- * Node.js does not offer for accepted sockets, so the fields that it sets are set here. Where they are missing, the bytes
- * are copied instead.
+ * Makes the kernel read a connected socket's bytes straight into the reader's memory. Node.js offers this as the
+ * `onread` option of `net.connect`, but not for accepted sockets, so we set the same internal fields ourselves. If a
+ * release of Node.js lacks them, the bytes are copied instead.
  *
  * @returns whether they are read without a copy
  */
