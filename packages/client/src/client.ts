@@ -94,7 +94,7 @@ export interface ClientOptions {
 // A lane's capacity, so that a client that sends everything to one node is not refused there.
 const underWayMax = 1024;
 
-/** The SDK: names and options in, operations out, results back. */
+/** Implements the SDK: validates arguments, starts operations and converts their results. */
 export class Client implements QuorumFs {
   readonly buckets: Buckets;
   readonly uploads: Uploads;

@@ -51,10 +51,9 @@ export interface ConnectOptions {
    */
   readonly actsFor?: () => string | undefined;
   /**
-   * Whether a busy client may send its small puts, deletes and reads to one DataNode, which saves the cluster CPU
-   * time. If several clients suddenly start to write the same file many times a second, a pinned write can, rarely, end
-   * as `unknown_outcome`.
-   * Default: true.
+   * Whether a busy client may send its small puts, deletes and reads to one DataNode, which saves the cluster CPU time.
+   * If several clients suddenly start to write the same file many times a second, a pinned write can, rarely, end as
+   * `unknown_outcome`. Default: true.
    */
   readonly pinWrites?: boolean;
 }
@@ -122,7 +121,8 @@ function loginNetwork(network: Network, login: Login, clock: Clock): Network {
     listen: (options) => network.listen(options),
     connect: (options) => {
       const { server } = options;
-      // A node without a certificate, in a cluster that is moving to TLS. It asks for no key, and must not see one.
+      // The node has no certificate yet, because the cluster is migrating to TLS. It needs no key, and must not see
+      // one.
       if (!server) return network.connect(options);
       const name = server.role === "supernode" ? server.role : `${server.role}/${server.id}`;
       return network.connect({

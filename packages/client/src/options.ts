@@ -33,13 +33,13 @@ export interface ReadOptions extends OperationOptions, TraceOptions {
   readonly consistency?: "linearizable" | "relaxed";
 }
 
-/** How far a transfer has come. */
+/** The progress of a transfer. */
 export interface TransferProgress {
   /** Content bytes that are durable on W replicas (put, append), or delivered to the caller (get, read). */
   readonly bytes: number;
   /** Undefined for a stream of unknown length. */
   readonly totalBytes: number | undefined;
-  /** Of `bytes`, what an earlier, interrupted put had stored already. */
+  /** The part of `bytes` that an earlier, interrupted put had already stored. */
   readonly resumedBytes: number;
 }
 
@@ -70,8 +70,8 @@ export interface MutationOptions extends OperationOptions, TraceOptions, Conditi
    */
   readonly requestId?: string;
   /**
-   * Says that this very mutation may have been sent before, with the same `requestId`: set it when an `unknown_outcome`
-   * is followed up by hand, so that the earlier attempt is found.
+   * Declares that this mutation may have been sent before with the same `requestId`. Set it when you retry after
+   * `unknown_outcome`, so that the earlier attempt is detected.
    */
   readonly mayHaveRun?: boolean;
 }
@@ -101,10 +101,10 @@ export interface PutOptions extends MutationOptions, ProgressOptions {
   /** The content's length in bytes, for streams. If the actual length differs, the put fails with no effect. */
   readonly size?: number;
   /**
-   * Resumes an interrupted put of the same content: give its `requestId`, which the error named in `details.requestId`.
-   * The content is read from its beginning, but what is durable on W replicas already is not sent again. What an
-   * interrupted put has sent is kept for 24 hours. Implies `mayHaveRun`, unless that is `false`: the earlier put ended
-   * before its `onCommit` was called, which leaves nothing in doubt.
+   * Resumes an interrupted put of the same content. Pass its `requestId`, from the error's `details.requestId`. The
+   * content is read from the start, but chunks that are already durable on W replicas are not sent again; they are kept
+   * for 24 hours. Implies `mayHaveRun`. Set that to `false` if the earlier put ended before its `onCommit` was called,
+   * since it then cannot have taken effect.
    */
   readonly resume?: boolean;
   /**
@@ -132,7 +132,7 @@ export interface UploadPartOptions extends UploadOptions {
 }
 
 export interface CompleteUploadOptions extends UploadOptions, ConditionOptions {
-  /** What the file is to consist of, in this order. Parts that are left out are deleted later. */
+  /** The file's parts, in order. Parts that are left out are deleted later. */
   readonly parts: readonly UploadedPart[];
   /** The file does not exist. */
   readonly ifAbsent?: boolean;
@@ -194,7 +194,10 @@ export type DeleteOptions = MutationOptions;
 export interface ListOptions extends OperationOptions {
   /** Only paths that begin with it; may end in the middle of a segment. */
   readonly prefix?: string;
-  /** Folds what follows the prefix up to and including the next delimiter into one entry of kind `prefix`; mostly `/`. */
+  /**
+   * Groups paths that are equal up to the first delimiter after the prefix into one entry of kind `prefix`. Usually
+   * `/`.
+   */
   readonly delimiter?: string;
   /** Only paths after this one, in byte order. */
   readonly after?: string;
@@ -210,7 +213,7 @@ export interface ListBucketsOptions extends OperationOptions {
 export interface CreateBucketOptions extends OperationOptions {
   /** For gateways: the requesting access key's name, which is recorded in the event. */
   readonly actsFor?: string;
-  /** R; default: a majority of N, or what W leaves. */
+  /** R; default: a majority of N or, if W is given, the smallest that overlaps with it. */
   readonly readQuorum?: number;
   /** W; default: the smallest that overlaps with R. */
   readonly writeQuorum?: number;
@@ -260,7 +263,7 @@ export interface ActivityOptions extends OperationOptions {
 
 /** Filters events. Omitted fields match everything. */
 export interface EventFilterOptions extends OperationOptions {
-  /** Kinds, or first parts of their names: `node` is all of `node.*`. */
+  /** Event kinds or their prefixes: `node` matches all of `node.*`. */
   readonly kinds?: readonly string[];
   /** Only what is about this DataNode. */
   readonly node?: number;

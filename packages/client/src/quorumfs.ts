@@ -97,11 +97,12 @@ export interface QuorumFs extends AsyncDisposable {
   put(name: string, content: FileContent, options?: PutOptions): Promise<PutResult>;
 
   /**
-   * Adds to the end of a file, or creates it. Appends at the same time, by any clients, all land, one after the other and
-   * each in one piece; those of one client to one file in the order of the calls. Keeps the file's attributes.
+   * Appends to a file, or creates it. Concurrent appends by any clients all succeed, without interleaving; those of one
+   * client to one file take effect in call order. Keeps the file's attributes.
    *
-   * The first append to a file that was put whole reads it once, for its SHA-256. After `unknown_outcome` look at the end of
-   * the file, or use `ifVersion`: that append can be repeated, and takes effect once at most.
+   * The first append to a file that was written by `put` reads it once, to compute its SHA-256. After
+   * `unknown_outcome`, check the end of the file. Or use `ifVersion`: such an append can be repeated, and takes effect
+   * at most once.
    *
    * @throws QuorumError as {@link put}, but `precondition_failed` only with `ifVersion`
    */
@@ -132,9 +133,9 @@ export interface QuorumFs extends AsyncDisposable {
    * Reads a file, or a range of it, into memory. Whole files are checked against their SHA-256, ranges against the checksums
    * of the blocks that they touch.
    *
-   * @throws QuorumError `invalid_argument` (also: more than 256 MiB, which {@link read} is for; `offset` is behind the end), QuorumError
-   *   `not_found`, `corrupt` (no replica could deliver an undamaged copy), `quorum_unavailable`, `unavailable`,
-   *   `resource_exhausted`, `cancelled`
+   * @throws QuorumError `invalid_argument` (also for more than 256 MiB, which needs {@link read}, or an `offset` past
+   *   the end), `not_found`, `corrupt` (no replica could deliver an undamaged copy), `quorum_unavailable`,
+   *   `unavailable`, `resource_exhausted`, `cancelled`
    */
   get(name: string, options?: GetOptions): Promise<GetResult>;
 
@@ -235,7 +236,7 @@ export interface QuorumFs extends AsyncDisposable {
    */
   watchEvents(options?: WatchEventsOptions): AsyncIterable<ClusterEvent>;
 
-  /** Fails what is under way with `cancelled` or `unknown_outcome`, and closes every connection. Idempotent. */
+  /** Fails running operations with `cancelled` or `unknown_outcome`, and closes every connection. Idempotent. */
   close(): Promise<void>;
 }
 
@@ -256,7 +257,7 @@ export interface Scrub {
 export interface Checkup {
   /** @throws QuorumError `unavailable` */
   superNode(options?: OperationOptions): Promise<ProcessInfo>;
-  /** Asks each DataNode from here, which also tells whether it can be reached. */
+  /** Asks each DataNode directly, which also shows whether this client can reach it. */
   processes(options?: MaintenanceOptions): Promise<readonly NodeProcess[]>;
   /** Lets each DataNode write and fsync a few small files; takes 3 seconds at most on each. */
   disks(options?: ProbeDisksOptions): Promise<readonly NodeDisk[]>;
@@ -285,7 +286,7 @@ export interface Layout {
   plan(changes?: readonly NodeChange[], options?: OperationOptions): Promise<LayoutPlan>;
 
   /**
-   * Begins a change, in the place of the one under way if there is one.
+   * Starts a layout change, replacing any that is in progress.
    *
    * @returns the change that has begun; undefined if nothing has to move
    * @throws QuorumError `precondition_failed` if the layout is not `baseLayout` any more
@@ -293,7 +294,7 @@ export interface Layout {
   apply(changes?: readonly NodeChange[], options?: ApplyLayoutOptions): Promise<LayoutChange | undefined>;
 
   /**
-   * Ends the change that is under way after the partitions that are moving just now; {@link apply} goes on with the rest.
+   * Stops the current change once the partitions that are moving now have arrived. {@link apply} resumes it.
    *
    * @returns the change; undefined if there was none
    */
@@ -342,9 +343,9 @@ export interface Uploads {
 
   /**
    * Assembles the file from its parts, in one step and without moving their content. Call it again if it fails: an
-   * upload takes effect once, and a second call returns the version that the first one made. After many other changes
-   * of the file that is forgotten; a second call then fails, except for content of up to 128 KiB, which would be
-   * written again.
+   * upload takes effect once, and a second call returns the version that the first one created. After many later
+   * changes the file no longer remembers the upload; a second call then fails or, for content of up to 128 KiB, writes
+   * it again.
    *
    * The etag of a file of several parts is not the SHA-256 of its content, which is never read as a whole. It is
    * derived from the parts, and begins with 16 zeros.
@@ -384,7 +385,7 @@ export interface Buckets {
    *   this name exists
    */
   create(name: string, options?: CreateBucketOptions): Promise<BucketInfo>;
-  /** By name, without internal buckets unless they are asked for. */
+  /** All buckets, sorted by name. Internal ones are included only on request. */
   list(options?: ListBucketsOptions): Promise<readonly BucketInfo[]>;
   /**
    * The buckets in this client's cached view, by name. Use it for frequent lookups, or while the SuperNode is down. It

@@ -18,7 +18,7 @@ function configDirectory(): string | undefined {
 }
 
 /**
- * Where the login for a SuperNode is kept: for this user, and readable by nobody else.
+ * The path of the login file for a SuperNode. Only this user can read it.
  *
  * @throws QuorumError `invalid_argument`: the user has no home directory
  */
@@ -39,7 +39,7 @@ export interface StoredLogin {
 }
 
 /**
- * What `quorumfs login` has stored for one of the endpoints, or what is in the file that QUORUMFS_LOGIN names.
+ * The login that `quorumfs login` stored for one of the endpoints, or the one in the file named by QUORUMFS_LOGIN.
  *
  * @throws QuorumError `invalid_argument`: it is damaged
  */
@@ -57,14 +57,14 @@ function storedPaths(endpoints: readonly string[]): readonly string[] {
   return configDirectory() === undefined ? [] : endpoints.map(loginPath).filter((path) => existsSync(path));
 }
 
-/** Stores it for each of its endpoints. @returns the files */
+/** Stores a login for each of its endpoints. @returns the paths written */
 export async function storeLogin(login: Login): Promise<readonly string[]> {
   const paths = login.endpoints.map(loginPath);
   for (const path of paths) await privateFile(path).write(formatLogin(login));
   return paths;
 }
 
-/** @returns whether there was one */
+/** @returns whether there was a login to remove */
 export async function removeLogin(endpoint: string): Promise<boolean> {
   const [path] = storedPaths([endpoint]);
   if (path !== undefined) await rm(path, { force: true });

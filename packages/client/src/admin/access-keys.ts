@@ -23,7 +23,7 @@ export interface CreateAccessKeyOptions extends OperationOptions {
    * `admin`, separated by commas, or `all`.
    */
   readonly allow: readonly string[];
-  /** A pair that clients already have, from another store. Default: a new one. */
+  /** An existing pair to import, for clients that already use it with another store. Default: a new one. */
   readonly pair?: { readonly accessKey: string; readonly secretKey: string };
 }
 
@@ -48,7 +48,7 @@ export interface AccessKeys {
    * @throws QuorumError `invalid_argument`, `precondition_failed` if the name or the pair belongs to a key
    */
   create(name: string, options: CreateAccessKeyOptions): Promise<NewAccessKey>;
-  /** By name, without secrets. */
+  /** All keys, sorted by name, without secrets. */
   list(options?: OperationOptions): Promise<readonly AccessKeyInfo[]>;
   enable(name: string, options?: OperationOptions): Promise<AccessKeyInfo>;
   /** Requests with the key are refused until it is enabled. */

@@ -10,7 +10,7 @@ const historySecondsMax = 900;
 // A sample comes each second.
 const silenceMaxMs = 10_000;
 
-/** The samples of one call of `activity`. */
+/** Implements `QuorumFs.activity`. */
 export async function* watchActivity(
   watch: Pick<ResumedStreamOptions<never>, "control" | "clock" | "random">,
   options: ActivityOptions,

@@ -1,6 +1,7 @@
 /**
- * Checks one node's audit log against its own hashes, and against those reported to the SuperNode while it was written.
- * The raw log is checked here, because a node that may be compromised cannot vouch for itself.
+ * Checks one node's audit log against its own hash chain, and against its *heads*: the latest hashes that the node
+ * reported to the SuperNode while it wrote the log. The check runs in the client, because a node that may be
+ * compromised cannot vouch for itself.
  */
 import type { AuditGap, AuditHead, ExpiredAudit } from "@quorumfs/proto";
 import {
@@ -29,7 +30,7 @@ export interface AuditProof {
   readonly hasLeft?: boolean;
 }
 
-/** Where in a log something was found. */
+/** The part of a log that a finding covers. */
 export type FoundGap = Pick<AuditGap, "node" | "log" | "fromEntries" | "toEntries" | "message">;
 
 /** A range of entries or of ms; a time of 0 means unknown. */
@@ -47,7 +48,7 @@ export class AuditChecker {
   #beginning: Buffer | undefined;
   /** This log's heads that have yet to be compared, ordered by entry count. */
   #heads: AuditHead[] = [];
-  /** All hashes that the log has at its present number of entries. */
+  /** Every hash that the log has had at its current entry count. */
   #hashes = new Set<string>();
   #provedMs = 0;
   #provedEntries = 0;
@@ -87,7 +88,7 @@ export class AuditChecker {
     if (this.#beginning.includes("\n") || this.#beginning.length > firstLineBytesMax) this.#beginFile(this.#beginning);
   }
 
-  /** @param expired as the SuperNode knows it after the log was read: files may have gone meanwhile */
+  /** @param expired fetched from the SuperNode after the log was read, since files may have expired meanwhile */
   result(expired: readonly ExpiredAudit[]): {
     readonly entries: number;
     readonly since: WallDate | undefined;
@@ -234,7 +235,7 @@ export class AuditChecker {
   ): void {
     const { node, accepted = [] } = this.#proof;
     const { log = Buffer.from(this.log ?? "", "hex"), entries, ms } = where;
-    // Heads from before an acceptance are void, so a finding that rests on a head is new, wherever it lies.
+    // Heads from before an acceptance are ignored, so a finding based on a head is new, even inside an accepted gap.
     const isAccepted = where.byHead !== true && accepted.some((gap) => covers(gap, { node, log }, entries));
     if (isAccepted || this.#findings.length >= findingsMax) return;
     const time = (atMs: number): WallDate | undefined => (atMs === 0 ? undefined : wallDate(atMs));

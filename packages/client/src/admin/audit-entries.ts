@@ -7,7 +7,7 @@ import { type AuditEntry, toAuditEntry } from "../model/audit.js";
 import { callWith } from "../operation/call-options.js";
 import type { AuditQuery } from "../options.js";
 
-/** A log may have gigabytes. */
+/** Generous, because a log may be gigabytes long. */
 export const auditTimeoutMsDefault = 10 * 60_000;
 const newestMax = 10_000;
 
@@ -131,7 +131,7 @@ function checkTime(name: string, ms: number): number {
   throw invalidArgument(`${name} must be a time in ms since 1970, got ${ms}`);
 }
 
-/** 0 asks for all on the wire. */
+/** On the wire, 0 means all entries. */
 function checkNewest(newest: number | undefined): number {
   if (newest === undefined) return 0;
   if (Number.isInteger(newest) && newest >= 1 && newest <= newestMax) return newest;

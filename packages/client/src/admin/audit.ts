@@ -24,8 +24,8 @@ export interface Audit {
    */
   entries(query?: AuditQuery): AsyncIterable<AuditEntry>;
   /**
-   * Reads the whole logs, and checks them against what the SuperNode was told while they were written. By node; a node that has
-   * left the cluster with its log is listed, too.
+   * Reads the whole logs, and checks them against the hashes reported to the SuperNode while they were written. Returns
+   * one result per node, including nodes that have left the cluster and taken their logs with them.
    */
   verify(options?: MaintenanceOptions): Promise<readonly AuditCheck[]>;
   /**

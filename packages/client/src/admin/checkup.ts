@@ -7,7 +7,7 @@ import { required } from "../model/required.js";
 import { callWith } from "../operation/call-options.js";
 import type { Checkup } from "../quorumfs.js";
 
-/** What one call of `disks` writes to each node at most. */
+/** The most files that one call of `disks` writes on each node. */
 const filesMax = 100;
 
 export interface CheckupOptions {

@@ -23,7 +23,7 @@ export async function listEvents(control: ControlPlane, options: ListEventsOptio
   return { events: events.map(toEvent), more };
 }
 
-/** The events of one call of `watchEvents`. */
+/** Implements `QuorumFs.watchEvents`. */
 export async function* watchEvents(
   watch: Pick<ResumedStreamOptions<never>, "control" | "clock" | "random">,
   options: WatchEventsOptions,

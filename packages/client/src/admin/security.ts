@@ -8,7 +8,7 @@ import { callWith } from "../operation/call-options.js";
 import type { OperationOptions } from "../options.js";
 
 export interface JoinToken {
-  /** Lets DataNodes and gateways in as `--join TOKEN@HOST:PORT`. Secret. */
+  /** A secret that lets DataNodes and gateways join with `--join TOKEN@HOST:PORT`. */
   readonly token: string;
   readonly expiresAt: WallDate;
 }
@@ -30,7 +30,7 @@ export interface PlaintextCallerInfo {
 }
 
 /**
- * What a cluster with TLS needs: certificates for nodes and programs.
+ * Issues certificates for the nodes and programs of a cluster with TLS.
  *
  * @throws QuorumError `permission_denied` without the right `operate`; `precondition_failed` if the cluster has no TLS
  */
@@ -38,8 +38,8 @@ export interface Security {
   /** Valid for an hour unless `validMs` says otherwise; 7 days at most. */
   createJoinToken(options?: ValidityOptions): Promise<JoinToken>;
   /**
-   * A login by a certificate, which has the rights of an access key. Valid for a year unless `validMs` says otherwise,
-   * and as long as the key has a secret that works.
+   * Creates a login with a client certificate that has the rights of an access key. It is valid for `validMs` (default:
+   * a year), but only while the key has a working secret.
    *
    * @throws QuorumError `not_found`: there is no such key
    */

@@ -17,7 +17,7 @@ import { toStateSummary } from "../model/file-state.js";
 const timeoutMsDefault = 10 * 60_000;
 const attemptsMax = 2;
 
-/** The state query of one call of `state`. @throws QuorumError `invalid_argument` */
+/** Implements `QuorumFs.state`. @throws QuorumError `invalid_argument` */
 export function stateQuery(control: ControlPlane, options: StateOptions): StateQuery {
   return new RunningQuery(control, options);
 }
@@ -79,7 +79,7 @@ class RunningQuery implements StateQuery {
     }
   }
 
-  /** Starts again under the next leader as long as the caller has seen no file. After that, it can continue with `after`. */
+  /** Retries on the next leader if no file has been yielded yet. Otherwise the caller can resume with `after`. */
   async *#messages(): AsyncGenerator<GetFileSystemStateResponse> {
     for (let attempt = 1; ; attempt += 1) {
       try {

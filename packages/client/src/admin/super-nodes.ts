@@ -35,7 +35,10 @@ export interface SuperNodes {
   replace(addresses: { readonly old: string; readonly by: string }, options?: OperationOptions): Promise<void>;
   /** The SuperNode exits if it is running, and its data directory cannot be used again. It may be the leader. */
   remove(address: string, options?: OperationOptions): Promise<void>;
-  /** Lets SuperNodes into a cluster with TLS, which gives them the key of its authority. Valid for an hour by default. */
+  /**
+   * Creates a token with which SuperNodes join a cluster with TLS and receive the key of its certificate authority.
+   * Valid for an hour by default.
+   */
   createJoinToken(options?: ValidityOptions): Promise<JoinToken>;
 }
 

@@ -1,4 +1,4 @@
-/** A chunk is safe in this group once `needed` of its nodes have it. */
+/** A group of replicas. A chunk is *safe* once it is durable on `needed` nodes of each of its groups. */
 export interface ChunkGroup {
   readonly nodes: readonly number[];
   readonly needed: number;

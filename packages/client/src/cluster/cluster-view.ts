@@ -29,7 +29,7 @@ export class ClusterView {
   readonly nodes: ReadonlyMap<number, Node>;
   readonly #table: PartitionTable<Partition> | undefined;
   readonly #buckets: ReadonlyMap<string, Bucket>;
-  /** By name. */
+  /** Sorted by name. */
   readonly buckets: readonly BucketInfo[];
 
   constructor(cluster: Cluster) {
@@ -49,7 +49,7 @@ export class ClusterView {
     return bucket && bucketId(bucket.id);
   }
 
-  /** Where a chunk of a file in this bucket belongs, and on how many nodes it is safe. */
+  /** The replicas of a chunk in this bucket, and how many of them must store it. */
   chunkPlaces(bucket: string, upload: Uint8Array, index: number): ChunkPlaces {
     const needed = this.#buckets.get(bucket)?.writeQuorum ?? this.replicas;
     const { nodes, joining } = this.#chunkPartition(upload, index);
@@ -81,7 +81,7 @@ export class ClusterView {
     return bucket === undefined ? [] : replicasOf(this.#table, bucket, path);
   }
 
-  /** Undefined if that is not known here. */
+  /** Undefined if this view does not know the bucket, or has no layout yet. */
   partitionOf(bucket: string, path: string): number | undefined {
     const id = this.bucketId(bucket);
     return id === undefined || !this.#table ? undefined : filePartition(this.#table, id, path);

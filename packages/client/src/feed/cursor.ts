@@ -1,4 +1,4 @@
-/** Cursors as users store them: `c1`, then in base64url a CRC-32 and the message. A cursor that was cut short is refused. */
+/** The text form of a cursor: `c1`, then a CRC-32 and the message in base64url. The checksum detects truncation. */
 import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
 import { invalidArgument, QuorumError } from "@quorumfs/core";

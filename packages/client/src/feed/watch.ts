@@ -54,7 +54,10 @@ function callsFor(context: FeedContext, bucket: string, options: WatchOptions): 
   return new FeedCalls(context, { ...options, bucket, prefix: checkPrefix(options.prefix ?? ""), timeoutMs });
 }
 
-/** Each replica logs a write, not always in time for the same response. Drops the repeats among recent changes. */
+/**
+ * Drops duplicates among recent changes. Every replica logs a write, and their entries may arrive in different
+ * responses.
+ */
 function repeatFilter(): (change: WireChange) => boolean {
   const seen = new SeenVersions();
   return ({ file, deleted }) => {

@@ -1,4 +1,4 @@
-/** Asks a DataNode how the vote on a file stands. */
+/** Asks a DataNode for the voting state of a file. */
 import { type Clock, parseFileName, QuorumError } from "@quorumfs/core";
 import { FileServiceService } from "@quorumfs/proto";
 import type { ClusterView } from "../cluster/cluster-view.js";

@@ -14,8 +14,8 @@ import type {
 } from "./activity.js";
 
 /**
- * Several samples in a row as one: counts summed, rates averaged over the whole time, percentiles of all operations in it. States,
- * loads and hot files are the last ones.
+ * Combines consecutive samples into one: sums the counts, averages the rates and recomputes the percentiles. States,
+ * loads and hot files come from the last sample.
  *
  * @param samples at least one, oldest first
  */

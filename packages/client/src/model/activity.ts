@@ -24,7 +24,7 @@ export interface ActivitySample {
   readonly total: ActivityFigures;
   /** All members, by id. */
   readonly nodes: readonly NodeActivity[];
-  /** The busiest first; at most 100 of each node, those without any activity left out. */
+  /** The busiest first, at most 100 per node. Idle buckets are omitted. */
   readonly buckets: readonly BucketActivity[];
   /** The busiest first, at most 10 of each node; an estimate. */
   readonly hotFiles: readonly HotFile[];
@@ -40,7 +40,7 @@ export interface NodeActivity extends ActivityFigures {
   readonly load: NodeLoadInfo | undefined;
 }
 
-/** Operations of all kinds together, and of each. */
+/** Totals over all operations, and figures for each kind. */
 export interface ActivityFigures extends OperationFigures {
   readonly kinds: Readonly<Record<OperationKind, OperationFigures>>;
   /** File content, both inline and in chunks. */

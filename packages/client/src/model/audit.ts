@@ -3,8 +3,8 @@ import { type AuditGap, AuditMode } from "@quorumfs/proto";
 import { type WallDate, wallDate } from "../adapters/wall-date.js";
 
 /**
- * What the audit log records of a bucket. `writes`: writes and deletes, and everything that was refused for want of a permission;
- * `all`: reads and listings, too.
+ * What the audit log records for a bucket. `writes`: writes, deletes and all requests that were denied permission.
+ * `all`: reads and listings too.
  */
 export type AuditSetting = (typeof auditSettings)[number];
 
@@ -15,7 +15,7 @@ export interface AuditEntry {
   /** The DataNode that has coordinated the operation, and has its entry. */
   readonly node: number;
   readonly at: WallDate;
-  /** `put`, `get`, `stat`, `delete`, `list`; `note`: the log says something about itself. */
+  /** `put`, `get`, `stat`, `delete` or `list`; `note` for an entry about the log itself. */
   readonly operation: string;
   /** Name of the access key. Undefined if there was none; `address` then identifies the caller. */
   readonly key: string | undefined;
@@ -100,7 +100,7 @@ export function toAuditSetting(mode: AuditMode | undefined): AuditSetting {
     : (auditSettings.find((setting) => modes[setting] === mode) ?? "all");
 }
 
-/** @returns undefined for a line that no node has written */
+/** @returns undefined if the line is not a valid entry */
 export function toAuditEntry(node: number, line: string): AuditEntry | undefined {
   const fields = parse(line);
   const text = (name: string): string | undefined => {

@@ -23,11 +23,12 @@ export interface BallotInfo {
 }
 
 /**
- * What a linearizable read would make of a file's replicas now:
+ * What a linearizable read of the file would do now:
  *
- * - `found`: it answers `version`.
- * - `absent`: it answers that there is no such file. With a `version`, that is its delete.
- * - `unsettled`: `version` is the newest that was seen, and not known to be chosen; a read that meets it finishes its write first.
+ * - `found`: it returns `version`.
+ * - `absent`: it reports that there is no such file. If `version` is set, it is the version of the delete.
+ * - `unsettled`: `version` is the newest seen, but not known to be chosen. A read that finds it completes its write
+ *   first.
  * - `no_quorum`: it fails, since too few replicas answer.
  */
 export type ExplainVerdict = "found" | "absent" | "unsettled" | "no_quorum";
@@ -58,7 +59,7 @@ export interface Explanation {
   readonly votes: readonly ReplicaVote[];
   /** The reasoning, one sentence per step, in the order in which a read decides. */
   readonly reasons: readonly string[];
-  /** What a read, and what a write, has to do now; in sentences. */
+  /** What a read and a write need now, in sentences. */
   readonly readNeeds: string;
   readonly writeNeeds: string;
   /** If the version has chunks: every DataNode that should hold some. */
@@ -109,7 +110,7 @@ export interface ReplicaCopy {
   readonly promised: BallotInfo | undefined;
   /** Undefined: it has nothing of the file, or abstains. */
   readonly accepted: BallotInfo | undefined;
-  /** Highest ballot that it has been told is chosen; undefined: none. A hint that saves rounds, lost with a restart. */
+  /** The highest ballot that it knows to be chosen, if any. This hint saves rounds, and is lost on restart. */
   readonly committed: BallotInfo | undefined;
   /** Undefined: it has no version. */
   readonly version: number | undefined;
@@ -128,7 +129,7 @@ export interface ChunkHolder {
   readonly node: number;
   readonly address: string;
   readonly zone: string;
-  /** By the layout. */
+  /** How many chunks the layout assigns to this node. */
   readonly wanted: number;
   readonly held: number;
   /** Why the node did not answer; undefined if it did. */

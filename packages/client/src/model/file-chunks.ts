@@ -12,7 +12,7 @@ export interface ChunkInfo {
   readonly partition: number;
 }
 
-/** How one version of a file is cut up. A file that is stored in its record has no chunks. */
+/** The chunks of one version of a file. A small file that is stored inline has none. */
 export interface FileChunks {
   readonly file: FileInfo;
   readonly count: number;

@@ -18,7 +18,7 @@ export type FileContent =
   | AsyncIterable<Uint8Array>
   | Iterable<Uint8Array>;
 
-/** A file as one version of it stood at some instant within the call. */
+/** The metadata of a version that was current at some instant during the call. */
 export interface FileInfo {
   /** `bucket/path`. */
   readonly name: string;
@@ -35,7 +35,7 @@ export interface FileInfo {
   readonly etag: string;
   /** The coordinator's wall clock at the write: for people to read, never for ordering. */
   readonly modifiedAt: WallDate;
-  /** What the writer attached. */
+  /** The name-value pairs that the writer attached. */
   readonly attributes: Readonly<Record<string, string>>;
 }
 
@@ -64,7 +64,7 @@ export interface StatResult extends VoteInfo, Traced {
 
 export interface GetResult extends VoteInfo, Traced {
   readonly file: FileInfo;
-  /** The file, or the range that was asked for; verified, and the caller's own. */
+  /** The file, or the requested range. It is verified, and the caller may keep or modify it. */
   readonly content: Uint8Array;
   /** Where in the file `content` begins. */
   readonly offset: number;

@@ -29,7 +29,7 @@ export interface NodeChange {
 export interface LayoutInfo {
   /** Undefined while the cluster is forming. */
   readonly number: number | undefined;
-  /** By node. */
+  /** Sorted by node. */
   readonly shares: readonly NodeShare[];
   /**
    * Largest difference of a node's partitions from its ideal share, as a fraction of that share; 0 is perfectly even. Nodes
@@ -47,7 +47,7 @@ export interface NodeShare {
   readonly partitions: number;
   /** Of these, the ones for which it is the preferred coordinator. */
   readonly preferred: number;
-  /** What its weight entitles it to. */
+  /** The number of partitions that it should hold, given its weight. */
   readonly idealPartitions: number;
 }
 
@@ -65,7 +65,7 @@ export interface LayoutPlan {
   readonly baseLayout: number;
   /** Empty: nothing has to move. */
   readonly moves: readonly PartitionMove[];
-  /** By node. */
+  /** Sorted by node. */
   readonly transfers: readonly NodeTransfer[];
   /** As in {@link LayoutInfo}. */
   readonly unevennessBefore: number;

@@ -5,7 +5,7 @@ import type { ProcessFacts } from "@quorumfs/proto";
 export interface ProcessInfo {
   /** How long the answer took. */
   readonly roundTripMs: number;
-  /** Its wall clock minus the one here; off by half of `roundTripMs` at most. */
+  /** How far its wall clock is ahead of this client's. Accurate to half of `roundTripMs`. */
   readonly clockAheadMs: number;
   /** The Node.js version, such as `v22.11.0`; undefined if not reported. */
   readonly runtimeVersion: string | undefined;
@@ -18,7 +18,7 @@ export type NodeProcess =
   | { readonly node: number; readonly process: ProcessInfo; readonly error?: undefined }
   | { readonly node: number; readonly process?: undefined; readonly error: QuorumError };
 
-/** How long the disk of one DataNode took to make small files durable, in ms, one after the other. */
+/** The time in ms that one DataNode took to write and fsync each of a series of small files. */
 export type NodeDisk =
   | { readonly node: number; readonly syncMs: readonly number[]; readonly error?: undefined }
   | { readonly node: number; readonly syncMs?: undefined; readonly error: QuorumError };

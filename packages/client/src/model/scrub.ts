@@ -12,9 +12,9 @@ export interface DamageInfo {
 
 /** A pass over all records and chunks of one DataNode. */
 export interface ScrubInfo {
-  /** `idle`: the last pass is complete; the next one begins when its time has come. */
+  /** `idle`: the last pass is complete, and the next one is not due yet. */
   readonly state: "running" | "paused" | "idle";
-  /** Undefined: there was none. */
+  /** Undefined if no pass has started yet. */
   readonly passStartedAt: WallDate | undefined;
   /** When the last complete pass ended. */
   readonly passEndedAt: WallDate | undefined;

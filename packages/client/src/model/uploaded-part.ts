@@ -1,4 +1,6 @@
-/** A part that is stored, as plain JSON: keep it, and hand it to `uploads.complete` as it is. At most 600 bytes. */
+/**
+ * Describes a stored part, as plain JSON of at most 600 bytes. Keep it, and pass it unchanged to `uploads.complete`.
+ */
 export interface UploadedPart {
   /** 1 to 10,000. */
   readonly number: number;

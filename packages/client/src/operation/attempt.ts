@@ -4,10 +4,10 @@ import type { CancelCall } from "@quorumfs/rpc";
 import type { Target, Waiting } from "../routing/target.js";
 import type { Answer, OperationSpec } from "./operation-spec.js";
 
-// The coordinator gives up a little before the client does. Its report of what is missing is more useful than a timeout,
-// and an attempt that it has given up cannot take effect behind the back of a retry.
+// The coordinator gives up a little before the client does. Its report of what is missing is more useful than a
+// timeout, and an attempt that it has given up cannot take effect unnoticed during a retry.
 const coordinatorsShare = 0.9;
-// A node that hangs is noticed because it answers nobody. This timeout is for one request that is stuck in a live node.
+// A hung node is detected sooner, by its silence. This longer timeout is for a single request stuck in a live node.
 const timeoutFactor = 3;
 
 /** The operation that an attempt belongs to. */
@@ -83,7 +83,7 @@ export class Attempt implements Waiting {
   }
 
   /**
-   * Records an answer with the node. A refusal is kept out of its latency, since it says nothing about how fast it works.
+   * Updates the node's statistics. A refusal does not count towards its latency, since the node did no work for it.
    *
    * @returns whether the node refused because it, or the file, is overloaded
    */

@@ -48,12 +48,12 @@ export class CongestionWindow {
       this.#places = Math.min(this.#placesMax, this.#places + 1 / this.#places + growth);
   }
 
-  /** No operation is running. Unless the window is held, none is waiting either. */
+  /** Whether no operation is running. Unless admissions are on {@link hold}, none is waiting either. */
   get idle(): boolean {
     return this.#taken === 0;
   }
 
-  /** How many are under way. */
+  /** The number of running operations. */
   get taken(): number {
     return this.#taken;
   }

@@ -20,9 +20,12 @@ export interface OperationSpec<Result = unknown> {
   readonly tracer?: OperationTracer | undefined;
   readonly timeoutMs: number;
   readonly signal?: CancelSignal | undefined;
-  /** Each waiting operation costs memory; a caller that starts more than this should await some of them. */
+  /** Called just before the first attempt. */
   readonly prepare?: () => void;
-  /** Bounds the number of waiting operations across all windows and queues that share it. */
+  /**
+   * Called if a coordinator answers `unavailable`, which may mean that chunks are missing. Resolves to whether it
+   * restored any; the timeout then starts over.
+   */
   readonly repair?: (() => Promise<boolean>) | undefined;
   /** Decodes the answer. @throws QuorumError `corrupt` if the content is damaged */
   readonly read: (answer: Answer) => Result;

@@ -194,7 +194,7 @@ export class Operation<Result> implements TicketOwner, AttemptOwner {
 
   #onUnanswered(attempt: Attempt, reason: QuorumError, timedOut: boolean): void {
     const { clock, dataNodes } = this.#deps;
-    // A lane says `cancelled` when this client is closed, and also when its node has left the cluster.
+    // A lane fails calls with `cancelled` when this client is closed, and also when its node has left the cluster.
     const hasLeft = reason.code === "cancelled" && !dataNodes.closed;
     const { message, details } = reason;
     const error = hasLeft ? new QuorumError({ code: "unavailable", message, details, cause: reason }) : reason;

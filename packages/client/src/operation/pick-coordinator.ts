@@ -44,8 +44,8 @@ function pickWriter(
 /**
  * The pinned DataNode, if the first attempt of this mutation should go there instead of to the usual one.
  *
- * It gets one write of a file at a time, and none of a file for which writes are queuing up. If another client starts to
- * write the file through its first replica, the two coordinators thus compete for one write at most.
+ * The pinned node gets one write of a file at a time, and none while writes of that file are queued. So if another
+ * client starts to write the file through its first replica, the two coordinators compete for one write at most.
  */
 export function pickPinnedCoordinator(
   { dataNodes, turns }: Deps,

@@ -14,19 +14,19 @@ export interface TicketOwner {
   readonly kind: Waiting["kind"];
   readonly spec: OperationSpec;
   readonly isDone: boolean;
-  /** It has to wait; called once for each queue. */
+  /** The operation has to wait. Called once for each queue. */
   onQueued(): void;
-  /** It has passed both queues and may send its request. */
+  /** The operation has passed both queues and may send its request. */
   onAdmitted(): void;
-  /** It would wait for `waitMs`, which is `excessMs` too long. */
+  /** The operation would wait for `waitMs`, which is `excessMs` too long. */
   onQueueTooLong(waitMs: number, excessMs: number): void;
   /** A queue is full, or starting threw. */
   onRefused(error: QuorumError): void;
 }
 
 /**
- * An operation's way through the client's two queues. A mutation first waits for a turn on its file (`FileTurns`); then
- * every operation waits for a place in the `CongestionWindow`.
+ * Tracks an operation through the client's two queues. A mutation first waits for a turn on its file (`FileTurns`);
+ * then every operation waits for a slot in the `CongestionWindow`.
  */
 export class QueueTicket {
   readonly #owner: TicketOwner;

@@ -3,7 +3,7 @@ import { backoffMs, hintedMs } from "../retry/backoff.js";
 import type { NextStep } from "../retry/retry-policy.js";
 import type { OperationDeps } from "./operation-deps.js";
 
-// A retry beyond the budget pauses as if it were this many rounds further on: 160 ms, then longer, up to a second.
+// A retry that exceeds the budget skips this many back-off rounds: it pauses for 160 ms at first, and up to a second.
 const unaffordableRounds = 3;
 // Each consecutive refusal beyond the budget doubles the pause that the node asked for, at most this many times.
 const doublingsMax = 3;

@@ -1,9 +1,9 @@
 /**
- * Keeps retries a fraction of the traffic, so that clients of an overloaded cluster do not multiply its load (the idea
- * is Finagle's `RetryBudget`). Every operation pays in, every retry of a slow or refused attempt takes out. Failing
- * over from a node that cannot be reached is free: it adds no load.
+ * Limits retries to a fraction of the traffic, so that clients do not multiply the load on an overloaded cluster (the
+ * idea is Finagle's `RetryBudget`). Every operation deposits part of a token, and every retry of a slow or refused
+ * attempt withdraws one. Failing over from an unreachable node is free, since it adds no load.
  *
- * A burst is allowed for: when a node with a full session hangs, each of its operations needs one retry at once.
+ * Bursts are allowed: when a busy node hangs, all of its pending operations need a retry at once.
  */
 
 // Half of the maximum concurrent operations (client.ts): the share affected when one of two replicas hangs.

@@ -1,9 +1,9 @@
 /**
  * Tracks the attempts of one operation, and decides the next step and the final error. Performs no I/O.
  *
- * An attempt at a mutation that got no answer may have taken effect, or may yet. From then on every attempt says
- * `may_have_run`, and only what a coordinator answers to such an attempt about the mutation itself is definite: it was
- * applied, or its condition does not hold. Anything else ends as `unknown_outcome`, never as a failure.
+ * An unanswered attempt at a mutation may have taken effect, or may still. All later attempts then carry
+ * `may_have_run`, and only two answers to them are definite: the mutation was applied, or its condition does not hold.
+ * Anything else ends as `unknown_outcome`, never as a failure.
  */
 import { QuorumError } from "@quorumfs/core";
 import { toHex } from "../model/hex.js";
@@ -24,7 +24,7 @@ export interface NextStep {
   /**
    * - `finish`: further attempts would end the same way.
    * - `elsewhere`: try another node at once.
-   * - `later`: pause, because no node can serve it now or all need relief; then try another node first.
+   * - `later`: pause, because no node can serve it now or all are overloaded; then try another node first.
    * - `again`: pause, then try the same node unless another is less busy. The node is healthy, and a second coordinator
    *   for the same file would only delay it.
    */
@@ -101,14 +101,14 @@ export class RetryPolicy {
     }
   }
 
-  /** The last attempt got no answer: `error` is what the lane says about it. */
+  /** The last attempt got no answer; `error` comes from the transport. */
   unanswered(error: QuorumError, timedOut: boolean): NextStep {
     this.#attempts += 1;
     this.#silence = error;
     this.#noteUnsettled(error);
     // A key that was made a moment ago may not be known everywhere yet.
     if (error.code === "permission_denied") return this.#doubtful() === finish ? finish : later;
-    // The client's own queue is full; the node heard nothing.
+    // The client's own queue is full, so nothing was sent.
     if (error.code === "resource_exhausted") return later;
     return timedOut ? elsewhereIfAffordable : elsewhere;
   }

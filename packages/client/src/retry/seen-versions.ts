@@ -10,8 +10,8 @@ interface Seen {
  * The highest version that this client knows of each file, for `seen_version`: a retry can then tell its own earlier
  * attempt from older writes. Forgetting is harmless: it only makes more outcomes unknown.
  *
- * Least recently used names go first, by generations: what was not touched while a whole generation filled up is dropped
- * with its own. That is cheaper than moving an entry at each use.
+ * An approximate LRU cache with two generations: when the young one is full, the old one is dropped, with all entries
+ * that were not used meanwhile. That is cheaper than moving an entry on each use.
  */
 export class SeenVersions {
   #young = new Map<string, Seen>();

@@ -1,7 +1,7 @@
 import { blockBytes, type Channel, type ExpectedServer, type Network } from "@quorumfs/core";
 import { Latency } from "./latency.js";
 
-// After a failure a node is left alone for this long, then twice as long, up to the longest: it may be restarting.
+// After a failure a node is avoided, since it may be restarting. The back-off doubles with each failure.
 const restFirstMs = 200;
 const restLongestMs = 10_000;
 
@@ -67,7 +67,7 @@ export class BulkPeer {
 
   /** A transfer to or from it has ended. */
   transferred(bytes: number, elapsedMs: number): void {
-    // The time of a few bytes says nothing about the link.
+    // A small transfer says nothing about the link's speed.
     if (bytes >= blockBytes) this.isFast = bytes >= elapsedMs * fastBytesPerMs;
   }
 

@@ -160,7 +160,10 @@ export class DataNodes {
     return this.#lastReader;
   }
 
-  /** The better of two replicas drawn at random: near the best choice, and clients do not all rush to one node (Mitzenmacher 2001). */
+  /**
+   * The better of two random replicas ("power of two choices", Mitzenmacher 2001): nearly optimal, and clients do not
+   * all rush to one node.
+   */
   pickByLoad(replicas: readonly number[], tried: readonly number[], nowMs: number): Target | undefined {
     return this.#pickAmong(replicas, tried, nowMs) ?? this.#pickAmong([...this.#targets.keys()], tried, nowMs);
   }

@@ -1,7 +1,7 @@
 import { LatencyEstimate } from "@quorumfs/core";
 
-// A stall of this length is still ordinary (garbage collection, a slow fsync, a busy machine), and a node that hangs
-// must not cost an operation a second.
+// Shorter stalls are normal (garbage collection, a slow fsync, a busy machine), but a hung node should delay an
+// operation by less than a second.
 const timeoutMinMs = 700;
 const timeoutMaxMs = 10_000;
 

@@ -19,7 +19,7 @@ const slackMs = 10;
 const factor = 4;
 const ejectedFirstMs = 1_000;
 const ejectedLongestMs = 30_000;
-// Slow again within this time after it was readmitted: a relapse.
+// A node that is slow again within this time after its readmission has relapsed.
 const relapseMs = 10_000;
 
 interface Window {
@@ -42,7 +42,7 @@ export class OutlierDetector {
   #isEjected = false;
   #readmittedAtMs = -Infinity;
 
-  /** @returns whether that closed a window, so that it is time to compare */
+  /** @returns whether this answer completed a window, so that the node can be compared with the others */
   answered(kind: TimedKind, elapsedMs: number, nowMs: number): boolean {
     const window = this.#windows[kind];
     if (window.answers === 0) window.endsAtMs = nowMs + windowMs;
@@ -79,7 +79,7 @@ export class OutlierDetector {
     return this.#ejectedMs;
   }
 
-  /** It has shown that it is quick again. */
+  /** Ends the ejection, because the node is fast again. */
   readmit(nowMs: number): void {
     this.#isEjected = false;
     this.#readmittedAtMs = nowMs;

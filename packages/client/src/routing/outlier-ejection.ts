@@ -12,7 +12,8 @@ export interface OutlierEjectionOptions {
   readonly usualElsewhere: (kind: TimedKind, nowMs: number) => number | undefined;
 }
 
-// Until another node has been asked, a probe of some tens of milliseconds may be due to the network or to this process.
+// The baseline until another node has been measured. A probe may take tens of ms because of the network or this
+// process.
 const assumedUsualMs = 50;
 
 /** Keeps operations away from a node for as long as it is slow (see {@link OutlierDetector}). */
@@ -40,7 +41,7 @@ export class OutlierEjection {
     const ownMs = this.#detector.usualMs(kind, nowMs);
     const usualMs = this.#options.usualElsewhere(kind, nowMs);
     if (ownMs === undefined || usualMs === undefined || !isSlow(ownMs, usualMs)) return;
-    // A read takes as long as the node does. A write may wait for others of its file, which is no fault of the node.
+    // A slow read means a slow node. A slow write may only have queued behind other writes of its file, so probe first.
     if (kind === "read") this.eject();
     else this.probe();
   }

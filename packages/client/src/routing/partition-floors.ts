@@ -2,9 +2,9 @@ import type { FileRequest } from "@quorumfs/proto";
 import type { ClusterView } from "../cluster/cluster-view.js";
 
 /**
- * The floors that DataNodes have reported: the versions of new files in a partition lie above its floor. A mutation
- * that sends the floor with its first attempt needs no second attempt to learn it, and a retry can tell its own version
- * from files that were deleted earlier.
+ * The floors that DataNodes have reported. A floor is a lower bound on the versions of new files in a partition.
+ * Sending it with a mutation's first attempt saves a second attempt to learn it, and lets a retry tell its own version
+ * from those of files that were deleted earlier.
  */
 export class PartitionFloors {
   #floors: number[] = [];

@@ -37,7 +37,7 @@ export interface SessionOptions {
   readonly onChange: (up: boolean) => void;
 }
 
-/** The lane to one DataNode; opened with the first request. */
+/** The batched request stream (`Lane`) to one DataNode; opened with the first request. */
 export class Session {
   readonly #options: SessionOptions;
   #channel: Channel | undefined;
@@ -48,12 +48,14 @@ export class Session {
     this.#options = options;
   }
 
-  /** False: nothing has been sent on the present connection. */
+  /** If false, nothing has been sent on the current connection. */
   get up(): boolean {
     return this.#lane?.up ?? false;
   }
 
-  /** Whether a frame is about to leave that one more read should join, rather than start another one elsewhere. */
+  /**
+   * Whether a frame is being batched and has room, so that another read should join it rather than go to another node.
+   */
   get isFillingFrame(): boolean {
     const queued = this.#lane?.queued ?? 0;
     return this.up && queued > 0 && queued < sharedFrameMax;
@@ -103,7 +105,7 @@ export class Session {
     });
   }
 
-  /** Idempotent. What is under way fails with `cancelled`. */
+  /** Fails pending requests with `cancelled`. Idempotent. */
   close(): void {
     this.#lane?.close();
     this.#channel?.close();

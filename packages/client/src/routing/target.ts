@@ -35,7 +35,7 @@ export interface Waiting {
   readonly askedAtMs: number;
   /** The answer is later than nearly all others. Called for reads, possibly more than once. */
   onLate(): void;
-  /** The target has been silent for longer than is usual; an operation that has waited long enough turns to another. */
+  /** The target has been silent for longer than usual. An operation that has waited long enough fails over. */
   onSilence(silentMs: number, usualMs: number): void;
 }
 
@@ -60,7 +60,9 @@ export class Target {
   readonly #clock: Clock;
   readonly #waiting = new WaitingList();
   #waitingLists = 0;
-  /** Since when requests have been pending with no answer to this client or, as far as it knows, to any other. */
+  /**
+   * When the silence began: requests are pending, and the node has answered neither us nor, as far as we know, others.
+   */
   #silentSinceMs = 0;
   #cancelWatch: CancelTimer | undefined;
   #cancelProbe: CancelTimer | undefined;
@@ -172,12 +174,12 @@ export class Target {
     return Math.max(silentMinMs, usualMs * silentFactor);
   }
 
-  /** Its quickest answers lately. */
+  /** The latency of its fastest recent answer. */
   usualMs(kind: TimedKind, nowMs: number): number | undefined {
     return this.#ejection.usualMs(kind, nowMs);
   }
 
-  /** Expected cost of a read, for comparison: how long it takes, times how many are ahead of it. */
+  /** The expected cost of a read, for ranking nodes: latency times queue length. */
   readCost(nowMs: number): number {
     const delayMs = this.#load?.eventLoopDelayMs ?? 0;
     // The reported figure contains our own requests, as they were up to a second ago.
@@ -230,7 +232,9 @@ export class Target {
     this.#probe();
   }
 
-  /** Detects when a hung target recovers. It may only have been cut off from its peers, so it rests first. */
+  /**
+   * Detects when a hung target recovers. It may still be cut off from its peers, so it is ejected for a while first.
+   */
   #probe(): void {
     if (!this.#failing || this.#probing) return;
     this.#probing = this.#ask((error) => {
@@ -259,8 +263,8 @@ export class Target {
   }
 
   /**
-   * It has completed a write then, or later. If that was for another client, ours may just be queued behind it, and should
-   * keep its place: a second coordinator for the same file would slow both down.
+   * The node completed a write at `atMs` or later. If that was for another client, ours may just be queued behind it,
+   * and should keep its place: a second coordinator for the same file would slow both down.
    */
   #wroteAt(atMs: number): void {
     if (atMs <= this.#silentSinceMs) return;

@@ -1,9 +1,10 @@
 /**
- * Decides when a busy client sends its small writes to one DataNode, instead of each to the first replica of its file.
+ * Decides when a busy client *pins* its small writes: sends them all to one DataNode, instead of each to the first
+ * replica of its file.
  *
- * Frames and fsyncs cost about as much as the writes in them, and one coordinator needs a third as many as three do. Even
- * single writes cost it less, since its code stays compiled and in the CPU's caches. But it also has only one thread. Which
- * matters more depends on the machines, so a pin is a trial: the client measures its writes without the pin, and keeps it only
+ * Frames and fsyncs cost about as much as the writes in them, and one coordinator needs a third as many as three do.
+ * Even single writes get cheaper, since its code stays compiled and in the CPU's caches. But it has only one thread.
+ * Which matters more depends on the machines, so the client measures its writes without the pin, and keeps the pin only
  * while they are no slower with it.
  */
 import { BackOff, type Random } from "@quorumfs/core";
@@ -16,12 +17,14 @@ const periodMs = 500;
 /** Fewer writes in a period are not worth optimizing, and their mean latency says too little. */
 const writesMin = 100;
 
-/** A pin also saves CPU time, so it may cost this much latency. It is judged by its mean over at least so many periods. */
+/** A pin saves CPU time, so it may raise latency by this factor, averaged over at least `trialPeriods`. */
 const slowdownMax = 1.1;
 const trialPeriods = 4;
-/** A single period ends it if it is this much slower. */
+/** A single period that is this much slower ends the pin. */
 const periodSlowdownMax = 2;
-/** The load has changed if both of these rise, or both fall, by such a factor. A slow pin does not raise the rate. */
+/**
+ * The load counts as changed if both figures rise, or both fall, by these factors. A slow pin does not raise the rate.
+ */
 const loadChange = { inFlight: 2, rate: 1.2 };
 /** After a minute, the measurement without the pin is repeated. */
 const pinnedPeriodsMax = 120;

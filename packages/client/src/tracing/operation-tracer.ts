@@ -1,4 +1,4 @@
-/** Records what one operation of the SDK does: for its caller as steps, for a collector as a span. */
+/** Records what one SDK operation does: as a list of steps for the caller, and as a span for a trace collector. */
 import {
   type Clock,
   type OperationTrace,

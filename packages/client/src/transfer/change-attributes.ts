@@ -67,7 +67,7 @@ async function putAgain(context: TransferContext, found: FoundFile, change: Attr
   const extents = await extentsOf(context, { name, owner, size, manifest }, { timeoutMs, lifetime });
   const progress = new Progress(context.clock, { totalBytes: undefined, lifetime });
   const { bucket } = parseFileName(name);
-  // A very large manifest has pages, which are chunks of the mutation that names them.
+  // A very large manifest is stored in chunks (pages), which belong to this mutation's upload.
   const sending = { name, bucket, owner, upload: requestId, timeoutMs, lifetime, progress, resume: false };
   const upload = new Upload(context, sending);
   return commit(context, upload, { extents, size, etag, hashState: manifest.hashState, ...call });

@@ -17,8 +17,8 @@ export interface ChunkCopy {
 }
 
 /**
- * Adds a chunk of another file to an upload. If too few replicas manage to copy it, because they run an older release or are in
- * trouble, it passes through this client, with the retries and errors of any download and upload.
+ * Adds a chunk of another file to an upload. If too few replicas can copy it themselves, because they run an older
+ * release or are failing, this client downloads and uploads it, with the usual retries and errors.
  */
 export async function copyChunk(context: TransferContext, upload: Upload, copy: ChunkCopy): Promise<void> {
   const { lifetime, progress } = upload.options;

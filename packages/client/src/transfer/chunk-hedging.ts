@@ -9,8 +9,8 @@ import { isSlow } from "../routing/outlier-detector.js";
 
 // Shorter disk hiccups end before a second replica could answer.
 const delayMinMs = 50;
-// The most reads that are hedged. More than one in twenty are slow only while the estimate warms up, or when hedging
-// does not help.
+// The largest fraction of reads that is hedged. More than one in twenty are slow only while the estimate warms up, or
+// when hedging does not help.
 const hedgesPerRead = 0.1;
 const hedgesFree = 2;
 
@@ -31,7 +31,7 @@ export class ChunkHedging {
     peer.firstBytes.measured(elapsedMs, nowMs);
   }
 
-  /** How long the first replica has for its first bytes, at most `longestMs`, before a second one is asked. */
+  /** How long to wait for the first replica's first bytes before asking a second one; at most `longestMs`. */
   delayMs(longestMs: number): number {
     const mayHedge = this.#hedges < hedgesFree + this.#reads * hedgesPerRead;
     return mayHedge ? Math.min(longestMs, Math.max(delayMinMs, this.#all.p95Ms)) : longestMs;
@@ -42,7 +42,7 @@ export class ChunkHedging {
     this.#hedges += 1;
   }
 
-  /** Whether a replica has been so much slower than the quickest that it is better asked last. */
+  /** Whether a replica has been so much slower than the fastest that it should be asked last. */
   isSlow(peer: BulkPeer, quickestMs: number, nowMs: number): boolean {
     return isSlow(peer.firstBytes.expectedMs(nowMs), quickestMs);
   }

@@ -1,6 +1,6 @@
 /**
- * A DataNode may die after a chunk has become safe but before the vote, leaving the chunk on fewer than W live nodes.
- * It is then copied from a node that has it to the other replicas, without reading the source again.
+ * A DataNode may die after a chunk has reached its write quorum but before the vote, leaving the chunk on fewer than W
+ * live nodes. It is then copied from a node that has it to the other replicas, without reading the source again.
  */
 import {
   type ChunkPiece,
@@ -20,7 +20,7 @@ import { Download } from "./download.js";
 import type { TransferContext } from "./transfer-context.js";
 import type { Upload } from "./upload.js";
 
-/** The error for a chunk that no DataNode has; `silent` did not answer. */
+/** Builds the error for a chunk that no DataNode has. `silent` lists the nodes that did not answer. */
 export type LostChunk = (piece: ChunkPiece, silent: readonly NodeFailure[]) => QuorumError;
 
 /**

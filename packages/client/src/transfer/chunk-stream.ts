@@ -8,7 +8,7 @@ export interface ChunkStreamOptions {
   readonly peer: BulkPeer;
   readonly owner: ChunkOwner;
   readonly piece: ChunkPiece;
-  /** What is wanted of the chunk. */
+  /** The requested byte range of the chunk. */
   readonly span: ChunkSpan;
   readonly clock: Clock;
   /** The next verified bytes of the span, in order. */
@@ -17,7 +17,7 @@ export interface ChunkStreamOptions {
   readonly onEnd: (error: QuorumError | undefined) => void;
 }
 
-/** A part of one chunk on its way from one replica. */
+/** Reads a byte range of one chunk from one replica. */
 export class ChunkStream {
   readonly #options: ChunkStreamOptions;
   readonly #stream: Duplex<ReadChunkRequest, ReadChunkResponse>;

@@ -27,11 +27,11 @@ export interface ChunkUploadOptions {
   readonly checksum: number;
   /** Already filled. Returned to the pool once all sends have ended. */
   readonly buffer: ChunkBuffer;
-  /** Which nodes are to hold it, and how many of them make it safe; asked again before every attempt. */
+  /** The chunk's replicas and write quorum. Called before every attempt, since the layout may change. */
   readonly places: () => ChunkPlaces;
   /** The longest time without progress. */
   readonly timeoutMs: number;
-  /** Called once: it is safe, or it has failed for good. */
+  /** Called once, when the chunk is safe or has failed for good. */
   readonly onSettled: (error: QuorumError | undefined) => void;
   /** Called once, when the buffer has been given back. */
   readonly onReleased: () => void;
@@ -149,7 +149,7 @@ export class ChunkUpload implements Straggler {
     this.#writes.set(peer.id, write);
   }
 
-  /** A replica that fails at the same place again and again makes no progress. */
+  /** Only a new furthest position counts as progress, so that a replica that keeps failing at one place times out. */
   #onProgress(node: number, position: number): void {
     if (position <= (this.#furthest.get(node) ?? -1)) return;
     this.#furthest.set(node, position);

@@ -19,7 +19,7 @@ export interface ChunkWriteOptions {
   readonly onEnd: (error: QuorumError | undefined) => void;
 }
 
-/** One chunk on its way to one replica. */
+/** Sends one chunk to one replica. */
 export class ChunkWrite {
   readonly #options: ChunkWriteOptions;
   readonly #stream: Duplex<WriteChunkRequest, WriteChunkResponse>;
@@ -27,7 +27,7 @@ export class ChunkWrite {
   #position = 0;
   #ended = false;
   readonly beganAtMs: number;
-  /** When the stream last took something, the replica answered, or the attempt began. */
+  /** When the stream last accepted data, the replica answered, or the attempt began. */
   progressedAtMs: number;
 
   constructor(options: ChunkWriteOptions) {

@@ -53,8 +53,7 @@ export async function completeUpload(
     const reason = lost;
     if (!reason) throw thrown;
     // The upload may have been completed long ago and overwritten since. The file then still remembers the request id,
-    // though the
-    // chunks are gone.
+    // though the chunks are gone.
     const earlier = attempt({ ...call.mutation, mayHaveRun: true }, () => Promise.reject(reason));
     return earlier.catch(() => Promise.reject(reason));
   }

@@ -34,7 +34,7 @@ export class Download {
   #rest: Rest | undefined;
   /** In file order; the first is being read. */
   readonly #spans: SpanRead[] = [];
-  /** Bytes of the budget that this holds. */
+  /** The bytes of the read-ahead budget that this download holds. */
   #held = 0;
   #isFlowing = false;
   #wake: () => void = noop;
@@ -79,7 +79,7 @@ export class Download {
   }
 
   #askAhead(): void {
-    // One request brings the first byte soonest; others would only compete with it, and be in vain if the reader leaves.
+    // Start with one request: more would delay the first byte, and be wasted if the reader stops early.
     while (this.#isFlowing || this.#spans.length === 0) {
       const rest = this.#rest ?? this.#nextRest();
       if (!rest) return;

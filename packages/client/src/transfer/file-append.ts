@@ -219,7 +219,7 @@ class Append {
     return extent ? [extent] : [];
   }
 
-  /** The same bytes in chunks of another upload. */
+  /** Copies the appended content into chunks of another upload. */
   async #copied(
     upload: Upload,
     { extent, size }: { readonly extent: Extent; readonly size: number },

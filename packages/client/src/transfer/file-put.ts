@@ -160,7 +160,7 @@ export async function readHead(
   return { pieces, ended: false, bytes };
 }
 
-/** First what was read already, then the rest. */
+/** Yields the pieces that were already read, then the rest. */
 export function continued(pieces: readonly Uint8Array[], reader: { readonly next: NextPiece }): NextPiece {
   const head = [...pieces];
   return async () => head.shift() ?? reader.next();

@@ -1,4 +1,4 @@
-/** One version of a file, to be read from its beginning or from elsewhere. */
+/** Reads one version of a file, whole or in part. */
 import { createHash } from "node:crypto";
 import { ReadableStream } from "node:stream/web";
 import { isContentHash, QuorumError } from "@quorumfs/core";

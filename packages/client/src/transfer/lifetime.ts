@@ -97,7 +97,7 @@ export class Lifetime {
     });
   }
 
-  /** Runs `act` with one unit of a semaphore. @throws QuorumError why this has ended while it waited */
+  /** Runs `act` with one unit of a semaphore. @throws QuorumError the error that ended this lifetime during the wait */
   async within<Result>(semaphore: Semaphore, act: () => Promise<Result>): Promise<Result> {
     this.check();
     const waiting = new CancelSource();

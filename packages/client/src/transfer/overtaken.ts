@@ -1,9 +1,9 @@
-/** A conditional change can lose to another writer, and then starts again. */
+/** Back-off for a conditional change that has lost a race to another writer and must start again. */
 import { QuorumError } from "@quorumfs/core";
 import type { Lifetime } from "./lifetime.js";
 import type { TransferContext } from "./transfer-context.js";
 
-// The first pause is about one round trip; the longest lets twenty others be faster once each.
+// The first pause is about one round trip; the longest gives twenty other writers time to finish one write each.
 const pauseFirstMs = 4;
 const pauseLongestMs = 1_000;
 

@@ -1,10 +1,10 @@
 /**
- * Where the chunks of a part are placed. All parts of an upload share its 2^31 indices. Each number has a region of its
- * own, so that parts can be sent in any order; within it a part begins at random, so that one that is sent again, with
- * other content, does not collide with the earlier one's immutable chunks.
+ * Assigns chunk indices to parts. All parts of an upload share its 2^31 indices. Each part number has its own range, so
+ * that parts can be sent in any order. A part starts at a random index in that range, so that a resend with different
+ * content does not collide with the earlier, immutable chunks.
  *
- * A part is described in a few hundred bytes, however large it is: up to 64 checksums are in the description itself,
- * and more of them in a chunk after the others.
+ * A part's description takes a few hundred bytes, however large the part is. It holds up to 64 checksums; a longer list
+ * is stored in an extra chunk after the content.
  */
 import { assert, chunkBytesMax, type Extent, firstPageIndex, type Random } from "@quorumfs/core";
 import type { UploadedPart } from "../model/uploaded-part.js";
@@ -16,7 +16,7 @@ const indicesPerPart = Math.floor(firstPageIndex / partNumberMax);
 const chunksPerPartMax = partBytesMax / chunkBytesMax;
 const wordBytes = 4;
 
-/** Where the next part of this number begins. */
+/** Picks a random first chunk index for a part with this number. */
 export function firstIndexOf(number: number, random: Random): number {
   // The chunk with the checksums has to fit in, too.
   const starts = indicesPerPart - chunksPerPartMax - 1;
@@ -29,12 +29,12 @@ export type PartChunks =
   | { readonly kind: "listed"; readonly extent: Extent }
   | { readonly kind: "elsewhere"; readonly list: Extent; readonly open: (list: Uint8Array) => Extent };
 
-/** @returns the bytes that have to be stored behind the part's chunks; undefined if the description has room for them */
+/** @returns the checksum list to store after the part's chunks; undefined if it fits into the description */
 export function listOf(extent: Extent): Uint8Array | undefined {
   return extent.checksums.length > listedMax ? wordsToBytes(extent.checksums) : undefined;
 }
 
-/** @param list the chunk with what {@link listOf} has returned */
+/** @param list the chunk that holds the result of {@link listOf} */
 export function describeChunks(extent: Extent | undefined, list: Extent | undefined): string {
   if (!extent) return "";
   const checksums = list?.checksums ?? extent.checksums;

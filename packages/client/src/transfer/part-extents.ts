@@ -34,7 +34,7 @@ async function extentOf(context: TransferContext, scope: PartScope, part: Upload
   }
 }
 
-/** The content itself, which fits into memory. @throws QuorumError `invalid_argument` if it is not stored any more */
+/** Reads small content into memory. @throws QuorumError `invalid_argument` if it is not stored any more */
 export async function bytesOf(
   context: TransferContext,
   scope: PartScope,

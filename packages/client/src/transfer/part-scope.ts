@@ -17,7 +17,7 @@ export interface PartScope {
   readonly lifetime: Lifetime;
 }
 
-/** For chunks that are sent in this call. */
+/** Creates the `Upload` that sends this call's chunks. */
 export function uploadOf(context: TransferContext, scope: PartScope): Upload {
   const progress = new Progress(context.clock, { totalBytes: undefined, lifetime: scope.lifetime });
   return new Upload(context, { ...scope, bucket: parseFileName(scope.name).bucket, progress, resume: false });

@@ -1,13 +1,14 @@
 /**
- * The memory of all downloads of one client: what they have asked for and not yet handed out. It is shared first come, first
- * served. A download that would get nothing still gets a little, so that a stalled reader cannot block the others.
+ * The memory budget of a client's downloads: bytes that were requested but not yet delivered. It is shared first come,
+ * first served. A download with nothing in flight always gets a little, so that a stalled reader cannot block the
+ * others.
  */
 import { blockBytes, bulkPieceBytesMax, chunkBytesMax } from "@quorumfs/core";
 
-/** For one download. More makes nothing faster where a round trip takes less than 20 ms. */
+/** The limit for one download. More would be no faster while round trips take less than 20 ms. */
 export const downloadBytesMax = 3 * chunkBytesMax;
 export const readAheadBytesMax = 16 * chunkBytesMax;
-/** What a download may ask for when nothing is left. Once twice the limit is in use, it gets one block. */
+/** What a download may request when the budget is used up. At twice the budget, it gets only one block. */
 export const leastReadBytes = bulkPieceBytesMax;
 
 export class ReadAhead {

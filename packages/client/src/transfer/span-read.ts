@@ -1,6 +1,6 @@
 /**
- * A part of one chunk, from whichever of its replicas delivers it. A replica that dies, stalls or sends corrupt data is
- * replaced by another, which continues after the last verified byte.
+ * Reads a byte range of one chunk from any of its replicas. If one dies, stalls or sends corrupt data, another takes
+ * over after the last verified byte.
  */
 import { assert, type CancelTimer, type ChunkPiece, type NodeFailure, QuorumError } from "@quorumfs/core";
 import type { ChunkReaders } from "../cluster/cluster-view.js";
@@ -165,7 +165,7 @@ export class SpanRead {
       code: error.code,
       error: error.message,
     });
-    // A replica that lacks or has damaged one chunk serves others well.
+    // A missing or damaged chunk does not count against the node, which can still serve other chunks.
     if (error.code !== "not_found" && error.code !== "corrupt") peer.failed(clock.nowMs(), error.details.retryAfterMs);
     if (this.#streams.size === 0) this.#ask();
   }
@@ -204,7 +204,7 @@ export class SpanRead {
     this.#cancelTimer = clock.after(Math.min(lastMs + silenceMs - nowMs, this.#remainingMs), () => this.#watch());
   }
 
-  /** How long nothing may come before another replica is asked. */
+  /** How long to wait without data before asking another replica. */
   get #silenceMs(): number {
     const [first] = this.#streams;
     if (this.#streams.size > 1 || this.#isHasty || first?.hasBegun !== false)

@@ -1,4 +1,4 @@
-/** The content of one part, as chunks of its upload. */
+/** Stores the content of one part as chunks of its upload. */
 import { type Extent, QuorumError } from "@quorumfs/core";
 import { toHex } from "../model/hex.js";
 import type { UploadedPart } from "../model/uploaded-part.js";

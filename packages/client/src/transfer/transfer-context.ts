@@ -20,8 +20,8 @@ export interface TransferContext {
   readonly buffers: UploadBuffers;
   readonly readAhead: ReadAhead;
   readonly hedging: ChunkHedging;
-  /** Appends that keep up to a chunk in memory while they try. */
+  /** Limits the appends that hold up to a chunk in memory across their retries. */
   readonly heavyAppends: Semaphore;
-  /** Chunks that DataNodes are copying for this client. */
+  /** Limits the chunks that DataNodes copy for this client at once. */
   readonly chunkCopies: Semaphore;
 }

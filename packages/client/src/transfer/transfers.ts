@@ -37,7 +37,7 @@ const bufferedBytesMax = 256 * 1024 * 1024;
 // be read as a stream.
 const versionsMax = 5;
 
-// Each holds a 4 MiB chunk, and a second one while assembling it from a stream's pieces.
+// Concurrent large appends. Each holds a 4 MiB chunk, and a second one while assembling it from a stream's pieces.
 const heavyAppendsMax = 3;
 
 export interface TransfersOptions {
@@ -321,7 +321,7 @@ export class Transfers {
     return lifetime;
   }
 
-  /** Ends what is under way. Idempotent. */
+  /** Cancels all running transfers. Idempotent. */
   close(): void {
     const error = new QuorumError({ code: "cancelled", message: "the client was closed" });
     for (const lifetime of [...this.#lifetimes]) lifetime.end(error);

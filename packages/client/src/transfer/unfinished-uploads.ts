@@ -27,7 +27,7 @@ export interface UploadsContext extends TransferContext {
   readonly files: Pick<QuorumFs, "list" | "delete">;
 }
 
-/** Records of parts that are deleted at a time; an upload has up to 10,000. */
+/** How many part records are deleted in parallel; an upload has up to 10,000. */
 const deletesMax = 64;
 
 export async function listUploads(
@@ -53,7 +53,7 @@ export async function listUploads(
   for await (const record of s3Records(context, recordsPrefix, options)) {
     const { key, uploadId } = s3UploadRecords.parse(record);
     if (!key.startsWith(prefix)) continue;
-    // Gateways renew the chunks of every open upload, so only the records tell when its client was last there.
+    // Gateways renew the chunks of every open upload, so only the records show when its client was last active.
     let activeAt = record.modifiedAt;
     for await (const { modifiedAt } of s3Records(context, s3UploadRecords.partsOf(uploadId), options)) {
       if (modifiedAt > activeAt) activeAt = modifiedAt;

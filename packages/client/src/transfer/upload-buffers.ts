@@ -1,19 +1,18 @@
 /**
- * The memory of all uploads of one client: that of six chunks. A buffer is taken, filled, sent, and given back when the
- * last replica is done with it. A buffer that is still being sent after its chunk is durable on a quorum is held by a
- * straggler. Stragglers may hold half of the memory, so that a slow replica gets what it can without setting the pace
- * of the others.
+ * The buffer pool for all uploads of one client, six chunks in size. A buffer is taken, filled, sent, and returned when
+ * the last replica is done with it. A *straggler* is a chunk that is durable on a quorum but still being sent to a slow
+ * replica. Stragglers may hold half of the memory, so that a slow replica gets what it can without slowing the others.
  */
 import { assert, type CancelTimer, chunkBytesMax, type Clock } from "@quorumfs/core";
 import { ChunkBuffer } from "./chunk-buffer.js";
 import type { Lifetime } from "./lifetime.js";
 
-/** Enough that reading, hashing and three replicas overlap, and within 64 MiB with what the transport holds. */
+/** Enough to overlap reading, hashing and sending to three replicas; with the transport's buffers, under 64 MiB. */
 export const uploadBytesMax = 6 * chunkBytesMax;
 export const stragglingBytesMax = uploadBytesMax / 2;
-// Small files take little, so that more of them can be under way.
+// Small files get small buffers, so that more of them can be in flight.
 const capacities = [16, 8, 4, 2, 1].map((share) => chunkBytesMax / share);
-// A replica that is late by less is not slow.
+// A replica counts as slow once it lags by this much.
 const straggleMs = 200;
 // Buffers are kept between uploads, for programs that store one file after another. All are kept briefly, since freed
 // memory piles up until V8 collects it; after that, only enough for small files.
@@ -22,7 +21,6 @@ const idleBytesMax = chunkBytesMax;
 
 /** A chunk that is already safe but is still being sent to slow replicas. */
 export interface Straggler {
-  /** What it holds. */
   readonly buffer: ChunkBuffer;
   /** How long the other replicas took. */
   readonly storedWithinMs: number;
@@ -40,7 +38,7 @@ export class UploadBuffers {
   #free: ChunkBuffer[] = [];
   #takenBytes = 0;
   readonly #waiting = new Set<Waiting>();
-  /** In the order in which they began to straggle, with the time. */
+  /** Each straggler with the time at which it became one, oldest first. */
   readonly #stragglers = new Map<Straggler, number>();
   #cancelRelief: CancelTimer | undefined;
   #cancelTrim: CancelTimer | undefined;

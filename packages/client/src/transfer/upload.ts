@@ -34,9 +34,9 @@ export interface UploadOptions {
 export class Upload {
   readonly #context: TransferContext;
   readonly #options: UploadOptions;
-  /** Not safe yet. */
+  /** Chunks that have not reached their write quorum. */
   readonly #pending = new Set<ChunkUpload>();
-  /** Those whose buffers are in use, safe or not. */
+  /** Chunks whose buffers are still in use, with or without a quorum. */
   readonly #open = new Set<ChunkUpload>();
   #wake: () => void = noop;
   #inventory: { readonly first: number; readonly inventory: ChunkInventory } | undefined;
@@ -55,7 +55,7 @@ export class Upload {
   }
 
   /**
-   * An empty buffer to fill, when there is one.
+   * Waits for an empty buffer.
    *
    * @param wanted how much is still to come, if that is known
    * @throws QuorumError if the upload has failed meanwhile
@@ -74,8 +74,8 @@ export class Upload {
   }
 
   /**
-   * Takes a filled buffer over and returns once the chunk is on its way, or is known to be durable already. A failure ends
-   * the lifetime.
+   * Takes ownership of a filled buffer, and returns once the chunk is being sent or is known to be durable already. A
+   * failure ends the lifetime.
    *
    * @returns the chunk's CRC-32C
    */
@@ -130,7 +130,7 @@ export class Upload {
     chunk.start();
   }
 
-  /** Where a chunk belongs as of now, and on how many nodes it is safe. */
+  /** The chunk's current replicas and write quorum. */
   places(index: number): ChunkPlaces {
     const { bucket, upload } = this.#options;
     return this.#context.view().chunkPlaces(bucket, upload, index);
@@ -186,7 +186,7 @@ export class Upload {
   }
 }
 
-/** Adds the request id that is needed to resume to an error. */
+/** Adds the request id to an error, so that the caller can resume the upload. */
 export function interrupted(error: QuorumError, requestId: string): QuorumError {
   const { code, message, details, cause } = error;
   if (details.requestId !== undefined) return error;

@@ -14,7 +14,7 @@ const among =
   (node: number) =>
     nodes.includes(node);
 
-describe("where a chunk is safe", () => {
+describe("the write quorum of a chunk", () => {
   const rows: readonly (readonly [string, ChunkPlaces, readonly number[], boolean])[] = [
     ["W of one group", one, [1, 3], true],
     ["less than W", one, [1], false],

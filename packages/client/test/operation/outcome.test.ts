@@ -36,7 +36,7 @@ describe("outcome of a mutation", () => {
     expect(cluster.operations).toHaveLength(1);
   });
 
-  it("a failed precondition after a lost attempt is definite, since the coordinator knew of it", async () => {
+  it("a failed precondition after a lost attempt is definite, since the retry said may_have_run", async () => {
     const cluster = new FakeCluster();
     const fs = await open(cluster);
     cluster.react = () => (cluster.operations.length === 1 ? "break" : precondition);
@@ -53,7 +53,7 @@ describe("outcome of a mutation", () => {
     await expect(cluster.clock.settle(fs.delete("files/x"))).rejects.toMatchObject({ code: "not_found" });
   });
 
-  it("put: no such bucket after a lost attempt says nothing about that attempt", async () => {
+  it("put: a missing bucket after a lost attempt leaves the outcome unknown", async () => {
     const cluster = new FakeCluster();
     const fs = await open(cluster);
     cluster.react = () => (cluster.operations.length === 1 ? "break" : notFound);
@@ -84,7 +84,7 @@ describe("outcome of a mutation", () => {
     });
   });
 
-  it("is resolved by the next coordinator if the first does not know it", async () => {
+  it("is resolved by the next coordinator if the first reports it as unknown", async () => {
     const cluster = new FakeCluster();
     const fs = await open(cluster);
     cluster.react = (_node, request) =>
@@ -94,7 +94,7 @@ describe("outcome of a mutation", () => {
     expect(mutationOf(cluster.operations[1]?.request)?.mayHaveRun).toBe(true);
   });
 
-  it("is reported as unknown after a few coordinators do not know it", async () => {
+  it("is reported as unknown once several coordinators cannot determine it", async () => {
     const cluster = new FakeCluster();
     const fs = await open(cluster);
     cluster.react = () => errorResult(ErrorCode.ERROR_CODE_UNKNOWN_OUTCOME);
@@ -171,7 +171,7 @@ describe("outcome of a mutation", () => {
     await Promise.all([write, read]);
   });
 
-  it("the seen version is the highest that the client knew before the first attempt", async () => {
+  it("every attempt carries the highest version that the client knew before the first one", async () => {
     const cluster = new FakeCluster();
     const fs = await open(cluster);
     cluster.react = (_node, request) => {

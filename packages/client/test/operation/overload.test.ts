@@ -58,29 +58,24 @@ describe("overload", () => {
     expect(waits.map(Math.round)).toEqual([100, 125, 150]);
   });
 
-  it.each([4, 64])(
-    "refusals slow the client to what the nodes accept, and no further: %d at a time",
-    async (capacity) => {
-      const cluster = new FakeCluster();
-      const fs = await open(cluster);
-      let underWay = 0;
-      cluster.react = (_node, request) => {
-        if (underWay >= capacity) return refusal(25);
-        underWay += 1;
-        cluster.clock.after(10, () => (underWay -= 1));
-        return { afterMs: 10, result: resultOf(request) };
-      };
-      const count = capacity * 60;
-      const startedAtMs = cluster.clock.nowMs();
-      await cluster.clock.settle(
-        Promise.all(Array.from({ length: count }, (_, index) => fs.get(`files/${index % 50}`))),
-      );
-      const elapsedMs = cluster.clock.nowMs() - startedAtMs;
-      // Each full window takes ten milliseconds.
-      expect(elapsedMs).toBeLessThan(60 * 10 * 3);
-      expect(cluster.operations.length).toBeLessThan(count * 10);
-    },
-  );
+  it.each([4, 64])("the client slows down to the nodes' capacity of %d requests, and no further", async (capacity) => {
+    const cluster = new FakeCluster();
+    const fs = await open(cluster);
+    let underWay = 0;
+    cluster.react = (_node, request) => {
+      if (underWay >= capacity) return refusal(25);
+      underWay += 1;
+      cluster.clock.after(10, () => (underWay -= 1));
+      return { afterMs: 10, result: resultOf(request) };
+    };
+    const count = capacity * 60;
+    const startedAtMs = cluster.clock.nowMs();
+    await cluster.clock.settle(Promise.all(Array.from({ length: count }, (_, index) => fs.get(`files/${index % 50}`))));
+    const elapsedMs = cluster.clock.nowMs() - startedAtMs;
+    // Each full window takes ten milliseconds.
+    expect(elapsedMs).toBeLessThan(60 * 10 * 3);
+    expect(cluster.operations.length).toBeLessThan(count * 10);
+  });
 
   it("refuses an operation that would queue too long at once, with a retry-after hint", async () => {
     const cluster = new FakeCluster();

@@ -51,7 +51,7 @@ test("with pinWrites off, a busy client keeps sending each put to its first repl
   expect(nodesOf(requests)).toHaveLength(3);
 });
 
-test("reads go to the same node", async () => {
+test("reads go to the same node as the pinned puts", async () => {
   const pinned = nodesOf(await keepBusy());
   for (let round = 0; round < 10; round += 1)
     expect(nodesOf(await requestsOf((name) => client.get(name)))).toEqual(pinned);
@@ -64,7 +64,7 @@ test("a burst overflows to the other nodes", async () => {
   expect(nodesOf(await requestsOf(burst))).toHaveLength(3);
 });
 
-test("deletes go to the same node", async () => {
+test("deletes go to the same node as the pinned puts", async () => {
   const pinned = nodesOf(await keepBusy());
   expect(nodesOf(await requestsOf((name) => client.delete(name)))).toEqual(pinned);
 });
@@ -100,7 +100,7 @@ test("a put that was not pinned cannot be declined", async () => {
   expect(cluster.operations.length).toBeLessThan(10);
 });
 
-test("the pinned node dies: its puts are repeated elsewhere, as possibly run", async () => {
+test("if the pinned node dies, its puts are retried elsewhere with may_have_run", async () => {
   const [pinned = 0] = nodesOf(await keepBusy());
   cluster.clock.after(roundMs / 2, () => cluster.killNode(pinned));
   const repeated = (await putAll()).filter(({ node }) => node !== pinned);

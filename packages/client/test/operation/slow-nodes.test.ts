@@ -84,7 +84,7 @@ describe("a node that is slow, not dead", () => {
     expect(tookMs).toBeLessThan(10_000);
   });
 
-  it("writes: only the first few wait for it", async () => {
+  it("writes: only the first few wait for the slow node", async () => {
     const cluster = new FakeCluster();
     const fs = await open(cluster);
     slowNode(cluster, 0, 0);
@@ -94,7 +94,7 @@ describe("a node that is slow, not dead", () => {
     expect(waited(tookMs, 300)).toBeLessThanOrEqual(4);
   });
 
-  it("writes: prefer it again once it has recovered", async () => {
+  it("writes: return to the node once it has recovered", async () => {
     const cluster = new FakeCluster();
     const fs = await open(cluster);
     slowNode(cluster, 0, 0);

@@ -2,14 +2,14 @@ import { describe, expect, it } from "@jest/globals";
 import { SeenVersions } from "../../src/retry/seen-versions.js";
 
 describe("seen versions", () => {
-  it("keeps the highest", () => {
+  it("keeps the highest version of a file", () => {
     const seen = new SeenVersions();
     seen.note("files/x", 1, 5);
     seen.note("files/x", 1, 3);
     expect(seen.get("files/x", 1)).toBe(5);
   });
 
-  it("keeps the highest of a file that was last used long ago", () => {
+  it("keeps the highest version of a file that was last used long ago", () => {
     const seen = new SeenVersions();
     seen.note("files/x", 1, 5);
     for (let index = 0; index < 40_000; index += 1) seen.note(`files/${index}`, 1, 1);
@@ -25,7 +25,7 @@ describe("seen versions", () => {
     expect(seen.get("files/x", 2)).toBe(1);
   });
 
-  it("forgets what was not used for long, and never grows beyond its bound", () => {
+  it("evicts the least recently used files, and stays within its bound", () => {
     const seen = new SeenVersions();
     seen.note("files/old", 1, 5);
     for (let index = 0; index < 200_000; index += 1) seen.note(`files/${index}`, 1, 1);

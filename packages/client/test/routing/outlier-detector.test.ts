@@ -2,7 +2,7 @@ import { describe, expect, it } from "@jest/globals";
 import { isSlow, OutlierDetector } from "../../src/routing/outlier-detector.js";
 
 describe("outlier detector", () => {
-  it("a node is as fast as its quickest answer: one slow file does not count", () => {
+  it("judges a node by its fastest answer, so that one slow file does not count", () => {
     const detector = new OutlierDetector();
     for (let index = 0; index < 100; index += 1) detector.answered("write", index % 3 === 0 ? 2 : 200, index * 10);
     expect(detector.usualMs("write", 1000)).toBe(2);

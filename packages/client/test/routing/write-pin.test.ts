@@ -32,7 +32,7 @@ function write({ seconds = 1, unpinnedMs = 10, pinnedMs = 8, everyMs = 1 }): num
   return pinned / writes;
 }
 
-test("a burst of a second is not pinned, and a steady load is", () => {
+test("pins writes to one node under a steady load, but not for a one-second burst", () => {
   expect(write({ seconds: 1 })).toBe(0);
   expect(write({ seconds: 10 })).toBeGreaterThan(0.99);
 });
@@ -59,7 +59,7 @@ test("a pin that helped under a heavy load is given up if it does harm under a l
   expect(write({ seconds: 20, ...oneAtATime, pinnedMs: 6 })).toBeLessThan(0.6);
 });
 
-test("writes pile up at the same rate: that counts against the pin, and another node is picked", () => {
+test("if more writes are pending at the same rate, the pin ends and another node is picked", () => {
   write({ seconds: 5 });
   write({ seconds: 1, pinnedMs: 25 });
   expect(write({ seconds: 1 })).toBe(0);
@@ -75,7 +75,7 @@ test("an unhealthy node does not get the pin back after the load has changed", (
   expect(picks).toBe(2);
 });
 
-test("where a pin does harm and the load keeps changing, trials still become rare", () => {
+test("if pinning hurts and the load keeps changing, it is still tried less and less often", () => {
   const alternate = () => write({ pinnedMs: 13 }) + write({ ...oneAtATime, pinnedMs: 6 });
   const shares = Array.from({ length: 900 }, alternate).slice(300);
   expect(shares.reduce((sum, share) => sum + share) / (2 * shares.length)).toBeLessThan(0.02);
@@ -85,7 +85,7 @@ test.each([
   ["mostly no write in flight", { unpinnedMs: 0.4, pinnedMs: 0.4 }],
   ["enough writes to fill the frames of several nodes", { unpinnedMs: 200, pinnedMs: 200 }],
   ["few writes a second", { everyMs: 8, unpinnedMs: 18, pinnedMs: 18 }],
-])("%s: no pin, and an earlier one ends", (_case, load) => {
+])("does not pin, and ends an existing pin, with %s", (_case, load) => {
   write({ seconds: 3 });
   write({ seconds: 1, ...load });
   expect(write({ seconds: 10, ...load })).toBe(0);
@@ -100,7 +100,7 @@ test("a pin lapses when the writes stop, and returns to the same node", () => {
   expect([pin.nodeAt(nowMs), picks]).toEqual([node, 1]);
 });
 
-test("where a pin makes writes slower, trials soon take 1 % of the time", () => {
+test("if pinning makes writes slower, it is soon tried only 1 % of the time", () => {
   write({ seconds: 600, pinnedMs: 13 });
   const share = write({ seconds: 1800, pinnedMs: 13 });
   expect(share).toBeGreaterThan(0);
@@ -125,7 +125,7 @@ test("a pin that helps is interrupted once a minute, to measure without it", () 
   expect(share).toBeLessThan(0.99);
 });
 
-test("several rejections of one pin count once, and a successful trial forgets them", () => {
+test("several rejections of one pin count once, and a successful trial resets the back-off", () => {
   for (let round = 0; round < 3; round += 1) {
     write({ seconds: 5 });
     for (let count = 0; count < 10; count += 1) pin.reject(nowMs);

@@ -36,7 +36,7 @@ function readsOf(): number {
 }
 
 describe("append", () => {
-  it("creates the file, then adds to it; attributes stay", async () => {
+  it("creates the file, then appends to it and keeps its attributes", async () => {
     const { fs, settle } = bench;
     await settle(fs.append("files/x", "one "));
     await expectContent(Buffer.from("one "));

@@ -139,7 +139,7 @@ describe("download", () => {
     await expect(get).rejects.toMatchObject({ code: "invalid_argument", message: expect.stringContaining("read") });
   });
 
-  it.each(["die", "damage", "lie"] as const)("a replica whose chunks %s is replaced", async (how) => {
+  it.each(["die", "damage", "lie"] as const)("switches to another replica if one fails (%s)", async (how) => {
     const { fs, settle, cluster, chunks } = bench;
     chunks(2).onRead = () => how;
     const { content: got } = await settle(fs.get("files/x"));

@@ -49,7 +49,7 @@ describe("upload buffers", () => {
     expect((await next).capacity).toBe(262_144);
   });
 
-  it("is crowded only once a straggler has taken twice as long as the other replicas", async () => {
+  it("reports memory pressure only once a slow replica has taken twice as long as the others", async () => {
     const clock = new VirtualClock();
     const buffers = new UploadBuffers(clock);
     for (let index = 0; index < 3; index += 1) {

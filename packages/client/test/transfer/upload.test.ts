@@ -40,7 +40,7 @@ describe("upload", () => {
     ["a web stream", () => new Blob([content]).stream()],
     ["an async iterable", () => inPieces(content, 65_000)],
     ["an iterable", () => [content.subarray(0, 5_000_000), content.subarray(5_000_000)]],
-  ])("%s", async (_what, make) => {
+  ])("stores content from %s", async (_what, make) => {
     const { fs, settle } = bench;
     const { file } = await settle(fs.put("files/x", make(), { attributes: { kind: "test" } }));
     expect(file).toMatchObject({ size: content.length, etag: sha256(content).toString("hex") });
@@ -78,7 +78,7 @@ describe("upload", () => {
   });
 
   it.each(["mute", "choke", "forget", "die"] as const)(
-    "a replica that goes %s on one chunk is left behind",
+    "does not wait for a replica that fails on one chunk (%s)",
     async (how) => {
       const { fs, settle, cluster, chunks } = bench;
       chunks(2).onWrite = ({ index }) => (index === 1 ? how : "store");
@@ -94,7 +94,7 @@ describe("upload", () => {
   );
 
   it.each(["mute", "choke", "forget"] as const)(
-    "a replica that goes %s is not waited for once a failed one has recovered",
+    "does not wait for a stuck replica (%s) once a failed one has recovered",
     async (how) => {
       const { fs, settle, cluster, chunks } = bench;
       let failures = 0;
@@ -107,7 +107,7 @@ describe("upload", () => {
     },
   );
 
-  it("a replica that hangs on everything does not set the pace", async () => {
+  it("a replica that hangs on every chunk does not slow the upload", async () => {
     const { fs, settle, cluster, chunks } = bench;
     chunks(3).onWrite = () => "mute";
     await settle(fs.put("files/x", pattern(20 * chunkBytes)));
@@ -136,7 +136,7 @@ describe("upload", () => {
     expect(cluster.clock.nowMs()).toBeLessThan(20_000);
   });
 
-  it("a newer layout is followed while chunks are on their way", async () => {
+  it("follows a new layout while chunks are being sent", async () => {
     const wide = await openBench({ nodes: 5 });
     const { fs, settle, cluster } = wide;
     for (const id of [1, 2, 3]) cluster.killNode(id);
@@ -176,7 +176,7 @@ describe("upload", () => {
     await expect(put).rejects.toMatchObject({ code: "resource_exhausted", details: { needed: 2, got: 1 } });
   });
 
-  it("a node that always takes the bytes and then fails makes no progress", async () => {
+  it("times out if two nodes keep accepting the bytes and then failing", async () => {
     const { fs, settle, chunks } = bench;
     chunks(2).onWrite = () => "die";
     chunks(3).onWrite = () => "die";
@@ -305,7 +305,7 @@ describe("upload", () => {
     expect(chunks(1).offered).toHaveLength(0);
   });
 
-  it("resume: what is durable is not sent again", async () => {
+  it("resume does not resend chunks that are already durable", async () => {
     const { fs, settle, cluster, chunks } = bench;
     for (const id of [1, 2, 3]) chunks(id).onWrite = ({ index }) => (index >= 2 ? "mute" : "store");
     const failed: unknown = await settle(fs.put("files/x", content, { timeoutMs: 3000 })).catch(
@@ -413,7 +413,7 @@ describe("upload", () => {
     });
   });
 
-  it("the manifest says what was stored", async () => {
+  it("the manifest describes the stored chunks", async () => {
     const { fs, settle, files } = bench;
     await settle(fs.put("files/x", content));
     const manifest = decodeManifest(files.files.get("x")?.manifest ?? new Uint8Array(0));

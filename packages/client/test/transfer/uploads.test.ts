@@ -63,7 +63,7 @@ describe("an upload in parts", () => {
     expect(etag(["a", 1], ["b", 2])).not.toBe(etag(["a", 1], ["b", 1]));
   });
 
-  it("a part that is sent again does not touch the one before", async () => {
+  it("resending a part leaves the earlier copy intact", async () => {
     const before = await store(1, first);
     const after = await store(1, pattern(first.length).reverse());
     expect(after.chunks).not.toBe(before.chunks);
