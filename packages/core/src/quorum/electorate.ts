@@ -47,8 +47,8 @@ export function isJoint(voters: Electorate): boolean {
  * - `read`: intersects every write quorum.
  * - `write`: makes a value chosen.
  * - `promise`: intersects every write quorum and every other promise quorum, so that if two operations of one
- *   coordinator pick the same ballot, at most one can use it. With R below a majority (5/2/4), R promises would not
- *   ensure that. Requiring a majority costs nothing, because W, which the operation needs next, is then a majority
+ *   coordinator pick the same ballot, at most one can use it. With R below a majority (N=5, R=2, W=4), R promises would
+ *   not ensure that. Requiring a majority costs nothing, because W, which the operation needs next, is then a majority
  *   anyway.
  */
 export type QuorumKind = "read" | "write" | "promise";

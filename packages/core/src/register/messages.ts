@@ -2,7 +2,10 @@ import type { ErrorCode } from "../errors.js";
 import type { Ballot } from "./ballot.js";
 import type { Value } from "./value.js";
 
-/** What a coordinator asks a replica about one file. The envelope names the file and the layout. */
+/**
+ * What a coordinator asks a replica about one file. The envelope names the file and the layout. PROTOCOL.md defines the
+ * terms, such as mark, ring and floor.
+ */
 export type ReplicaRequest =
   | { readonly kind: "read"; readonly withContent: boolean }
   | { readonly kind: "prepare"; readonly ballot: Ballot }

@@ -16,8 +16,9 @@ export interface DigestChange {
 }
 
 /**
- * For each sub-range of each partition, the XOR of the hashes of its records, so adding and removing a record are the same
- * operation, in any order. It takes 2 KiB for each partition.
+ * The digests that replicas compare for anti-entropy. Each partition is split by hash into 256 sub-ranges, and the
+ * digest of a sub-range is the XOR of its records' hashes. So adding and removing a record are the same operation, in
+ * any order. The table takes 2 KiB for each partition.
  */
 export class DigestTable {
   /** Low half, high half of each digest. */

@@ -3,7 +3,7 @@ import { subRangeCount } from "./record-hash.js";
 
 const bitmapBytes = subRangeCount / 8;
 
-/** Some of the sub-ranges of a partition. */
+/** A set of a partition's sub-ranges: the 256 hash buckets that replicas compare to find records that differ. */
 export class SubRangeSet {
   readonly #bits: Uint8Array;
 

@@ -65,7 +65,7 @@ describe("request ring", () => {
     );
   });
 
-  test("never rules out a mutation that was erased with a tombstone", () => {
+  test("never claims that a mutation did not run if a tombstone's collection erased its trace", () => {
     fc.assert(
       fc.property(anyMarks, fc.integer({ min: 1, max: 30 }), (marks, floor) => {
         const since = marks.map((mark) => (isRefusal(mark) ? mark : { ...mark, counter: mark.counter + floor }));
