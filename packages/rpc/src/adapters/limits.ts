@@ -84,7 +84,7 @@ const channelOptions: ChannelOptions = {
   "grpc-node.flow_control_window": connectionWindowBytes,
 };
 
-/** A SuperNode may become the leader right after its restart. */
+/** Reconnect to SuperNodes sooner, since one may become the leader right after its restart. */
 const controlOptions: ChannelOptions = {
   "grpc.max_reconnect_backoff_ms": 250,
   "grpc.dns_min_time_between_resolutions_ms": 250,

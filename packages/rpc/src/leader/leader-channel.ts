@@ -75,8 +75,8 @@ export class LeaderChannel implements Channel {
   }
 
   /**
-   * Learns the SuperNodes from a cluster view. SuperNodes of other clusters and of lower generations are ignored from
-   * then on.
+   * Learns the SuperNodes from a cluster view. From then on it ignores SuperNodes of other clusters, and those that
+   * have been superseded (they report a lower generation).
    */
   learn({ clusterId = "", superNodes }: Partial<Pick<Cluster, "clusterId" | "superNodes">>): void {
     this.#clusterId = clusterId;
