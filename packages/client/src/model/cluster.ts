@@ -13,7 +13,7 @@ export interface ClusterStatus {
   readonly ready: boolean;
   /** One sentence for people: `ready`, or what is missing. */
   readonly condition: string;
-  /** N. */
+  /** N: the number of replicas of each file. */
   readonly replicas: number;
   /** `off`: anyone who can reach a port has full access. `optional`: callers without TLS have full access. */
   readonly tls: "off" | "optional" | "required";

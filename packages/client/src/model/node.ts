@@ -35,7 +35,7 @@ export interface SyncInfo {
   readonly behindRecords: number;
   readonly behindBytes: number;
   readonly behindChunks: number;
-  /** Until it has caught up, at the present pace; undefined: not known, or nothing to do. */
+  /** The estimated time until it has caught up; undefined if unknown, or if nothing is missing. */
   readonly remainingMs: number | undefined;
   /** When a comparison last found nothing missing; undefined if none has since the node started. */
   readonly inSyncAt: WallDate | undefined;

@@ -13,7 +13,7 @@ export interface ChunkStreamOptions {
   readonly clock: Clock;
   /** The next verified bytes of the span, in order. */
   readonly onBytes: (bytes: Uint8Array) => void;
-  /** Called once: undefined when the whole span has been delivered. Not after {@link ChunkStream.cancel}. */
+  /** Called once, without an error if the whole span was delivered. Never called after {@link ChunkStream.cancel}. */
   readonly onEnd: (error: QuorumError | undefined) => void;
 }
 

@@ -15,7 +15,10 @@ export interface ChunkWriteOptions {
   readonly clock: Clock;
   /** Called with the number of bytes that the stream has taken, whenever it takes more or the replica answers. */
   readonly onProgress: (position: number) => void;
-  /** Called once, never from within the constructor: undefined when the chunk is durable there. Not after {@link ChunkWrite.cancel}. */
+  /**
+   * Called once, without an error if the replica has stored the chunk durably. Never called from the constructor or
+   * after {@link ChunkWrite.cancel}.
+   */
   readonly onEnd: (error: QuorumError | undefined) => void;
 }
 

@@ -50,7 +50,7 @@ describe("overload", () => {
     expect(asked[3]?.atMs).toBeLessThanOrEqual(1200);
   });
 
-  it("jitters hints, so that clients refused together do not retry together", () => {
+  it("adds jitter to retry-after hints, so that refused clients do not all retry at once", () => {
     const fractions = [0, 0.5, 0.999];
     const waits = fractions.map((fraction) =>
       hintedMs(100, { fraction: () => fraction, bytes: () => new Uint8Array() }),
