@@ -45,7 +45,7 @@ export class ChunkUpload implements Straggler {
   readonly #stored = new Set<number>();
   /** The latest error of each node that has failed. */
   readonly #failures = new Map<number, QuorumError>();
-  /** The furthest position that each node has reached. */
+  /** The most progress that a write to each node has made. */
   readonly #furthest = new Map<number, number>();
   #settled = false;
   #released = false;
@@ -143,16 +143,16 @@ export class ChunkUpload implements Straggler {
       header: this.#header,
       bytes: this.buffer.bytes,
       clock,
-      onProgress: (position) => this.#onProgress(peer.id, position),
+      onProgress: (progress) => this.#onProgress(peer.id, progress),
       onEnd: (error) => this.#onEnd(write, error),
     });
     this.#writes.set(peer.id, write);
   }
 
-  /** Only a new furthest position counts as progress, so that a replica that keeps failing at one place times out. */
-  #onProgress(node: number, position: number): void {
-    if (position <= (this.#furthest.get(node) ?? -1)) return;
-    this.#furthest.set(node, position);
+  /** Only getting further than before counts, so that a replica that keeps failing at one place times out. */
+  #onProgress(node: number, progress: number): void {
+    if (progress <= (this.#furthest.get(node) ?? -1)) return;
+    this.#furthest.set(node, progress);
     this.#progressedAtMs = this.#context.clock.nowMs();
   }
 

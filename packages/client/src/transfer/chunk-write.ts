@@ -13,8 +13,12 @@ export interface ChunkWriteOptions {
   /** Must not change before the end. */
   readonly bytes: Uint8Array;
   readonly clock: Clock;
-  /** Called with the number of bytes that the stream has taken, whenever it takes more or the replica answers. */
-  readonly onProgress: (position: number) => void;
+  /**
+   * Called whenever the stream takes more or the replica answers.
+   *
+   * @param progress the bytes that the stream has taken, plus those that the replica has reported as received
+   */
+  readonly onProgress: (progress: number) => void;
   /**
    * Called once, without an error if the replica has stored the chunk durably. Never called from the constructor or
    * after {@link ChunkWrite.cancel}.
@@ -28,6 +32,7 @@ export class ChunkWrite {
   readonly #stream: Duplex<WriteChunkRequest, WriteChunkResponse>;
   readonly #pieceBytes: number;
   #position = 0;
+  #received = 0;
   #ended = false;
   readonly beganAtMs: number;
   /** When the stream last accepted data, the replica answered, or the attempt began. */
@@ -66,8 +71,9 @@ export class ChunkWrite {
     return this.#position > 0;
   }
 
-  #onMessage({ step }: WriteChunkResponse): void {
+  #onMessage({ step, received }: WriteChunkResponse): void {
     if (this.#ended) return;
+    if (received !== undefined) this.#received = Math.min(received, this.#position);
     this.#progress();
     switch (step?.$case) {
       case "proceed":
@@ -94,7 +100,7 @@ export class ChunkWrite {
 
   #progress(): void {
     this.progressedAtMs = this.#options.clock.nowMs();
-    this.#options.onProgress(this.#position);
+    this.#options.onProgress(this.#position + this.#received);
   }
 
   #failureOf(error: Error | undefined): QuorumError {

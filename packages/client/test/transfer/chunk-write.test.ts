@@ -7,8 +7,9 @@ import { ChunkWrite } from "../../src/transfer/chunk-write.js";
 
 const kib = 1024;
 
-/** The sizes of the pieces that are sent before and after `proceed`, in KiB. */
-function piecesSent(options: { isBulk: boolean; lastMebibyteMs: number; chunkKib: number }) {
+/** @returns the sizes of the pieces that are sent, in KiB; what `onProgress` gets; and a way to answer as the replica */
+function startWrite(options: { isBulk: boolean; lastMebibyteMs: number; chunkKib: number }) {
+  const progress: number[] = [];
   const sent: number[] = [];
   let answer: (message: unknown) => void = noop;
   const stream = {
@@ -24,7 +25,13 @@ function piecesSent(options: { isBulk: boolean; lastMebibyteMs: number; chunkKib
   peer.transferred(kib * kib, options.lastMebibyteMs);
   const bytes = new Uint8Array(options.chunkKib * kib);
   const header = { owner: undefined, upload: new Uint8Array(16), index: 0, size: bytes.length, crc32c: 0 };
-  new ChunkWrite({ peer, header, bytes, clock: systemClock(), onProgress: noop, onEnd: noop });
+  new ChunkWrite({ peer, header, bytes, clock: systemClock(), onProgress: (at) => progress.push(at), onEnd: noop });
+  return { sent, progress, answer };
+}
+
+/** The pieces that are sent before and after `proceed`. */
+function piecesSent(options: Parameters<typeof startWrite>[0]) {
+  const { sent, answer } = startWrite(options);
   const before = sent.splice(0);
   answer({ step: { $case: "proceed", value: {} } });
   return { before, after: sent };
@@ -37,4 +44,10 @@ test.each([
   ["a chunk of one piece does not wait for proceed", true, 10, 300, { before: [300], after: [] }],
 ])("%s", (_name, isBulk, lastMebibyteMs, chunkKib, expected) => {
   expect(piecesSent({ isBulk, lastMebibyteMs, chunkKib })).toEqual(expected);
+});
+
+test("a replica's reports count as progress after the stream has taken the whole chunk", () => {
+  const { progress, answer } = startWrite({ isBulk: true, lastMebibyteMs: 10, chunkKib: 300 });
+  for (const received of [100 * kib, 200 * kib]) answer({ step: undefined, received });
+  expect(progress).toEqual([400 * kib, 500 * kib]);
 });

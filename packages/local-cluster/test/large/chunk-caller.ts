@@ -50,7 +50,7 @@ export class ChunkCaller {
       steps.push(step);
       wake();
     };
-    stream.onMessage(({ step }) => told(() => step?.$case ?? "proceed"));
+    stream.onMessage(({ step }) => step && told(() => step.$case));
     stream.onEnd((error) => {
       told(() => {
         throw error ?? new QuorumError({ code: "unavailable", message: "it ended without a word" });

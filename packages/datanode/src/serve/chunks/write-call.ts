@@ -19,6 +19,9 @@ import { ProgressWatch } from "./progress-watch.js";
 /** A sender that delivers no block within this time is holding buffer space that others are waiting for. */
 export const stallMs = 30_000;
 
+/** A sender's socket can buffer a whole chunk, so on a slow link only the receiver sees the progress. */
+const reportEveryMs = 10_000;
+
 export interface WriteCallOptions {
   readonly stream: ServedDuplex<WriteChunkResponse, WriteChunkRequest>;
   /** Aborted when the caller disconnects. */
@@ -42,6 +45,7 @@ export class WriteCall {
   #chunk: ChunkWrite | undefined;
   #received = 0;
   #receivedAtLastBlock = 0;
+  #reportedAtMs: number;
   #unwritten = 0;
   #paused = false;
   /** Serializes the writes. */
@@ -53,6 +57,7 @@ export class WriteCall {
     this.#options = options;
     const { stream, signal, clock } = options;
     this.#pieceBytesMax = stream.isBulk ? bulkPieceBytesMax : pieceBytesMax;
+    this.#reportedAtMs = clock.nowMs();
     this.#watch = new ProgressWatch({
       clock,
       limitMs: stallMs,
@@ -116,8 +121,9 @@ export class WriteCall {
   #countProgress(size: number): void {
     if (this.#received < size && this.#received - this.#receivedAtLastBlock < blockBytes) return;
     this.#receivedAtLastBlock = this.#received;
-    if (this.#received < size) this.#watch.wait();
-    else this.#watch.rest();
+    if (this.#received === size) return this.#watch.rest();
+    this.#watch.wait();
+    this.#report();
   }
 
   /** On a slow link, a large piece can take longer than the limit although its blocks keep arriving. */
@@ -125,7 +131,15 @@ export class WriteCall {
     const arrived = this.#received + (this.#options.stream.partialBytes ?? 0);
     if (!this.#chunk || arrived - this.#receivedAtLastBlock < blockBytes) return false;
     this.#receivedAtLastBlock = arrived;
+    this.#report();
     return true;
+  }
+
+  #report(): void {
+    const { stream, clock } = this.#options;
+    if (!stream.isBulk || clock.nowMs() - this.#reportedAtMs < reportEveryMs) return;
+    this.#reportedAtMs = clock.nowMs();
+    stream.write({ step: undefined, received: this.#receivedAtLastBlock });
   }
 
   async #write(chunk: ChunkWrite, data: Uint8Array, isLast: boolean): Promise<void> {

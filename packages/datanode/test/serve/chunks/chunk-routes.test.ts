@@ -101,7 +101,7 @@ class Writer {
   constructor(channel: Channel) {
     this.stream = channel.duplex(ChunkServiceService.writeChunk, {});
     this.stream.onMessage(({ step }) => {
-      this.steps.push(step?.$case ?? "nothing");
+      if (step) this.steps.push(step.$case);
       this.#onStep();
     });
     this.ended = new Promise((resolve) =>

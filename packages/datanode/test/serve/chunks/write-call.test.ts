@@ -12,7 +12,7 @@ test("a large piece may take minutes, as long as a block of it arrives every 30 
     partialBytes: 0,
     onMessage: (listener) => (deliver = listener),
     onEnd: noop,
-    write: noop,
+    write: jest.fn(),
     fail: jest.fn(),
   };
   new WriteCall({ stream, signal: never, store, clock, counts: {}, fromClient: true, keyOf: () => keyOf(1, 0) });
@@ -24,6 +24,7 @@ test("a large piece may take minutes, as long as a block of it arrives every 30 
     await clock.pass(stallMs);
   }
   expect(stream.fail).not.toHaveBeenCalled();
+  expect(stream.write).toHaveBeenLastCalledWith({ step: undefined, received: 10 * blockBytes });
 
   stream.partialBytes += blockBytes - 1;
   await clock.pass(stallMs);

@@ -64,6 +64,8 @@ export interface WriteChunkResponse {
     /** The chunk is durable on this node. If no `proceed` came first, it was already stored and no bytes are needed. */
     { $case: "stored"; value: ChunkStored }
     | undefined;
+  /** Instead of a step, during a slow write on a bulk connection: how many bytes have arrived so far. */
+  received?: number | undefined;
 }
 
 export interface ChunkProceed {
@@ -486,7 +488,7 @@ export const WriteChunkRequest: MessageFns<WriteChunkRequest> = {
 };
 
 function createBaseWriteChunkResponse(): WriteChunkResponse {
-  return { step: undefined };
+  return { step: undefined, received: undefined };
 }
 
 export const WriteChunkResponse: MessageFns<WriteChunkResponse> = {
@@ -498,6 +500,9 @@ export const WriteChunkResponse: MessageFns<WriteChunkResponse> = {
       case "stored":
         ChunkStored.encode(message.step.value, writer.uint32(18).fork()).join();
         break;
+    }
+    if (message.received !== undefined) {
+      writer.uint32(24).uint32(message.received);
     }
     return writer;
   },
@@ -531,6 +536,14 @@ export const WriteChunkResponse: MessageFns<WriteChunkResponse> = {
             message.step = { $case: "stored", value: ChunkStored.decode(reader, reader.uint32()) };
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.received = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -562,6 +575,7 @@ export const WriteChunkResponse: MessageFns<WriteChunkResponse> = {
         break;
       }
     }
+    message.received = object.received ?? undefined;
     return message;
   },
 };
