@@ -1,6 +1,7 @@
 import { afterEach, describe, expect, test } from "@jest/globals";
 import {
   bucketId,
+  type CallOptions,
   type Channel,
   type Duplex,
   type Listener,
@@ -98,8 +99,8 @@ class Writer {
   #onStep: () => void = () => undefined;
   hasEnded = false;
 
-  constructor(channel: Channel) {
-    this.stream = channel.duplex(ChunkServiceService.writeChunk, {});
+  constructor(channel: Channel, options: CallOptions = {}) {
+    this.stream = channel.duplex(ChunkServiceService.writeChunk, options);
     this.stream.onMessage(({ step }) => {
       if (step) this.steps.push(step.$case);
       this.#onStep();
@@ -532,7 +533,8 @@ describe("stalled callers", () => {
     const writing = Array.from({ length: 1000 }, async (_, index) => {
       const channel = channels[index % channels.length];
       if (!channel) throw new Error("no channel");
-      const writer = new Writer(channel);
+      // A deadline selects gRPC, and so the connections that are already open.
+      const writer = new Writer(channel, { timeoutMs: 600_000 });
       writer.stream.write(headerOf(bytes, { index }));
       await writer.step();
       most = Math.max(most, server.node.store.incomingBytes);
