@@ -1,13 +1,10 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
-import { commandScript } from "@quorumfs/platform";
+import { commandScript, serverRuntime } from "@quorumfs/platform";
 
 const startTimeoutMs = 30_000;
 /** A server that has not shut down after this long is killed. */
 const stopTimeoutMs = 10_000;
-
-/** The same options as `npm start`; local-cluster explains them. */
-const heapOptions = ["--initial-old-space-size=64"];
 
 /** Node options that write a CPU profile to a directory on exit. */
 export function profileOptions(name: string, directory: string | undefined): readonly string[] {
@@ -44,12 +41,12 @@ export class ServerProcess {
     profile?: string,
   ): Promise<ServerProcess> {
     const script = commandScript(`quorumfs-${binary}`);
-    const child = spawn(process.execPath, [...heapOptions, ...profileOptions(name, profile), script, ...args], {
+    const nodeOptions = [...serverRuntime.nodeOptions, ...profileOptions(name, profile)];
+    const child = spawn(process.execPath, [...nodeOptions, script, ...args], {
       stdio: ["pipe", "pipe", "pipe"],
-      // As in `npm start`: more threads for fsync, and the server exits whenever this process does.
       env: {
+        ...serverRuntime.environment,
         ...process.env,
-        UV_THREADPOOL_SIZE: "8",
         QUORUMFS_EXIT_WITH_PARENT: "1",
         QUORUMFS_CONSOLE_PORT: "off",
       },

@@ -1,5 +1,6 @@
 #!/bin/sh
-":" //; exec env UV_THREADPOOL_SIZE=8 node --initial-old-space-size=64 "$0" "$@"
-// A shell runs the line above, and Node.js the one below. Package manager launchers do not support a shebang that
-// sets a variable, and the thread pool is created before a script could resize it.
+":" //; export UV_THREADPOOL_SIZE="${UV_THREADPOOL_SIZE:-8}" MALLOC_ARENA_MAX="${MALLOC_ARENA_MAX:-2}"
+":" //; exec node --initial-old-space-size=64 "$0" "$@"
+// A shell runs the lines above, and Node.js the one below. The launchers that package managers write do not understand a
+// shebang that sets variables. `serverRuntime` in packages/platform explains the settings.
 import "../dist/bundle/quorumfs-datanode.js";

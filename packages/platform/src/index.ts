@@ -12,7 +12,13 @@ export {
   type CertificateFromFilesOptions,
 } from "./adapters/certificate-from-files.js";
 export { lockFile, LockHeld } from "./adapters/file-lock.js";
-export { type CommandName, commandScript, consolePageDirectory, installedVersion } from "./adapters/installation.js";
+export {
+  type CommandName,
+  commandScript,
+  consolePageDirectory,
+  installedVersion,
+  serverRuntime,
+} from "./adapters/installation.js";
 export { readKey } from "./adapters/key-source.js";
 export { isInTheWay, isMissing, isNodeError, localError } from "./adapters/local-error.js";
 export { privateFile, type PrivateFile } from "./adapters/private-file.js";

@@ -8,6 +8,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { type ErrorCode, errorCodes, exitCodeOf, QuorumError } from "@quorumfs/core";
+import { serverRuntime } from "@quorumfs/platform";
 
 export interface Exit {
   readonly code: number | null;
@@ -33,15 +34,6 @@ const exitWithParent = { QUORUMFS_EXIT_WITH_PARENT: "1" };
 /** What a SuperNode prints before `ready`. */
 const consolePrefix = "console ";
 
-/** fsync runs on the libuv thread pool, and a DataNode has many in flight. */
-const threads = { UV_THREADPOOL_SIZE: "8" };
-
-/**
- * V8 counts I/O buffers as heap growth, so it marks a 20 MiB heap once per 15 MiB received, which doubles CPU time.
- * This flag raises the threshold. It does not allocate memory up front.
- */
-const oldObjects = "--initial-old-space-size=64";
-
 /** All children share one exit listener, since Node.js warns of a leak above ten listeners. */
 const living = new Set<ChildProcess>();
 
@@ -50,10 +42,10 @@ function killAll(): void {
 }
 
 export function startChild(script: string, args: readonly string[]): Child {
-  const child = spawn(process.execPath, [oldObjects, script, ...args], {
+  const child = spawn(process.execPath, [...serverRuntime.nodeOptions, script, ...args], {
     detached: true,
     stdio: ["pipe", "pipe", "pipe"],
-    env: { ...foreignEnvironment(), ...threads, ...exitWithParent },
+    env: { ...serverRuntime.environment, ...foreignEnvironment(), ...exitWithParent },
   });
   // The pipe breaks when the child exits.
   child.stdin.on("error", () => undefined);

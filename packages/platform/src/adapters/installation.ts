@@ -27,6 +27,24 @@ export function commandScript(command: CommandName): string {
   return fileURLToPath(new URL(`packages/${commands[command]}/bin/${command}.js`, folder));
 }
 
+/**
+ * How to start Node.js for a server, since a script cannot change these once it runs. The first lines of each server's
+ * script in `bin/` repeat them. A variable that the user has set takes precedence.
+ */
+export const serverRuntime = {
+  // V8 counts I/O buffers as heap growth, and would mark a 20 MiB heap once per 15 MiB received. This raises the
+  // threshold, and allocates nothing up front. The young generation keeps its default size: at half of that, requests
+  // outlive it when 256 are in flight, which costs a DataNode 15 % more CPU time.
+  nodeOptions: ["--initial-old-space-size=64"],
+  environment: {
+    // fsync runs on the libuv thread pool, and a DataNode has many in flight.
+    UV_THREADPOOL_SIZE: "8",
+    // glibc would give each thread an arena, and each would keep the most that the compiler or LMDB ever needed there.
+    // A single arena saves a little more, but costs about 10 % more CPU time on a busy machine.
+    MALLOC_ARENA_MAX: "2",
+  },
+} as const;
+
 /** The directory with the console's built page. */
 export function consolePageDirectory(): string {
   return fileURLToPath(new URL("packages/console/web/dist", folder));

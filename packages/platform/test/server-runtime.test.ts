@@ -1,0 +1,30 @@
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, describe, expect, test } from "@jest/globals";
+import { commandScript, serverRuntime } from "../src/index.js";
+
+const { nodeOptions, environment } = serverRuntime;
+
+// This `node` prints the variables and the arguments that it was given.
+const path = mkdtempSync(join(tmpdir(), "quorumfs-runtime-"));
+const variables = Object.keys(environment).map((name) => `"$${name}"`);
+writeFileSync(join(path, "node"), `#!/bin/sh\nprintf '%s\\n' ${variables.join(" ")} "$@"\n`, { mode: 0o700 });
+afterAll(() => rmSync(path, { recursive: true }));
+
+describe.each(["quorumfs-datanode", "quorumfs-supernode", "quorumfs-s3"] as const)("%s", (command) => {
+  const script = commandScript(command);
+  const run = (env = {}) =>
+    execFileSync(script, ["--data-dir", "a b"], { env: { ...env, PATH: path }, encoding: "utf8" })
+      .trim()
+      .split("\n");
+
+  test("starts Node.js with the settings for servers", () => {
+    expect(run()).toEqual([...Object.values(environment), ...nodeOptions, script, "--data-dir", "a b"]);
+  });
+
+  test("keeps the variables that the user has set", () => {
+    expect(run({ UV_THREADPOOL_SIZE: "16", MALLOC_ARENA_MAX: "4" }).slice(0, 2)).toEqual(["16", "4"]);
+  });
+});
