@@ -13,7 +13,7 @@ if (process.env.QUORUMFS_TEST_ENCRYPTED) {
 
 module.exports = (request, options) => {
   if (replaced.has(request)) return join(root, replaced.get(request));
-  const [, name, topic = ""] = /^@quorumfs\/([a-z-]+)(?:\/([a-z-]+))?$/.exec(request) ?? [];
+  const [, name, topic = ""] = /^@quorumfs\/([a-z0-9-]+)(?:\/([a-z-]+))?$/.exec(request) ?? [];
   if (name !== undefined) return join(root, "packages", name, "src", topic, "index.ts");
   // Our sources import "./name.js" and mean "./name.ts".
   if (/^\.\.?\/.*\.js$/.test(request)) {

@@ -1,6 +1,6 @@
 import { Clock, ConnectOptions, Log, Network, QuorumError, QuorumFs, Random, Tracer } from "./shared.js";
 
-/** A file that is being written; it exists for others only once it is published. */
+/** A file that is being written. It becomes visible only once it is published. */
 interface ContentDraft {
   /** Appends; resolves when the bytes may be reused by the caller. One write at a time. */
   write(bytes: Uint8Array): Promise<void>;
@@ -16,8 +16,8 @@ interface ContentDraft {
   discard(): Promise<void>;
 }
 /**
- * Immutable files of bytes on one disk, for content that does not fit into records. Names are given by the caller
- * (hashes); a file is found again by the place that `publish` returned.
+ * Immutable files on one disk, for content that does not fit into records. The caller names each file (by a hash), and
+ * later refers to it by the location that `publish` returned.
  */
 interface ContentFiles {
   /**
@@ -26,10 +26,10 @@ interface ContentFiles {
    */
   create(name: string): ContentDraft;
   /**
-   * Bytes from `offset` into `target`, as many as there are up to its length.
+   * Reads from `offset` into `target`, until that is full or the file ends.
    *
    * @param options.bypassCache reads the disk itself and leaves the page cache alone, where that is possible
-   * @returns how many; undefined if there is no such file
+   * @returns the number of bytes read; undefined if there is no such file
    */
   read(
     place: string,
@@ -39,11 +39,11 @@ interface ContentFiles {
       readonly bypassCache?: boolean;
     },
   ): Promise<number | undefined>;
-  /** Memory that a read with `bypassCache` can fill without a copy. Missing where any memory will do. */
+  /** Allocates memory that a read with `bypassCache` can fill without a copy. Absent if any memory will do. */
   readonly allocate?: (bytes: number) => Uint8Array;
-  /** Bytes of the file; undefined if there is none. */
+  /** The file's size in bytes; undefined if there is no such file. */
   size(place: string): Promise<number | undefined>;
-  /** Removes files; missing ones are ignored. Not durable at once: after a crash they may be there again. */
+  /** Removes files; missing ones are ignored. Not durable at once: they may reappear after a crash. */
   remove(places: readonly string[]): Promise<void>;
   /**
    * Moves a damaged file to `quarantine/` for inspection. That folder is bounded: its oldest files are deleted first.
@@ -56,7 +56,7 @@ interface ContentFiles {
     readonly freeBytes: number;
     readonly totalBytes: number;
   };
-  /** Waits for what is under way. Idempotent. */
+  /** Waits for running operations. Idempotent. */
   close(): Promise<void>;
 }
 /** One change within a commit. `value: undefined` removes the key. */
@@ -69,7 +69,7 @@ interface TableWrite {
 interface TableRange {
   /** First key, inclusive. */
   readonly start: Uint8Array;
-  /** First key that no longer belongs to the range; without it the scan runs to the table's end. */
+  /** End key, exclusive. Default: the end of the table. */
   readonly end?: Uint8Array;
   /** Walks from the highest key down instead. */
   readonly reverse?: boolean;
@@ -77,8 +77,8 @@ interface TableRange {
   readonly reuseBuffer?: boolean;
 }
 /**
- * An ordered map of byte keys (1 to 1,978 bytes) to byte values. Reads see a commit when its promise has resolved; before
- * that they may see it or not, durable or not.
+ * An ordered map of byte keys (1 to 1,978 bytes) to byte values. Reads see a commit once its promise has resolved. They
+ * may also see it earlier, even before it is durable.
  */
 interface Table {
   readonly name: string;
@@ -106,8 +106,8 @@ interface Disk {
   table(name: string): Table;
   commit(writes: readonly TableWrite[]): Promise<void>;
   /**
-   * How many groups of commits have become durable since the store was made: it grows with every commit, and never goes
-   * back over restarts and crashes. A store that shows less than it did before is an old copy.
+   * The number of group commits that have become durable since the store was created. It grows with every commit and
+   * never decreases, even across crashes, so a store that reports a lower number than before is an old copy.
    */
   readonly commits: number;
   /** Free and total bytes of the volume that holds the store. */
@@ -139,13 +139,13 @@ interface AdmissionLimits {
 /** The settings of a DataNode. */
 interface DataNodeConfig {
   readonly host: string;
-  /** 0 takes any free port. */
+  /** 0 picks any free port. */
   readonly port: number;
-  /** host:port under which the others reach this node; empty: where it listens. */
+  /** host:port at which others reach this node; empty: the address it listens on. */
   readonly advertise: string;
   /** host:port of the SuperNode. */
   readonly supernode: string;
-  /** The id to ask for at the first start; 0 takes what the SuperNode gives. */
+  /** The id to request at the first start; 0 lets the SuperNode choose. */
   readonly nodeId: number;
   /** Asks the cluster again to accept a store that it has permanently refused. */
   readonly forgiveStore: boolean;
@@ -153,17 +153,20 @@ interface DataNodeConfig {
   readonly zone: string;
   /** Nodes with the same machine name never hold the same file. Undefined: nodes that advertise the same host are one machine. */
   readonly machine: string | undefined;
-  /** Whether `machine` was made up to group the processes of one service. The advertised host then still counts. */
+  /**
+   * Whether `machine` was generated to group the processes of one service. If so, nodes with the same advertised host
+   * still count as one machine.
+   */
   readonly isMachineGenerated?: boolean;
   /** How many nodes were started together with this one, itself included. They share the volume and `capacityBytes`. */
   readonly processes: number;
   /** This node's share of the files, relative to the others'; 0: the size of the volume. */
   readonly capacityBytes: number;
-  /** A replica that has not answered a vote by then counts as failed for this vote. */
+  /** A replica that has not answered a vote within this time counts as failed for that vote. */
   readonly voteTimeoutMs: number;
   /** How long the audit log keeps its entries. */
   readonly auditKeepMs: number;
-  /** Beyond that, the oldest entries go earlier. */
+  /** When the audit log exceeds this size, its oldest entries are deleted early. */
   readonly auditBytesMax: number;
   /** Interval between the starts of two scrubs; 0 scrubs only on request. */
   readonly scrubPeriodMs: number;
@@ -175,7 +178,7 @@ interface DataNodeConfig {
   readonly fullBelow: number;
   /** How many files per second the background checks of chunk ownership examine. */
   readonly ownersPerSecond: number;
-  /** How many records this node fetches at most when it catches up with other replicas. */
+  /** The maximum number of records per second that this node fetches when it catches up with other replicas. */
   readonly catchUpRecordsPerSecond: number;
   /** The same limit for content bytes. */
   readonly catchUpBytesPerSecond: number;

@@ -241,6 +241,10 @@ declare const eventKinds: {
     readonly severity: "info";
     readonly meaning: "The change feed of a bucket was turned on or off, or got another retention.";
   };
+  readonly "bucket.settings-changed": {
+    readonly severity: "info";
+    readonly meaning: "The policy, ACL, public access block, CORS rules or tags of a bucket were changed.";
+  };
   readonly "bucket.audit-changed": {
     readonly severity: "warning";
     readonly meaning: "What the audit log records of a bucket was changed; the message says by whom.";
@@ -365,8 +369,8 @@ interface Tracer {
 /** Cancels a timer; calling it again, or after the timer fired, does nothing. */
 type CancelTimer = () => void;
 /**
- * Time as the services see it. Production hands in the operating system's, the simulator a virtual one, so that a
- * ten-minute outage takes milliseconds and a seed reproduces a run.
+ * The services' source of time. Production injects the operating system's clock. The simulator injects a virtual one,
+ * so that a ten-minute outage takes milliseconds and a seed reproduces a run.
  *
  * The register's safety does not depend on the clock: it decides when to give up, never what is true.
  */
@@ -377,7 +381,9 @@ interface Clock {
   wallMs(): number;
   /** Runs `action` once after `delayMs`; never keeps a process alive by itself. */
   after(delayMs: number, action: () => void): CancelTimer;
-  /** Runs `action` when the current turn of the event loop has ended: what was queued in one turn goes out in one batch. */
+  /**
+   * Runs `action` at the end of the current event loop turn, so that work queued in one turn can be sent as one batch.
+   */
   endOfTurn(action: () => void): void;
 }
 /**
@@ -478,7 +484,7 @@ interface CancelSignal {
   ): void;
   removeEventListener(type: "abort", listener: () => void): void;
 }
-/** A remote procedure: its path and how its messages become bytes. The generated service definitions are made of these. */
+/** A remote procedure: its path and its serializers. The generated service definitions consist of these. */
 interface Method<Request, Response> {
   readonly path: string;
   readonly requestStream: boolean;
@@ -504,7 +510,7 @@ interface Duplex<Out, In> {
   readonly isBulk?: boolean;
   /** How much of the next incoming message has arrived, if the transport knows. */
   readonly partialBytes?: number;
-  /** Queues a message; `false` asks the caller to hold back until `onDrain`. Ignored after the end. */
+  /** Queues a message. `false` signals backpressure: wait for `onDrain`. Ignored once the stream has ended. */
   write(message: Out): boolean;
   /** Half-closes: nothing more is written, replies still arrive. */
   end(): void;
@@ -556,10 +562,10 @@ interface CallContext {
   readonly proved?: ProvedCaller | undefined;
   /** The caller's identity and rights; set for every call that the server's guard has admitted. */
   readonly principal?: Principal | undefined;
-  /** Aborted when the caller has gone, has cancelled, or its deadline has passed. */
+  /** Aborted when the caller has disconnected or cancelled, or its deadline has passed. */
   readonly signal: CancelSignal;
 }
-/** One procedure that a server offers; `unary`, `serverStream` and `duplex` of this module make them. */
+/** One procedure that a server offers. Create it with `unaryRoute`, `serverStreamRoute` or `duplexRoute`. */
 type Route =
   | {
       readonly kind: "unary";
@@ -583,9 +589,9 @@ interface ListenOptions {
   readonly routes: readonly Route[];
 }
 interface Listener {
-  /** `host:port` under which it was bound, with the real port. */
+  /** The bound `host:port`, with the actual port if 0 was requested. */
   readonly address: string;
-  /** Stops accepting, lets running calls finish for `graceMs`, then cuts them. Never hangs. Idempotent. */
+  /** Stops accepting calls, gives running ones `graceMs` to finish, then aborts them. Never hangs. Idempotent. */
   close(graceMs: number): Promise<void>;
 }
 interface ConnectOptions$1 {
@@ -643,6 +649,47 @@ interface AccessKeySet {
   /** What requests without a key may do. */
   readonly anonymousRules: readonly AccessRule[];
 }
+/** The canned ACLs that grant something. Without one, a bucket or an object is `private`. */
+declare const publicAcls: readonly ["public-read", "public-read-write", "authenticated-read"];
+type PublicAcl = (typeof publicAcls)[number];
+/** Limits what ACLs and the policy can open. It does not limit the rules of the key `anonymous`. */
+interface PublicAccessBlock {
+  /** Requests that set a public ACL are refused. */
+  readonly blockPublicAcls: boolean;
+  /** The ACLs of the bucket and its objects open nothing. */
+  readonly ignorePublicAcls: boolean;
+  /** A new policy with a statement for everybody is refused. */
+  readonly blockPublicPolicy: boolean;
+  /** The policy's statements for everybody open nothing. */
+  readonly restrictPublicBuckets: boolean;
+}
+/** Which web pages may use a bucket. An origin or a header may contain one `*`. */
+interface CorsRule {
+  readonly id?: string;
+  readonly origins: readonly string[];
+  /** GET, HEAD, PUT, POST or DELETE. */
+  readonly methods: readonly string[];
+  /** Headers that scripts may send. */
+  readonly headers?: readonly string[];
+  /** Headers that scripts may read. */
+  readonly exposeHeaders?: readonly string[];
+  /** How long a browser may cache the answer to a preflight request. */
+  readonly maxAgeSeconds?: number;
+}
+/** Policy, ACL and CORS apply to requests through S3 gateways. */
+interface BucketSettings {
+  /** An S3 bucket policy as JSON text, at most 20 KiB; docs/S3.md says which statements are supported. */
+  readonly policy?: string;
+  readonly acl?: PublicAcl;
+  /** Absent: the gateway's `--public-acls` decides whether ACLs count, and nothing else is blocked. */
+  readonly publicAccessBlock?: PublicAccessBlock;
+  /** 1 to 100 rules, of which the first match applies. Absent: the gateway's `--cors-origin` decides. */
+  readonly cors?: readonly CorsRule[];
+  /** At most 50; keys have 1 to 128 characters, and values up to 256. */
+  readonly tags?: Readonly<Record<string, string>>;
+}
+/** Each document that is named is replaced as a whole; `null` removes it. */
+type BucketSettingsChange = { readonly [Kind in keyof BucketSettings]?: BucketSettings[Kind] | null };
 declare class BinaryWriter extends BinaryWriter$1 {
   #private;
   /** Returns the idle writer, or a new one. `finish` makes it available again. */
@@ -721,8 +768,8 @@ interface MessageFns<T> {
 /** Only for displaying times. Nothing here reads the current time. */
 type WallDate = Date;
 /**
- * What the audit log records of a bucket. `writes`: writes and deletes, and everything that was refused for want of a permission;
- * `all`: reads and listings, too.
+ * What the audit log records for a bucket. `writes`: writes, deletes and all requests that were denied permission.
+ * `all`: reads and listings too.
  */
 type AuditSetting = (typeof auditSettings)[number];
 declare const auditSettings: readonly ["off", "writes", "all"];
@@ -731,7 +778,7 @@ interface AuditEntry {
   /** The DataNode that has coordinated the operation, and has its entry. */
   readonly node: number;
   readonly at: WallDate;
-  /** `put`, `get`, `stat`, `delete`, `list`; `note`: the log says something about itself. */
+  /** `put`, `get`, `stat`, `delete` or `list`; `note` for an entry about the log itself. */
   readonly operation: string;
   /** Name of the access key. Undefined if there was none; `address` then identifies the caller. */
   readonly key: string | undefined;
@@ -803,7 +850,7 @@ type FileContent =
   | ReadableStream<Uint8Array>
   | AsyncIterable<Uint8Array>
   | Iterable<Uint8Array>;
-/** A file as one version of it stood at some instant within the call. */
+/** The metadata of a version that was current at some instant during the call. */
 interface FileInfo {
   /** `bucket/path`. */
   readonly name: string;
@@ -820,7 +867,7 @@ interface FileInfo {
   readonly etag: string;
   /** The coordinator's wall clock at the write: for people to read, never for ordering. */
   readonly modifiedAt: WallDate;
-  /** What the writer attached. */
+  /** The name-value pairs that the writer attached. */
   readonly attributes: Readonly<Record<string, string>>;
 }
 /** The replicas that voted for an answer. */
@@ -844,7 +891,7 @@ interface StatResult extends VoteInfo, Traced {
 }
 interface GetResult extends VoteInfo, Traced {
   readonly file: FileInfo;
-  /** The file, or the range that was asked for; verified, and the caller's own. */
+  /** The file, or the requested range. It is verified, and the caller may keep or modify it. */
   readonly content: Uint8Array;
   /** Where in the file `content` begins. */
   readonly offset: number;
@@ -882,7 +929,9 @@ interface DeleteResult extends VoteInfo, Traced {
   /** Version of the delete itself: higher than that of anything deleted. */
   readonly version: number;
 }
-/** A part that is stored, as plain JSON: keep it, and hand it to `uploads.complete` as it is. At most 600 bytes. */
+/**
+ * Describes a stored part, as plain JSON of at most 600 bytes. Keep it, and pass it unchanged to `uploads.complete`.
+ */
 interface UploadedPart {
   /** 1 to 10,000. */
   readonly number: number;
@@ -920,13 +969,13 @@ interface ReadOptions extends OperationOptions, TraceOptions {
    */
   readonly consistency?: "linearizable" | "relaxed";
 }
-/** How far a transfer has come. */
+/** The progress of a transfer. */
 interface TransferProgress {
   /** Content bytes that are durable on W replicas (put, append), or delivered to the caller (get, read). */
   readonly bytes: number;
   /** Undefined for a stream of unknown length. */
   readonly totalBytes: number | undefined;
-  /** Of `bytes`, what an earlier, interrupted put had stored already. */
+  /** The part of `bytes` that an earlier, interrupted put had already stored. */
   readonly resumedBytes: number;
 }
 interface ProgressOptions {
@@ -953,8 +1002,8 @@ interface MutationOptions extends OperationOptions, TraceOptions, ConditionOptio
    */
   readonly requestId?: string;
   /**
-   * Says that this very mutation may have been sent before, with the same `requestId`: set it when an `unknown_outcome`
-   * is followed up by hand, so that the earlier attempt is found.
+   * Declares that this mutation may have been sent before with the same `requestId`. Set it when you retry after
+   * `unknown_outcome`, so that the earlier attempt is detected.
    */
   readonly mayHaveRun?: boolean;
 }
@@ -981,10 +1030,10 @@ interface PutOptions extends MutationOptions, ProgressOptions {
   /** The content's length in bytes, for streams. If the actual length differs, the put fails with no effect. */
   readonly size?: number;
   /**
-   * Resumes an interrupted put of the same content: give its `requestId`, which the error named in `details.requestId`.
-   * The content is read from its beginning, but what is durable on W replicas already is not sent again. What an
-   * interrupted put has sent is kept for 24 hours. Implies `mayHaveRun`, unless that is `false`: the earlier put ended
-   * before its `onCommit` was called, which leaves nothing in doubt.
+   * Resumes an interrupted put of the same content. Pass its `requestId`, from the error's `details.requestId`. The
+   * content is read from the start, but chunks that are already durable on W replicas are not sent again; they are kept
+   * for 24 hours. Implies `mayHaveRun`. Set that to `false` if the earlier put ended before its `onCommit` was called,
+   * since it then cannot have taken effect.
    */
   readonly resume?: boolean;
   /**
@@ -1009,7 +1058,7 @@ interface UploadPartOptions extends UploadOptions {
   readonly size?: number;
 }
 interface CompleteUploadOptions extends UploadOptions, ConditionOptions {
-  /** What the file is to consist of, in this order. Parts that are left out are deleted later. */
+  /** The file's parts, in order. Parts that are left out are deleted later. */
   readonly parts: readonly UploadedPart[];
   /** The file does not exist. */
   readonly ifAbsent?: boolean;
@@ -1061,7 +1110,10 @@ type DeleteOptions = MutationOptions;
 interface ListOptions extends OperationOptions {
   /** Only paths that begin with it; may end in the middle of a segment. */
   readonly prefix?: string;
-  /** Folds what follows the prefix up to and including the next delimiter into one entry of kind `prefix`; mostly `/`. */
+  /**
+   * Groups paths that are equal up to the first delimiter after the prefix into one entry of kind `prefix`. Usually
+   * `/`.
+   */
   readonly delimiter?: string;
   /** Only paths after this one, in byte order. */
   readonly after?: string;
@@ -1075,7 +1127,7 @@ interface ListBucketsOptions extends OperationOptions {
 interface CreateBucketOptions extends OperationOptions {
   /** For gateways: the requesting access key's name, which is recorded in the event. */
   readonly actsFor?: string;
-  /** R; default: a majority of N, or what W leaves. */
+  /** R; default: a majority of N or, if W is given, the smallest that overlaps with it. */
   readonly readQuorum?: number;
   /** W; default: the smallest that overlaps with R. */
   readonly writeQuorum?: number;
@@ -1120,7 +1172,7 @@ interface ActivityOptions extends OperationOptions {
 }
 /** Filters events. Omitted fields match everything. */
 interface EventFilterOptions extends OperationOptions {
-  /** Kinds, or first parts of their names: `node` is all of `node.*`. */
+  /** Event kinds or their prefixes: `node` matches all of `node.*`. */
   readonly kinds?: readonly string[];
   /** Only what is about this DataNode. */
   readonly node?: number;
@@ -1225,7 +1277,7 @@ interface CreateAccessKeyOptions extends OperationOptions {
    * `admin`, separated by commas, or `all`.
    */
   readonly allow: readonly string[];
-  /** A pair that clients already have, from another store. Default: a new one. */
+  /** An existing pair to import, for clients that already use it with another store. Default: a new one. */
   readonly pair?: {
     readonly accessKey: string;
     readonly secretKey: string;
@@ -1251,7 +1303,7 @@ interface AccessKeys {
    * @throws QuorumError `invalid_argument`, `precondition_failed` if the name or the pair belongs to a key
    */
   create(name: string, options: CreateAccessKeyOptions): Promise<NewAccessKey>;
-  /** By name, without secrets. */
+  /** All keys, sorted by name, without secrets. */
   list(options?: OperationOptions): Promise<readonly AccessKeyInfo[]>;
   enable(name: string, options?: OperationOptions): Promise<AccessKeyInfo>;
   /** Requests with the key are refused until it is enabled. */
@@ -1295,8 +1347,8 @@ interface Audit {
    */
   entries(query?: AuditQuery): AsyncIterable<AuditEntry>;
   /**
-   * Reads the whole logs, and checks them against what the SuperNode was told while they were written. By node; a node that has
-   * left the cluster with its log is listed, too.
+   * Reads the whole logs, and checks them against the hashes reported to the SuperNode while they were written. Returns
+   * one result per node, including nodes that have left the cluster and taken their logs with them.
    */
   verify(options?: MaintenanceOptions): Promise<readonly AuditCheck[]>;
   /**
@@ -1338,7 +1390,7 @@ interface NodeChange {
 interface LayoutInfo {
   /** Undefined while the cluster is forming. */
   readonly number: number | undefined;
-  /** By node. */
+  /** Sorted by node. */
   readonly shares: readonly NodeShare[];
   /**
    * Largest difference of a node's partitions from its ideal share, as a fraction of that share; 0 is perfectly even. Nodes
@@ -1355,7 +1407,7 @@ interface NodeShare {
   readonly partitions: number;
   /** Of these, the ones for which it is the preferred coordinator. */
   readonly preferred: number;
-  /** What its weight entitles it to. */
+  /** The number of partitions that it should hold, given its weight. */
   readonly idealPartitions: number;
 }
 /** The DataNodes that vote on one partition. */
@@ -1371,7 +1423,7 @@ interface LayoutPlan {
   readonly baseLayout: number;
   /** Empty: nothing has to move. */
   readonly moves: readonly PartitionMove[];
-  /** By node. */
+  /** Sorted by node. */
   readonly transfers: readonly NodeTransfer[];
   /** As in {@link LayoutInfo}. */
   readonly unevennessBefore: number;
@@ -1434,9 +1486,9 @@ interface DamageInfo {
 }
 /** A pass over all records and chunks of one DataNode. */
 interface ScrubInfo {
-  /** `idle`: the last pass is complete; the next one begins when its time has come. */
+  /** `idle`: the last pass is complete, and the next one is not due yet. */
   readonly state: "running" | "paused" | "idle";
-  /** Undefined: there was none. */
+  /** Undefined if no pass has started yet. */
   readonly passStartedAt: WallDate | undefined;
   /** When the last complete pass ended. */
   readonly passEndedAt: WallDate | undefined;
@@ -1492,7 +1544,7 @@ interface SyncInfo {
   readonly behindRecords: number;
   readonly behindBytes: number;
   readonly behindChunks: number;
-  /** Until it has caught up, at the present pace; undefined: not known, or nothing to do. */
+  /** The estimated time until it has caught up; undefined if unknown, or if nothing is missing. */
   readonly remainingMs: number | undefined;
   /** When a comparison last found nothing missing; undefined if none has since the node started. */
   readonly inSyncAt: WallDate | undefined;
@@ -1549,7 +1601,7 @@ interface ActivitySample {
   readonly total: ActivityFigures;
   /** All members, by id. */
   readonly nodes: readonly NodeActivity[];
-  /** The busiest first; at most 100 of each node, those without any activity left out. */
+  /** The busiest first, at most 100 per node. Idle buckets are omitted. */
   readonly buckets: readonly BucketActivity[];
   /** The busiest first, at most 10 of each node; an estimate. */
   readonly hotFiles: readonly HotFile[];
@@ -1563,7 +1615,7 @@ interface NodeActivity extends ActivityFigures {
   /** Undefined if the node did not report. History samples omit `damage` and `sync`. */
   readonly load: NodeLoadInfo | undefined;
 }
-/** Operations of all kinds together, and of each. */
+/** Totals over all operations, and figures for each kind. */
 interface ActivityFigures extends OperationFigures {
   readonly kinds: Readonly<Record<OperationKind, OperationFigures>>;
   /** File content, both inline and in chunks. */
@@ -1621,8 +1673,8 @@ interface HotFile {
   readonly writesPerSecond: number;
 }
 /**
- * Several samples in a row as one: counts summed, rates averaged over the whole time, percentiles of all operations in it. States,
- * loads and hot files are the last ones.
+ * Combines consecutive samples into one: sums the counts, averages the rates and recomputes the percentiles. States,
+ * loads and hot files come from the last sample.
  *
  * @param samples at least one, oldest first
  */
@@ -1631,7 +1683,7 @@ declare function summarizeActivity(samples: readonly ActivitySample[]): Activity
 interface ProcessInfo {
   /** How long the answer took. */
   readonly roundTripMs: number;
-  /** Its wall clock minus the one here; off by half of `roundTripMs` at most. */
+  /** How far its wall clock is ahead of this client's. Accurate to half of `roundTripMs`. */
   readonly clockAheadMs: number;
   /** The Node.js version, such as `v22.11.0`; undefined if not reported. */
   readonly runtimeVersion: string | undefined;
@@ -1655,7 +1707,7 @@ type NodeProcess =
       readonly process?: undefined;
       readonly error: QuorumError;
     };
-/** How long the disk of one DataNode took to make small files durable, in ms, one after the other. */
+/** The time in ms that one DataNode took to write and fsync each of a series of small files. */
 type NodeDisk =
   | {
       readonly node: number;
@@ -1684,6 +1736,15 @@ interface BucketInfo {
   readonly audit: AuditSetting;
   /** How long its change feed keeps changes; 0 if the feed was turned off. Absent until the bucket is first watched. */
   readonly feedKeepMs?: number;
+  /** Grows with every change of its {@link BucketSettings}. Absent if it has never had any. */
+  readonly settingsRevision?: number;
+}
+interface BucketSettingsInfo {
+  /** The bucket's id. */
+  readonly id: number;
+  /** Grows with every change; 0 if the bucket has never had settings. */
+  readonly revision: number;
+  readonly settings: BucketSettings;
 }
 interface ClusterStatus {
   readonly clusterId: string;
@@ -1693,7 +1754,7 @@ interface ClusterStatus {
   readonly ready: boolean;
   /** One sentence for people: `ready`, or what is missing. */
   readonly condition: string;
-  /** N. */
+  /** N: the number of replicas of each file. */
   readonly replicas: number;
   /** `off`: anyone who can reach a port has full access. `optional`: callers without TLS have full access. */
   readonly tls: "off" | "optional" | "required";
@@ -1757,7 +1818,7 @@ declare function formatLogin({ endpoints, clusterId, authority, key, certificate
  */
 declare function parseLogin(text: string, source: string): Login;
 interface JoinToken {
-  /** Lets DataNodes and gateways in as `--join TOKEN@HOST:PORT`. Secret. */
+  /** A secret that lets DataNodes and gateways join with `--join TOKEN@HOST:PORT`. */
   readonly token: string;
   readonly expiresAt: WallDate;
 }
@@ -1776,7 +1837,7 @@ interface PlaintextCallerInfo {
   readonly lastAt: WallDate;
 }
 /**
- * What a cluster with TLS needs: certificates for nodes and programs.
+ * Issues certificates for the nodes and programs of a cluster with TLS.
  *
  * @throws QuorumError `permission_denied` without the right `operate`; `precondition_failed` if the cluster has no TLS
  */
@@ -1784,8 +1845,8 @@ interface Security {
   /** Valid for an hour unless `validMs` says otherwise; 7 days at most. */
   createJoinToken(options?: ValidityOptions): Promise<JoinToken>;
   /**
-   * A login by a certificate, which has the rights of an access key. Valid for a year unless `validMs` says otherwise,
-   * and as long as the key has a secret that works.
+   * Creates a login with a client certificate that has the rights of an access key. It is valid for `validMs` (default:
+   * a year), but only while the key has a working secret.
    *
    * @throws QuorumError `not_found`: there is no such key
    */
@@ -1827,7 +1888,10 @@ interface SuperNodes {
   ): Promise<void>;
   /** The SuperNode exits if it is running, and its data directory cannot be used again. It may be the leader. */
   remove(address: string, options?: OperationOptions): Promise<void>;
-  /** Lets SuperNodes into a cluster with TLS, which gives them the key of its authority. Valid for an hour by default. */
+  /**
+   * Creates a token with which SuperNodes join a cluster with TLS and receive the key of its certificate authority.
+   * Valid for an hour by default.
+   */
   createJoinToken(options?: ValidityOptions): Promise<JoinToken>;
 }
 /**
@@ -1870,11 +1934,12 @@ interface BallotInfo {
   readonly incarnation: number;
 }
 /**
- * What a linearizable read would make of a file's replicas now:
+ * What a linearizable read of the file would do now:
  *
- * - `found`: it answers `version`.
- * - `absent`: it answers that there is no such file. With a `version`, that is its delete.
- * - `unsettled`: `version` is the newest that was seen, and not known to be chosen; a read that meets it finishes its write first.
+ * - `found`: it returns `version`.
+ * - `absent`: it reports that there is no such file. If `version` is set, it is the version of the delete.
+ * - `unsettled`: `version` is the newest seen, but not known to be chosen. A read that finds it completes its write
+ *   first.
  * - `no_quorum`: it fails, since too few replicas answer.
  */
 type ExplainVerdict = "found" | "absent" | "unsettled" | "no_quorum";
@@ -1904,7 +1969,7 @@ interface Explanation {
   readonly votes: readonly ReplicaVote[];
   /** The reasoning, one sentence per step, in the order in which a read decides. */
   readonly reasons: readonly string[];
-  /** What a read, and what a write, has to do now; in sentences. */
+  /** What a read and a write need now, in sentences. */
   readonly readNeeds: string;
   readonly writeNeeds: string;
   /** If the version has chunks: every DataNode that should hold some. */
@@ -1951,7 +2016,7 @@ interface ReplicaCopy {
   readonly promised: BallotInfo | undefined;
   /** Undefined: it has nothing of the file, or abstains. */
   readonly accepted: BallotInfo | undefined;
-  /** Highest ballot that it has been told is chosen; undefined: none. A hint that saves rounds, lost with a restart. */
+  /** The highest ballot that it knows to be chosen, if any. This hint saves rounds, and is lost on restart. */
   readonly committed: BallotInfo | undefined;
   /** Undefined: it has no version. */
   readonly version: number | undefined;
@@ -1969,7 +2034,7 @@ interface ChunkHolder {
   readonly node: number;
   readonly address: string;
   readonly zone: string;
-  /** By the layout. */
+  /** How many chunks the layout assigns to this node. */
   readonly wanted: number;
   readonly held: number;
   /** Why the node did not answer; undefined if it did. */
@@ -2008,7 +2073,7 @@ interface ChunkInfo {
   /** Index into `layout.partitions()`, which names the nodes that hold it. */
   readonly partition: number;
 }
-/** How one version of a file is cut up. A file that is stored in its record has no chunks. */
+/** The chunks of one version of a file. A small file that is stored inline has none. */
 interface FileChunks {
   readonly file: FileInfo;
   readonly count: number;
@@ -2100,11 +2165,12 @@ interface QuorumFs extends AsyncDisposable {
    */
   put(name: string, content: FileContent, options?: PutOptions): Promise<PutResult>;
   /**
-   * Adds to the end of a file, or creates it. Appends at the same time, by any clients, all land, one after the other and
-   * each in one piece; those of one client to one file in the order of the calls. Keeps the file's attributes.
+   * Appends to a file, or creates it. Concurrent appends by any clients all succeed, without interleaving; those of one
+   * client to one file take effect in call order. Keeps the file's attributes.
    *
-   * The first append to a file that was put whole reads it once, for its SHA-256. After `unknown_outcome` look at the end of
-   * the file, or use `ifVersion`: that append can be repeated, and takes effect once at most.
+   * The first append to a file that was written by `put` reads it once, to compute its SHA-256. After
+   * `unknown_outcome`, check the end of the file. Or use `ifVersion`: such an append can be repeated, and takes effect
+   * at most once.
    *
    * @throws QuorumError as {@link put}, but `precondition_failed` only with `ifVersion`
    */
@@ -2132,9 +2198,9 @@ interface QuorumFs extends AsyncDisposable {
    * Reads a file, or a range of it, into memory. Whole files are checked against their SHA-256, ranges against the checksums
    * of the blocks that they touch.
    *
-   * @throws QuorumError `invalid_argument` (also: more than 256 MiB, which {@link read} is for; `offset` is behind the end), QuorumError
-   *   `not_found`, `corrupt` (no replica could deliver an undamaged copy), `quorum_unavailable`, `unavailable`,
-   *   `resource_exhausted`, `cancelled`
+   * @throws QuorumError `invalid_argument` (also for more than 256 MiB, which needs {@link read}, or an `offset` past
+   *   the end), `not_found`, `corrupt` (no replica could deliver an undamaged copy), `quorum_unavailable`,
+   *   `unavailable`, `resource_exhausted`, `cancelled`
    */
   get(name: string, options?: GetOptions): Promise<GetResult>;
   /**
@@ -2220,7 +2286,7 @@ interface QuorumFs extends AsyncDisposable {
    * @throws QuorumError from the loop: `unavailable`, `cancelled`, `invalid_argument`
    */
   watchEvents(options?: WatchEventsOptions): AsyncIterable<ClusterEvent>;
-  /** Fails what is under way with `cancelled` or `unknown_outcome`, and closes every connection. Idempotent. */
+  /** Fails running operations with `cancelled` or `unknown_outcome`, and closes every connection. Idempotent. */
   close(): Promise<void>;
 }
 /**
@@ -2239,7 +2305,7 @@ interface Scrub {
 interface Checkup {
   /** @throws QuorumError `unavailable` */
   superNode(options?: OperationOptions): Promise<ProcessInfo>;
-  /** Asks each DataNode from here, which also tells whether it can be reached. */
+  /** Asks each DataNode directly, which also shows whether this client can reach it. */
   processes(options?: MaintenanceOptions): Promise<readonly NodeProcess[]>;
   /** Lets each DataNode write and fsync a few small files; takes 3 seconds at most on each. */
   disks(options?: ProbeDisksOptions): Promise<readonly NodeDisk[]>;
@@ -2264,14 +2330,14 @@ interface Layout {
    */
   plan(changes?: readonly NodeChange[], options?: OperationOptions): Promise<LayoutPlan>;
   /**
-   * Begins a change, in the place of the one under way if there is one.
+   * Starts a layout change, replacing any that is in progress.
    *
    * @returns the change that has begun; undefined if nothing has to move
    * @throws QuorumError `precondition_failed` if the layout is not `baseLayout` any more
    */
   apply(changes?: readonly NodeChange[], options?: ApplyLayoutOptions): Promise<LayoutChange | undefined>;
   /**
-   * Ends the change that is under way after the partitions that are moving just now; {@link apply} goes on with the rest.
+   * Stops the current change once the partitions that are moving now have arrived. {@link apply} resumes it.
    *
    * @returns the change; undefined if there was none
    */
@@ -2312,9 +2378,9 @@ interface Uploads {
   part(name: string, options: UploadPartOptions): Promise<UploadedPart>;
   /**
    * Assembles the file from its parts, in one step and without moving their content. Call it again if it fails: an
-   * upload takes effect once, and a second call returns the version that the first one made. After many other changes
-   * of the file that is forgotten; a second call then fails, except for content of up to 128 KiB, which would be
-   * written again.
+   * upload takes effect once, and a second call returns the version that the first one created. After many later
+   * changes the file no longer remembers the upload; a second call then fails or, for content of up to 128 KiB, writes
+   * it again.
    *
    * The etag of a file of several parts is not the SHA-256 of its content, which is never read as a whole. It is
    * derived from the parts, and begins with 16 zeros.
@@ -2350,7 +2416,7 @@ interface Buckets {
    *   this name exists
    */
   create(name: string, options?: CreateBucketOptions): Promise<BucketInfo>;
-  /** By name, without internal buckets unless they are asked for. */
+  /** All buckets, sorted by name. Internal ones are included only on request. */
   list(options?: ListBucketsOptions): Promise<readonly BucketInfo[]>;
   /**
    * The buckets in this client's cached view, by name. Use it for frequent lookups, or while the SuperNode is down. It
@@ -2373,6 +2439,37 @@ interface Buckets {
   setFeed(name: string, keepMs: number, options?: OperationOptions): Promise<BucketInfo>;
   /** @throws QuorumError `not_found` */
   info(name: string, options?: OperationOptions): Promise<BucketInfo>;
+  /**
+   * Like {@link info}, but asks up to three DataNodes and returns the newest answer. It works without the SuperNode, and
+   * never describes a bucket that was deleted before the call.
+   *
+   * @throws QuorumError `unavailable` if none of them knows the bucket, or it is being deleted
+   */
+  infoFromDataNodes(name: string, options?: OperationOptions): Promise<BucketInfo>;
+  /**
+   * A bucket's policy, ACL, public access block, CORS rules and tags.
+   *
+   * @throws QuorumError `not_found`, `permission_denied` unless the key has `admin`, or `list` for the whole bucket
+   */
+  settings(name: string, options?: OperationOptions): Promise<BucketSettingsInfo>;
+  /**
+   * Replaces the documents that `change` names, all or none. S3 gateways follow within about a second.
+   *
+   * @param options.ifRevision change them only if they still have this revision
+   * @throws QuorumError `invalid_argument`, `not_found`, `unknown_outcome`; `permission_denied` without the right `admin`
+   *   (`all` for policy, ACL and public access block), or if the public access block forbids it; `precondition_failed` for
+   *   another revision, or while a part of the cluster runs an earlier release
+   */
+  setSettings(
+    name: string,
+    change: BucketSettingsChange,
+    options?: OperationOptions &
+      Pick<CreateBucketOptions, "actsFor"> & {
+        readonly ifRevision?: number;
+      },
+  ): Promise<BucketSettingsInfo>;
+  /** Whether all DataNodes encrypt what they store, according to this client's cached view. */
+  areEncrypted(): boolean;
   /** @throws QuorumError `not_found`, `precondition_failed` unless it is empty and every DataNode is up */
   delete(name: string, options?: OperationOptions & Pick<CreateBucketOptions, "actsFor">): Promise<void>;
 }
@@ -2406,10 +2503,9 @@ interface ConnectOptions {
    */
   readonly actsFor?: () => string | undefined;
   /**
-   * Whether a busy client may send its small puts, deletes and reads to one DataNode, which saves the cluster CPU
-   * time. If several clients suddenly start to write the same file many times a second, a pinned write can, rarely, end
-   * as `unknown_outcome`.
-   * Default: true.
+   * Whether a busy client may send its small puts, deletes and reads to one DataNode, which saves the cluster CPU time.
+   * If several clients suddenly start to write the same file many times a second, a pinned write can, rarely, end as
+   * `unknown_outcome`. Default: true.
    */
   readonly pinWrites?: boolean;
 }
@@ -2439,14 +2535,14 @@ declare function logIn(
   },
 ): Promise<Login>;
 /**
- * Where the login for a SuperNode is kept: for this user, and readable by nobody else.
+ * The path of the login file for a SuperNode. Only this user can read it.
  *
  * @throws QuorumError `invalid_argument`: the user has no home directory
  */
 declare function loginPath(endpoint: string): string;
-/** Stores it for each of its endpoints. @returns the files */
+/** Stores a login for each of its endpoints. @returns the paths written */
 declare function storeLogin(login: Login): Promise<readonly string[]>;
-/** @returns whether there was one */
+/** @returns whether there was a login to remove */
 declare function removeLogin(endpoint: string): Promise<boolean>;
 /** Whether a watch failed because it cannot resume from its cursor, so that a full pass over the bucket is needed. */
 declare function isCursorExpired(error: unknown): boolean;
@@ -2489,6 +2585,9 @@ export {
   type BallotInfo,
   type BucketActivity,
   type BucketInfo,
+  type BucketSettings,
+  type BucketSettingsChange,
+  type BucketSettingsInfo,
   type Buckets,
   type ChangeBatch,
   type Checkup,
@@ -2502,6 +2601,7 @@ export {
   type ConnectOptions,
   type CopyOptions,
   type CopyState,
+  type CorsRule,
   type CreateAccessKeyOptions,
   type CreateBucketOptions,
   type DamageInfo,
@@ -2566,6 +2666,8 @@ export {
   type ProbeDisksOptions,
   type ProcessInfo,
   type ProgressOptions,
+  type PublicAccessBlock,
+  type PublicAcl,
   type PutChange,
   type PutOptions,
   type PutResult,

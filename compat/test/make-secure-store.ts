@@ -4,7 +4,7 @@ import { createHash, randomBytes } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { QuorumFs } from "@quorumfs/client";
+import type { BucketSettings, QuorumFs } from "@quorumfs/client";
 import { compatDirectory } from "./clone.js";
 import { writeRecorded } from "./recorded.js";
 import { askS3, elementIn } from "./s3.js";
@@ -32,10 +32,33 @@ export async function makeSecureStore(release: string): Promise<void> {
   rmSync(directory, { recursive: true });
 }
 
+/** One document of each kind. The policy opens `missed` to everybody. */
+export function someSettings(bucket: string): BucketSettings {
+  const Statement = {
+    Effect: "Allow",
+    Principal: "*",
+    Action: "s3:GetObject",
+    Resource: `arn:aws:s3:::${bucket}/missed`,
+  };
+  return {
+    policy: JSON.stringify({ Statement }),
+    acl: "authenticated-read",
+    publicAccessBlock: {
+      blockPublicAcls: false,
+      ignorePublicAcls: true,
+      blockPublicPolicy: false,
+      restrictPublicBuckets: false,
+    },
+    cors: [{ origins: ["https://example.com"], methods: ["GET"] }],
+    tags: { team: "web" },
+  };
+}
+
 /** Files are small, since encrypted content does not compress. */
 async function fill(cluster: SecureCluster) {
   const { client } = cluster;
   await client.buckets.create("with.dots");
+  const { settings } = await client.buckets.setSettings("with.dots", someSettings("with.dots"));
   await client.buckets.setAudit("files", "all");
   await client.buckets.setFeed("files", centuryMs);
   await client.put("files/before-cursor", "not in the feed");
@@ -95,7 +118,7 @@ async function fill(cluster: SecureCluster) {
       history: await client.layout.history(),
     },
     events: (await client.events({ limit: 1000 })).events,
-    ...{ keys, audit, feed: { cursor, changes }, objectEtag: object.headers.etag },
+    ...{ keys, settings, audit, feed: { cursor, changes }, objectEtag: object.headers.etag },
     upload: { ...upload, lastPartEtag: lastPart.headers.etag },
   };
 }

@@ -12,7 +12,7 @@ import { s3Requests } from "../1d06c879/routes.js";
 import { buildOnce, compatDirectory, patienceMs } from "./clone.js";
 import { Commands } from "./command-line.js";
 import { answerTo, metricsAt } from "./console.js";
-import { makeSecureStore } from "./make-secure-store.js";
+import { makeSecureStore, someSettings } from "./make-secure-store.js";
 import { readExpected, told, unpackStore } from "./old-store.js";
 import { lostSince, recording } from "./recorded.js";
 import { askS3, elementIn, shapeOfS3 } from "./s3.js";
@@ -139,8 +139,31 @@ test("the commands for TLS end as they did, and their JSON has the fields that i
   expect(lostSince("secure-commands.json", now)).toEqual([]);
 });
 
-test("another SuperNode takes over, with the same keys", async () => {
+test("a bucket has the settings that it had, and takes new ones from a key with all rights", async () => {
+  expect((await cluster.client.buckets.settings("with.dots")).settings).toEqual(old.settings ?? {});
+  const key = await cluster.client.keys.create("creator", { allow: ["admin:with.dots", "read:files"] });
+  await using creator = await cluster.connect({ ...cluster.login, key });
+  const denied = { code: "permission_denied" };
+  await expect(creator.buckets.setSettings("with.dots", someSettings("with.dots"))).rejects.toMatchObject(denied);
+  await cluster.client.buckets.setSettings("files", { tags: { a: "b" } });
+  await expect(creator.buckets.settings("files")).rejects.toMatchObject(denied);
+  await expect(creator.buckets.setSettings("files", { tags: null })).rejects.toMatchObject(denied);
+  await cluster.client.keys.delete("creator");
+  await cluster.client.buckets.setSettings("with.dots", someSettings("with.dots"));
+  await until("the policy allows a key that has no rule for the bucket", async () => {
+    return (await askS3(cluster, ["GET /with.dots/missed"], old.keys.reader)).status === 200;
+  });
+});
+
+test("server-side encryption is accepted, because all DataNodes encrypt", async () => {
+  const headers = { "x-amz-server-side-encryption": "AES256" };
+  expect(await askS3(cluster, ["PUT /files/encrypted", headers, "a"])).toMatchObject({ status: 200, headers });
+  expect(await askS3(cluster, ["HEAD /files/encrypted"])).toMatchObject({ headers });
+});
+
+test("another SuperNode takes over, with the same keys and settings", async () => {
   await (await cluster.leader()).stop("SIGKILL");
   await until("another one leads", async () => (await cluster.client.keys.list()).length === old.keys.listed.length);
   expect(await cluster.client.buckets.create("after-takeover")).toMatchObject({ name: "after-takeover" });
+  expect((await cluster.client.buckets.settings("with.dots")).settings).toEqual(someSettings("with.dots"));
 });

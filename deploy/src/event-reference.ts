@@ -29,6 +29,7 @@ const advice: Readonly<Record<EventKind, string>> = {
   "bucket.created": "",
   "bucket.deleted": "",
   "bucket.feed-changed": "Nothing. If the feed was turned off, its readers have to start over.",
+  "bucket.settings-changed": "If it has become public, check that this was intended: `quorumfs bucket settings NAME`.",
   "bucket.audit-changed": "Check that the owner of the key in the message was meant to do this.",
   "audit.gap-accepted": "Check that the owner of the key in the message was meant to do this.",
   "key.created": "",

@@ -149,10 +149,10 @@ export class Client implements QuorumFs {
     this.#transfers = new Transfers({ deps: this.#deps, calls: this.#calls, files: this, view });
     setMaxListeners(0, this.#closed.signal);
     this.#feed = { clock, random, dataNodes, view, control: this.#control, closed: this.#closed.signal };
-    this.buckets = bucketsOf(this.#control, () => this.#watch.view);
     this.uploads = this.#transfers.uploads;
     this.layout = layoutOf({ control: this.#control, clock, random });
     const nodes = () => new Map([...dataNodes.targets].map(([id, { bulk }]) => [id, bulk]));
+    this.buckets = bucketsOf({ control: this.#control, view: () => this.#watch.view, nodes, clock, random });
     this.scrub = scrubOf(() => {
       view();
       return nodes();

@@ -2,6 +2,9 @@ export {
   type AccessCredential,
   type AccessKeySet,
   type AccessRule,
+  type BucketSettings,
+  type BucketSettingsChange,
+  type CorsRule,
   eventKinds,
   QuorumError,
   type ErrorCode,
@@ -9,6 +12,8 @@ export {
   type EventKind,
   type EventSeverity,
   type OperationTrace,
+  type PublicAccessBlock,
+  type PublicAcl,
   type Right,
   type TraceStep,
   type TraceStepKind,
@@ -35,7 +40,7 @@ export {
   operationKinds,
 } from "./model/activity.js";
 export type { NodeDisk, NodeProcess, ProcessInfo } from "./model/process.js";
-export type { BucketInfo } from "./model/bucket.js";
+export type { BucketInfo, BucketSettingsInfo } from "./model/bucket.js";
 export type { ClusterStatus } from "./model/cluster.js";
 export type { DamageInfo, NodeScrub, ScrubInfo } from "./model/scrub.js";
 export type { FileState, StateQuery, StateSummary } from "./model/file-state.js";

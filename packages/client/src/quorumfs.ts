@@ -1,3 +1,4 @@
+import type { BucketSettingsChange } from "@quorumfs/core";
 import type { Audit } from "./admin/audit.js";
 import type { Security } from "./admin/security.js";
 import type { SuperNodes } from "./admin/super-nodes.js";
@@ -6,7 +7,7 @@ import type { AccessKeys } from "./admin/access-keys.js";
 import type { ActivitySample } from "./model/activity.js";
 import type { NodeDisk, NodeProcess, ProcessInfo } from "./model/process.js";
 import type { AuditSetting } from "./model/audit.js";
-import type { BucketInfo } from "./model/bucket.js";
+import type { BucketInfo, BucketSettingsInfo } from "./model/bucket.js";
 import type { ClusterStatus } from "./model/cluster.js";
 import type { NodeInfo } from "./model/node.js";
 import type { NodeScrub } from "./model/scrub.js";
@@ -408,6 +409,34 @@ export interface Buckets {
   setFeed(name: string, keepMs: number, options?: OperationOptions): Promise<BucketInfo>;
   /** @throws QuorumError `not_found` */
   info(name: string, options?: OperationOptions): Promise<BucketInfo>;
+  /**
+   * Like {@link info}, but asks up to three DataNodes and returns the newest answer. It works without the SuperNode, and
+   * never describes a bucket that was deleted before the call.
+   *
+   * @throws QuorumError `unavailable` if none of them knows the bucket, or it is being deleted
+   */
+  infoFromDataNodes(name: string, options?: OperationOptions): Promise<BucketInfo>;
+  /**
+   * A bucket's policy, ACL, public access block, CORS rules and tags.
+   *
+   * @throws QuorumError `not_found`, `permission_denied` unless the key has `admin`, or `list` for the whole bucket
+   */
+  settings(name: string, options?: OperationOptions): Promise<BucketSettingsInfo>;
+  /**
+   * Replaces the documents that `change` names, all or none. S3 gateways follow within about a second.
+   *
+   * @param options.ifRevision change them only if they still have this revision
+   * @throws QuorumError `invalid_argument`, `not_found`, `unknown_outcome`; `permission_denied` without the right `admin`
+   *   (`all` for policy, ACL and public access block), or if the public access block forbids it; `precondition_failed` for
+   *   another revision, or while a part of the cluster runs an earlier release
+   */
+  setSettings(
+    name: string,
+    change: BucketSettingsChange,
+    options?: OperationOptions & Pick<CreateBucketOptions, "actsFor"> & { readonly ifRevision?: number },
+  ): Promise<BucketSettingsInfo>;
+  /** Whether all DataNodes encrypt what they store, according to this client's cached view. */
+  areEncrypted(): boolean;
   /** @throws QuorumError `not_found`, `precondition_failed` unless it is empty and every DataNode is up */
   delete(name: string, options?: OperationOptions & Pick<CreateBucketOptions, "actsFor">): Promise<void>;
 }

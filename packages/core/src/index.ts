@@ -19,6 +19,8 @@ export * from "./access/access-key.js";
 export type * from "./access/access-key-set.js";
 export * from "./access/access-keys.js";
 export * from "./access/access-rule.js";
+export * from "./access/bucket-policy.js";
+export * from "./access/bucket-settings.js";
 export * from "./access/certificate-name.js";
 export * from "./access/principal.js";
 export * from "./content/chunk-partition.js";

@@ -203,6 +203,7 @@ async function startRun(
       network: grpcNetwork({ log, tls: certificate }),
       certificateId: certificate?.id,
       insecure: config.insecure,
+      encrypts: keyRing !== undefined,
       disk,
       content,
       auditFiles: openAuditFiles({ directory: join(config.dataDirectory, "audit"), keys: keyRing?.keys, log }),

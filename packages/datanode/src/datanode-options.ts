@@ -25,6 +25,8 @@ export interface DataNodeOptions {
   readonly certificateId?: string | undefined;
   /** Serves all callers without TLS, whatever the cluster requires. Default: false. */
   readonly insecure?: boolean;
+  /** Whether `disk` and `content` encrypt, which the node reports to the cluster. Default: false. */
+  readonly encrypts?: boolean;
   /** The caller closes it; closing the node does not. */
   readonly disk: Disk;
   /** Chunk files, on any volume. The caller closes them, like `disk`. */

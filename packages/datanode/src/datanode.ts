@@ -190,6 +190,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
         processes: config.processes,
       }),
       capacityBytes: ownPart(config.capacityBytes === 0 ? disk.space().totalBytes : config.capacityBytes),
+      encrypts: options.encrypts,
       disk,
       load: () => {
         const load = serve.loadMeter.sample();

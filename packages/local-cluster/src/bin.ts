@@ -28,7 +28,7 @@ await runBinary({
     host: {
       type: "string",
       default: "127.0.0.1",
-      describe: "Address to listen on; use only loopback, because nothing is encrypted",
+      describe: "Address to listen on; use only loopback, because connections are not encrypted",
     },
     "data-dir": {
       type: "string",
@@ -45,6 +45,12 @@ await runBinary({
       type: "boolean",
       default: false,
       describe: "Keep nothing: use a temporary directory (in --data-dir, if given) and remove it at the end",
+    },
+    encrypt: {
+      type: "boolean",
+      default: false,
+      describe:
+        "Encrypt the DataNodes' data from now on, with a key in --data-dir; for trying applications that demand it",
     },
     "console-port": {
       type: "string",

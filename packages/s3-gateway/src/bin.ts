@@ -100,6 +100,7 @@ async function serve(config: BinaryConfig, log: ProcessLog): Promise<Running> {
     config: config.gateway,
     fs,
     credentials: keys,
+    settingsFile: privateFile(join(dataDirectory, "bucket-settings")),
     tls: tls.served,
     clock,
     random,

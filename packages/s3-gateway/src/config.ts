@@ -14,6 +14,8 @@ export interface S3GatewayConfig {
   readonly domains: readonly string[];
   /** Origins whose scripts may use the gateway; `*` allows all, and an empty list none. */
   readonly corsOrigins: readonly string[];
+  /** Whether ACLs such as `public-read` open anything, in buckets that have no public access block. */
+  readonly publicAcls: "ignore" | "honor";
   /** With TLS on, also serves plain HTTP to other machines, for use behind a proxy or on a trusted network. */
   readonly allowsHttp: boolean;
   /** A multipart upload is aborted if no part arrives for this long. */
@@ -34,6 +36,7 @@ export function s3GatewayConfig(given: Partial<S3GatewayConfig> = {}): S3Gateway
     port: 0,
     domains: [],
     corsOrigins: ["*"],
+    publicAcls: "ignore",
     allowsHttp: false,
     uploadsAbandonedAfterMs: 7 * dayMs,
     ...given,
@@ -113,7 +116,12 @@ export const flags = {
     type: "string",
     array: true,
     default: ["*"],
-    describe: "Origin of web pages that may use the gateway, or none; requests need a signature all the same",
+    describe: "Origin of web pages that may use the gateway, or none; a bucket's own CORS rules replace it",
+  },
+  "public-acls": {
+    choices: ["ignore", "honor"] as const,
+    default: "ignore" as const,
+    describe: "Whether ACLs such as public-read open objects, in buckets that have no public access block",
   },
   "abandon-uploads": {
     type: "string",
@@ -135,7 +143,7 @@ export const flags = {
   "data-dir": {
     type: "string",
     default: "data/s3",
-    describe: "Directory for copies of the access keys and the layout, to start without a SuperNode",
+    describe: "Directory for copies of the access keys, bucket settings and layout, to start without a SuperNode",
   },
   ...logFlags,
 } as const;
@@ -166,6 +174,7 @@ export function binaryConfigOf(values: FlagValues<typeof flags>): BinaryConfig {
       port: values.port,
       domains: values.domain.map(String),
       uploadsAbandonedAfterMs: parseDuration(values["abandon-uploads"]),
+      publicAcls: values["public-acls"],
       allowsHttp: values["allow-http"],
       corsOrigins: values["cors-origin"].map(String).filter((origin) => origin !== "none"),
     }),

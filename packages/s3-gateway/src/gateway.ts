@@ -1,10 +1,13 @@
 /** Assembles a gateway from a cluster connection, the access keys and an HTTP server. */
 import { addressOf, type Clock, type Log, type Random, type TlsSource } from "@quorumfs/core";
 import type { QuorumFs } from "@quorumfs/client";
+import type { PrivateFile } from "@quorumfs/platform";
 import { Metrics } from "@quorumfs/service/metrics";
 import type { Credentials } from "./auth/authenticate.js";
+import { Authorizer } from "./auth/authorize.js";
 import { RefusalAudit } from "./auth/refusal-audit.js";
 import { BucketNames } from "./buckets/bucket-names.js";
+import { SettingsCache } from "./buckets/settings-cache.js";
 import type { S3GatewayConfig } from "./config.js";
 import { openS3Server } from "./http/adapters/s3-server.js";
 import { gatewayMetrics, type GatewayReadings } from "./metrics.js";
@@ -18,6 +21,8 @@ export interface S3GatewayOptions {
   readonly fs: QuorumFs;
   /** `unconfirmedMs`: how long the access keys may have been stale. */
   readonly credentials: Credentials & { readonly unconfirmedMs?: number };
+  /** Keeps the buckets' settings for a start without a SuperNode. */
+  readonly settingsFile?: PrivateFile;
   /** If set, the gateway also serves HTTPS. */
   readonly tls?: TlsSource | undefined;
   readonly clock: Clock;
@@ -41,7 +46,10 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
   const { host, port } = config;
   const buckets = new BucketNames(fs, clock);
   const uploads = new UploadRecords(fs);
-  const context = { fs, buckets, uploads, clock, random, log };
+  const honorsAcls = config.publicAcls === "honor";
+  const settings = new SettingsCache({ fs, honorsAcls, file: options.settingsFile, clock, log });
+  const parts = { fs, buckets, settings, uploads, clock, random, log };
+  const context = { ...parts, authorizer: new Authorizer(parts) };
   let readings: () => GatewayReadings | undefined = () => undefined;
   const instruments = gatewayMetrics(metrics, () => readings());
   const refusals = new RefusalAudit(context);
@@ -53,7 +61,9 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
     needsTls: tls !== undefined && !config.allowsHttp,
     instruments,
   });
+  await settings.load();
   const server = await openS3Server({ host, port, tls, handle: (exchange) => handler.handle(exchange), log });
+  settings.start();
   readings = () => ({
     connections: server.connections,
     connectionsRefused: server.connectionsRefused,
@@ -68,6 +78,7 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
     address,
     close: async () => {
       await server.close();
+      await settings.close();
       await refusals.close();
       await upkeep.close();
       log.info("s3.stopped");

@@ -28,6 +28,7 @@ const statusOf = {
   InvalidURI: 400,
   InvalidWriteOffset: 400,
   KeyTooLongError: 400,
+  MalformedPolicy: 400,
   MalformedPOSTRequest: 400,
   MalformedXML: 400,
   MetadataTooLarge: 400,

@@ -27,6 +27,7 @@ import type { Authority } from "./authority/authority.js";
 import { trustRoutes } from "./authority/trust-service.js";
 import { Buckets } from "./buckets/buckets.js";
 import { Deletion, recoverDeletions } from "./buckets/deletion.js";
+import { settingsRoutes } from "./buckets/settings.js";
 import { clusterRoutes } from "./cluster-service.js";
 import { ClusterState, type TlsSetting } from "./cluster/cluster-state.js";
 import { conditionOf } from "./cluster/condition.js";
@@ -138,6 +139,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   const roster = new Roster({ ...options, state, changes, events, stopping: stopping.signal });
   const knownKeys = new KnownKeys({ keys, clusterId, clock });
   const gateways = new GatewayKeys(keys);
+  const hasTls = authority !== undefined;
   const routes = [
     ...clusterRoutes({
       state,
@@ -160,6 +162,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
       startedAtMs: clock.wallMs(),
       process: () => ({ wallMs: clock.wallMs(), ...(options.processFacts?.() ?? nothingKnown) }),
     }),
+    ...settingsRoutes({ state, changes, requests, roster, gateways, network, hasTls, notice, clock, log }),
     ...accessRoutes({ keys, gateways, clusterId, clock, stopping: stopping.signal }),
     ...auditRoutes({
       heads: new AuditHeads({ disk, clock, log }),
@@ -169,7 +172,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     ...trustRoutes({ authority, tlsMode, clusterId, keys: knownKeys, gateways, notice, clock }),
     ...activityRoutes({ history, clusterId, watchers, stopping: stopping.signal }),
     ...workloadRoutes({ disk, log }),
-    ...rosterRoutes({ roster, state, address, network, hasTls: authority !== undefined }),
+    ...rosterRoutes({ roster, state, address, network, hasTls }),
     ...eventRoutes({ events, clusterId, watchers, stopping: stopping.signal }),
   ];
   const stop = (): void => {

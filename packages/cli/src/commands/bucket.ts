@@ -5,6 +5,7 @@ import { type Context, operationOptions } from "../context.js";
 import { allOption } from "../options/shared-options.js";
 import { tableText } from "../output/table.js";
 import { timeText } from "../output/wording.js";
+import { set, settings as showSettings } from "./bucket-settings.js";
 
 const auditSettings = ["off", "writes", "all"] as const;
 
@@ -221,6 +222,6 @@ function survival({ replicas, readQuorum, writeQuorum }: BucketInfo): string {
 
 export const bucket = group({
   name: "bucket",
-  describe: "Create, list, show, audit and delete buckets",
-  commands: [create, list, info, audit, remove],
+  describe: "Create, list, show, configure, audit and delete buckets",
+  commands: [create, list, info, set, showSettings, audit, remove],
 });

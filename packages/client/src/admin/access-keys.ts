@@ -174,7 +174,8 @@ async function* watchKeys(
   const responses = resumed({
     ...watch,
     call,
-    open: (channel, options) => channel.serverStream(AccessServiceService.watchAccessKeys, {}, options),
+    open: (channel, options) =>
+      channel.serverStream(AccessServiceService.watchAccessKeys, { knowsBucketSettings: true }, options),
   });
   let told: number | undefined;
   for await (const response of responses) {

@@ -1,22 +1,49 @@
-import { checkBucketName, checkFeedKeepMs, invalidArgument, isInternalBucket } from "@quorumfs/core";
-import { AdminServiceService, FeedServiceService } from "@quorumfs/proto";
+import {
+  checkBucketName,
+  checkFeedKeepMs,
+  type Clock,
+  invalidArgument,
+  isInternalBucket,
+  pause,
+  QuorumError,
+  type Random,
+} from "@quorumfs/core";
+import {
+  AdminServiceService,
+  type Bucket,
+  ControlServiceService,
+  FeedServiceService,
+  NodeRole,
+  NodeState,
+} from "@quorumfs/proto";
+import type { MaintainedNodes } from "../cluster/ask-nodes.js";
 import type { ClusterView } from "../cluster/cluster-view.js";
 import type { ControlPlane } from "../cluster/control-plane.js";
 import { fromAuditSetting } from "../model/audit.js";
-import type { BucketInfo } from "../model/bucket.js";
+import { type BucketInfo, byName, toBucketInfo, toBucketSettingsInfo } from "../model/bucket.js";
 import { callWith } from "../operation/call-options.js";
 import type { OperationOptions } from "../options.js";
 import type { Buckets } from "../quorumfs.js";
-import { byName, toBucketInfo } from "../model/bucket.js";
 import { fromDurability } from "../model/durability.js";
 import { required } from "../model/required.js";
 
-/**
- * Bucket administration, served by the SuperNode.
- *
- * @param view returns the latest view, or undefined before the first
- */
-export function bucketsOf(control: ControlPlane, view: () => ClusterView | undefined): Buckets {
+interface BucketsParts {
+  readonly control: ControlPlane;
+  /** Returns the latest view, or undefined before the first. */
+  readonly view: () => ClusterView | undefined;
+  readonly nodes: MaintainedNodes;
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+/** One answer is enough. The others help if the nearest DataNode is cut off from the SuperNode too. */
+const askedNodesMax = 3;
+/** How long to wait for the other answers after the first. */
+const otherAnswersMs = 100;
+
+/** Bucket administration, served by the SuperNode. */
+export function bucketsOf(parts: BucketsParts): Buckets {
+  const { control, view } = parts;
   const info = async (name: string, options: OperationOptions = {}): Promise<BucketInfo> => {
     checkBucketName(name);
     const response = await control.ask(AdminServiceService.getBucket, { name }, callWith(options));
@@ -57,6 +84,28 @@ export function bucketsOf(control: ControlPlane, view: () => ClusterView | undef
       await control.ask(FeedServiceService.setFeed, { name, keepMs: checkFeedKeepMs(keepMs) }, callWith(options));
       return info(name, options);
     },
+    async settings(name, options = {}) {
+      const { id, settingsRevision } = await info(name, options);
+      // SuperNodes of earlier releases do not offer the call below.
+      if (settingsRevision === undefined) return { id, revision: 0, settings: {} };
+      const { settings } = await control.ask(AdminServiceService.getBucketSettings, { name }, callWith(options));
+      return toBucketSettingsInfo(required(settings, "settings"));
+    },
+    async setSettings(name, change, options = {}) {
+      checkBucketName(name);
+      const { ifRevision, actsFor } = options;
+      const request = { name, documents: JSON.stringify(change), ifRevision, actsFor };
+      const call = { title: `bucket set ${name}`, ...callWith(options) };
+      const { settings } = await control
+        .commandWithId(AdminServiceService.setBucketSettings, request, call)
+        .catch((thrown: unknown) => explainEarlierRelease(control, QuorumError.from(thrown), options));
+      return toBucketSettingsInfo(required(settings, "settings"));
+    },
+    infoFromDataNodes: (name, options = {}) => infoFromDataNodes(parts, checkBucketName(name), options),
+    areEncrypted() {
+      const nodes = [...(view()?.nodes.values() ?? [])].filter(({ role }) => role !== NodeRole.NODE_ROLE_LOST);
+      return nodes.length > 0 && nodes.every(({ encrypts }) => encrypts);
+    },
     known: () => view()?.buckets ?? [],
     async delete(name, options = {}) {
       checkBucketName(name);
@@ -65,6 +114,43 @@ export function bucketsOf(control: ControlPlane, view: () => ClusterView | undef
       await control.commandWithId(AdminServiceService.deleteBucket, request, { title, ...callWith(options) });
     },
   };
+}
+
+/** A SuperNode that does not know a call answers `internal`, which for a change would count as an unknown outcome. */
+async function explainEarlierRelease(
+  control: ControlPlane,
+  cause: QuorumError,
+  options: OperationOptions,
+): Promise<never> {
+  if (!(cause.cause instanceof QuorumError) || cause.cause.code !== "internal") throw cause;
+  const leader = await control.ask(ControlServiceService.findLeader, {}, callWith(options)).catch(() => undefined);
+  if (!leader || leader.storeFormat !== undefined) throw cause;
+  const message = "buckets cannot have settings yet: upgrade the SuperNode, which runs an earlier release";
+  throw new QuorumError({ code: "precondition_failed", message, cause });
+}
+
+/** A bucket is deleted only after every DataNode has heard that it is being deleted, so no answer can hide a deletion. */
+async function infoFromDataNodes(parts: BucketsParts, name: string, options: OperationOptions): Promise<BucketInfo> {
+  const { view, nodes, clock, random } = parts;
+  const rankOf = (id: number) => random.fraction() + (view()?.nodes.get(id)?.state === NodeState.NODE_STATE_UP ? 0 : 1);
+  const ranked = [...nodes()]
+    .filter(([id]) => view()?.nodes.get(id)?.role !== NodeRole.NODE_ROLE_LOST)
+    .map(([id, { channel }]) => ({ channel, rank: rankOf(id) }))
+    .sort((a, b) => a.rank - b.rank);
+  const answers: Bucket[] = [];
+  const asked = ranked.slice(0, askedNodesMax).map(async ({ channel }) => {
+    const { bucket } = await channel.unary(AdminServiceService.getBucket, { name }, callWith(options));
+    answers.push(required(bucket, "bucket"));
+  });
+  const settled = new AbortController();
+  void Promise.allSettled(asked).then(() => settled.abort());
+  const cause = await Promise.any(asked).then(
+    () => pause(clock, otherAnswersMs, settled.signal),
+    (thrown: unknown) => thrown,
+  );
+  const [newest] = answers.sort((a, b) => b.id - a.id || (b.settingsRevision ?? 0) - (a.settingsRevision ?? 0));
+  if (newest && !newest.deleting) return toBucketInfo(newest, view()?.replicas ?? 0);
+  throw new QuorumError({ code: "unavailable", message: `no DataNode confirms that bucket ${name} exists`, cause });
 }
 
 /** 0 means the default on the wire, so callers must not pass it. */

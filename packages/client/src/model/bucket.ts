@@ -1,4 +1,5 @@
-import type { Bucket } from "@quorumfs/proto";
+import type { BucketSettings } from "@quorumfs/core";
+import type { Bucket, StoredBucketSettings } from "@quorumfs/proto";
 import { type WallDate, wallDate } from "../adapters/wall-date.js";
 import { type AuditSetting, toAuditSetting } from "./audit.js";
 import { type DurabilityClass, toDurability } from "./durability.js";
@@ -20,6 +21,20 @@ export interface BucketInfo {
   readonly audit: AuditSetting;
   /** How long its change feed keeps changes; 0 if the feed was turned off. Absent until the bucket is first watched. */
   readonly feedKeepMs?: number;
+  /** Grows with every change of its {@link BucketSettings}. Absent if it has never had any. */
+  readonly settingsRevision?: number;
+}
+
+export interface BucketSettingsInfo {
+  /** The bucket's id. */
+  readonly id: number;
+  /** Grows with every change; 0 if the bucket has never had settings. */
+  readonly revision: number;
+  readonly settings: BucketSettings;
+}
+
+export function toBucketSettingsInfo({ bucketId, revision, documents }: StoredBucketSettings): BucketSettingsInfo {
+  return { id: bucketId, revision, settings: JSON.parse(documents) as BucketSettings };
 }
 
 export function toBucketInfo(bucket: Bucket, replicas: number): BucketInfo {
@@ -33,6 +48,7 @@ export function toBucketInfo(bucket: Bucket, replicas: number): BucketInfo {
     createdAt: wallDate(bucket.createdAtMs),
     audit: toAuditSetting(bucket.audit),
     ...(bucket.feed && { feedKeepMs: bucket.feed.keepMs }),
+    ...(bucket.settingsRevision !== undefined && { settingsRevision: bucket.settingsRevision }),
   };
 }
 

@@ -65,8 +65,10 @@ export async function createSnapshot(run: BackupRun, cluster: QuorumFs, options:
     const packs = options.full ? new Map<string, number>() : await repository.packs();
     const copier = new Copier({ run, cluster, repository, lock, packs, indexes });
     const buckets: SavedBucket[] = [];
-    for (const { name, id: _id, createdAt: _createdAt, ...settings } of infos) {
-      buckets.push({ name, settings, pages: await copier.copyBucket(name) });
+    for (const { name, id: _id, createdAt: _createdAt, settingsRevision, ...settings } of infos) {
+      const documents =
+        settingsRevision === undefined ? undefined : (await cluster.buckets.settings(name, call)).settings;
+      buckets.push({ name, settings, ...(documents && { documents }), pages: await copier.copyBucket(name) });
     }
     const { unreadable, copied, writer } = copier;
     const snapshot: Snapshot = {

@@ -6,7 +6,7 @@
  * checked on its own, and two runs that write the same name write the same bytes. Names of files appear only inside
  * pages, which is why no limit of the place applies to them.
  */
-import type { BucketInfo, ExportedAccessKey } from "@quorumfs/client";
+import type { BucketInfo, BucketSettings as SettingsDocuments, ExportedAccessKey } from "@quorumfs/client";
 
 export const formatVersion = 1;
 
@@ -48,10 +48,12 @@ export interface BucketIndex {
   readonly pages: readonly Page[];
 }
 
-export type BucketSettings = Omit<BucketInfo, "name" | "id" | "createdAt">;
+export type BucketSettings = Omit<BucketInfo, "name" | "id" | "createdAt" | "settingsRevision">;
 
 export interface SavedBucket extends BucketIndex {
   readonly settings: BucketSettings;
+  /** Its policy, CORS rules and so on. Absent if it has never had any. */
+  readonly documents?: SettingsDocuments;
 }
 
 export type SavedKeys =

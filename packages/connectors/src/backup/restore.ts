@@ -2,10 +2,12 @@
  * Writes a snapshot, or a part of it, to a cluster. Every write is conditional on what the listing showed, so nothing that
  * somebody writes meanwhile is lost. Files that are equal are skipped, which is also how an interrupted restore continues.
  */
-import type { FileInfo, ListEntry, QuorumFs } from "@quorumfs/client";
+import { isDeepStrictEqual } from "node:util";
+import type { BucketSettings as SettingsDocuments, FileInfo, ListEntry, QuorumFs } from "@quorumfs/client";
 import {
   checkAttributes,
   comparePaths,
+  publicAccessBlock,
   QuorumError,
   s3FactsAttribute,
   s3FactsBoundDigits,
@@ -86,10 +88,11 @@ export async function restoreSnapshot(
       buckets.flatMap(({ pages }) => pages),
       "bytes",
     );
-  for (const { name, settings, pages } of buckets) {
+  for (const { name, settings, documents = {}, pages } of buckets) {
     const bucket = part?.to ?? name;
     const restorer = new BucketRestorer({ run, cluster, repository, options, result, bucket });
     const isNew = await restorer.restoreSettings(settings, { replicas, isRebuild });
+    await restorer.restoreDocuments(documents, { from: name, mayApply: isNew || isRebuild });
     await restorer.restoreFiles(pages, { isAbsent: isNew && dryRun });
   }
   if (path !== "" && options.files && run.progress.files === 0) {
@@ -161,6 +164,37 @@ class BucketRestorer {
       .map(([name, value]) => `${name} ${value}`);
     if (differing.length > 0) reporter.note(`${bucket} keeps its settings; the backup has ${differing.join(", ")}`);
     return !present;
+  }
+
+  /** Runs before the files are written, so that a public access block protects them. A copy under another name stays private. */
+  async restoreDocuments(
+    saved: SettingsDocuments,
+    { from, mayApply }: { readonly from: string; readonly mayApply: boolean },
+  ): Promise<void> {
+    const { run, cluster, options, bucket } = this.#parts;
+    const { call, reporter } = run;
+    if (Object.keys(saved).length === 0 || options.dryRun) return;
+    const { policy, acl, ...others } = saved;
+    const block = { ...(others.publicAccessBlock ?? publicAccessBlock(false)), ignorePublicAcls: true };
+    const wanted = from === bucket ? saved : { ...others, publicAccessBlock: block };
+    const { revision, settings } = await cluster.buckets.settings(bucket, call);
+    if (isDeepStrictEqual(settings, wanted)) return;
+    if (!mayApply || revision !== 0) {
+      return reporter.note(`${bucket} keeps its settings; the backup has its own ${Object.keys(saved).join(", ")}`);
+    }
+    if (from !== bucket && (policy ?? acl)) reporter.note(`${bucket} does not get the policy and ACL of ${from}`);
+    // A block may have been added after the policy or ACL that it would refuse.
+    const unblocked = wanted.publicAccessBlock && {
+      ...wanted.publicAccessBlock,
+      blockPublicAcls: false,
+      blockPublicPolicy: false,
+    };
+    await cluster.buckets.setSettings(
+      bucket,
+      { ...wanted, publicAccessBlock: unblocked ?? null },
+      { ...call, ifRevision: 0 },
+    );
+    await cluster.buckets.setSettings(bucket, { publicAccessBlock: wanted.publicAccessBlock ?? null }, call);
   }
 
   async restoreFiles(pages: readonly Page[], { isAbsent }: { readonly isAbsent: boolean }): Promise<void> {

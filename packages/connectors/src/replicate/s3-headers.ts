@@ -19,6 +19,8 @@ export const optionalHeaders: Readonly<Record<string, string>> = { "x-amz-taggin
 /** Whether the store returns this header as it was sent. */
 export type KeepsHeader = (name: string, value: string) => Promise<boolean>;
 
+/** What the gateway records about how an object is stored here. The target has its own storage and access rules. */
+const localAttribute = /^s3:(content|acl|class|encryption)$/;
 const standardHeader = /^(cache-control|content-(disposition|encoding|language|type)|expires)$/;
 const headerName = /^[\w!#$%&'*+.^`|~-]+$/;
 const metadataBytesMax = 2048;
@@ -53,7 +55,7 @@ export async function headersOf(
   let room = metadataBytesMax - (metaPrefix + sourceEntry + origin).length;
   for (const [attribute, text] of Object.entries(file.attributes)) {
     const name = attribute.toLowerCase();
-    if (name === sourceEntry || name === "s3:content") continue;
+    if (name === sourceEntry || localAttribute.test(name)) continue;
     if (name === "s3:tags" || standardHeader.test(name)) {
       const value = await standardValue(name, text.trim(), keeps);
       if (value === undefined) dropped.push(attribute);

@@ -59,6 +59,10 @@ export const eventKinds = {
     severity: "info",
     meaning: "The change feed of a bucket was turned on or off, or got another retention.",
   },
+  "bucket.settings-changed": {
+    severity: "info",
+    meaning: "The policy, ACL, public access block, CORS rules or tags of a bucket were changed.",
+  },
   "bucket.audit-changed": {
     severity: "warning",
     meaning: "What the audit log records of a bucket was changed; the message says by whom.",

@@ -1,4 +1,5 @@
-import { QuorumError } from "@quorumfs/core";
+import { QuorumError, type Route, unaryRoute } from "@quorumfs/core";
+import { AdminServiceService } from "@quorumfs/proto";
 import type { ClusterStore } from "./cluster-store.js";
 import type { BucketView } from "./cluster-view.js";
 
@@ -6,6 +7,13 @@ import type { BucketView } from "./cluster-view.js";
 export class Buckets {
   readonly #store: ClusterStore;
   readonly #refresh: () => Promise<void>;
+  /** Lets a gateway that is cut off from the SuperNode find out whether a bucket or its settings have changed. */
+  readonly route: Route = unaryRoute(AdminServiceService.getBucket, async ({ name }) => {
+    const { cluster } = this.#store;
+    const bucket = cluster?.buckets.find((known) => known.name === name);
+    if (cluster && bucket) return { bucket, replicas: cluster.replicas };
+    throw new QuorumError({ code: "not_found", message: `this DataNode knows no bucket ${JSON.stringify(name)}` });
+  });
 
   constructor(options: { readonly store: ClusterStore; readonly refresh: () => Promise<void> }) {
     this.#store = options.store;

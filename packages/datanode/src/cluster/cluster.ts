@@ -89,7 +89,7 @@ export class Cluster {
     });
     this.#peerViews = new PeerViews({ store, peers, refresh, clock, log });
     this.buckets = new Buckets({ store, refresh });
-    this.routes = memoryRoutes({ storeId: identity.storeId, self, store });
+    this.routes = [...memoryRoutes({ storeId: identity.storeId, self, store }), this.buckets.route];
     this.metrics = { lanes, peers, self, store };
   }
 

@@ -41,6 +41,7 @@ export interface MembershipOptions
   readonly machineGenerated?: boolean;
   readonly processes?: number;
   readonly capacityBytes: number;
+  readonly encrypts?: boolean | undefined;
   readonly disk: Disk;
   readonly clock: Clock;
   readonly random: Random;
@@ -176,6 +177,7 @@ export class Membership {
         revision: store.view.revision,
         metricsAddress: rest.metricsAddress,
         fileRules,
+        encrypts: rest.encrypts,
       },
       { signal: this.#stop.signal, ...(timeoutMs !== undefined && { timeoutMs }) },
     );

@@ -1,3 +1,4 @@
+import { randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { formatBytes, invalidArgument, QuorumError } from "@quorumfs/core";
@@ -39,6 +40,13 @@ export function prepareDataDirectory(options: {
     const reason = cause instanceof Error ? cause.message : String(cause);
     throw new QuorumError({ code: "unavailable", message: `cannot use the data directory ${path}: ${reason}`, cause });
   }
+}
+
+/** The DataNodes' key file, if they have ever encrypted or are to from now on: encrypted data cannot be opened without it. */
+export function encryptionKeyFile(path: string, { create }: { readonly create: boolean }): string | undefined {
+  const file = join(path, "encryption.key");
+  if (create && !existsSync(file)) writeFileSync(file, randomBytes(32).toString("hex"), { mode: 0o600, flush: true });
+  return existsSync(file) ? file : undefined;
 }
 
 function checkContents({ path, nodes, replicas }: { path: string; nodes: number; replicas: number }): void {

@@ -14,6 +14,7 @@ export interface LocalConfig {
   readonly zones: readonly string[];
   /** Data goes into a new directory below `dataDir`, removed at the end. */
   readonly ephemeral: boolean;
+  readonly encrypt?: true;
   readonly logLevel: LogLevel;
   /** The next free port is used if this one is taken. Undefined disables the console. */
   readonly consolePort: number | undefined;
@@ -31,6 +32,7 @@ export interface LocalSettings {
   /** Separated by commas. */
   readonly zones: string;
   readonly ephemeral: boolean;
+  readonly encrypt?: boolean;
   readonly logLevel: LogLevel;
   /** A number, or `off`. If undefined, it is derived from the SuperNode's port. */
   readonly consolePort: string | undefined;
@@ -73,6 +75,7 @@ export function checkLocalSettings(settings: LocalSettings): LocalConfig {
     dataDir: dataDir ?? keptDir,
     zones: named,
     ephemeral,
+    ...(settings.encrypt === true && { encrypt: true }),
     logLevel,
   };
 }

@@ -3,7 +3,7 @@ import { connect, type QuorumFs } from "@quorumfs/client";
 import { addressOf, type Clock, type ErrorCode, type KeyPair, QuorumError } from "@quorumfs/core";
 import { systemClock } from "@quorumfs/platform";
 import { describeExit, errorOfExit, type Exit } from "../adapters/child.js";
-import { gatewayDirectory, prepareDataDirectory } from "../adapters/data-directory.js";
+import { encryptionKeyFile, gatewayDirectory, prepareDataDirectory } from "../adapters/data-directory.js";
 import { isPortFree } from "../adapters/free-ports.js";
 import { checkSuperNodeCount } from "../adapters/super-node-ports.js";
 import { waitUntil } from "../cluster/wait-until.js";
@@ -28,6 +28,8 @@ export interface ProcessClusterOptions {
   readonly zones?: readonly string[];
   /** Extra command-line arguments for DataNodes: `["--upload-lease", "10s"]`. */
   readonly dataNodeArgs?: readonly string[];
+  /** The DataNodes encrypt with a key in `dataDir`, at later starts too. Default: no. */
+  readonly encrypt?: boolean;
   readonly logLevel?: "error" | "warn" | "info" | "debug";
   /** The next free port is used if this one is taken. Default: no console. */
   readonly consolePort?: number | undefined;
@@ -73,7 +75,9 @@ export async function startProcessCluster(options: ProcessClusterOptions): Promi
     consoleHost,
     options.s3MetricsPort ?? (s3Port && s3Port + metricsPortAbove),
   );
-  const cluster = new ProcessCluster({ ...options, consolePort, s3Port, s3MetricsPort }, systemClock());
+  const keyFile = encryptionKeyFile(options.dataDir, { create: options.encrypt === true });
+  const dataNodeArgs = [...(options.dataNodeArgs ?? []), ...(keyFile === undefined ? [] : ["--encrypt-with", keyFile])];
+  const cluster = new ProcessCluster({ ...options, dataNodeArgs, consolePort, s3Port, s3MetricsPort }, systemClock());
   try {
     await cluster.startAll(timeoutMs);
     return cluster;

@@ -192,7 +192,7 @@ describe("an early refusal of 50 MB", () => {
     ["EntityTooLarge", `PUT /${Bucket}/a?tagging`, ["Connection: close"]],
     ["EntityTooLarge", `POST /${Bucket}/a?uploadId=a`, ["Expect: 100-continue"]],
     ["SignatureDoesNotMatch", "PUT /files/a", ["Content-Type: unsigned"]],
-    ["NotImplemented", `PUT /${Bucket}/a`, ["x-amz-server-side-encryption: AES256"]],
+    ["NotImplemented", `PUT /${Bucket}/a`, ["x-amz-server-side-encryption: aws:kms"]],
     ["NoSuchKey", `PUT /${Bucket}/absent`, ['If-Match: "other"']],
     ["MalformedPOSTRequest", `POST /${Bucket}`, []],
     ["RequestHeaderSectionTooLarge", `PUT /${Bucket}/a`, [`x-amz-meta-a: ${"a".repeat(40_000)}`]],

@@ -24,7 +24,7 @@ let client: S3Client;
 beforeAll(async () => {
   cluster = await S3Cluster.start();
   client = cluster.client(clientOptions);
-  await send(client, "CreateBucket", { Bucket });
+  for (const name of [Bucket, "configured"]) await send(client, "CreateBucket", { Bucket: name });
   await send(client, "PutObject", { Bucket, Key: "source", Body: content, Tagging: "from=source" });
   for (const Key of ["list/a", "list/b/1", "list/c d"]) {
     await send(client, "PutObject", { Bucket, Key, Body: content });
@@ -62,6 +62,18 @@ const supported: Record<string, object> = {
   ListObjectVersions: { Prefix: "list/" },
   ListParts: {},
   PutBucketAcl: { ACL: "private" },
+  PutBucketCors: {
+    Bucket: "configured",
+    CORSConfiguration: { CORSRules: [{ AllowedOrigins: ["*"], AllowedMethods: ["GET"] }] },
+  },
+  PutBucketPolicy: {
+    Bucket: "configured",
+    Policy: JSON.stringify({
+      Statement: { Effect: "Allow", Principal: "*", Action: "s3:GetObject", Resource: "arn:aws:s3:::configured/*" },
+    }),
+  },
+  PutBucketTagging: { Bucket: "configured", Tagging: { TagSet: [] } },
+  PutPublicAccessBlock: { Bucket: "configured", PublicAccessBlockConfiguration: {} },
   PutObject: { Body: "abc" },
   PutObjectAcl: { ACL: "private" },
   PutObjectTagging: { Tagging: { TagSet: [] } },
@@ -69,7 +81,7 @@ const supported: Record<string, object> = {
   UploadPartCopy: { PartNumber: 1, CopySource: `${Bucket}/source` },
 };
 
-/** No bucket has these configurations: a read returns 404 and a delete returns 204. */
+/** The test's bucket has none of these configurations: a read returns 404 and a delete returns 204. */
 const absentConfiguration =
   /^(Get|Delete)(Bucket(Cors|Encryption|Lifecycle(Configuration)?|OwnershipControls|Policy(Status)?|Replication|Tagging|Website)|PublicAccessBlock|ObjectLockConfiguration)$/;
 
@@ -167,6 +179,7 @@ const effects: Record<string, Effect> = {
   FetchOwner: { ...answers(true, { Contents: [{ Owner: { ID: "quorumfs" } }] }), with: { MaxKeys: 1 } },
 
   StorageClass: fails("GLACIER", "InvalidStorageClass"),
+  ConfirmRemoveSelfBucketAccess: holds(true),
   RequestPayer: holds("requester"),
   BypassGovernanceRetention: holds(true),
 };

@@ -27,7 +27,7 @@ export class BucketNames {
 
   /** @throws S3Error `NoSuchBucket` */
   async require(name: string): Promise<BucketInfo> {
-    const found = this.#find(name) ?? (await this.#findNew(name));
+    const found = this.find(name) ?? (await this.#findNew(name));
     if (found) return found;
     throw new S3Error("NoSuchBucket", "The specified bucket does not exist", { elements: { BucketName: name } });
   }
@@ -39,7 +39,7 @@ export class BucketNames {
   }
 
   isAudited(name: string): boolean {
-    return (this.#find(name)?.audit ?? "off") !== "off";
+    return (this.find(name)?.audit ?? "off") !== "off";
   }
 
   #look(): void {
@@ -50,7 +50,8 @@ export class BucketNames {
     this.#areAudited = known.some(({ audit }) => audit !== "off");
   }
 
-  #find(name: string): BucketInfo | undefined {
+  /** Looks only in the cached view. */
+  find(name: string): BucketInfo | undefined {
     this.#look();
     return isInternalBucket(name) ? undefined : this.#byName.get(name);
   }
@@ -66,17 +67,17 @@ export class BucketNames {
       throw thrown;
     }
     await this.untilKnown(name);
-    return this.#find(name);
+    return this.find(name);
   }
 
   /** Waits until this gateway has heard of a new bucket. */
   async untilKnown(name: string): Promise<void> {
-    await this.#until(() => this.#find(name) !== undefined);
+    await this.#until(() => this.find(name) !== undefined);
   }
 
   /** Waits until this gateway has heard that a bucket was deleted. */
   async untilGone(name: string): Promise<void> {
-    await this.#until(() => this.#find(name) === undefined);
+    await this.#until(() => this.find(name) === undefined);
   }
 
   async #until(isSo: () => boolean): Promise<void> {

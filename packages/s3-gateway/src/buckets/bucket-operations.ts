@@ -1,19 +1,24 @@
 /** Operations on buckets and the bucket list. Object listings are in `objects/`. */
-import { isBucketVisible, QuorumError } from "@quorumfs/core";
+import {
+  type BucketSettingsChange,
+  isBucketVisible,
+  isPublicAcl,
+  publicAccessBlock,
+  QuorumError,
+} from "@quorumfs/core";
 import { type Answer, noContent } from "../http/answer.js";
 import { element, text, xmlDocument } from "../http/xml.js";
 import { parseXml } from "../http/xml-request.js";
-import { checkVersionId } from "../objects/delete-object.js";
 import { wholeNumber } from "../objects/list-objects.js";
-import { ownerXml, privateAclXml } from "../objects/owner.js";
+import { ownerXml } from "../objects/owner.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
 import { checkS3BucketName } from "./bucket-names.js";
+import { changeSettings, checkMayChange, documentBytesMax } from "./settings-operations.js";
 
 /** The cluster has no regions, but some clients require a region name. */
 export const region = "us-east-1";
 const listedMax = 10_000;
-const configurationBytesMax = 64 * 1024;
 
 export async function listBuckets(call: Call): Promise<Answer> {
   const prefix = call.parameter("prefix") ?? "";
@@ -41,7 +46,9 @@ export async function listBuckets(call: Call): Promise<Answer> {
 export async function createBucket(call: Call): Promise<Answer> {
   const { bucket, fs, context } = call;
   checkS3BucketName(bucket);
-  checkConfiguration(await call.readDocument({ bytesMax: configurationBytesMax }));
+  checkConfiguration(await call.readDocument({ bytesMax: documentBytesMax }));
+  const settings = initialSettings(call);
+  if (settings) checkMayChange(call, settings);
   try {
     await fs.buckets.create(bucket, { actsFor: call.identity.name });
   } catch (thrown) {
@@ -49,7 +56,18 @@ export async function createBucket(call: Call): Promise<Answer> {
     if (QuorumError.from(thrown).code !== "precondition_failed") throw thrown;
   }
   await context.buckets.untilKnown(bucket);
+  if (settings) await changeSettings(call, settings);
   return { status: 200, headers: { Location: `/${bucket}` } };
+}
+
+function initialSettings(call: Call): BucketSettingsChange | undefined {
+  const acl = call.header("x-amz-acl");
+  if (call.header("x-amz-object-ownership") !== "BucketOwnerEnforced") return isPublicAcl(acl) ? { acl } : undefined;
+  if (isPublicAcl(acl))
+    throw new S3Error("InvalidRequest", "BucketOwnerEnforced turns ACLs off, so there can be none.");
+  // Where ACLs count by default, it takes a setting to turn them off.
+  if (!call.context.settings.honorsAclsByDefault) return undefined;
+  return { publicAccessBlock: { ...publicAccessBlock(false), blockPublicAcls: true, ignorePublicAcls: true } };
 }
 
 /** Accepts any region. Rejects tags and directory bucket settings, which would be lost. */
@@ -98,30 +116,4 @@ export async function getBucketVersioning(call: Call): Promise<Answer> {
 export async function getBucketRequestPayment(call: Call): Promise<Answer> {
   await call.bucketInfo();
   return { status: 200, body: xmlDocument("RequestPaymentConfiguration", text("Payer", "BucketOwner")) };
-}
-
-export async function getBucketAcl(call: Call): Promise<Answer> {
-  await call.bucketInfo();
-  return { status: 200, body: xmlDocument("AccessControlPolicy", privateAclXml) };
-}
-
-export async function getObjectAcl(call: Call): Promise<Answer> {
-  await requireTarget(call);
-  return { status: 200, body: xmlDocument("AccessControlPolicy", privateAclXml) };
-}
-
-/** Some clients set the `private` ACL afterwards. Everything is already private, so that succeeds. */
-export async function putAcl(call: Call): Promise<Answer> {
-  await requireTarget(call);
-  const grants = await call.readDocument({ bytesMax: configurationBytesMax });
-  if (call.header("x-amz-acl") !== undefined && !Buffer.from(grants).includes("Grantee")) return { status: 200 };
-  throw new S3Error("NotImplemented", "Grants are not supported; use access keys with rules.");
-}
-
-/** @throws S3Error `NoSuchBucket`, `NoSuchKey`, `NoSuchVersion` */
-async function requireTarget(call: Call): Promise<void> {
-  await call.bucketInfo();
-  if (call.address.key === undefined) return;
-  checkVersionId(call.parameter("versionId"));
-  await call.fs.stat(call.name, { signal: call.signal });
 }

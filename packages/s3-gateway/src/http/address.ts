@@ -32,6 +32,11 @@ export function addressOf({ path, headers }: RequestHead, domains: readonly stri
   };
 }
 
+/** The bucket alone, whether or not the key is valid; empty if there is none. @throws S3Error `InvalidURI` */
+export function bucketOf(head: RequestHead, domains: readonly string[]): string {
+  return bucketOfHost(head.headers["host"] ?? "", domains) ?? decodePercent(head.path.split("/")[1] ?? "");
+}
+
 function keyOf(encoded: string): string | undefined {
   return encoded === "" ? undefined : checkKey(decodePercent(encoded));
 }

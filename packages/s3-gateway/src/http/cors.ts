@@ -2,13 +2,14 @@
  * Lets web pages call the gateway. This is safe because a browser attaches no credentials that the gateway accepts, so
  * a page can only do what its own signatures or anonymous access allow.
  */
+import type { CorsRule } from "@quorumfs/core";
 import type { AnswerHeaders } from "./answer.js";
 import type { RequestHead } from "./request-head.js";
 
 const preflightSeconds = 3600;
 
 /** @returns undefined if the request has no origin, or its origin is not allowed */
-export function corsHeaders({ headers }: RequestHead, origins: readonly string[]): AnswerHeaders | undefined {
+export function corsHeaders({ method, headers }: RequestHead, origins: readonly string[]): AnswerHeaders | undefined {
   const { origin } = headers;
   if (origin === undefined) return undefined;
   const isForAll = origins.includes("*");
@@ -17,14 +18,40 @@ export function corsHeaders({ headers }: RequestHead, origins: readonly string[]
     "Access-Control-Allow-Origin": isForAll ? "*" : origin,
     // By default, scripts can read almost no response headers.
     "Access-Control-Expose-Headers": "*, ETag, Location, x-amz-request-id, x-amz-version-id",
+    ...(method === "OPTIONS" && {
+      "Access-Control-Allow-Methods": "GET, HEAD, PUT, POST, DELETE",
+      "Access-Control-Allow-Headers": headers["access-control-request-headers"] ?? "*",
+      "Access-Control-Max-Age": preflightSeconds,
+    }),
   };
 }
 
-/** Headers for the response to a CORS preflight request. */
-export function preflightHeaders({ headers }: RequestHead): AnswerHeaders {
+/** @returns undefined if none of the bucket's rules allows the request */
+export function bucketCorsHeaders(head: RequestHead, rules: readonly CorsRule[]): AnswerHeaders | undefined {
+  const { origin = "", "access-control-request-method": method = head.method } = head.headers;
+  const wanted = head.headers["access-control-request-headers"];
+  const names = wanted?.split(/[\s,]+/).filter((name) => name !== "") ?? [];
+  const rule = rules.find(
+    ({ origins, methods, headers = [] }) =>
+      matches(origins, origin) && methods.includes(method) && names.every((name) => matches(headers, name)),
+  );
+  if (!rule) return undefined;
+  const isForAll = rule.origins.includes("*");
   return {
-    "Access-Control-Allow-Methods": "GET, HEAD, PUT, POST, DELETE",
-    "Access-Control-Allow-Headers": headers["access-control-request-headers"] ?? "*",
-    "Access-Control-Max-Age": preflightSeconds,
+    "Access-Control-Allow-Origin": isForAll ? "*" : origin,
+    "Access-Control-Allow-Credentials": isForAll ? undefined : "true",
+    "Access-Control-Allow-Methods": rule.methods.join(", "),
+    "Access-Control-Allow-Headers": wanted,
+    "Access-Control-Expose-Headers": rule.exposeHeaders?.join(", "),
+    "Access-Control-Max-Age": rule.maxAgeSeconds,
+    Vary: "Origin, Access-Control-Request-Headers, Access-Control-Request-Method",
   };
+}
+
+function matches(patterns: readonly string[], given: string): boolean {
+  const text = given.toLowerCase();
+  return patterns.some((pattern) => {
+    const [start = "", end] = pattern.toLowerCase().split("*");
+    return end === undefined ? text === start : text.startsWith(start) && text.slice(start.length).endsWith(end);
+  });
 }

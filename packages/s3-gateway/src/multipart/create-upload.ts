@@ -2,6 +2,7 @@ import type { Answer } from "../http/answer.js";
 import { text, xmlDocument } from "../http/xml.js";
 import { type ChecksumAlgorithm, checksumAlgorithms } from "../body/checksum-algorithm.js";
 import type { Checksum } from "../objects/content-facts.js";
+import { encryptionEcho } from "../objects/object-options.js";
 import { attributesOfRequest } from "../objects/store-object.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
@@ -17,7 +18,7 @@ export async function createMultipartUpload(call: Call): Promise<Answer> {
     {
       key,
       uploadId,
-      attributes: attributesOfRequest(headers),
+      attributes: await attributesOfRequest(call),
       checksum,
       initiatedAtMs: context.clock.wallMs(),
     },
@@ -27,6 +28,7 @@ export async function createMultipartUpload(call: Call): Promise<Answer> {
     headers: {
       "x-amz-checksum-algorithm": checksum?.algorithm,
       "x-amz-checksum-type": checksum?.type,
+      ...encryptionEcho(headers),
     },
     body: xmlDocument(
       "InitiateMultipartUploadResult",

@@ -3,6 +3,7 @@ import { commonPrefixOf } from "@quorumfs/core";
 import type { Answer } from "../http/answer.js";
 import { element, text, xmlDocument } from "../http/xml.js";
 import { urlEncoded, wholeNumber } from "../objects/list-objects.js";
+import { storageClassOf } from "../objects/object-options.js";
 import { initiatorXml, ownerXml } from "../objects/owner.js";
 import type { Call } from "../operations/call.js";
 import { uploadIdOf } from "./upload-records.js";
@@ -72,7 +73,7 @@ export async function listParts(call: Call): Promise<Answer> {
   const { id: bucketId } = await call.bucketInfo();
   const { uploads } = call.context;
   const uploadId = uploadIdOf(call);
-  const { checksum } = await uploads.find({ bucketId, key: call.key }, uploadId);
+  const { checksum, attributes } = await uploads.find({ bucketId, key: call.key }, uploadId);
   const partsMax = Math.min(entriesMax, wholeNumber(call, "max-parts", entriesMax));
   const after = wholeNumber(call, "part-number-marker", 0);
   const written: string[] = [];
@@ -102,7 +103,7 @@ export async function listParts(call: Call): Promise<Answer> {
     text("UploadId", uploadId),
     initiatorXml,
     ownerXml,
-    text("StorageClass", "STANDARD"),
+    text("StorageClass", storageClassOf({ attributes })),
     text("PartNumberMarker", after),
     text("NextPartNumberMarker", last),
     text("MaxParts", partsMax),

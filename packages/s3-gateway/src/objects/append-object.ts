@@ -21,7 +21,7 @@ export async function appendObject(call: Call, offsetText: string): Promise<Answ
   }
   const offset = Number(offsetText);
   const { name, fs, headers, signal } = call;
-  const attributes = attributesOfRequest(headers);
+  const attributes = await attributesOfRequest(call);
   const body = call.openBody({ isRequired: true, checksum: wantedChecksum(headers) });
   const whole = (body.size ?? Infinity) <= inlineBytesMax ? await body.readAll(inlineBytesMax) : undefined;
   if (whole) body.check();
@@ -68,7 +68,10 @@ async function* checked(body: RequestBody): AsyncGenerator<Uint8Array, void, und
 /** An append keeps the attributes of the object. SDKs send a Content-Type of their own with every body. */
 function checkUnchanged(wanted: Readonly<Record<string, string>>, { attributes }: FileInfo): void {
   if (Object.entries(wanted).every(([name, value]) => name === "content-type" || attributes[name] === value)) return;
-  throw new S3Error("InvalidRequest", "An append cannot change the metadata or the tags of an object.");
+  throw new S3Error(
+    "InvalidRequest",
+    "An append cannot change the metadata, tags, ACL, storage class or encryption of an object.",
+  );
 }
 
 /** The first attempt's ETag can only be read from the object, and only until it changes again. */

@@ -16,6 +16,7 @@ import { checkReadConditions } from "./conditions.js";
 import { attributeOfFacts, type Checksum, type ContentFacts, factsOf } from "./content-facts.js";
 import { copySourceOf } from "./copy-source.js";
 import { attributesOfHeaders } from "./metadata.js";
+import { encryptionHeader, optionAttributes } from "./object-options.js";
 import { wantedChecksum } from "./store-object.js";
 import { tagsAttribute, tagsOf, tagsOfHeader } from "./tags.js";
 import { checkWriteConditions, runConditional } from "./write-condition.js";
@@ -30,7 +31,10 @@ export async function copyObject(call: Call): Promise<Answer> {
   const replaces = directive(call, "x-amz-metadata-directive");
   const replacesTags = directive(call, "x-amz-tagging-directive");
   const algorithm = wantedChecksum(call.headers);
-  if (source === call.name && !replaces && !replacesTags && !algorithm) {
+  // As in S3, a copy does not inherit these.
+  const options = await optionAttributes(call, call);
+  const hasOption = (call.header("x-amz-storage-class") ?? call.header(encryptionHeader)) !== undefined;
+  if (source === call.name && !replaces && !replacesTags && !algorithm && !hasOption) {
     throw new S3Error(
       "InvalidRequest",
       "This copy request is illegal because it is trying to copy an object to itself without changing the object's " +
@@ -40,6 +44,7 @@ export async function copyObject(call: Call): Promise<Answer> {
   const attributesFrom = (file: FileInfo): Record<string, string> => ({
     ...(replaces ? attributesOfHeaders(call.headers) : withoutFacts(file)),
     ...tagsAttribute(replacesTags ? tagsOfHeader(call.header("x-amz-tagging")) : tagsOf(file)),
+    ...options,
   });
   const change = (file: FileInfo): Record<string, string> => {
     checkReadConditions(file, call.headers, sourceConditions);

@@ -1,5 +1,5 @@
 /** `x-amz-copy-source: /bucket/key?versionId=null`: the object that a copy reads. */
-import { isAllowed, type Right } from "@quorumfs/core";
+import type { PolicyAction } from "@quorumfs/core";
 import { decodePercent } from "../http/request-head.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
@@ -22,13 +22,14 @@ export async function copySourceOf(call: Call): Promise<string> {
   const [encoded = "", version] = header.split("?versionId=");
   const spaced = sourceOf(encoded.replaceAll("+", " "));
   const literal = sourceOf(encoded);
-  const may = (right: Right, source: Source): boolean => isAllowed(call.identity.rules, { right, ...source });
+  const may = (action: PolicyAction, source: Source) =>
+    call.context.authorizer.allows({ identity: call.identity, action, ...source });
   // An access key that can neither read nor move an object must not learn whether it exists.
-  const source = may("read", spaced) || may("delete", spaced) ? spaced : literal;
-  if (!may("read", source)) throw call.refuse({ right: "read", ...source }, call.identity);
+  const source = (await may("GetObject", spaced)) || (await may("DeleteObject", spaced)) ? spaced : literal;
+  if (!(await may("GetObject", source))) throw call.refuse({ right: "read", ...source }, call.identity);
   checkVersionId(version);
   await call.context.buckets.require(source.bucket);
-  const hasFallback = source.path !== literal.path && may("read", literal);
+  const hasFallback = source.path !== literal.path && (await may("GetObject", literal));
   return nameOf(hasFallback && !(await currentFile(call.fs, nameOf(source))) ? literal : source);
 }
 

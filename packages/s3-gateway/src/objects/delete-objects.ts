@@ -1,5 +1,4 @@
 /** DeleteObjects: up to a thousand keys in one request, each with its own outcome. */
-import { isAllowed } from "@quorumfs/core";
 import { checkKey } from "../http/address.js";
 import type { Answer } from "../http/answer.js";
 import { element, text, xmlDocument } from "../http/xml.js";
@@ -34,8 +33,9 @@ async function resultOf(
   const versionId = object.text("VersionId");
   try {
     if (checkKey(key) === "") throw malformed();
-    if (!isAllowed(call.identity.rules, { right: "delete", bucket: call.bucket, path: key })) {
-      throw call.refuse({ right: "delete", bucket: call.bucket, path: key }, call.identity);
+    const { identity, bucket } = call;
+    if (!(await call.context.authorizer.allows({ identity, action: "DeleteObject", bucket, path: key }))) {
+      throw call.refuse({ right: "delete", bucket, path: key }, identity);
     }
     checkVersionId(versionId);
     // An unknown element may be a condition, so it cannot be ignored.

@@ -6,6 +6,7 @@ import { element, escaped, text, xmlDocument } from "../http/xml.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
 import { factsOf } from "./content-facts.js";
+import { storageClassOf } from "./object-options.js";
 import { ownerXml } from "./owner.js";
 
 const keysMax = 1000;
@@ -161,7 +162,7 @@ function fields(file: FileInfo, { name, hasOwner }: WrittenAs): string {
     : "";
   const owner = hasOwner ? ownerXml : "";
   // One template: each further piece is a string that has to be allocated and later copied.
-  return `<Key>${key}</Key><LastModified>${time}</LastModified><ETag>&quot;${etag}&quot;</ETag>${sum}<Size>${file.size}</Size><StorageClass>STANDARD</StorageClass>${owner}`;
+  return `<Key>${key}</Key><LastModified>${time}</LastModified><ETag>&quot;${etag}&quot;</ETag>${sum}<Size>${file.size}</Size><StorageClass>${storageClassOf(file)}</StorageClass>${owner}`;
 }
 
 function commonPrefixes({ prefixes }: ListPage, name: ListRequest["name"]): readonly string[] {

@@ -8,6 +8,7 @@ import { checkReadConditions } from "./conditions.js";
 import { type ContentFacts, factsOf } from "./content-facts.js";
 import { checksumXml } from "./copy-object.js";
 import { checkVersionId } from "./delete-object.js";
+import { storageClassOf } from "./object-options.js";
 import { partsCountOf, placedPart } from "./object-parts.js";
 
 const partsMax = 1000;
@@ -30,7 +31,7 @@ export async function getObjectAttributes(call: Call): Promise<Answer> {
     wanted.has("ETag") ? text("ETag", etag) : "",
     wanted.has("Checksum") && checksum ? element("Checksum", checksumXml(checksum)) : "",
     wanted.has("ObjectParts") ? partsXml(call, file, facts) : "",
-    wanted.has("StorageClass") ? text("StorageClass", "STANDARD") : "",
+    wanted.has("StorageClass") ? text("StorageClass", storageClassOf(file)) : "",
     wanted.has("ObjectSize") ? text("ObjectSize", file.size) : "",
   );
   return { status: 200, headers: { "Last-Modified": file.modifiedAt.toUTCString() }, body };

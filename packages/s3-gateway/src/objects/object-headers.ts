@@ -1,14 +1,17 @@
 import type { FileInfo } from "@quorumfs/client";
 import type { AnswerHeaders } from "../http/answer.js";
+import type { Call } from "../operations/call.js";
 import { type Checksum, type ContentFacts, factsOf } from "./content-facts.js";
 import { headersOfAttributes } from "./metadata.js";
+import { optionHeaders } from "./object-options.js";
 import { tagCountOf } from "./tags.js";
 
 /** The response headers for GET and HEAD of an object. */
-export function objectHeaders(file: FileInfo, facts: ContentFacts = factsOf(file)): AnswerHeaders {
+export function objectHeaders(call: Call, file: FileInfo, facts: ContentFacts = factsOf(file)): AnswerHeaders {
   const tags = tagCountOf(file);
   return {
     ...headersOfAttributes(file),
+    ...optionHeaders(call, file),
     ETag: `"${facts.etag}"`,
     "Last-Modified": file.modifiedAt.toUTCString(),
     "Accept-Ranges": "bytes",

@@ -1,5 +1,4 @@
 /** PostObject: a browser uploads a file with a form. */
-import { isAllowed } from "@quorumfs/core";
 import { checkKey } from "../http/address.js";
 import type { Answer, AnswerHeaders } from "../http/answer.js";
 import { text, xmlDocument } from "../http/xml.js";
@@ -18,7 +17,7 @@ export async function postObject(call: Call): Promise<Answer> {
     const { identity, sizeRange } = call.checkPolicy(fields);
     const key = checkKey(fields.get("key") ?? "");
     if (key === "") throw new S3Error("InvalidArgument", "User key must have a length greater than 0.");
-    if (!isAllowed(identity.rules, { right: "write", bucket, path: key })) {
+    if (!(await call.context.authorizer.allows({ identity, action: "PutObject", bucket, path: key }))) {
       throw call.refuse({ right: "write", bucket, path: key }, identity);
     }
     const tagging = fields.get("tagging");
@@ -29,7 +28,7 @@ export async function postObject(call: Call): Promise<Answer> {
     checkHeaders("PostObject", headers);
     await call.bucketInfo();
     const openBody = () => form.openFile({ isSha256Given: true, sizeRange, checksum: wantedChecksum(headers) });
-    const { etag, checksum } = await storeObject(call, { key, headers, openBody });
+    const { etag, checksum } = await storeObject(call, { key, identity, headers, openBody });
     const location = `${call.origin}${call.address.isBucketInHost ? "" : `/${bucket}`}/${encodeURIComponent(key)}`;
     const stored = { bucket, key, etag, location };
     return answer(fields, stored, { ETag: `"${etag}"`, Location: location, ...checksumHeaders(checksum) });

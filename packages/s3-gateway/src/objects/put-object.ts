@@ -2,14 +2,15 @@ import type { Answer } from "../http/answer.js";
 import type { Call } from "../operations/call.js";
 import { appendObject } from "./append-object.js";
 import { checksumHeaders } from "./object-headers.js";
+import { encryptionEcho } from "./object-options.js";
 import { storeObject, wantedChecksum } from "./store-object.js";
 
 export async function putObject(call: Call): Promise<Answer> {
   await call.bucketInfo();
-  const { key, headers } = call;
+  const { key, identity, headers } = call;
   const offset = headers["x-amz-write-offset-bytes"];
   if (offset !== undefined) return appendObject(call, offset);
   const openBody = () => call.openBody({ isSha256Given: true, isRequired: true, checksum: wantedChecksum(headers) });
-  const { etag, checksum } = await storeObject(call, { key, headers, openBody });
-  return { status: 200, headers: { ETag: `"${etag}"`, ...checksumHeaders(checksum) } };
+  const { etag, checksum } = await storeObject(call, { key, identity, headers, openBody });
+  return { status: 200, headers: { ETag: `"${etag}"`, ...checksumHeaders(checksum), ...encryptionEcho(headers) } };
 }

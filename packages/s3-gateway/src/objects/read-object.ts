@@ -1,6 +1,7 @@
 /** GET and HEAD of an object. */
 import { QuorumError } from "@quorumfs/core";
 import type { FileInfo, ReadResult } from "@quorumfs/client";
+import { checkAcl } from "../auth/authorize.js";
 import type { Answer, AnswerHeaders } from "../http/answer.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
@@ -30,7 +31,7 @@ export async function headObject(call: Call): Promise<Answer> {
   checkConditions(call, file);
   const facts = factsOf(file);
   const wanted = wantedRange(call, file, facts);
-  const headers = { ...objectHeaders(file, facts), ...overrides(call) };
+  const headers = { ...objectHeaders(call, file, facts), ...overrides(call) };
   if (!wanted)
     return { status: 200, headers: { ...headers, ...wholeHeaders(call, facts), "Content-Length": file.size } };
   return { status: 206, headers: { ...headers, ...rangeHeaders(call, file, wanted) } };
@@ -52,7 +53,7 @@ async function whole(call: Call): Promise<Answer> {
   const found = await read(call, {});
   const { file, length } = found;
   const facts = factsOf(file);
-  const headers = { ...objectHeaders(file, facts), ...overrides(call), ...wholeHeaders(call, facts) };
+  const headers = { ...objectHeaders(call, file, facts), ...overrides(call), ...wholeHeaders(call, facts) };
   return { status: 200, headers: { ...headers, "Content-Length": length }, body: found.content ?? found };
 }
 
@@ -100,6 +101,7 @@ async function read(call: Call, range: { readonly offset?: number; readonly leng
 }
 
 function checkConditions(call: Call, file: FileInfo): void {
+  if (call.needsAcl) checkAcl(file, call.identity);
   checkReadConditions(file, call.headers, { overrides: overrides(call) });
 }
 
@@ -110,7 +112,7 @@ async function cancel(found: ReadResult): Promise<void> {
 function ranged(call: Call, found: ReadResult, part: Partial<PlacedPart> = {}): Answer {
   const { file, offset, length } = found;
   const headers = {
-    ...objectHeaders(file),
+    ...objectHeaders(call, file),
     ...overrides(call),
     ...rangeHeaders(call, file, { ...part, offset, length }),
   };

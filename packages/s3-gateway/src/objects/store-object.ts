@@ -8,11 +8,14 @@ import type { RequestHead } from "../http/request-head.js";
 import type { Call } from "../operations/call.js";
 import { attributeOfFacts, type ContentFacts } from "./content-facts.js";
 import { attributesOfHeaders } from "./metadata.js";
+import { optionAttributes } from "./object-options.js";
 import { tagsAttribute, tagsOfHeader } from "./tags.js";
 import { runConditional } from "./write-condition.js";
 
 export interface ObjectToStore {
   readonly key: string;
+  /** A form has its own signer. */
+  readonly identity: Call["identity"];
   /** The headers that carry the object's metadata. */
   readonly headers: RequestHead["headers"];
   /** Called only after the rest of the request has been validated. */
@@ -20,8 +23,9 @@ export interface ObjectToStore {
 }
 
 /** @throws S3Error `PreconditionFailed`, `BadDigest` and the like: nothing was stored then */
-export async function storeObject(call: Call, { key, headers, openBody }: ObjectToStore): Promise<ContentFacts> {
-  const attributes = attributesOfRequest(headers);
+export async function storeObject(call: Call, object: ObjectToStore): Promise<ContentFacts> {
+  const { key, headers, openBody } = object;
+  const attributes = await attributesOfRequest(call, object);
   const name = `${call.bucket}/${key}`;
   const body = openBody();
   const { size } = body;
@@ -51,9 +55,14 @@ export async function storeObject(call: Call, { key, headers, openBody }: Object
   return facts ?? factsOfBody(body.check());
 }
 
-/** Metadata and tags. @throws S3Error `MetadataTooLarge`, `InvalidTag` */
-export function attributesOfRequest(headers: RequestHead["headers"]): Record<string, string> {
-  return { ...attributesOfHeaders(headers), ...tagsAttribute(tagsOfHeader(headers["x-amz-tagging"])) };
+/** Metadata, tags and options. @throws S3Error `MetadataTooLarge`, `InvalidTag`, and as {@link optionAttributes} */
+export async function attributesOfRequest(
+  call: Call,
+  object: Omit<ObjectToStore, "openBody"> = call,
+): Promise<Record<string, string>> {
+  const { headers } = object;
+  const tags = tagsAttribute(tagsOfHeader(headers["x-amz-tagging"]));
+  return { ...attributesOfHeaders(headers), ...tags, ...(await optionAttributes(call, object)) };
 }
 
 /** The checksum to store with the object, even if the client sends none. @throws S3Error `InvalidRequest` */

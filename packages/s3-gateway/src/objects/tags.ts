@@ -18,10 +18,13 @@ export function tagsOfHeader(header: string | undefined): Tags {
 }
 
 /** @throws S3Error `MalformedXML`, `InvalidTag` */
-export function tagsOfXml(body: Uint8Array): Tags {
+export function tagsOfXml(body: Uint8Array, { countMax = tagsMax } = {}): Tags {
   const set = parseXml(body, "Tagging").first("TagSet");
   if (!set) throw malformed();
-  return checkTags(set.all("Tag").map((tag) => [tag.text("Key") ?? "", tag.text("Value") ?? ""]));
+  return checkTags(
+    set.all("Tag").map((tag) => [tag.text("Key") ?? "", tag.text("Value") ?? ""]),
+    countMax,
+  );
 }
 
 /** Sorted by key, because clients compare the result with the tags they set in any order. */
@@ -55,8 +58,8 @@ export function withTags(attributes: FileInfo["attributes"], tags: Tags): Record
   return { ...others, ...tagsAttribute(tags) };
 }
 
-function checkTags(tags: Tags): Tags {
-  if (tags.length > tagsMax) throw invalid(`Object tags cannot be greater than ${tagsMax}`);
+function checkTags(tags: Tags, countMax = tagsMax): Tags {
+  if (tags.length > countMax) throw invalid(`Object tags cannot be greater than ${countMax}`);
   if (new Set(tags.map(([key]) => key)).size < tags.length)
     throw invalid("Cannot provide multiple Tags with the same key");
   for (const [key, value] of tags) {

@@ -2,6 +2,7 @@
 import { hash } from "node:crypto";
 import type { AccessRequest, Clock, Log, Random } from "@quorumfs/core";
 import type { BucketInfo, QuorumFs } from "@quorumfs/client";
+import type { Authorizer } from "../auth/authorize.js";
 import type { Identity } from "../auth/identity.js";
 import type { Address } from "../http/address.js";
 import { clientOriginOf } from "../http/client-origin.js";
@@ -10,12 +11,15 @@ import type { AllowedPost } from "../auth/post-policy.js";
 import type { PostForm } from "../body/form.js";
 import type { BodyOptions, RequestBody } from "../body/request-body.js";
 import type { BucketNames } from "../buckets/bucket-names.js";
+import type { SettingsCache } from "../buckets/settings-cache.js";
 import type { UploadRecords } from "../multipart/upload-records.js";
 
 /** What all requests share. */
 export interface GatewayContext {
   readonly fs: QuorumFs;
   readonly buckets: BucketNames;
+  readonly settings: SettingsCache;
+  readonly authorizer: Authorizer;
   readonly uploads: UploadRecords;
   readonly clock: Clock;
   readonly random: Random;
@@ -27,6 +31,8 @@ export interface CallOptions {
   readonly head: RequestHead;
   readonly address: Address;
   readonly identity: Identity;
+  /** Only the object's ACL allows the request, so the ACL of whichever version is read must allow it too. */
+  readonly needsAcl: boolean;
   /** Includes headers hoisted into a presigned URL, and omits empty ones that count as absent. */
   readonly headers: RequestHead["headers"];
   readonly isEncrypted: boolean;
@@ -56,6 +62,7 @@ export class Call {
   readonly head: RequestHead;
   readonly address: Address;
   readonly identity: Identity;
+  readonly needsAcl: boolean;
   readonly requestId: string;
   readonly #isEncrypted: boolean;
   readonly #signalOf: () => AbortSignal;
@@ -71,6 +78,7 @@ export class Call {
     this.head = options.head;
     this.address = options.address;
     this.identity = options.identity;
+    this.needsAcl = options.needsAcl;
     this.headers = options.headers;
     this.#isEncrypted = options.isEncrypted;
     this.requestId = options.requestId;
@@ -130,7 +138,7 @@ export class Call {
   }
 
   /** @throws S3Error `NoSuchBucket` */
-  bucketInfo(): Promise<Pick<BucketInfo, "id" | "name">> {
+  bucketInfo(): Promise<BucketInfo> {
     return this.context.buckets.require(this.bucket);
   }
 

@@ -1,17 +1,22 @@
 /** Every supported S3 operation, with the right that it requires. Only operations in this table can run. */
 import type { Right } from "@quorumfs/core";
+import { getBucketAcl, getObjectAcl, putBucketAcl, putObjectAcl } from "../buckets/acl-operations.js";
 import {
   createBucket,
   deleteBucket,
-  getBucketAcl,
   getBucketLocation,
   getBucketRequestPayment,
   getBucketVersioning,
-  getObjectAcl,
   headBucket,
   listBuckets,
-  putAcl,
 } from "../buckets/bucket-operations.js";
+import {
+  bucketCors,
+  bucketPolicy,
+  bucketPublicAccessBlock,
+  bucketTagging,
+  getBucketPolicyStatus,
+} from "../buckets/settings-operations.js";
 import type { Answer } from "../http/answer.js";
 import { parameterOf, type RequestHead } from "../http/request-head.js";
 import { abortMultipartUpload } from "../multipart/abort-upload.js";
@@ -65,11 +70,18 @@ function without(method: string, parameter: string, name: string): Row {
   return [method, { parameter }, name, "visible", notImplemented(name)];
 }
 
+function setting(parameter: string, name: string, run: Record<"get" | "put" | "delete", Operation["run"]>): Row[] {
+  return [
+    ["GET", { parameter }, `Get${name}`, "visible", run.get],
+    ["PUT", { parameter }, `Put${name}`, "admin", run.put],
+    ["DELETE", { parameter }, `Delete${name}`, "admin", run.delete],
+  ];
+}
+
 const bucketConfigurations = [
-  ...["abac", "accelerate", "analytics", "cors", "default-storage-class", "encryption", "intelligent-tiering"],
+  ...["abac", "accelerate", "analytics", "default-storage-class", "encryption", "intelligent-tiering"],
   ...["inventory", "lifecycle", "logging", "metadataConfiguration", "metadataTable", "metrics", "notification"],
-  ...["object-lock", "ownershipControls", "policy", "publicAccessBlock", "replication", "requestPayment"],
-  ...["tagging", "versioning", "website"],
+  ...["object-lock", "ownershipControls", "replication", "requestPayment", "versioning", "website"],
 ];
 
 /** The first match wins. The rest of the request is then checked by `checkParameters` and `checkHeaders`. */
@@ -80,13 +92,15 @@ const tables: Readonly<Record<Level, readonly Row[]>> = {
     ["GET", { parameter: "versioning" }, "GetBucketVersioning", "visible", getBucketVersioning],
     ["GET", { parameter: "requestPayment" }, "GetBucketRequestPayment", "visible", getBucketRequestPayment],
     ["GET", { parameter: "acl" }, "GetBucketAcl", "visible", getBucketAcl],
-    ["PUT", { parameter: "acl" }, "PutBucketAcl", "admin", putAcl],
+    ["PUT", { parameter: "acl" }, "PutBucketAcl", "admin", putBucketAcl],
     ["GET", { parameter: "uploads" }, "ListMultipartUploads", "list", listMultipartUploads],
     ["GET", { parameter: "versions" }, "ListObjectVersions", "list", listObjectVersions],
     ["POST", { parameter: "delete" }, "DeleteObjects", "visible", deleteObjects],
-    lacking("policy", "GetBucketPolicy", "NoSuchBucketPolicy", "The bucket policy does not exist"),
-    lacking("policyStatus", "GetBucketPolicyStatus", "NoSuchBucketPolicy", "The bucket policy does not exist"),
-    lacking("cors", "GetBucketCors", "NoSuchCORSConfiguration", "The CORS configuration does not exist"),
+    ...setting("policy", "BucketPolicy", bucketPolicy),
+    ["GET", { parameter: "policyStatus" }, "GetBucketPolicyStatus", "visible", getBucketPolicyStatus],
+    ...setting("publicAccessBlock", "PublicAccessBlock", bucketPublicAccessBlock),
+    ...setting("cors", "BucketCors", bucketCors),
+    ...setting("tagging", "BucketTagging", bucketTagging),
     lacking(
       "website",
       "GetBucketWebsite",
@@ -99,7 +113,6 @@ const tables: Readonly<Record<Level, readonly Row[]>> = {
       "NoSuchLifecycleConfiguration",
       "The lifecycle configuration does not exist",
     ),
-    lacking("tagging", "GetBucketTagging", "NoSuchTagSet", "The TagSet does not exist"),
     lacking(
       "object-lock",
       "GetObjectLockConfiguration",
@@ -111,12 +124,6 @@ const tables: Readonly<Record<Level, readonly Row[]>> = {
       "GetBucketEncryption",
       "ServerSideEncryptionConfigurationNotFoundError",
       "The server side encryption configuration was not found",
-    ),
-    lacking(
-      "publicAccessBlock",
-      "GetPublicAccessBlock",
-      "NoSuchPublicAccessBlockConfiguration",
-      "The public access block configuration was not found",
     ),
     lacking(
       "ownershipControls",
@@ -131,14 +138,10 @@ const tables: Readonly<Record<Level, readonly Row[]>> = {
       "The replication configuration was not found",
     ),
     ...Object.entries({
-      cors: "DeleteBucketCors",
       encryption: "DeleteBucketEncryption",
       lifecycle: "DeleteBucketLifecycle",
       ownershipControls: "DeleteBucketOwnershipControls",
-      policy: "DeleteBucketPolicy",
-      publicAccessBlock: "DeletePublicAccessBlock",
       replication: "DeleteBucketReplication",
-      tagging: "DeleteBucketTagging",
       website: "DeleteBucketWebsite",
     }).map(([parameter, name]): Row => ["DELETE", { parameter }, name, "admin", deleteMissingConfiguration]),
     ...bucketConfigurations.flatMap((parameter) => [
@@ -175,7 +178,7 @@ const tables: Readonly<Record<Level, readonly Row[]>> = {
     ["DELETE", { parameter: "tagging" }, "DeleteObjectTagging", "write", deleteObjectTagging],
     ["GET", { parameter: "attributes" }, "GetObjectAttributes", "read", getObjectAttributes],
     ["GET", { parameter: "acl" }, "GetObjectAcl", "read", getObjectAcl],
-    ["PUT", { parameter: "acl" }, "PutObjectAcl", "write", putAcl],
+    ["PUT", { parameter: "acl" }, "PutObjectAcl", "write", putObjectAcl],
     ...["legal-hold", "retention", "torrent"].flatMap((parameter) => [
       without("GET", parameter, "GetObjectLock"),
       without("PUT", parameter, "PutObjectLock"),

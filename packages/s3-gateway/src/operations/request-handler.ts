@@ -1,9 +1,9 @@
 /** Handles one request: authenticates it, finds its operation, checks the permission, and reports the outcome. */
 import type { ServerResponse } from "node:http";
-import { isAllowed, isBucketVisible } from "@quorumfs/core";
 import { isEncrypted, allowsPlaintextDefault } from "@quorumfs/service/http";
 import { actingFor } from "../auth/acting-for.js";
-import { authenticate, type Authentication, type Credentials } from "../auth/authenticate.js";
+import { authenticate, type Credentials } from "../auth/authenticate.js";
+import { isAllowedByKey } from "../auth/authorize.js";
 import { checkPostPolicy } from "../auth/post-policy.js";
 import {
   type Attempt,
@@ -17,10 +17,10 @@ import { readForm } from "../body/form.js";
 import { openBody } from "../body/request-body.js";
 import type { S3GatewayConfig } from "../config.js";
 import type { Exchange } from "../http/adapters/s3-server.js";
-import { type Address, addressOf } from "../http/address.js";
+import { type Address, addressOf, bucketOf } from "../http/address.js";
 import { type Answer, type AnswerHeaders, errorAnswer, writeAnswer } from "../http/answer.js";
-import { corsHeaders, preflightHeaders } from "../http/cors.js";
-import { parameterOf, type RequestHead, requestHeadOf } from "../http/request-head.js";
+import { bucketCorsHeaders, corsHeaders } from "../http/cors.js";
+import { type RequestHead, requestHeadOf } from "../http/request-head.js";
 import type { GatewayInstruments } from "../metrics.js";
 import { S3Error } from "../s3-error.js";
 import { Call, type GatewayContext } from "./call.js";
@@ -130,7 +130,7 @@ export class RequestHandler {
     if (this.#options.needsTls && !isEncrypted(request) && !allowsPlaintextDefault({ peer: remoteAddress, path: "" })) {
       throw new S3Error("AccessDenied", "This gateway accepts only HTTPS; change the endpoint to https://.");
     }
-    const cors = corsHeaders(head, config.corsOrigins);
+    const cors = head.headers["origin"] === undefined ? undefined : await this.#corsHeaders(head);
     if (cors) Object.assign(served.headers, cors);
     if (head.method === "OPTIONS") {
       served.operation = "Preflight";
@@ -140,11 +140,14 @@ export class RequestHandler {
           "Insufficient information. Origin and Access-Control-Request-Method needed.",
         );
       }
-      if (cors) return { status: 200, headers: preflightHeaders(head) };
+      if (cors) return { status: 200 };
       throw new S3Error("AccessDenied", "CORSResponse: This CORS request is not allowed.");
     }
     const address = addressOf(head, config.domains);
     const { bucket = "", isBucketInHost } = address;
+    // The bucket may have CORS rules of its own.
+    if (config.corsOrigins.length === 0 && context.buckets.find(bucket)?.settingsRevision)
+      served.headers["Vary"] = "Origin";
     const attempt = (served.attempt = attemptOf(head, address));
     const nowMs = context.clock.wallMs();
     const authentication = authenticate(head, { credentials, nowMs, ...(isBucketInHost && { hostBucket: bucket }) });
@@ -152,7 +155,8 @@ export class RequestHandler {
     const operation = chosenOperation(head, address, headers);
     served.operation = operation.name;
     if (authentication.identity.accessKey !== undefined) attempt.key = authentication.identity.name;
-    authorize(operation, address, { head, authentication });
+    const wanted = { operation, identity: authentication.identity, address, head };
+    const needsAcl = !isAllowedByKey(wanted) && (await context.authorizer.admit(wanted, requestId)) === "object";
     if (head.query.length > 0) checkParameters(operation, head, authentication.isPresigned);
     checkHeaders(operation.name, headers);
     const { clock } = context;
@@ -167,6 +171,7 @@ export class RequestHandler {
       head,
       address,
       identity: authentication.identity,
+      needsAcl,
       headers,
       isEncrypted: isEncrypted(request),
       requestId,
@@ -191,6 +196,14 @@ export class RequestHandler {
     });
     const run = () => operation.run(call);
     return context.buckets.areAudited ? actingFor(authentication.identity.name, run) : run();
+  }
+
+  /** A bucket's own rules replace the gateway's. */
+  async #corsHeaders(head: RequestHead): Promise<AnswerHeaders | undefined> {
+    const { context, config } = this.#options;
+    const bucket = context.buckets.find(bucketOf(head, config.domains));
+    const rules = bucket && (await context.settings.of(bucket)).settings.cors;
+    return rules ? bucketCorsHeaders(head, rules) : corsHeaders(head, config.corsOrigins);
   }
 
   #audit({ request: { socket } }: Exchange, refused: Omit<RefusedRequest, "address">): void {
@@ -220,20 +233,6 @@ function chosenOperation(head: RequestHead, { bucket, key }: Address, headers: R
     throw new S3Error("NotImplemented", "The operation that the query asks for is not supported.");
   }
   throw new S3Error("MethodNotAllowed", "The specified method is not allowed against this resource.");
-}
-
-/** Runs before any lookup, so that a refusal does not reveal what exists. */
-function authorize(
-  { permission }: Operation,
-  { bucket, key }: Address,
-  { head, authentication }: { readonly head: RequestHead; readonly authentication: Authentication },
-): void {
-  const { rules } = authentication.identity;
-  if (permission === "own" || bucket === undefined) return;
-  const path = permission === "list" ? parameterOf(head, "prefix") : key;
-  const isFine =
-    permission === "visible" ? isBucketVisible(rules, bucket) : isAllowed(rules, { right: permission, bucket, path });
-  if (!isFine) throw new S3Error("AccessDenied", "Access Denied");
 }
 
 function signalOf(response: ServerResponse): AbortSignal {

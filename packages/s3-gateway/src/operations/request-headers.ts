@@ -3,9 +3,11 @@
  * `x-amz-write-offset-bytes`, for example, would turn an append into an overwrite. So every `x-amz-` header that is not listed
  * here is refused. Other headers belong to HTTP, to proxies or to the client, and only count if they are listed.
  */
+import { isPublicAcl } from "@quorumfs/core";
 import { checksumAlgorithms } from "../body/checksum-algorithm.js";
 import { checksumHeaderOf } from "../body/claimed-digests.js";
 import type { RequestHead } from "../http/request-head.js";
+import { encryptionHeader, storageClasses } from "../objects/object-options.js";
 import { owner } from "../objects/owner.js";
 import { S3Error } from "../s3-error.js";
 
@@ -31,11 +33,9 @@ function conditionOf(...changes: readonly string[]): Rule {
   return (value, operation) => (/^(Get|Head|List)/.test(operation) ? undefined : inChange(value, operation));
 }
 
+const creations = ["PutObject", "PostObject", "CopyObject", "CreateMultipartUpload"];
 // Some clients repeat the conditions of an upload with each of its requests. The one that completes it decides.
-const writes = [
-  ...["PutObject", "PostObject", "CopyObject"],
-  ...["CreateMultipartUpload", "UploadPart", "UploadPartCopy", "CompleteMultipartUpload"],
-];
+const writes = [...creations, "UploadPart", "UploadPartCopy", "CompleteMultipartUpload"];
 
 /** Operations read these where they apply. Elsewhere they mean nothing, as in S3. */
 const understood = [
@@ -72,11 +72,17 @@ const rules: ReadonlyMap<string, Rule> = new Map<string, Rule>([
   ["x-amz-write-offset-bytes", onlyIn("PutObject")],
   [
     "x-amz-acl",
-    oneOf(
-      ["private", "bucket-owner-full-control", "bucket-owner-read"],
-      '. To allow requests without a key, use "quorumfs key create anonymous"',
-    ),
+    (value, operation) =>
+      isPublicAcl(value)
+        ? onlyIn(...writes, "PutObjectAcl", "PutBucketAcl", "CreateBucket")(value, operation)
+        : oneOf(["private", "bucket-owner-full-control", "bucket-owner-read"])(value, operation),
   ],
+  [
+    encryptionHeader,
+    (value, operation) => oneOf(["AES256"], "; use AES256")(value, operation) ?? onlyIn(...creations)(value, operation),
+  ],
+  // No policy can lock a key out.
+  ["x-amz-confirm-remove-self-bucket-access", onlyIn("PutBucketPolicy")],
   ["x-amz-bucket-namespace", oneOf(["global"])],
   ["x-amz-bucket-object-lock-enabled", oneOf(["false", "False", "FALSE"])],
   ["x-amz-expected-bucket-owner", oneOf([owner])],
@@ -88,9 +94,9 @@ const rules: ReadonlyMap<string, Rule> = new Map<string, Rule>([
   [
     "x-amz-storage-class",
     (value) =>
-      value === "STANDARD"
+      storageClasses.includes(value)
         ? undefined
-        : new S3Error("InvalidStorageClass", "The storage class you specified is not valid; use STANDARD."),
+        : new S3Error("InvalidStorageClass", `The storage class is not valid; use ${storageClasses.join(", ")}.`),
   ],
 ]);
 

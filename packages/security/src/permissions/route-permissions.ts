@@ -109,6 +109,9 @@ export const routePermissions = {
   "/quorumfs.v1.AdminService/CreateBucket": bucketAdmin,
   "/quorumfs.v1.AdminService/DeleteBucket": bucketAdmin,
   "/quorumfs.v1.AdminService/GetBucket": { sees: ({ name }) => name },
+  // The handlers of a bucket's settings demand further rights.
+  "/quorumfs.v1.AdminService/GetBucketSettings": { sees: ({ name }) => name },
+  "/quorumfs.v1.AdminService/SetBucketSettings": { sees: ({ name }) => name },
   "/quorumfs.v1.AdminService/GetLayout": observe,
   "/quorumfs.v1.AdminService/GetStatus": "known",
   "/quorumfs.v1.AdminService/ListBuckets": "known",

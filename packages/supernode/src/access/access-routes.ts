@@ -95,10 +95,11 @@ export function accessRoutes({ keys, gateways, clusterId, clock, stopping }: Acc
       await keys.revoke(request.name, atMs, describePrincipal(principal));
       return {};
     }),
-    serverStreamRoute(watchAccessKeys, (_request, call) => {
+    serverStreamRoute(watchAccessKeys, ({ knowsBucketSettings = false }, call) => {
       admit(call);
       const isDataNode = call.principal?.kind === "datanode";
       if (call.principal?.kind === "gateway") gateways.connected(call.principal.certificateId, call.signal);
+      if (!isDataNode && !knowsBucketSettings) gateways.connectedEarlier(call);
       return watchers.counted(watchKeys({ keys, clusterId, isDataNode, clock, signals: [call.signal, stopping] }));
     }),
   ];

@@ -6,7 +6,7 @@
  * gateway joins, keys that are evidently left over are therefore disabled. They are not deleted, so that an operator
  * can undo a wrong guess.
  */
-import type { CancelSignal } from "@quorumfs/core";
+import type { CallContext, CancelSignal } from "@quorumfs/core";
 import type { GatewayRecord } from "@quorumfs/proto";
 import { gatewayKeyName } from "@quorumfs/security";
 import type { AccessKeys } from "./access-keys.js";
@@ -15,6 +15,8 @@ export class GatewayKeys {
   readonly #keys: AccessKeys;
   /** The key's name for each stream on which a gateway follows the keys. */
   readonly #streams = new Map<CancelSignal, string>();
+  /** The streams of gateways that do not know bucket settings. */
+  readonly #earlier = new Set<CallContext>();
 
   constructor(keys: AccessKeys) {
     this.#keys = keys;
@@ -25,6 +27,18 @@ export class GatewayKeys {
     if (signal.aborted) return;
     this.#streams.set(signal, gatewayKeyName(certificateId));
     signal.addEventListener("abort", () => this.#streams.delete(signal), { once: true });
+  }
+
+  /** The addresses from which gateways of earlier releases are connected. */
+  get earlier(): readonly string[] {
+    return [...this.#earlier].map(({ peer }) => peer);
+  }
+
+  /** Notes that a gateway of an earlier release is connected, until its call ends. */
+  connectedEarlier(call: CallContext): void {
+    if (call.signal.aborted) return;
+    this.#earlier.add(call);
+    call.signal.addEventListener("abort", () => this.#earlier.delete(call), { once: true });
   }
 
   /** Creates a new gateway's key. Idempotent. */

@@ -146,7 +146,7 @@ export class Buckets {
  *
  * @throws QuorumError `not_found`, `precondition_failed`
  */
-function requireChangeable(state: ClusterState, name: string): Bucket {
+export function requireChangeable(state: ClusterState, name: string): Bucket {
   const bucket = state.requireBucket(name);
   if (!bucket.deleting) return bucket;
   throw new QuorumError({ code: "precondition_failed", message: `bucket ${name} is being deleted` });

@@ -21,6 +21,7 @@ import {
   type Load,
   type Node,
   NodeState,
+  type StoredBucketSettings,
   type SuperNodeAddresses,
   TlsMode,
 } from "@quorumfs/proto";
@@ -144,6 +145,15 @@ export class ClusterState {
 
   get nextBucketId(): number {
     return this.#store.nextBucketId;
+  }
+
+  get storeFormat(): number {
+    return this.#store.identity.format;
+  }
+
+  /** Reads from the store. @throws QuorumError `corrupt` */
+  settingsOf(bucketId: number): StoredBucketSettings | undefined {
+    return this.#store.settingsOf(bucketId);
   }
 
   member(id: NodeId): Member | undefined {
@@ -283,6 +293,7 @@ export class ClusterState {
       zone,
       machine: member.machine,
       host: member.host,
+      encrypts: member.encrypts,
       capacityBytes,
       incarnation,
       version,

@@ -1,13 +1,20 @@
 /**
- * The SuperNode's durable state: the cluster's identity, members, current and target layout, and buckets. Each change
+ * The SuperNode's durable state: the cluster's identity, members, current and target layout, and buckets with their settings. Each change
  * is one commit, which is durable before the change is published.
  */
 import { type Disk, invalidArgument, type Random, type TableWrite, type Targets } from "@quorumfs/core";
-import { Bucket, Layout } from "@quorumfs/proto";
+import { Bucket, Layout, StoredBucketSettings } from "@quorumfs/proto";
 import { SealedTable } from "@quorumfs/storage";
 import { replicasDefault } from "../config.js";
 import { type Change, decodeChange, decodeTargets, encodeChange, encodeTargets } from "../layout/change.js";
-import { type Identity, decodeIdentity, encodeIdentity, identityFormat, replicatedFormat } from "./identity.js";
+import {
+  type Identity,
+  decodeIdentity,
+  encodeIdentity,
+  identityFormat,
+  replicatedFormat,
+  settingsFormat,
+} from "./identity.js";
 import { decodeFormer, decodeMember, encodeFormer, encodeMember, type FormerNode, type Member } from "./member.js";
 
 /** What was in the store when it was opened. */
@@ -33,7 +40,9 @@ export interface ControlChange {
   /** The id of a layout change to remove from the history. */
   readonly droppedChange?: number;
   readonly buckets?: readonly Bucket[];
+  /** Their settings are removed with them. */
   readonly removedBuckets?: readonly Bucket[];
+  readonly settings?: StoredBucketSettings;
   /** From now on, other SuperNodes share this store. */
   readonly isReplicated?: boolean;
 }
@@ -49,6 +58,7 @@ export class ControlStore {
   readonly #formers: SealedTable;
   readonly #changes: SealedTable;
   readonly #buckets: SealedTable;
+  readonly #settings: SealedTable;
   #identity: Identity;
   #durableChanges: number;
 
@@ -59,6 +69,7 @@ export class ControlStore {
     this.#formers = new SealedTable(disk.table("former-members"));
     this.#changes = new SealedTable(disk.table("layout-changes"));
     this.#buckets = new SealedTable(disk.table("buckets"));
+    this.#settings = new SealedTable(disk.table("bucket-settings"));
     this.#identity = identity;
     this.#durableChanges = identity.changes;
   }
@@ -130,6 +141,12 @@ export class ControlStore {
     };
   }
 
+  /** @throws QuorumError `corrupt` */
+  settingsOf(bucketId: number): StoredBucketSettings | undefined {
+    const row = this.#settings.get(idKey(bucketId));
+    return row && StoredBucketSettings.decode(row);
+  }
+
   /** The id of the next bucket; used up by the commit that stores a bucket with it. */
   get nextBucketId(): number {
     return this.#identity.bucketsMade + 1;
@@ -142,8 +159,9 @@ export class ControlStore {
 
   /** Resolves when the change is durable. @param along further writes of the same commit */
   async commit(change: ControlChange, along: readonly TableWrite[] = []): Promise<void> {
-    this.#identity = { ...this.#identity, changes: this.#identity.changes + 2 };
-    if (change.isReplicated) this.#identity = { ...this.#identity, format: replicatedFormat };
+    const { settings, isReplicated } = change;
+    const format = Math.max(this.#identity.format, settings ? settingsFormat : 0, isReplicated ? replicatedFormat : 0);
+    this.#identity = { ...this.#identity, format, changes: this.#identity.changes + 2 };
     const writes = [...along];
     for (const member of change.members ?? []) {
       writes.push(this.#members.write(idKey(member.id), encodeMember(member)));
@@ -161,7 +179,12 @@ export class ControlStore {
       const bucketsMade = Math.max(this.#identity.bucketsMade, bucket.id);
       this.#identity = { ...this.#identity, bucketsMade };
     }
-    for (const { id } of change.removedBuckets ?? []) writes.push(this.#buckets.write(idKey(id), undefined));
+    for (const { id } of change.removedBuckets ?? []) {
+      writes.push(this.#buckets.write(idKey(id), undefined), this.#settings.write(idKey(id), undefined));
+    }
+    if (settings) {
+      writes.push(this.#settings.write(idKey(settings.bucketId), StoredBucketSettings.encode(settings).finish()));
+    }
     writes.push(this.#identityWrite());
     const { changes } = this.#identity;
     await this.#disk.commit(writes);

@@ -22,6 +22,8 @@ export interface Identity {
 export const identityFormat = 2;
 /** The same tables, shared with other SuperNodes. Earlier releases refuse it, since they would run on it alone. */
 export const replicatedFormat = 3;
+/** Buckets have had settings, whether the store is shared or not. Earlier releases refuse it, since they would ignore them. */
+export const settingsFormat = 4;
 
 export function encodeIdentity(identity: Identity): Uint8Array {
   return Buffer.from(JSON.stringify(identity));
@@ -31,8 +33,8 @@ export function encodeIdentity(identity: Identity): Uint8Array {
 export function decodeIdentity(bytes: Uint8Array): Identity {
   const content = parse(Buffer.from(bytes).toString("utf8"));
   const { format, clusterId, replicas, starts, changes, bucketsMade } = content;
-  if (format !== identityFormat && format !== replicatedFormat) {
-    throw corrupt(`format ${String(format)}; this program reads format ${identityFormat} or ${replicatedFormat}`);
+  if (format !== identityFormat && format !== replicatedFormat && format !== settingsFormat) {
+    throw corrupt(`format ${String(format)}; this program reads formats ${identityFormat} to ${settingsFormat}`);
   }
   const isComplete =
     isCount(replicas) && isCount(starts) && isCount(changes) && isCount(bucketsMade) && typeof clusterId === "string";

@@ -41,6 +41,8 @@ export interface Member {
   readonly metricsAddress: string;
   /** Which files its release can hold; see `JoinRequest`. */
   readonly fileRules: number;
+  /** Present if it encrypts what it stores. */
+  readonly encrypts?: true;
   /** The id in its certificate; empty if it has none, and speaks plaintext. */
   readonly certificateId: string;
   /** Present if its last Join was refused for an old copy of its store. It then needs its certificate for a new store. */
@@ -84,6 +86,7 @@ export function decodeMember(bytes: Uint8Array): Member {
     displacedBy: row.count("displacedBy"),
     metricsAddress: row.laterText("metricsAddress"),
     fileRules: row.laterCount("fileRules"),
+    ...(row.laterFlag("encrypts") && { encrypts: true }),
     certificateId: row.laterText("certificateId"),
     ...(row.laterFlag("isRolledBack") && { isRolledBack: true }),
   };
@@ -126,6 +129,7 @@ export function memberOf(join: JoinRequest, { role, certificateId }: Pick<Member
     displacedBy: 0,
     metricsAddress,
     fileRules,
+    ...(join.encrypts === true && { encrypts: true }),
     certificateId,
   };
 }

@@ -11,6 +11,7 @@ import {
 import { type JoinGroupRequest, SuperNodeServiceService } from "@quorumfs/proto";
 import { isLoopback } from "@quorumfs/service/http";
 import type { ClusterState } from "../cluster/cluster-state.js";
+import { replicatedFormat } from "../cluster/identity.js";
 import { earlierNodes } from "../cluster/member.js";
 import { probe } from "./joining.js";
 import type { Roster } from "./roster.js";
@@ -63,9 +64,15 @@ async function checkNewcomer(newcomer: JoinGroupRequest, call: CallContext, opti
     const message = `DataNodes ${earlier.join(", ")} run an earlier release, which knows only one SuperNode; upgrade them first`;
     throw new QuorumError({ code: "precondition_failed", message });
   }
-  if (await probe(address, options)) return;
-  const message = `the leader cannot reach the new SuperNode at ${address}; check its --host and --advertise`;
-  throw new QuorumError({ code: "unavailable", message });
+  const answer = await probe(address, options);
+  if (!answer) {
+    const message = `the leader cannot reach the new SuperNode at ${address}; check its --host and --advertise`;
+    throw new QuorumError({ code: "unavailable", message });
+  }
+  if ((answer.storeFormat ?? replicatedFormat) < options.state.storeFormat) {
+    const message = `the SuperNode at ${address} runs an earlier release, which cannot read this cluster's state; upgrade it first`;
+    throw new QuorumError({ code: "precondition_failed", message });
+  }
 }
 
 function isLocal(address: string): boolean {

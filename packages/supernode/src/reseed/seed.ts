@@ -11,7 +11,7 @@ import type { Bucket, Cluster, Layout, Node } from "@quorumfs/proto";
 import { isAnyAudited } from "../buckets/audit-mode.js";
 import { revisionsPerChange } from "../cluster/cluster-state.js";
 import type { StoredCluster } from "../cluster/control-store.js";
-import { type Identity, identityFormat } from "../cluster/identity.js";
+import { type Identity, identityFormat, settingsFormat } from "../cluster/identity.js";
 import { type FormerNode, type Member, roleFromWire } from "../cluster/member.js";
 import type { Memory } from "./memory.js";
 
@@ -48,7 +48,7 @@ export function seedFrom(memories: readonly Memory[], remains: Remains): Seed | 
   const bucketsMade = Math.max(0, ...memories.flatMap(({ cluster }) => cluster.buckets.map(({ id }) => id)));
   return {
     identity: {
-      format: identityFormat,
+      format: newest.buckets.some(({ settingsRevision }) => settingsRevision) ? settingsFormat : identityFormat,
       clusterId: newest.clusterId,
       replicas: newest.replicas,
       starts: identity?.starts ?? 0,
@@ -136,6 +136,7 @@ function memberOf(node: Node, memories: readonly Memory[], { members }: Remains)
     displacedBy: stored?.displacedBy ?? 0,
     metricsAddress: node.metricsAddress,
     fileRules: node.fileRules,
+    ...(node.encrypts === true && { encrypts: true }),
     certificateId: node.certificateId,
   };
 }

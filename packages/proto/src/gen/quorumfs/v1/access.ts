@@ -150,6 +150,8 @@ export interface ImportAccessKeyResponse {
 }
 
 export interface WatchAccessKeysRequest {
+  /** The caller's release knows bucket settings. A cluster gets its first settings only when all gateways do. */
+  knowsBucketSettings?: boolean | undefined;
 }
 
 export interface WatchAccessKeysResponse {
@@ -1585,11 +1587,14 @@ export const ImportAccessKeyResponse: MessageFns<ImportAccessKeyResponse> = {
 };
 
 function createBaseWatchAccessKeysRequest(): WatchAccessKeysRequest {
-  return {};
+  return { knowsBucketSettings: undefined };
 }
 
 export const WatchAccessKeysRequest: MessageFns<WatchAccessKeysRequest> = {
-  encode(_: WatchAccessKeysRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+  encode(message: WatchAccessKeysRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.knowsBucketSettings !== undefined) {
+      writer.uint32(8).bool(message.knowsBucketSettings);
+    }
     return writer;
   },
 
@@ -1606,6 +1611,14 @@ export const WatchAccessKeysRequest: MessageFns<WatchAccessKeysRequest> = {
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.knowsBucketSettings = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1621,8 +1634,9 @@ export const WatchAccessKeysRequest: MessageFns<WatchAccessKeysRequest> = {
   create<I extends Exact<DeepPartial<WatchAccessKeysRequest>, I>>(base?: I): WatchAccessKeysRequest {
     return WatchAccessKeysRequest.fromPartial(base ?? ({} as any));
   },
-  fromPartial<I extends Exact<DeepPartial<WatchAccessKeysRequest>, I>>(_: I): WatchAccessKeysRequest {
+  fromPartial<I extends Exact<DeepPartial<WatchAccessKeysRequest>, I>>(object: I): WatchAccessKeysRequest {
     const message = createBaseWatchAccessKeysRequest();
+    message.knowsBucketSettings = object.knowsBucketSettings ?? undefined;
     return message;
   },
 };

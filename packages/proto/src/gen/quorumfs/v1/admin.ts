@@ -112,6 +112,43 @@ export interface SetBucketAuditResponse {
   bucket: Bucket | undefined;
 }
 
+/** A bucket's settings, as the SuperNode stores them. */
+export interface StoredBucketSettings {
+  bucketId: number;
+  /** Grows with every change; 0: the bucket has never had settings. */
+  revision: number;
+  /** A JSON object with a member for each document, as in the SDK's BucketSettings. */
+  documents: string;
+}
+
+export interface GetBucketSettingsRequest {
+  name: string;
+}
+
+export interface GetBucketSettingsResponse {
+  settings: StoredBucketSettings | undefined;
+}
+
+export interface SetBucketSettingsRequest {
+  name: string;
+  /** A JSON object with the documents to replace; null removes one. A document of an unknown kind is refused. */
+  documents: string;
+  /** Fail with `precondition_failed` unless the settings have this revision. */
+  ifRevision?:
+    | number
+    | undefined;
+  /** As in CreateBucketRequest. */
+  actsFor?:
+    | string
+    | undefined;
+  /** As in CreateBucketRequest. */
+  requestId?: Uint8Array | undefined;
+}
+
+export interface SetBucketSettingsResponse {
+  settings: StoredBucketSettings | undefined;
+}
+
 export interface ListNodesRequest {
 }
 
@@ -1014,6 +1051,357 @@ export const SetBucketAuditResponse: MessageFns<SetBucketAuditResponse> = {
     const message = createBaseSetBucketAuditResponse();
     message.bucket = (object.bucket !== undefined && object.bucket !== null)
       ? Bucket.fromPartial(object.bucket)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseStoredBucketSettings(): StoredBucketSettings {
+  return { bucketId: 0, revision: 0, documents: "" };
+}
+
+export const StoredBucketSettings: MessageFns<StoredBucketSettings> = {
+  encode(message: StoredBucketSettings, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.bucketId !== 0) {
+      writer.uint32(8).uint32(message.bucketId);
+    }
+    if (message.revision !== 0) {
+      writer.uint32(16).uint64(message.revision);
+    }
+    if (message.documents !== "") {
+      writer.uint32(26).string(message.documents);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StoredBucketSettings {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStoredBucketSettings();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.bucketId = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.revision = reader.safeUint64();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.documents = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<StoredBucketSettings>, I>>(base?: I): StoredBucketSettings {
+    return StoredBucketSettings.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<StoredBucketSettings>, I>>(object: I): StoredBucketSettings {
+    const message = createBaseStoredBucketSettings();
+    message.bucketId = object.bucketId ?? 0;
+    message.revision = object.revision ?? 0;
+    message.documents = object.documents ?? "";
+    return message;
+  },
+};
+
+function createBaseGetBucketSettingsRequest(): GetBucketSettingsRequest {
+  return { name: "" };
+}
+
+export const GetBucketSettingsRequest: MessageFns<GetBucketSettingsRequest> = {
+  encode(message: GetBucketSettingsRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetBucketSettingsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetBucketSettingsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<GetBucketSettingsRequest>, I>>(base?: I): GetBucketSettingsRequest {
+    return GetBucketSettingsRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<GetBucketSettingsRequest>, I>>(object: I): GetBucketSettingsRequest {
+    const message = createBaseGetBucketSettingsRequest();
+    message.name = object.name ?? "";
+    return message;
+  },
+};
+
+function createBaseGetBucketSettingsResponse(): GetBucketSettingsResponse {
+  return { settings: undefined };
+}
+
+export const GetBucketSettingsResponse: MessageFns<GetBucketSettingsResponse> = {
+  encode(message: GetBucketSettingsResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.settings !== undefined) {
+      StoredBucketSettings.encode(message.settings, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetBucketSettingsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetBucketSettingsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.settings = StoredBucketSettings.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<GetBucketSettingsResponse>, I>>(base?: I): GetBucketSettingsResponse {
+    return GetBucketSettingsResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<GetBucketSettingsResponse>, I>>(object: I): GetBucketSettingsResponse {
+    const message = createBaseGetBucketSettingsResponse();
+    message.settings = (object.settings !== undefined && object.settings !== null)
+      ? StoredBucketSettings.fromPartial(object.settings)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseSetBucketSettingsRequest(): SetBucketSettingsRequest {
+  return { name: "", documents: "", ifRevision: undefined, actsFor: undefined, requestId: undefined };
+}
+
+export const SetBucketSettingsRequest: MessageFns<SetBucketSettingsRequest> = {
+  encode(message: SetBucketSettingsRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.documents !== "") {
+      writer.uint32(18).string(message.documents);
+    }
+    if (message.ifRevision !== undefined) {
+      writer.uint32(24).uint64(message.ifRevision);
+    }
+    if (message.actsFor !== undefined) {
+      writer.uint32(114).string(message.actsFor);
+    }
+    if (message.requestId !== undefined) {
+      writer.uint32(122).bytes(message.requestId);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SetBucketSettingsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSetBucketSettingsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.documents = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.ifRevision = reader.safeUint64();
+            continue;
+          }
+          case 14: {
+            if (tag !== 114) {
+              break;
+            }
+
+            message.actsFor = reader.string();
+            continue;
+          }
+          case 15: {
+            if (tag !== 122) {
+              break;
+            }
+
+            message.requestId = reader.bytes();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<SetBucketSettingsRequest>, I>>(base?: I): SetBucketSettingsRequest {
+    return SetBucketSettingsRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SetBucketSettingsRequest>, I>>(object: I): SetBucketSettingsRequest {
+    const message = createBaseSetBucketSettingsRequest();
+    message.name = object.name ?? "";
+    message.documents = object.documents ?? "";
+    message.ifRevision = object.ifRevision ?? undefined;
+    message.actsFor = object.actsFor ?? undefined;
+    message.requestId = object.requestId ?? undefined;
+    return message;
+  },
+};
+
+function createBaseSetBucketSettingsResponse(): SetBucketSettingsResponse {
+  return { settings: undefined };
+}
+
+export const SetBucketSettingsResponse: MessageFns<SetBucketSettingsResponse> = {
+  encode(message: SetBucketSettingsResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.settings !== undefined) {
+      StoredBucketSettings.encode(message.settings, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SetBucketSettingsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSetBucketSettingsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.settings = StoredBucketSettings.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<SetBucketSettingsResponse>, I>>(base?: I): SetBucketSettingsResponse {
+    return SetBucketSettingsResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SetBucketSettingsResponse>, I>>(object: I): SetBucketSettingsResponse {
+    const message = createBaseSetBucketSettingsResponse();
+    message.settings = (object.settings !== undefined && object.settings !== null)
+      ? StoredBucketSettings.fromPartial(object.settings)
       : undefined;
     return message;
   },
@@ -3597,6 +3985,7 @@ export const AdminServiceService = {
       asBuffer(CreateBucketResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): CreateBucketResponse => CreateBucketResponse.decode(value),
   },
+  /** DataNodes answer this too, from what they have last heard. */
   getBucket: {
     path: "/quorumfs.v1.AdminService/GetBucket" as const,
     requestStream: false as const,
@@ -3637,6 +4026,29 @@ export const AdminServiceService = {
     responseSerialize: (value: SetBucketAuditResponse): Buffer =>
       asBuffer(SetBucketAuditResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): SetBucketAuditResponse => SetBucketAuditResponse.decode(value),
+  },
+  getBucketSettings: {
+    path: "/quorumfs.v1.AdminService/GetBucketSettings" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: GetBucketSettingsRequest): Buffer =>
+      asBuffer(GetBucketSettingsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): GetBucketSettingsRequest => GetBucketSettingsRequest.decode(value),
+    responseSerialize: (value: GetBucketSettingsResponse): Buffer =>
+      asBuffer(GetBucketSettingsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): GetBucketSettingsResponse => GetBucketSettingsResponse.decode(value),
+  },
+  /** Fails with `precondition_failed` until all SuperNodes, DataNodes and connected gateways know bucket settings. */
+  setBucketSettings: {
+    path: "/quorumfs.v1.AdminService/SetBucketSettings" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: SetBucketSettingsRequest): Buffer =>
+      asBuffer(SetBucketSettingsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): SetBucketSettingsRequest => SetBucketSettingsRequest.decode(value),
+    responseSerialize: (value: SetBucketSettingsResponse): Buffer =>
+      asBuffer(SetBucketSettingsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): SetBucketSettingsResponse => SetBucketSettingsResponse.decode(value),
   },
   listNodes: {
     path: "/quorumfs.v1.AdminService/ListNodes" as const,
@@ -3779,12 +4191,16 @@ export const AdminServiceService = {
 
 export interface AdminServiceServer extends UntypedServiceImplementation {
   createBucket: handleUnaryCall<CreateBucketRequest, CreateBucketResponse>;
+  /** DataNodes answer this too, from what they have last heard. */
   getBucket: handleUnaryCall<GetBucketRequest, GetBucketResponse>;
   listBuckets: handleUnaryCall<ListBucketsRequest, ListBucketsResponse>;
   /** Only an empty bucket, and only while every DataNode is up, since each must refuse late writes. */
   deleteBucket: handleUnaryCall<DeleteBucketRequest, DeleteBucketResponse>;
   /** Applies to future operations; DataNodes learn of the change almost at once. */
   setBucketAudit: handleUnaryCall<SetBucketAuditRequest, SetBucketAuditResponse>;
+  getBucketSettings: handleUnaryCall<GetBucketSettingsRequest, GetBucketSettingsResponse>;
+  /** Fails with `precondition_failed` until all SuperNodes, DataNodes and connected gateways know bucket settings. */
+  setBucketSettings: handleUnaryCall<SetBucketSettingsRequest, SetBucketSettingsResponse>;
   listNodes: handleUnaryCall<ListNodesRequest, ListNodesResponse>;
   getStatus: handleUnaryCall<GetStatusRequest, GetStatusResponse>;
   /** The share of each node, and the change that is under way. */
@@ -3827,6 +4243,7 @@ export interface AdminServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: CreateBucketResponse) => void,
   ): ClientUnaryCall;
+  /** DataNodes answer this too, from what they have last heard. */
   getBucket(
     request: GetBucketRequest,
     callback: (error: ServiceError | null, response: GetBucketResponse) => void,
@@ -3888,6 +4305,37 @@ export interface AdminServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: SetBucketAuditResponse) => void,
+  ): ClientUnaryCall;
+  getBucketSettings(
+    request: GetBucketSettingsRequest,
+    callback: (error: ServiceError | null, response: GetBucketSettingsResponse) => void,
+  ): ClientUnaryCall;
+  getBucketSettings(
+    request: GetBucketSettingsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: GetBucketSettingsResponse) => void,
+  ): ClientUnaryCall;
+  getBucketSettings(
+    request: GetBucketSettingsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: GetBucketSettingsResponse) => void,
+  ): ClientUnaryCall;
+  /** Fails with `precondition_failed` until all SuperNodes, DataNodes and connected gateways know bucket settings. */
+  setBucketSettings(
+    request: SetBucketSettingsRequest,
+    callback: (error: ServiceError | null, response: SetBucketSettingsResponse) => void,
+  ): ClientUnaryCall;
+  setBucketSettings(
+    request: SetBucketSettingsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: SetBucketSettingsResponse) => void,
+  ): ClientUnaryCall;
+  setBucketSettings(
+    request: SetBucketSettingsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: SetBucketSettingsResponse) => void,
   ): ClientUnaryCall;
   listNodes(
     request: ListNodesRequest,

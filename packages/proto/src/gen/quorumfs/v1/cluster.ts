@@ -150,7 +150,8 @@ export interface JoinRequest {
   metricsAddress: string;
   /**
    * Which files this release can hold. 0, release 0.1.0: no path with a control character or an empty, "." or ".." segment, and
-   * at most 16 attributes of 2 KiB. 1: every path, and at most 128 attributes of 16 KiB.
+   * at most 16 attributes of 2 KiB. 1: every path, and at most 128 attributes of 16 KiB. 2: the same, and the node keeps
+   * Bucket.settings_revision and answers GetBucket.
    */
   fileRules: number;
   /** DataNodes with the same machine name never hold the same partition. Absent: the node has none. */
@@ -162,7 +163,11 @@ export interface JoinRequest {
     | number
     | undefined;
   /** The DataNode generated `machine` for its processes, so other DataNodes at the same address are on the same host. */
-  machineGenerated?: boolean | undefined;
+  machineGenerated?:
+    | boolean
+    | undefined;
+  /** The DataNode encrypts everything that it stores from now on. */
+  encrypts?: boolean | undefined;
 }
 
 export interface JoinResponse {
@@ -286,7 +291,11 @@ export interface Node {
    * Shared by the DataNodes that fail together: the machine name that the operator gave, or else the host of the address.
    * Absent if an earlier release recorded the node.
    */
-  host?: string | undefined;
+  host?:
+    | string
+    | undefined;
+  /** See JoinRequest.encrypts. */
+  encrypts?: boolean | undefined;
 }
 
 /** The DataNodes that vote on each partition. Numbered; a higher number supersedes a lower one. */
@@ -466,6 +475,7 @@ function createBaseJoinRequest(): JoinRequest {
     machine: undefined,
     processes: undefined,
     machineGenerated: undefined,
+    encrypts: undefined,
   };
 }
 
@@ -521,6 +531,9 @@ export const JoinRequest: MessageFns<JoinRequest> = {
     }
     if (message.machineGenerated !== undefined) {
       writer.uint32(136).bool(message.machineGenerated);
+    }
+    if (message.encrypts !== undefined) {
+      writer.uint32(144).bool(message.encrypts);
     }
     return writer;
   },
@@ -674,6 +687,14 @@ export const JoinRequest: MessageFns<JoinRequest> = {
             message.machineGenerated = reader.bool();
             continue;
           }
+          case 18: {
+            if (tag !== 144) {
+              break;
+            }
+
+            message.encrypts = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -708,6 +729,7 @@ export const JoinRequest: MessageFns<JoinRequest> = {
     message.machine = object.machine ?? undefined;
     message.processes = object.processes ?? undefined;
     message.machineGenerated = object.machineGenerated ?? undefined;
+    message.encrypts = object.encrypts ?? undefined;
     return message;
   },
 };
@@ -1615,6 +1637,7 @@ function createBaseNode(): Node {
     certificateId: "",
     machine: undefined,
     host: undefined,
+    encrypts: undefined,
   };
 }
 
@@ -1664,6 +1687,9 @@ export const Node: MessageFns<Node> = {
     }
     if (message.host !== undefined) {
       writer.uint32(122).string(message.host);
+    }
+    if (message.encrypts !== undefined) {
+      writer.uint32(128).bool(message.encrypts);
     }
     return writer;
   },
@@ -1801,6 +1827,14 @@ export const Node: MessageFns<Node> = {
             message.host = reader.string();
             continue;
           }
+          case 16: {
+            if (tag !== 128) {
+              break;
+            }
+
+            message.encrypts = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1833,6 +1867,7 @@ export const Node: MessageFns<Node> = {
     message.certificateId = object.certificateId ?? "";
     message.machine = object.machine ?? undefined;
     message.host = object.host ?? undefined;
+    message.encrypts = object.encrypts ?? undefined;
     return message;
   },
 };

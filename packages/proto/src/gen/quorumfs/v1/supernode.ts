@@ -30,6 +30,8 @@ export interface FindLeaderResponse {
   leads: boolean;
   /** Grows with every change of leader within a generation. */
   term: number;
+  /** The newest format of the control state that this SuperNode's release can open. Absent: 3. */
+  storeFormat?: number | undefined;
 }
 
 export interface GroupMember {
@@ -201,7 +203,7 @@ export const FindLeaderRequest: MessageFns<FindLeaderRequest> = {
 };
 
 function createBaseFindLeaderResponse(): FindLeaderResponse {
-  return { clusterId: "", superNodes: undefined, leads: false, term: 0 };
+  return { clusterId: "", superNodes: undefined, leads: false, term: 0, storeFormat: undefined };
 }
 
 export const FindLeaderResponse: MessageFns<FindLeaderResponse> = {
@@ -217,6 +219,9 @@ export const FindLeaderResponse: MessageFns<FindLeaderResponse> = {
     }
     if (message.term !== 0) {
       writer.uint32(32).uint64(message.term);
+    }
+    if (message.storeFormat !== undefined) {
+      writer.uint32(40).uint32(message.storeFormat);
     }
     return writer;
   },
@@ -266,6 +271,14 @@ export const FindLeaderResponse: MessageFns<FindLeaderResponse> = {
             message.term = reader.safeUint64();
             continue;
           }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.storeFormat = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -289,6 +302,7 @@ export const FindLeaderResponse: MessageFns<FindLeaderResponse> = {
       : undefined;
     message.leads = object.leads ?? false;
     message.term = object.term ?? 0;
+    message.storeFormat = object.storeFormat ?? undefined;
     return message;
   },
 };

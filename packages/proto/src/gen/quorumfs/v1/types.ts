@@ -204,7 +204,11 @@ export interface Bucket {
     | AuditMode
     | undefined;
   /** Absent: nobody has watched the bucket yet. */
-  feed?: BucketFeed | undefined;
+  feed?:
+    | BucketFeed
+    | undefined;
+  /** StoredBucketSettings.revision. Absent: the bucket has never had settings. */
+  settingsRevision?: number | undefined;
 }
 
 /** The setting of a bucket's change feed. */
@@ -860,6 +864,7 @@ function createBaseBucket(): Bucket {
     deleting: false,
     audit: undefined,
     feed: undefined,
+    settingsRevision: undefined,
   };
 }
 
@@ -891,6 +896,9 @@ export const Bucket: MessageFns<Bucket> = {
     }
     if (message.feed !== undefined) {
       BucketFeed.encode(message.feed, writer.uint32(74).fork()).join();
+    }
+    if (message.settingsRevision !== undefined) {
+      writer.uint32(80).uint64(message.settingsRevision);
     }
     return writer;
   },
@@ -980,6 +988,14 @@ export const Bucket: MessageFns<Bucket> = {
             message.feed = BucketFeed.decode(reader, reader.uint32());
             continue;
           }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.settingsRevision = reader.safeUint64();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1008,6 +1024,7 @@ export const Bucket: MessageFns<Bucket> = {
     message.feed = (object.feed !== undefined && object.feed !== null)
       ? BucketFeed.fromPartial(object.feed)
       : undefined;
+    message.settingsRevision = object.settingsRevision ?? undefined;
     return message;
   },
 };

@@ -1,0 +1,155 @@
+import type { BucketSettings, BucketSettingsChange, BucketSettingsInfo, CorsRule } from "@quorumfs/client";
+import {
+  type Grant,
+  grantsOf,
+  invalidArgument,
+  type PolicyAction,
+  publicAccessBlock,
+  withPublicAccess,
+} from "@quorumfs/core";
+import { readText } from "../adapters/read-text.js";
+import { command } from "../command.js";
+import { type Context, operationOptions } from "../context.js";
+import { printable } from "../output/wording.js";
+
+const publicActions: Readonly<Record<"none" | "read" | "list", readonly PolicyAction[]>> = {
+  none: [],
+  read: ["GetObject"],
+  list: ["GetObject", "ListBucket"],
+};
+
+const text = { type: "string", requiresArg: true } as const;
+
+export const set = command({
+  names: ["set"],
+  completes: ["bucket"],
+  operands: "<name>",
+  shape: "NAME",
+  describe: "Change a bucket's public access, policy, CORS rules or tags",
+  details:
+    "Public access, the policy and CORS apply to requests through S3 gateways. What you do not name stays as it is.",
+  options: {
+    public: {
+      choices: ["none", "read", "list"] as const,
+      describe: "What everybody may do: nothing, read files, or read and list them; replaces earlier public access",
+      requiresArg: true,
+    },
+    prefix: { ...text, array: true, describe: "Limit --public to paths that begin with this; repeatable" },
+    policy: { ...text, describe: "File with an S3 bucket policy, - for standard input, or none" },
+    "public-acls": {
+      choices: ["ignore", "honor"] as const,
+      describe: "Whether ACLs such as public-read open anything",
+      requiresArg: true,
+    },
+    "block-public": {
+      choices: ["on", "off"] as const,
+      describe: "on: public policies and ACLs are refused, and open nothing; off: remove the public access block",
+      requiresArg: true,
+    },
+    "cors-origin": {
+      ...text,
+      array: true,
+      describe: "Origin of web pages that may use the bucket, or default; repeatable",
+    },
+    tag: { ...text, array: true, describe: "Set a tag, as KEY=VALUE; repeatable" },
+    untag: { ...text, array: true, describe: "Remove the tag with this key; repeatable" },
+  },
+  canBeSilent: true,
+  examples: [
+    ["$0 bucket set site --public read", "Everybody can download its files from a gateway"],
+    ["$0 bucket set app --public read --prefix avatars/", "Only those below avatars/"],
+    ["$0 bucket set media --public-acls honor", "Objects that were uploaded as public-read are public"],
+    ["$0 bucket set site --public none", "Close it again"],
+  ],
+  async run({ operands: [name = ""], values }, context) {
+    const { public: access, prefix: prefixes, policy: file, tag = [], untag = [] } = values;
+    const { "public-acls": acls, "block-public": block, "cors-origin": origins } = values;
+    if (prefixes && (access ?? "none") === "none")
+      throw invalidArgument("--prefix needs --public read or --public list");
+    if (prefixes?.some((prefix) => prefix.includes("*"))) throw invalidArgument("give --prefix without a *");
+    if (block === "on" && acls === "honor") throw invalidArgument("--block-public on contradicts --public-acls honor");
+    const cluster = await context.cluster();
+    const { revision, settings } = await cluster.buckets.settings(name, operationOptions(context));
+    const change: { -readonly [Kind in keyof BucketSettingsChange]: BucketSettingsChange[Kind] } = {};
+    if (file !== undefined) change.policy = file === "none" ? null : await readText(file, context.terminal);
+    if (access !== undefined) {
+      const policy = file === undefined ? settings.policy : (change.policy ?? undefined);
+      const wanted = { bucket: name, actions: publicActions[access], prefixes: prefixes ?? [""] };
+      change.policy = withPublicAccess(policy, wanted) ?? null;
+      if (settings.acl) change.acl = null;
+    }
+    if (block !== undefined) change.publicAccessBlock = block === "on" ? publicAccessBlock(true) : null;
+    if (acls !== undefined || access === "none") {
+      const base = (block === undefined ? settings : change).publicAccessBlock ?? publicAccessBlock(false);
+      const honors = acls === "honor";
+      change.publicAccessBlock = { ...base, ignorePublicAcls: !honors, ...(honors && { blockPublicAcls: false }) };
+    }
+    if (origins) change.cors = origins.includes("default") ? null : [corsRuleFor(origins)];
+    if (tag.length + untag.length > 0) change.tags = changedTags(settings.tags, { tag, untag });
+    if (Object.keys(change).length === 0) throw invalidArgument("name a setting to change, such as --public read");
+    const options = { ...operationOptions(context), ifRevision: revision };
+    await print(context, name, await cluster.buckets.setSettings(name, change, options));
+  },
+});
+
+function corsRuleFor(origins: readonly string[]): CorsRule {
+  const odd = origins.find((origin) => origin !== "*" && !/^[a-z][a-z\d+.-]*:\/\/[^/]+$/.test(origin));
+  if (odd !== undefined) {
+    throw invalidArgument(`origin ${JSON.stringify(odd)} is not valid; write it like https://app.example.com, or *`);
+  }
+  return { origins, methods: ["GET", "HEAD", "PUT", "POST", "DELETE"], headers: ["*"], exposeHeaders: ["*", "ETag"] };
+}
+
+function changedTags(
+  before: BucketSettings["tags"],
+  { tag, untag }: Readonly<Record<"tag" | "untag", readonly string[]>>,
+): Record<string, string> | null {
+  const tags = new Map(Object.entries(before ?? {}));
+  for (const key of untag) tags.delete(key);
+  for (const pair of tag) {
+    const equals = pair.indexOf("=");
+    if (equals < 1) throw invalidArgument(`write --tag as KEY=VALUE, got ${JSON.stringify(pair)}`);
+    tags.set(pair.slice(0, equals), pair.slice(equals + 1));
+  }
+  return tags.size === 0 ? null : Object.fromEntries(tags);
+}
+
+export const settings = command({
+  names: ["settings"],
+  completes: ["bucket"],
+  operands: "<name>",
+  shape: "NAME",
+  describe: "Show what a bucket's policy and ACL allow, its CORS rules and its tags",
+  options: {},
+  examples: [
+    ["$0 bucket settings site", "Who has access, besides the keys whose own rules cover it"],
+    ["$0 bucket settings site --json", "The documents themselves"],
+  ],
+  async run({ operands: [name = ""] }, context) {
+    const cluster = await context.cluster();
+    await print(context, name, await cluster.buckets.settings(name, operationOptions(context)));
+  },
+});
+
+function print({ printer }: Context, name: string, info: BucketSettingsInfo): Promise<void> {
+  const { policy, acl, publicAccessBlock: block, cors, tags = {} } = info.settings;
+  const { grants, honorsAcls } = grantsOf(info.settings, { bucket: name, honorsAcls: false });
+  const blocks = Object.entries(block ?? {}).flatMap(([flag, isOn]) => (isOn ? [flag] : []));
+  const aclUse = honorsAcls ? "honored" : block ? "ignored" : "ignored, except by gateways with --public-acls honor";
+  const facts: [string, readonly string[]][] = [
+    ["allows", grants.length > 0 ? grants.map(grantText) : [policy ? "nothing: the policy is blocked" : "nothing"]],
+    ["ACLs", [`${aclUse}; the bucket's own is ${acl ?? "private"}`]],
+    ["public block", blocks.length > 0 ? [blocks.join(", ")] : []],
+    ["CORS", cors?.map(({ methods, origins }) => `${methods.join(", ")} from ${origins.join(", ")}`) ?? []],
+    ["tags", Object.entries(tags).map(([key, value]) => `${key}=${value}`)],
+  ];
+  const lines = facts.flatMap(([what, all]) =>
+    (all.length > 0 ? all : ["none"]).map((is, index) => `  ${(index === 0 ? what : "").padEnd(13)} ${printable(is)}`),
+  );
+  return printer.one({ name, ...info }, [name, ...lines].join("\n"));
+}
+
+function grantText({ to, action, paths }: Grant): string {
+  const where = paths.map((path) => (path.isPrefix ? `${path.text}*` : JSON.stringify(path.text))).join(", ");
+  return `${typeof to === "string" ? to : `key ${to.join(", ")}`}: ${action} ${where}`;
+}

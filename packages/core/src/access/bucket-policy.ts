@@ -1,0 +1,200 @@
+/**
+ * Bucket policies: the part of S3's policy language that can be enforced exactly. Statements only allow, so they cannot
+ * contradict each other or a key's rules. Anything else is refused, because a policy with an ignored `Deny` or condition
+ * would open more than its author meant to.
+ */
+import { invalidArgument } from "../errors/invalid-argument.js";
+import { anonymousName } from "./access-key.js";
+import type { Right } from "./access-rule.js";
+
+/** The actions that a policy can allow, each with the right that includes it. Actions of `list` apply to the bucket. */
+export const policyActions = {
+  GetObject: "read",
+  GetObjectAcl: "read",
+  GetObjectTagging: "read",
+  PutObject: "write",
+  PutObjectAcl: "write",
+  PutObjectTagging: "write",
+  DeleteObjectTagging: "write",
+  AbortMultipartUpload: "write",
+  ListMultipartUploadParts: "write",
+  DeleteObject: "delete",
+  ListBucket: "list",
+  ListBucketVersions: "list",
+  ListBucketMultipartUploads: "list",
+  GetBucketLocation: "list",
+} as const satisfies Record<string, Right>;
+export type PolicyAction = keyof typeof policyActions;
+
+/** A path, or all paths that begin with it. */
+interface PathPattern {
+  readonly text: string;
+  readonly isPrefix: boolean;
+}
+
+export interface Grant {
+  /** `everybody`, with or without a key; `any key`; or the names of keys. */
+  readonly to: "everybody" | "any key" | readonly string[];
+  readonly action: PolicyAction;
+  /** The paths of files, or the prefixes that may be listed. */
+  readonly paths: readonly PathPattern[];
+}
+
+export const everyPath: readonly PathPattern[] = [{ text: "", isPrefix: true }];
+
+export interface GrantRequest {
+  /** The name of the caller's key; undefined if it has none. */
+  readonly key: string | undefined;
+  readonly action: PolicyAction;
+  /** Undefined: any path will do. */
+  readonly path: string | undefined;
+}
+
+export function isGranted(grants: readonly Grant[], { key, action, path }: GrantRequest): boolean {
+  return grants.some(
+    ({ to, action: granted, paths }) =>
+      granted === action &&
+      (to === "everybody" || (key !== undefined && (to === "any key" || to.includes(key)))) &&
+      paths.some(({ text, isPrefix }) => path === undefined || (isPrefix ? path.startsWith(text) : path === text)),
+  );
+}
+
+/** As in S3, a grant is public unless it names the keys. */
+export function isPublicGrant({ to }: Grant): boolean {
+  return typeof to === "string";
+}
+
+/** S3's limit. */
+const policyLengthMax = 20 * 1024;
+const resourcePrefix = "arn:aws:s3:::";
+const keyPrincipal = /^(?:arn:aws:iam::(?:quorumfs)?:user\/)?([A-Za-z0-9][A-Za-z0-9._@-]{0,63})$/;
+
+/** @throws QuorumError `invalid_argument` */
+export function parsePolicy(policy: string, bucket: string): Grant[] {
+  return statementsOf(policy).flatMap((statement) => grantsOfStatement(statement, bucket));
+}
+
+/**
+ * Replaces what a policy allows to everybody, and keeps its statements for named keys.
+ *
+ * @returns undefined if no statement is left
+ */
+export function withPublicAccess(
+  policy: string | undefined,
+  access: { readonly bucket: string; readonly actions: readonly PolicyAction[]; readonly prefixes: readonly string[] },
+): string | undefined {
+  const { bucket, actions, prefixes } = access;
+  const patterns = prefixes.map((prefix) => `${prefix}*`);
+  const kept = (policy === undefined ? [] : statementsOf(policy)).filter(
+    (statement) => !grantsOfStatement(statement, bucket).some(isPublicGrant),
+  );
+  const added = actions.map((action) => ({
+    Effect: "Allow",
+    Principal: { AWS: ["*"] },
+    Action: [`s3:${action}`],
+    ...(policyActions[action] === "list"
+      ? { Resource: [resourcePrefix + bucket], Condition: { StringLike: { "s3:prefix": patterns } } }
+      : { Resource: patterns.map((pattern) => `${resourcePrefix}${bucket}/${pattern}`) }),
+  }));
+  const statements = [...kept, ...added];
+  return statements.length === 0 ? undefined : JSON.stringify({ Version: "2012-10-17", Statement: statements });
+}
+
+function statementsOf(policy: string): unknown[] {
+  if (policy.length > policyLengthMax) throw refused(`is longer than ${policyLengthMax} characters`);
+  const { Version = "2012-10-17", Statement = [] } = fieldsOf(parseJson(policy), ["Version", "Id", "Statement"]);
+  if (Version !== "2012-10-17" && Version !== "2008-10-17") throw unsupported("the Version", Version, "2012-10-17");
+  const statements = [Statement].flat();
+  if (statements.length === 0) throw refused("has no Statement");
+  return statements;
+}
+
+function parseJson(policy: string): unknown {
+  try {
+    return JSON.parse(policy);
+  } catch {
+    throw refused("is not valid JSON");
+  }
+}
+
+function grantsOfStatement(statement: unknown, bucket: string): Grant[] {
+  const fields = fieldsOf(statement, ["Sid", "Effect", "Principal", "Action", "Resource", "Condition"]);
+  const { Effect, Principal, Action, Resource, Condition = {} } = fields;
+  if (Effect !== "Allow") throw unsupported("the Effect", Effect, "Allow; whatever is not allowed is refused");
+  const to = principalsOf(Principal);
+  const arn = resourcePrefix + bucket;
+  const resources = textsOf(Resource, "Resource");
+  const foreign = resources.find((resource) => resource !== arn && !resource.startsWith(`${arn}/`));
+  if (foreign !== undefined) throw unsupported("the Resource", foreign, `${arn} or ${arn}/PREFIX*`);
+  const files = resources.filter((resource) => resource !== arn).map((file) => patternOf(file.slice(arn.length + 1)));
+  const prefixes = prefixesOf(Condition);
+  const grants = textsOf(Action, "Action").flatMap((name): Grant[] => {
+    const action = actionOf(name);
+    if (prefixes && action !== "ListBucket" && action !== "ListBucketVersions") {
+      throw refused(`has a Condition for ${name}; only s3:ListBucket and s3:ListBucketVersions can have one`);
+    }
+    if (policyActions[action] !== "list") return files.length > 0 ? [{ to, action, paths: files }] : [];
+    return resources.includes(arn) ? [{ to, action, paths: prefixes ?? everyPath }] : [];
+  });
+  if (grants.length > 0) return grants;
+  throw refused(`has an Action that does not apply to its Resource; lists need ${arn}, and objects ${arn}/PREFIX*`);
+}
+
+function principalsOf(principal: unknown): Grant["to"] {
+  if (principal === "*") return "everybody";
+  if (principal === undefined) throw refused("has a Statement without a Principal");
+  const names = textsOf(fieldsOf(principal, ["AWS"]).AWS, "Principal");
+  if (names.includes("*")) return "everybody";
+  return names.map((text) => {
+    const name = keyPrincipal.exec(text)?.[1];
+    if (name !== undefined && name !== anonymousName) return name;
+    throw unsupported("the Principal", text, '"*" for everybody, or arn:aws:iam:::user/NAME for an access key');
+  });
+}
+
+function actionOf(name: string): PolicyAction {
+  const all = Object.keys(policyActions) as PolicyAction[];
+  const action = all.find((known) => `s3:${known}`.toLowerCase() === name.toLowerCase());
+  if (action) return action;
+  throw unsupported("the Action", name, all.map((known) => `s3:${known}`).join(", "));
+}
+
+/** @returns undefined if there is no condition */
+function prefixesOf(condition: unknown): PathPattern[] | undefined {
+  const [first, second] = Object.entries(fieldsOf(condition, ["StringEquals", "StringLike"]));
+  if (!first) return undefined;
+  if (second) throw refused("has a Condition with two operators; use one");
+  const [operator, values] = first;
+  return textsOf(fieldsOf(values, ["s3:prefix"])["s3:prefix"], "s3:prefix").map((text) =>
+    operator === "StringLike" || text.includes("${") ? patternOf(text) : { text, isPrefix: false },
+  );
+}
+
+function patternOf(pattern: string): PathPattern {
+  const text = pattern.replace(/\*$/, "");
+  if (/[*?]|\$\{/.test(text)) throw unsupported("the pattern", pattern, "a path, or a prefix with one * at its end");
+  return { text, isPrefix: text !== pattern };
+}
+
+function fieldsOf<Name extends string>(value: unknown, names: readonly Name[]): Partial<Record<Name, unknown>> {
+  if (typeof value !== "object" || value === null || Array.isArray(value)) {
+    throw unsupported("the value", value, `an object with ${names.join(", ")}`);
+  }
+  const unknown = Object.keys(value).find((name) => !names.some((known) => known === name));
+  if (unknown !== undefined) throw unsupported("the element", unknown, names.join(", "));
+  return value;
+}
+
+function textsOf(value: unknown, name: string): string[] {
+  const texts: unknown[] = [value].flat();
+  if (texts.length > 0 && texts.every((text) => typeof text === "string")) return texts;
+  throw refused(`needs a string or a list of strings as ${name}`);
+}
+
+function unsupported(what: string, value: unknown, instead: string): Error {
+  return refused(`has ${what} ${JSON.stringify(value ?? null).slice(0, 200)}, which is not supported; use ${instead}`);
+}
+
+function refused(fault: string): Error {
+  return invalidArgument(`the policy ${fault}`);
+}

@@ -1,0 +1,181 @@
+/**
+ * A bucket's settings: independent documents, which the SuperNode stores and S3 gateways enforce. A new kind of document
+ * needs a field in {@link BucketSettings} and a check in `checks`.
+ */
+import { QuorumError } from "../errors.js";
+import { invalidArgument } from "../errors/invalid-argument.js";
+import { type AccessRule, isAllowed, type Right, rights } from "./access-rule.js";
+import { everyPath, type Grant, isPublicGrant, parsePolicy, type PolicyAction } from "./bucket-policy.js";
+
+/** The canned ACLs that grant something. Without one, a bucket or an object is `private`. */
+export const publicAcls = ["public-read", "public-read-write", "authenticated-read"] as const;
+export type PublicAcl = (typeof publicAcls)[number];
+
+/** Limits what ACLs and the policy can open. It does not limit the rules of the key `anonymous`. */
+export interface PublicAccessBlock {
+  /** Requests that set a public ACL are refused. */
+  readonly blockPublicAcls: boolean;
+  /** The ACLs of the bucket and its objects open nothing. */
+  readonly ignorePublicAcls: boolean;
+  /** A new policy with a statement for everybody is refused. */
+  readonly blockPublicPolicy: boolean;
+  /** The policy's statements for everybody open nothing. */
+  readonly restrictPublicBuckets: boolean;
+}
+
+/** Which web pages may use a bucket. An origin or a header may contain one `*`. */
+export interface CorsRule {
+  readonly id?: string;
+  readonly origins: readonly string[];
+  /** GET, HEAD, PUT, POST or DELETE. */
+  readonly methods: readonly string[];
+  /** Headers that scripts may send. */
+  readonly headers?: readonly string[];
+  /** Headers that scripts may read. */
+  readonly exposeHeaders?: readonly string[];
+  /** How long a browser may cache the answer to a preflight request. */
+  readonly maxAgeSeconds?: number;
+}
+
+/** Policy, ACL and CORS apply to requests through S3 gateways. */
+export interface BucketSettings {
+  /** An S3 bucket policy as JSON text, at most 20 KiB; docs/S3.md says which statements are supported. */
+  readonly policy?: string;
+  readonly acl?: PublicAcl;
+  /** Absent: the gateway's `--public-acls` decides whether ACLs count, and nothing else is blocked. */
+  readonly publicAccessBlock?: PublicAccessBlock;
+  /** 1 to 100 rules, of which the first match applies. Absent: the gateway's `--cors-origin` decides. */
+  readonly cors?: readonly CorsRule[];
+  /** At most 50; keys have 1 to 128 characters, and values up to 256. */
+  readonly tags?: Readonly<Record<string, string>>;
+}
+
+/** Each document that is named is replaced as a whole; `null` removes it. */
+export type BucketSettingsChange = { readonly [Kind in keyof BucketSettings]?: BucketSettings[Kind] | null };
+
+export function publicAccessBlock(isOn: boolean): PublicAccessBlock {
+  return { blockPublicAcls: isOn, ignorePublicAcls: isOn, blockPublicPolicy: isOn, restrictPublicBuckets: isOn };
+}
+
+/** The SuperNodes replicate the settings of up to 1,000 buckets, and gateways keep them in memory. */
+const settingsLengthMax = 64 * 1024;
+const corsMethods = ["GET", "HEAD", "PUT", "POST", "DELETE"];
+
+const checks: Readonly<Record<keyof BucketSettings, (document: unknown, bucket: string) => void>> = {
+  policy: (policy, bucket) => {
+    demand(typeof policy === "string", "the policy must be JSON text");
+    parsePolicy(policy, bucket);
+  },
+  acl: (acl) => demand(isPublicAcl(acl), `the ACL must be one of ${publicAcls.join(", ")}`),
+  publicAccessBlock: (block) => {
+    const names = Object.keys(publicAccessBlock(true));
+    const isComplete = hasOnly(block, names) && names.every((name) => typeof block[name] === "boolean");
+    demand(isComplete, `a public access block needs true or false for each of ${names.join(", ")}`);
+  },
+  cors: (rules) => {
+    demand(Array.isArray(rules) && rules.length > 0 && rules.length <= 100, "CORS needs 1 to 100 rules");
+    rules.forEach(checkCorsRule);
+  },
+  tags: (tags) => {
+    demand(isRecord(tags) && Object.keys(tags).length <= 50, "a bucket can have at most 50 tags");
+    for (const [key, value] of Object.entries(tags)) {
+      const fits = key.length > 0 && key.length <= 128 && typeof value === "string" && value.length <= 256;
+      demand(fits, "a tag needs a key of 1 to 128 characters, and a value of at most 256");
+    }
+  },
+};
+
+function checkCorsRule(rule: unknown): void {
+  const names = ["id", "origins", "methods", "headers", "exposeHeaders", "maxAgeSeconds"];
+  demand(hasOnly(rule, names), `a CORS rule can have only ${names.join(", ")}`);
+  const { id = "", origins, methods, headers = [], exposeHeaders = [], maxAgeSeconds = 0 } = rule;
+  const isPattern = (text: string) => /^[!-~]+$/.test(text) && text.split("*").length <= 2;
+  demand(typeof id === "string", "the id of a CORS rule must be a string");
+  demand(isListOf(origins, isPattern) && origins.length > 0, "a CORS rule needs origins, each with at most one *");
+  const areMethods = isListOf(methods, (method) => corsMethods.includes(method)) && methods.length > 0;
+  demand(areMethods, `a CORS rule needs methods, out of ${corsMethods.join(", ")}`);
+  const areHeaders = isListOf(headers, isPattern) && isListOf(exposeHeaders, isPattern);
+  demand(areHeaders, "the headers of a CORS rule must be names with at most one *");
+  demand(Number.isSafeInteger(maxAgeSeconds) && Number(maxAgeSeconds) >= 0, "the maximum age must be whole seconds");
+}
+
+/** @throws QuorumError `invalid_argument` */
+export function checkSettingsChange(change: unknown, bucket: string): BucketSettingsChange {
+  const kinds = Object.keys(checks);
+  demand(hasOnly(change, kinds), `the settings of a bucket are ${kinds.join(", ")}`);
+  for (const [kind, check] of Object.entries(checks)) {
+    if (change[kind] !== undefined && change[kind] !== null) check(change[kind], bucket);
+  }
+  return change;
+}
+
+/**
+ * @param change has passed {@link checkSettingsChange}
+ * @throws QuorumError `permission_denied` if the public access block forbids it; `invalid_argument` if they get too large
+ */
+export function changeSettings(before: BucketSettings, change: BucketSettingsChange, bucket: string): BucketSettings {
+  const kept = Object.entries({ ...before, ...change }).filter(([, document]) => document !== null);
+  const after: BucketSettings = Object.fromEntries(kept);
+  const block = after.publicAccessBlock;
+  const isPolicyBlocked = block?.blockPublicPolicy && change.policy && isPolicyPublic(change.policy, bucket);
+  if (isPolicyBlocked || (block?.blockPublicAcls && change.acl)) {
+    const message = `the public access block of bucket ${bucket} forbids a public ${isPolicyBlocked ? "policy" : "ACL"}`;
+    throw new QuorumError({ code: "permission_denied", message });
+  }
+  demand(JSON.stringify(after).length <= settingsLengthMax, "the settings of a bucket can have at most 64 KiB");
+  return after;
+}
+
+/** A caller that can open a bucket to others can open it to itself, so it must have every right there already. */
+export function rightsToChange({ policy, acl, publicAccessBlock: block }: BucketSettingsChange): readonly Right[] {
+  return [policy, acl, block].some((document) => document !== undefined) ? rights : ["admin"];
+}
+
+/** Settings name keys and prefixes, so they are for keys that administer the bucket or list all of it, as backups do. */
+export function mayReadSettings(rules: readonly AccessRule[], bucket: string): boolean {
+  return isAllowed(rules, { right: "admin", bucket }) || isAllowed(rules, { right: "list", bucket });
+}
+
+export function isPolicyPublic(policy: string, bucket: string): boolean {
+  return parsePolicy(policy, bucket).some(isPublicGrant);
+}
+
+export function isPublicAcl(name: unknown): name is PublicAcl {
+  return publicAcls.some((acl) => acl === name);
+}
+
+/** As in S3, reading a bucket means listing it. */
+const listing: readonly PolicyAction[] = ["ListBucket", "ListBucketVersions", "GetBucketLocation"];
+const writing: readonly PolicyAction[] = ["PutObject", "AbortMultipartUpload", "DeleteObject"];
+
+/** What the settings allow, given the public access block. @param honorsAcls applies if there is no block */
+export function grantsOf(
+  { policy, acl, publicAccessBlock: block }: BucketSettings,
+  { bucket, honorsAcls }: { readonly bucket: string; readonly honorsAcls: boolean },
+): { readonly grants: readonly Grant[]; readonly honorsAcls: boolean } {
+  const areHonored = block ? !block.ignorePublicAcls : honorsAcls;
+  const stated = policy === undefined ? [] : parsePolicy(policy, bucket);
+  const grants = stated.filter((grant) => !(block?.restrictPublicBuckets && isPublicGrant(grant)));
+  if (acl && areHonored) {
+    const to = acl === "authenticated-read" ? "any key" : "everybody";
+    const actions = acl === "public-read-write" ? [...listing, ...writing] : listing;
+    grants.push(...actions.map((action): Grant => ({ to, action, paths: everyPath })));
+  }
+  return { grants, honorsAcls: areHonored };
+}
+
+function demand(condition: boolean, message: string): asserts condition {
+  if (!condition) throw invalidArgument(message);
+}
+
+function isRecord(value: unknown): value is Record<string, unknown> {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+function hasOnly(value: unknown, names: readonly string[]): value is Record<string, unknown> {
+  return isRecord(value) && Object.keys(value).every((name) => names.includes(name));
+}
+
+function isListOf(value: unknown, isValid: (text: string) => boolean): value is string[] {
+  return Array.isArray(value) && value.every((item) => typeof item === "string" && isValid(item));
+}

@@ -1,0 +1,147 @@
+/**
+ * Decides whether a caller may do something. The rules of its key are enough, and need no lookup. Failing that, the
+ * bucket's policy or ACL may allow it, and last, for a read, the object's own ACL.
+ */
+import type { FileInfo } from "@quorumfs/client";
+import { isAllowed, isBucketVisible, isGranted, type PolicyAction, policyActions } from "@quorumfs/core";
+import type { Address } from "../http/address.js";
+import { parameterOf, type RequestHead } from "../http/request-head.js";
+import { aclOf } from "../objects/object-options.js";
+import { currentFile } from "../objects/write-condition.js";
+import type { GatewayContext } from "../operations/call.js";
+import { FailureLog } from "../operations/failure-log.js";
+import type { Operation } from "../operations/operations.js";
+import { S3Error } from "../s3-error.js";
+import { actingFor } from "./acting-for.js";
+import type { Identity } from "./identity.js";
+
+/** The action that a policy must allow for an operation. No policy allows the others. */
+const actionOf: Readonly<Record<string, PolicyAction>> = {
+  GetObject: "GetObject",
+  HeadObject: "GetObject",
+  GetObjectAttributes: "GetObject",
+  GetObjectAcl: "GetObjectAcl",
+  GetObjectTagging: "GetObjectTagging",
+  PutObject: "PutObject",
+  CopyObject: "PutObject",
+  CreateMultipartUpload: "PutObject",
+  UploadPart: "PutObject",
+  UploadPartCopy: "PutObject",
+  CompleteMultipartUpload: "PutObject",
+  AbortMultipartUpload: "AbortMultipartUpload",
+  ListParts: "ListMultipartUploadParts",
+  PutObjectAcl: "PutObjectAcl",
+  PutObjectTagging: "PutObjectTagging",
+  DeleteObjectTagging: "DeleteObjectTagging",
+  DeleteObject: "DeleteObject",
+  DeleteObjects: "DeleteObject",
+  HeadBucket: "ListBucket",
+  ListObjects: "ListBucket",
+  ListObjectsV2: "ListBucket",
+  ListObjectVersions: "ListBucketVersions",
+  ListMultipartUploads: "ListBucketMultipartUploads",
+  GetBucketLocation: "GetBucketLocation",
+};
+
+/** These call {@link checkAcl} for each version that they read. */
+const openedByAcl: ReadonlySet<string> = new Set(["GetObject", "HeadObject"]);
+
+interface AccessAttempt {
+  readonly identity: Identity;
+  readonly action: PolicyAction;
+  readonly bucket: string;
+  /** The path of a file, or the prefix that is listed. Undefined: any will do. */
+  readonly path: string | undefined;
+}
+
+interface Request {
+  readonly operation: Operation;
+  readonly identity: Identity;
+  readonly address: Address;
+  readonly head: RequestHead;
+}
+
+export function isAllowedByKey(request: Request): boolean {
+  const { permission } = request.operation;
+  const { bucket } = request.address;
+  const { rules } = request.identity;
+  if (permission === "own" || bucket === undefined) return true;
+  if (permission === "visible") return isBucketVisible(rules, bucket);
+  return isAllowed(rules, { right: permission, bucket, path: pathOf(request) });
+}
+
+function pathOf({ operation: { permission }, address, head }: Request): string | undefined {
+  return permission === "list" ? (parameterOf(head, "prefix") ?? "") : address.key;
+}
+
+/** For access that only an object's ACL has allowed. @throws S3Error `AccessDenied` */
+export function checkAcl(file: FileInfo, identity: Identity): void {
+  if (!isOpenTo(file, identity)) throw accessDenied();
+}
+
+function isOpenTo(file: FileInfo, { accessKey }: Identity): boolean {
+  const acl = aclOf(file);
+  return acl === "authenticated-read" ? accessKey !== undefined : acl !== undefined;
+}
+
+export function accessDenied(): S3Error {
+  return new S3Error("AccessDenied", "Access Denied");
+}
+
+export class Authorizer {
+  readonly #context: Omit<GatewayContext, "authorizer">;
+  readonly #refusals: FailureLog;
+
+  constructor(context: Omit<GatewayContext, "authorizer">) {
+    this.#context = context;
+    this.#refusals = new FailureLog(context);
+  }
+
+  /** Whether the caller's key, or the bucket's policy or ACL, allows it. */
+  async allows(attempt: AccessAttempt & { readonly path: string }): Promise<boolean> {
+    const { identity, action, bucket, path } = attempt;
+    return isAllowed(identity.rules, { right: policyActions[action], bucket, path }) || this.#isGranted(attempt);
+  }
+
+  /**
+   * For a request that the caller's key does not allow. The refusal is the same whether or not the bucket and the object
+   * exist.
+   *
+   * @returns what allows it
+   * @throws S3Error `AccessDenied`
+   */
+  async admit(request: Request, requestId: string): Promise<"bucket" | "object"> {
+    const { fs, buckets, settings } = this.#context;
+    const { operation, identity, address } = request;
+    const action = actionOf[operation.name];
+    const bucket = buckets.find(address.bucket ?? "");
+    if (!action || !bucket) throw accessDenied();
+    const path = pathOf(request);
+    if (await this.#isGranted({ identity, action, bucket: bucket.name, path })) return "bucket";
+    const known = await settings.of(bucket);
+    if (openedByAcl.has(operation.name) && known.honorsAcls && (await settings.confirmed(bucket)).honorsAcls) {
+      const stat = () => currentFile(fs, `${bucket.name}/${path}`);
+      const file = await (buckets.areAudited ? actingFor(identity.name, stat) : stat());
+      if (file && isOpenTo(file, identity)) return "object";
+    }
+    if (identity.accessKey === undefined && (action === "GetObject" || action === "ListBucket")) {
+      const policy = known.settings.publicAccessBlock?.restrictPublicBuckets
+        ? "the bucket's public access block overrides public policies"
+        : `no policy allows s3:${action} here (see quorumfs bucket set --public)`;
+      const acl = known.honorsAcls
+        ? `the ${action === "GetObject" ? "object is missing or" : "bucket"} has no public ACL`
+        : `ACLs such as public-read are ignored (to honor them: quorumfs bucket set ${bucket.name} --public-acls honor)`;
+      const fields = { requestId, operation: operation.name, bucket: bucket.name, path };
+      this.#refusals.warn("s3.anonymous-refused", { ...fields, reason: `${policy}, and ${acl}` });
+    }
+    throw accessDenied();
+  }
+
+  async #isGranted({ identity, action, bucket: name, path }: AccessAttempt): Promise<boolean> {
+    const { buckets, settings } = this.#context;
+    const bucket = buckets.find(name);
+    const request = { key: identity.accessKey === undefined ? undefined : identity.name, action, path };
+    if (!bucket || !isGranted((await settings.of(bucket)).grants, request)) return false;
+    return isGranted((await settings.confirmed(bucket)).grants, request);
+  }
+}

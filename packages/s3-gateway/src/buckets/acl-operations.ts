@@ -1,0 +1,94 @@
+/** ACLs of buckets and objects. Only canned ACLs are supported, by name or as the grants that they stand for. */
+import { isPublicAcl, type PublicAcl, publicAcls } from "@quorumfs/core";
+import type { Answer } from "../http/answer.js";
+import { element, text, xmlDocument } from "../http/xml.js";
+import { parseXml } from "../http/xml-request.js";
+import { changeAttributes } from "../objects/change-attributes.js";
+import { checkVersionId } from "../objects/delete-object.js";
+import { aclOf, checkMayPublish, withAcl } from "../objects/object-options.js";
+import { owner, ownerXml } from "../objects/owner.js";
+import type { Call } from "../operations/call.js";
+import { S3Error } from "../s3-error.js";
+import { changeSettings, documentBytesMax, settingsOf } from "./settings-operations.js";
+
+type AclGrant = readonly [grantee: string, permission: string];
+
+const allUsers = "http://acs.amazonaws.com/groups/global/AllUsers";
+const ownerGrant: AclGrant = [owner, "FULL_CONTROL"];
+const publicGrants: Readonly<Record<PublicAcl, readonly AclGrant[]>> = {
+  "public-read": [[allUsers, "READ"]],
+  "public-read-write": [
+    [allUsers, "READ"],
+    [allUsers, "WRITE"],
+  ],
+  "authenticated-read": [["http://acs.amazonaws.com/groups/global/AuthenticatedUsers", "READ"]],
+};
+
+export async function getBucketAcl(call: Call): Promise<Answer> {
+  return aclAnswer((await settingsOf(call)).acl);
+}
+
+export async function putBucketAcl(call: Call): Promise<Answer> {
+  await call.bucketInfo();
+  await changeSettings(call, { acl: (await wantedAcl(call)) ?? null });
+  return { status: 200 };
+}
+
+export async function getObjectAcl(call: Call): Promise<Answer> {
+  return aclAnswer(await objectAcl(call));
+}
+
+export async function putObjectAcl(call: Call): Promise<Answer> {
+  const { identity, bucket, key: path } = call;
+  const present = await objectAcl(call);
+  const acl = await wantedAcl(call);
+  if (acl !== undefined) {
+    await checkMayPublish(call, call);
+    // Otherwise a caller that may only write could read any object by publishing it.
+    if (!(await call.context.authorizer.allows({ identity, action: "GetObject", bucket, path }))) {
+      throw call.refuse({ right: "read", bucket, path }, identity);
+    }
+  }
+  if (acl !== present) await changeAttributes(call, ({ attributes }) => withAcl(attributes, acl));
+  return { status: 200 };
+}
+
+async function objectAcl(call: Call): Promise<PublicAcl | undefined> {
+  await call.bucketInfo();
+  checkVersionId(call.parameter("versionId"));
+  return aclOf((await call.fs.stat(call.name, { signal: call.signal })).file);
+}
+
+/** @returns undefined for `private` */
+async function wantedAcl(call: Call): Promise<PublicAcl | undefined> {
+  const canned = call.header("x-amz-acl");
+  const body = await call.readDocument({ bytesMax: documentBytesMax });
+  if (canned !== undefined && !Buffer.from(body).includes("Grantee")) return isPublicAcl(canned) ? canned : undefined;
+  const grants = (parseXml(body, "AccessControlPolicy").first("AccessControlList")?.all("Grant") ?? []).map(
+    (grant): AclGrant => {
+      const grantee = grant.first("Grantee");
+      return [grantee?.text("URI") ?? grantee?.text("ID") ?? "", grant.text("Permission") ?? ""];
+    },
+  );
+  const setOf = (some: readonly AclGrant[]) => JSON.stringify([...new Set(some.map(String))].sort());
+  for (const acl of canned === undefined ? [undefined, ...publicAcls] : []) {
+    if (setOf(grantsOf(acl)) === setOf(grants)) return acl;
+  }
+  throw new S3Error("NotImplemented", "Only the grants of canned ACLs are supported; use a bucket policy instead.");
+}
+
+function grantsOf(acl: PublicAcl | undefined): readonly AclGrant[] {
+  return [...(acl ? publicGrants[acl] : []), ownerGrant];
+}
+
+function aclAnswer(acl: PublicAcl | undefined): Answer {
+  const grants = grantsOf(acl).map(([grantee, permission]) => {
+    const [type, name] =
+      grantee === owner
+        ? ["CanonicalUser", text("ID", owner) + text("DisplayName", owner)]
+        : ["Group", text("URI", grantee)];
+    const xml = `<Grantee xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance" xsi:type="${type}">${name}</Grantee>`;
+    return element("Grant", xml, text("Permission", permission));
+  });
+  return { status: 200, body: xmlDocument("AccessControlPolicy", ownerXml, element("AccessControlList", ...grants)) };
+}

@@ -1,0 +1,199 @@
+/** A bucket's policy, public access block, CORS rules and tags, translated between S3's documents and the cluster's. */
+import {
+  type BucketSettings,
+  type BucketSettingsChange,
+  checkSettingsChange,
+  type CorsRule,
+  isAllowed,
+  isPolicyPublic,
+  mayReadSettings,
+  publicAccessBlock,
+  QuorumError,
+  rightsToChange,
+} from "@quorumfs/core";
+import { accessDenied } from "../auth/authorize.js";
+import { type Answer, noContent } from "../http/answer.js";
+import { element, text, xmlDocument } from "../http/xml.js";
+import { malformed, parseXml, type XmlElement } from "../http/xml-request.js";
+import { tagsOfXml, tagsToXml } from "../objects/tags.js";
+import type { Call } from "../operations/call.js";
+import { S3Error, type S3ErrorCode } from "../s3-error.js";
+
+export const documentBytesMax = 64 * 1024;
+
+interface Translation<Document> {
+  readonly parse: (body: Uint8Array) => Document;
+  readonly answer: (document: Document, bucket: string) => Answer;
+  /** The error for a document that the cluster does not accept. */
+  readonly invalid: S3ErrorCode;
+  readonly missing: readonly [code: S3ErrorCode, message: string];
+  readonly putStatus: number;
+}
+
+/** The operations that get, put and delete one kind of document. */
+function operationsFor<Kind extends keyof BucketSettings>(
+  kind: Kind,
+  { parse, answer, invalid, missing, putStatus }: Translation<NonNullable<BucketSettings[Kind]>>,
+) {
+  return {
+    get: async (call: Call, answerWith = answer): Promise<Answer> => {
+      const { identity, bucket } = call;
+      const document = (await settingsOf(call))[kind];
+      if (document === undefined) throw new S3Error(...missing, { elements: { BucketName: bucket } });
+      if (identity.accessKey === undefined || !mayReadSettings(identity.rules, bucket)) throw accessDenied();
+      return answerWith(document, bucket);
+    },
+    put: async (call: Call): Promise<Answer> => {
+      await call.bucketInfo();
+      const change = { [kind]: parse(await call.readDocument({ bytesMax: documentBytesMax })) };
+      try {
+        checkSettingsChange(change, call.bucket);
+      } catch (thrown) {
+        throw new S3Error(invalid, sentence(thrown));
+      }
+      await changeSettings(call, change);
+      return { status: putStatus };
+    },
+    delete: async (call: Call): Promise<Answer> => {
+      await changeSettings(call, { [kind]: null });
+      return noContent;
+    },
+  };
+}
+
+export async function settingsOf(call: Call): Promise<BucketSettings> {
+  return (await call.context.settings.of(await call.bucketInfo())).settings;
+}
+
+/** @throws S3Error `AccessDenied`, `NoSuchBucket`; `InvalidRequest` during an upgrade */
+export async function changeSettings(call: Call, change: BucketSettingsChange): Promise<void> {
+  const { fs, context, identity } = call;
+  const bucket = await call.bucketInfo();
+  try {
+    // Removing what a bucket has never had needs no further rights, and works with a SuperNode of an earlier release.
+    const isRemoval = Object.values(change).every((document) => document === null);
+    if (isRemoval && (await fs.buckets.info(bucket.name)).settingsRevision === undefined) return;
+    checkMayChange(call, change);
+    await context.settings.change(bucket, change, identity.name);
+  } catch (thrown) {
+    const code = thrown instanceof QuorumError && refusals[thrown.code];
+    throw code ? new S3Error(code, sentence(thrown), { cause: thrown }) : thrown;
+  }
+}
+
+const refusals: Partial<Record<QuorumError["code"], S3ErrorCode>> = {
+  not_found: "NoSuchBucket",
+  precondition_failed: "InvalidRequest",
+};
+
+/** The cluster trusts gateways, so this is the only check of the caller's rights. @throws S3Error `AccessDenied` */
+export function checkMayChange({ identity, bucket }: Call, change: BucketSettingsChange): void {
+  if (rightsToChange(change).every((right) => isAllowed(identity.rules, { right, bucket }))) return;
+  throw new S3Error("AccessDenied", `Only a key with the rule all:${bucket} can change who has access to the bucket.`);
+}
+
+function sentence(thrown: unknown): string {
+  const { message } = QuorumError.from(thrown);
+  return `${message.charAt(0).toUpperCase()}${message.slice(1)}.`;
+}
+
+export const bucketPolicy = operationsFor("policy", {
+  parse: (body) => Buffer.from(body).toString("utf8"),
+  answer: (policy) => ({ status: 200, headers: { "Content-Type": "application/json" }, body: Buffer.from(policy) }),
+  invalid: "MalformedPolicy",
+  missing: ["NoSuchBucketPolicy", "The bucket policy does not exist"],
+  putStatus: 204,
+});
+
+export function getBucketPolicyStatus(call: Call): Promise<Answer> {
+  return bucketPolicy.get(call, (policy, bucket) =>
+    xmlAnswer("PolicyStatus", [text("IsPublic", isPolicyPublic(policy, bucket))]),
+  );
+}
+
+export const bucketTagging = operationsFor("tags", {
+  parse: (body) => Object.fromEntries(tagsOfXml(body, { countMax: Infinity })),
+  answer: (tags) => ({ status: 200, body: tagsToXml(Object.entries(tags)) }),
+  invalid: "InvalidTag",
+  missing: ["NoSuchTagSet", "The TagSet does not exist"],
+  putStatus: 204,
+});
+
+const blockElements = {
+  BlockPublicAcls: "blockPublicAcls",
+  IgnorePublicAcls: "ignorePublicAcls",
+  BlockPublicPolicy: "blockPublicPolicy",
+  RestrictPublicBuckets: "restrictPublicBuckets",
+} as const;
+
+export const bucketPublicAccessBlock = operationsFor("publicAccessBlock", {
+  parse: (body) => {
+    const root = withOnly(parseXml(body, "PublicAccessBlockConfiguration"), Object.keys(blockElements));
+    const block = { ...publicAccessBlock(false) };
+    for (const [name, flag] of Object.entries(blockElements)) {
+      const value = root.text(name)?.trim().toLowerCase() ?? "false";
+      if (value !== "true" && value !== "false") throw malformed();
+      block[flag] = value === "true";
+    }
+    return block;
+  },
+  answer: (block) =>
+    xmlAnswer(
+      "PublicAccessBlockConfiguration",
+      Object.entries(blockElements).map(([name, flag]) => text(name, block[flag])),
+    ),
+  invalid: "MalformedXML",
+  missing: ["NoSuchPublicAccessBlockConfiguration", "The public access block configuration was not found"],
+  putStatus: 200,
+});
+
+export const bucketCors = operationsFor("cors", {
+  parse: (body) => withOnly(parseXml(body, "CORSConfiguration"), ["CORSRule"]).all("CORSRule").map(corsRuleOf),
+  answer: (rules) => xmlAnswer("CORSConfiguration", rules.map(corsRuleXml)),
+  invalid: "InvalidRequest",
+  missing: ["NoSuchCORSConfiguration", "The CORS configuration does not exist"],
+  putStatus: 200,
+});
+
+function corsRuleOf(rule: XmlElement): CorsRule {
+  withOnly(rule, ["ID", "AllowedOrigin", "AllowedMethod", "AllowedHeader", "ExposeHeader", "MaxAgeSeconds"]);
+  const all = (name: string) => rule.all(name).map(({ value }) => value.trim());
+  const [[id], [maxAge], headers, exposeHeaders] = [
+    all("ID"),
+    all("MaxAgeSeconds"),
+    all("AllowedHeader"),
+    all("ExposeHeader"),
+  ];
+  return {
+    ...(id !== undefined && { id }),
+    origins: all("AllowedOrigin"),
+    methods: all("AllowedMethod"),
+    ...(headers.length > 0 && { headers }),
+    ...(exposeHeaders.length > 0 && { exposeHeaders }),
+    ...(maxAge !== undefined && { maxAgeSeconds: Number(maxAge) }),
+  };
+}
+
+function corsRuleXml({ id, origins, methods, headers, exposeHeaders, maxAgeSeconds }: CorsRule): string {
+  const all = (name: string, values: readonly string[] = []) => values.map((value) => text(name, value)).join("");
+  return element(
+    "CORSRule",
+    text("ID", id),
+    all("AllowedHeader", headers),
+    all("AllowedMethod", methods),
+    all("AllowedOrigin", origins),
+    all("ExposeHeader", exposeHeaders),
+    text("MaxAgeSeconds", maxAgeSeconds),
+  );
+}
+
+/** An unknown element may be a restriction, so it cannot be ignored. */
+function withOnly(parent: XmlElement, names: readonly string[]): XmlElement {
+  const unknown = parent.filledNames.find((name) => !names.includes(name));
+  if (unknown !== undefined) throw new S3Error("NotImplemented", `The element ${unknown} is not supported.`);
+  return parent;
+}
+
+function xmlAnswer(root: string, content: readonly string[]): Answer {
+  return { status: 200, body: xmlDocument(root, ...content) };
+}
