@@ -44,6 +44,9 @@ export default class PlainEnvironment extends TestEnvironment {
     asyncHooks.AsyncLocalStorage = RunningTest;
     // Node.js spends 0.1 s on these certificates at each start. Only the installation's tests leave this machine and need them.
     if (config.projectConfig.displayName?.name !== "install") delete this.global.process.env.NODE_EXTRA_CA_CERTS;
+    if (config.projectConfig.displayName?.name === "processes") {
+      this.global.process.env.NODE_OPTIONS = `--import=${new URL("test-preload.mjs", import.meta.url).href}`;
+    }
   }
 
   handleTestEvent({ name }) {

@@ -1,5 +1,5 @@
 import { existsSync } from "node:fs";
-import { cp, mkdir, writeFile } from "node:fs/promises";
+import { cp, mkdir, rm, writeFile } from "node:fs/promises";
 import { createServer } from "node:net";
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
@@ -28,6 +28,10 @@ const local = (...args: string[]) => {
   const ownPort = args.includes("--port") ? [] : ["--port", String(port)];
   return new Program(binary("local"), [...ownPort, ...args]);
 };
+
+/** For tests that do not depend on the number of processes. */
+const oneNode = (name: string) => ["--nodes", "1", "--data-dir", join(directory.path, name)];
+const noGateway = ["--s3-port", "off"];
 
 /** Process ids of the SuperNode and the DataNodes, from what it printed. */
 function pidsOf(program: Program): number[] {
@@ -93,7 +97,7 @@ describe("quorumfs-local", () => {
     const server = createServer();
     await new Promise<void>((resolve) => server.listen(s3Port + 100, host, resolve));
     try {
-      await using program = local("--ephemeral", "--s3-port", String(s3Port));
+      await using program = local("--ephemeral", "--nodes", "1", "--s3-port", String(s3Port));
       await program.said(/^ready /m);
       program.signal("SIGTERM");
       expect(await program.ended).toEqual({ code: 0, signal: null });
@@ -112,7 +116,7 @@ describe("quorumfs-local", () => {
   });
 
   test("restarts a killed child and reports both events", async () => {
-    await using program = local("--data-dir", join(directory.path, "main"));
+    await using program = local("--data-dir", join(directory.path, "main"), ...noGateway);
     await program.said(/^ready /m);
     const pids = pidsOf(program);
     process.kill(pids[2] ?? 0, "SIGKILL");
@@ -131,7 +135,7 @@ describe("quorumfs-local", () => {
   });
 
   test("its children exit when it is killed with SIGKILL", async () => {
-    await using program = local("--data-dir", join(directory.path, "main"));
+    await using program = local(...oneNode("small"));
     await program.said(/^ready /m);
     const pids = pidsOf(program);
     program.signal("SIGKILL");
@@ -140,7 +144,7 @@ describe("quorumfs-local", () => {
   });
 
   test("a second signal ends it at once, with all of its children", async () => {
-    await using program = local("--data-dir", join(directory.path, "main"));
+    await using program = local(...oneNode("small"), ...noGateway);
     await program.said(/^ready /m);
     const pids = pidsOf(program);
     // An unresponsive DataNode delays the graceful shutdown.
@@ -162,7 +166,7 @@ describe("quorumfs-local", () => {
 
   test("--ephemeral runs five DataNodes and leaves no data behind", async () => {
     const parent = join(directory.path, "ephemeral");
-    await using program = local("--ephemeral", "--nodes", "5", "--data-dir", parent);
+    await using program = local("--ephemeral", "--nodes", "5", "--data-dir", parent, ...noGateway);
     await program.said(/^ready /m);
     const dataDir = /^data +(\S+)/m.exec(program.stdout)?.[1] ?? "";
     expect(dirname(dataDir)).toBe(parent);
@@ -217,17 +221,13 @@ describe("quorumfs-local refuses", () => {
   });
 
   test("a DataNode that belongs to another cluster", async () => {
-    const other = join(directory.path, "other");
-    {
-      await using program = local("--data-dir", other);
-      await program.said(/^ready /m);
-    }
     const mixed = join(directory.path, "mixed");
     await cp(join(directory.path, "main"), mixed, { recursive: true });
-    await cp(join(other, "datanode-2"), join(mixed, "datanode-2"), { recursive: true, force: true });
+    await rm(join(mixed, "datanode-1"), { recursive: true });
+    await cp(join(directory.path, "small", "datanode-1"), join(mixed, "datanode-1"), { recursive: true });
     const { code, line } = await refusal("--data-dir", mixed);
     expect(code).toBe(8);
-    expect(line).toContain("DataNode 2");
+    expect(line).toContain("DataNode 1");
     expect(line).toContain("cluster");
     await portsAreFree();
   });
@@ -239,11 +239,10 @@ describe("quorumfs-local refuses", () => {
   });
 
   test("a data directory in use", async () => {
-    const dataDir = join(directory.path, "main");
-    await using program = local("--data-dir", dataDir);
+    await using program = local(...oneNode("small"), ...noGateway);
     await program.said(/^ready /m);
     const second = await freePorts({ host, count: 4, random: systemRandom() });
-    const { code, line } = await refusal("--data-dir", dataDir, "--port", String(second));
+    const { code, line } = await refusal(...oneNode("small"), "--port", String(second));
     expect(code).toBe(5);
     expect(line).toContain("in use");
     await withClient((client) => client.put("files/still", "x"));

@@ -1,12 +1,12 @@
-import { afterEach, beforeAll, beforeEach, describe, expect, test } from "@jest/globals";
+import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { connect, type QuorumFs } from "@quorumfs/client";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { freePorts } from "../../src/adapters/free-ports.js";
 import { temporaryDirectory, type TemporaryDirectory } from "../../src/adapters/temporary-directory.js";
 import { waitUntil } from "../../src/cluster/wait-until.js";
 import { type ProcessCluster, startProcessCluster } from "../../src/processes/process-cluster.js";
-import { binary, buildOnce, buildTimeoutMs } from "./built.js";
-import { Program } from "./program.js";
+import { buildOnce, buildTimeoutMs } from "./built.js";
+import { VerifiedWorkload } from "./workload.js";
 
 const host = "127.0.0.1";
 let directory: TemporaryDirectory;
@@ -15,14 +15,14 @@ let client: QuorumFs;
 
 beforeAll(buildOnce, buildTimeoutMs);
 
-beforeEach(async () => {
+beforeAll(async () => {
   directory = await temporaryDirectory("quorumfs-test-");
   const port = await freePorts({ host, count: 4, random: systemRandom() });
   cluster = await startProcessCluster({ nodes: 3, replicas: 3, host, port, dataDir: directory.path });
   client = await connect({ endpoints: cluster.endpoints });
 });
 
-afterEach(async () => {
+afterAll(async () => {
   await client.close();
   await cluster.close();
   await directory.remove();
@@ -41,14 +41,8 @@ describe("kill -9 during a verified workload", () => {
   test.each([[1], ["supernode" as const]])(
     "killing %s causes no failed operation and no consistency violation",
     async (victim) => {
-      await using workload = new Program(binary("workload"), [
-        ...["--endpoint", cluster.endpoints.join(","), "--mode", "balanced", "--duration", "8s"],
-        ...["--concurrency", "32", "--files", "64", "--verify", "-o", "json"],
-      ]);
-      await until("the workload writes", async () => {
-        for await (const entry of client.list("files", { pageSize: 100 })) if (entry.kind === "file") return true;
-        return false;
-      });
+      await using workload = new VerifiedWorkload(cluster.endpoints.join(), ["--concurrency", "32", "--files", "64"]);
+      await workload.performed(200);
       const member = memberOf(victim);
       await member.kill();
       await cluster.start(member);
@@ -57,14 +51,9 @@ describe("kill -9 during a verified workload", () => {
           (await client.put(`files/votes-again-${performance.now()}`, "x")).acknowledged.includes(victim),
         );
       }
-      const { code } = await workload.ended;
-      expect([code, workload.stderr]).toEqual([0, expect.anything()]);
-      const report = JSON.parse(workload.stdout) as {
-        errors: object;
-        verification: { linearizable: boolean };
-      };
-      expect(report.errors).toEqual({});
-      expect(report.verification.linearizable).toBe(true);
+      await cluster.ready(30_000);
+      await workload.performed(500);
+      await workload.expectNoFailure();
     },
     60_000,
   );

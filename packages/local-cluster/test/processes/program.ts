@@ -15,7 +15,7 @@ export class Program implements AsyncDisposable {
   readonly #waiting: (() => void)[] = [];
 
   constructor(script: string, args: readonly string[], environment: Readonly<Record<string, string>> = {}) {
-    const inherited = Object.entries(process.env).filter(([name]) => !/^(QUORUMFS_|NODE_OPTIONS|JEST)/.test(name));
+    const inherited = Object.entries(process.env).filter(([name]) => !/^(QUORUMFS_|JEST)/.test(name));
     this.#child = spawn(process.execPath, [script, ...args], {
       env: { ...Object.fromEntries(inherited), ...environment },
       stdio: ["ignore", "pipe", "pipe"],

@@ -30,7 +30,7 @@ let guest: S3Client;
 let guestKey: Promise<KeyPair>;
 
 beforeAll(async () => {
-  cluster = await S3Cluster.start();
+  cluster = await S3Cluster.start({ nodes: 1 });
   owner = cluster.client();
   guestKey = cluster.fs.keys.create("guest", { allow: [`read,write,delete,list:${Bucket}/mine/`] });
   const { accessKey: accessKeyId, secretKey: secretAccessKey } = await guestKey;

@@ -22,7 +22,7 @@ let cluster: S3Cluster;
 let client: S3Client;
 
 beforeAll(async () => {
-  cluster = await S3Cluster.start();
+  cluster = await S3Cluster.start({ nodes: 1 });
   client = cluster.client(clientOptions);
   for (const name of [Bucket, "configured"]) await send(client, "CreateBucket", { Bucket: name });
   await send(client, "PutObject", { Bucket, Key: "source", Body: content, Tagging: "from=source" });

@@ -14,7 +14,6 @@ import { buildOnce, buildTimeoutMs } from "../processes/built.js";
 import { Program } from "../processes/program.js";
 
 const host = "127.0.0.1";
-const nodes = 3;
 
 export const startTimeoutMs = buildTimeoutMs;
 
@@ -32,7 +31,8 @@ export class S3Cluster implements AsyncDisposable {
     this.#directory = parts.directory;
   }
 
-  static async start({ superNodes = 1 } = {}): Promise<S3Cluster> {
+  /** One DataNode is enough for a test that concerns only the gateway, and costs much less than three. */
+  static async start({ nodes = 3, superNodes = 1 } = {}): Promise<S3Cluster> {
     buildOnce();
     const directory = await temporaryDirectory("quorumfs-test-");
     const port = await freePorts({
