@@ -5,8 +5,8 @@ import { drawSystemPlan } from "./system/plan/system-plan.js";
 import { runSystem } from "./system/run-system.js";
 import { shrinkSystemPlan } from "./system/shrink-system-plan.js";
 
-/** Seeds that a worker runs before it reports. */
-const batchSeeds = 20;
+/** Seeds that a worker runs before it reports. Few, so that all workers get a share and Ctrl-C takes effect soon. */
+const batchSeeds = 2;
 
 const progressEveryMs = 5_000;
 

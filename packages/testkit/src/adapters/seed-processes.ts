@@ -2,7 +2,7 @@ import { fork } from "node:child_process";
 
 // After a run, Node retains every composed abort signal that still had a listener, and everything it references: about
 // a megabyte per run. Replacing the process is the surest way to free that memory.
-const batchesPerProcess = 10;
+const batchesPerProcess = 100;
 
 /** The results of a batch of seeds. */
 export interface Batch {

@@ -28,17 +28,17 @@ async function sim(args: readonly string[], interruptAt?: RegExp) {
 
 describe("npm run sim", () => {
   test("runs every seed once across processes, and prints the coverage", async () => {
-    const { code, stdout } = await sim(["--seed", "3", "--seeds", "30", "--jobs", "2"]);
+    const { code, stdout } = await sim(["--seed", "3", "--seeds", "5", "--jobs", "2"]);
     expect(code).toBe(0);
-    expect(stdout).toMatch(/^30 of 30 seeds, 0 went wrong/mu);
-    expect(stdout).toMatch(/^ +30 {2}runs$/mu);
+    expect(stdout).toMatch(/^5 of 5 seeds, 0 went wrong/mu);
+    expect(stdout).toMatch(/^ +5 {2}runs$/mu);
   }, 120_000);
 
   test("stops starting batches on Ctrl-C, and reports the seeds that ran", async () => {
     const { code, stdout } = await sim(["--seeds", "100000", "--jobs", "1"], /of 100000 seeds/u);
     expect(code).toBe(130);
     const runs = Number(/^ +(\d+) {2}runs$/mu.exec(stdout)?.[1]);
-    expect(runs).toBeGreaterThanOrEqual(20);
+    expect(runs).toBeGreaterThanOrEqual(2);
     expect(runs).toBeLessThan(1_000);
   }, 120_000);
 
