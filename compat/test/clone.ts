@@ -10,6 +10,8 @@ export const patienceMs = 300_000;
 
 /** Builds what the processes run, unless that is done already. */
 export function buildOnce(): void {
+  // scripts/test.mjs has built it.
+  if (process.env["QUORUMFS_TEST_SUITE"] !== undefined) return;
   const { status, stderr } = spawnSync(process.execPath, [join(clone, "scripts/setup.mjs")], { encoding: "utf8" });
   if (status !== 0) throw new Error(`the build failed:\n${stderr}`);
 }
@@ -35,7 +37,7 @@ export function binaryScript(name: BinaryName, root = clone): string {
 
 /** Keeps the QuorumFS settings of the person who runs the tests away from the programs that they start. */
 export function ownEnvironment(): NodeJS.ProcessEnv {
-  return Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(QUORUMFS_|NODE_OPTIONS)/.test(name)));
+  return Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("QUORUMFS_")));
 }
 
 /** Runs Node.js in this folder, where it finds the built packages by name. @returns the JSON that it prints */

@@ -32,8 +32,7 @@ export function run(words: readonly string[], place: Place): Promise<Ended> {
   const binary = binaries.find((each) => each === name);
   if (binary === undefined) throw new Error(`${name} is none of our binaries`);
   return new Promise((resolve, reject) => {
-    // In such a short-lived process, V8's optimizer would take a fifth of the CPU time.
-    const child = spawn(process.execPath, ["--no-opt", binaryScript(binary), ...args], {
+    const child = spawn(process.execPath, [binaryScript(binary), ...args], {
       ...optionsFor(place),
       stdio: ["ignore", "pipe", "pipe"],
     });

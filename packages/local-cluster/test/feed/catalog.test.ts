@@ -33,7 +33,9 @@ async function once(...flags: readonly string[]): Promise<{ readonly code: numbe
 const ending = (code: number, text = "") => ({ code, stderr: expect.stringContaining(text) });
 
 async function expectRows(select: string, expected: readonly unknown[]): Promise<void> {
-  const isSo = async () => JSON.stringify(await postgres.rows(select)) === JSON.stringify(expected);
+  // Each query starts a process, so pause between them.
+  const isSo = async () =>
+    JSON.stringify(await postgres.rows(select)) === JSON.stringify(expected) || sleep(200, false);
   // The comparison below shows the difference.
   await cluster.waitUntil(select, isSo, patienceMs).catch(() => undefined);
   expect(await postgres.rows(select)).toEqual(expected);
@@ -53,7 +55,10 @@ async function expectEqualToCluster(): Promise<void> {
 (hasPostgres ? describe : describe.skip)("quorumfs-catalog", () => {
   beforeAll(async () => {
     buildOnce();
-    [cluster, postgres] = await Promise.all([startCluster({ dataNode: { tombstoneGraceMs: 500 } }), Postgres.create()]);
+    [cluster, postgres] = await Promise.all([
+      startCluster({ superNode: { partitions: 64 }, dataNode: { tombstoneGraceMs: 500 } }),
+      Postgres.create(),
+    ]);
     client = await cluster.client();
     await client.put("files/video/intro.mp4", video, { attributes: { team: "video" } });
     for (const path of ["docs/a", "docs/b"]) await client.put(`files/${path}`, "hello");

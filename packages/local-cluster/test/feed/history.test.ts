@@ -25,7 +25,11 @@ test("a backlog larger than a page and than a message arrives whole, and expires
 }, 300_000);
 
 test("a delete is reported after its tombstone is gone, and files that only move are not reported", async () => {
-  await using cluster = await startCluster({ nodes: 1, dataNode: { tombstoneGraceMs: 200 } });
+  await using cluster = await startCluster({
+    nodes: 1,
+    superNode: { partitions: 64 },
+    dataNode: { tombstoneGraceMs: 200 },
+  });
   const client = await cluster.client();
   for (let index = 0; index < 20; index += 1) await client.put(`files/${index}`, "x");
   const holds = (records: number) => async () => (await client.nodes())[0]?.load?.records === records;

@@ -23,12 +23,14 @@ let bucket: number;
 const files = new Map([
   ["files/small", sample(1000, 1)],
   ["files/inline", sample(50_000, 2)],
-  ["files/large", sample(9 * mebibyte + 5, 3)],
-  ["files/larger", sample(14 * mebibyte, 4)],
+  ["files/large", sample(4 * mebibyte + 5, 3)],
+  ["files/larger", sample(4 * mebibyte + 300_000, 4)],
 ]);
+/** Each large file has a whole chunk and a short one. */
+const chunkCount = 4;
 
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 3, dataNode: { retireAfterMs: 100 } });
+  cluster = await startCluster({ nodes: 3, superNode: { partitions: 64 }, dataNode: { retireAfterMs: 100 } });
   client = await cluster.client();
   bucket = (await client.buckets.info("files")).id;
   for (const [name, content] of files) {
@@ -47,14 +49,15 @@ const directory = (): string => cluster.nodes.find(({ id }) => id === victim)?.d
 
 async function isComplete(): Promise<boolean> {
   for (const name of files.keys()) if ((await cluster.replicaCount(name)) < 3) return false;
-  return (await client.nodes()).every(({ load }) => load?.chunks === 7);
+  return (await client.nodes()).every(({ load }) => load?.chunks === chunkCount);
 }
 
 async function readEverything(): Promise<void> {
   for (const [name, content] of files) {
     expect([name, same((await client.get(name)).content, content)]).toEqual([name, "same"]);
-    const offset = content.length >> 2;
+    // In a large file, this range spans both chunks.
     const length = content.length >> 3;
+    const offset = content.length - length - 1;
     const range = (await client.get(name, { offset, length })).content;
     expect([name, same(range, content.subarray(offset, offset + length))]).toEqual([name, "same"]);
   }
@@ -153,7 +156,7 @@ describe("all chunk files of a node", () => {
     for (const path of await chunkFiles(directory())) await flipByte(path, 5);
     await readEverything();
     await scrub();
-    expect((await damageOf()).chunksRepaired - before.chunksRepaired).toBe(7);
+    expect((await damageOf()).chunksRepaired - before.chunksRepaired).toBe(chunkCount);
     await expectWhole();
   });
 });

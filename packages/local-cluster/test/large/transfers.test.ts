@@ -8,7 +8,7 @@ let cluster: LocalCluster;
 let client: QuorumFs;
 
 beforeEach(async () => {
-  cluster = await startCluster({ nodes: 4, replicas: 3 });
+  cluster = await startCluster({ nodes: 4, replicas: 3, superNode: { partitions: 64 } });
   client = await cluster.client();
 });
 
@@ -38,23 +38,26 @@ describe("upload", () => {
   });
 
   test("continues without a replica that stalls mid-chunk with its connections open", async () => {
+    // With a fourth node, the stalled one might get none of the remaining chunks.
+    await using small = await startCluster({ nodes: 3, superNode: { partitions: 64 } });
+    const other = await small.client();
     const content = sample(24 * mebibyte, 5);
     const stalled = signal();
     let fault: Fault | undefined;
-    await client.put(name, heldBack(content, 10 * mebibyte, stalled.promise), {
+    await other.put(name, heldBack(content, 10 * mebibyte, stalled.promise), {
       onProgress: ({ bytes }) => {
         if (bytes < 4 * mebibyte) return;
-        fault ??= cluster.dropMessages({ from: "client", to: 2, fraction: 1 });
+        fault ??= small.dropMessages({ from: "client", to: 2, fraction: 1 });
         stalled.resolve(undefined);
       },
     });
     expect(fault?.hits).toBeGreaterThan(0);
-    expect(same((await client.get(name)).content, content)).toBe("same");
-    cluster.heal();
+    expect(same((await other.get(name)).content, content)).toBe("same");
+    small.heal();
   });
 
   test("fails and keeps the old version when two of three replicas are down", async () => {
-    await using small = await startCluster({ nodes: 3 });
+    await using small = await startCluster({ nodes: 3, superNode: { partitions: 64 } });
     const other = await small.client();
     const old = sample(5 * mebibyte, 6);
     await other.put(name, old);

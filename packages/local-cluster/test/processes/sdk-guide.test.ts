@@ -20,7 +20,7 @@ let directory: TemporaryDirectory;
 
 beforeAll(async () => {
   buildOnce();
-  cluster = await startCluster();
+  cluster = await startCluster({ superNode: { partitions: 64 } });
   directory = await temporaryDirectory("quorumfs-guide-");
 }, buildTimeoutMs);
 
@@ -34,7 +34,7 @@ async function run(code: string): Promise<{ readonly exitCode: number | null; re
   const program = code
     .replace("127.0.0.1:7000", cluster.endpoints[0] ?? "")
     .replace('"node-copy"', JSON.stringify(join(directory.path, "node-copy")));
-  const child = spawn(process.execPath, ["--input-type=module", "--eval", program], { cwd: clone });
+  const child = spawn(process.execPath, ["--input-type=module", "--eval", program], { cwd: clone, env: process.env });
   child.stdout.resume();
   const ended = new Promise<number | null>((resolve) => child.once("exit", resolve));
   const errors = await text(child.stderr);

@@ -21,7 +21,7 @@ let buckets = 0;
 
 beforeAll(async () => {
   buildOnce();
-  cluster = await startCluster({ nodes: 3 });
+  cluster = await startCluster({ nodes: 1, superNode: { partitions: 64 } });
   fs = await cluster.client();
 });
 

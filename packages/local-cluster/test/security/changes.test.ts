@@ -5,8 +5,8 @@ import { beforeAll, describe, expect, test } from "@jest/globals";
 import { connect, formatLogin, logIn } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
 import { privateFile } from "@quorumfs/platform";
-import { binary, buildOnce, buildTimeoutMs } from "../processes/built.js";
-import { Program } from "../processes/program.js";
+import { buildOnce, buildTimeoutMs } from "../processes/built.js";
+import { VerifiedWorkload } from "../processes/workload.js";
 import { SecureCluster } from "./secure-cluster.js";
 
 beforeAll(buildOnce, buildTimeoutMs);
@@ -18,41 +18,14 @@ async function codeOf(work: Promise<unknown>): Promise<string> {
   );
 }
 
-/** Reads and writes until it is stopped, and checks that nothing is lost or stale. */
-function workload(cluster: SecureCluster, seconds: number, loginFile?: string): Program {
-  const size = [
-    "--mode",
-    "balanced",
-    "--duration",
-    `${seconds}s`,
-    "--concurrency",
-    "8",
-    "--rate",
-    "200",
-    "--files",
-    "50",
-    "--verify",
-  ];
-  return new Program(
-    binary("workload"),
-    ["--endpoint", cluster.endpoint, ...size],
-    loginFile === undefined ? { XDG_CONFIG_HOME: cluster.directory } : { QUORUMFS_LOGIN: loginFile },
-  );
-}
-
-async function expectNoFailure(program: Program): Promise<void> {
-  const { code } = await program.ended;
-  expect({ code, said: program.stdout + program.stderr }).toMatchObject({ code: 0 });
-  expect(program.stdout).toContain("failed operations: 0");
-}
-
 test("a running cluster moves to TLS, node by node, and no operation fails", async () => {
   await using cluster = await SecureCluster.create();
   await cluster.startSuperNode();
   for (const node of [1, 2, 3]) await cluster.startNode(node);
   await cluster.ready(false);
-  const plaintext = workload(cluster, 25);
-  await plaintext.said(/./);
+  const load = ["--concurrency", "8", "--rate", "100", "--files", "50"];
+  await using plaintext = new VerifiedWorkload(cluster.endpoint, load, { XDG_CONFIG_HOME: cluster.directory });
+  await plaintext.performed(50);
 
   await cluster.stop("supernode");
   await cluster.startSuperNode("--tls", "optional");
@@ -61,20 +34,24 @@ test("a running cluster moves to TLS, node by node, and no operation fails", asy
     await cluster.stop(node);
     await cluster.startNode(node, "--join", joinToken);
     await cluster.ready(false);
+    // Otherwise one operation could wait through all three restarts, and time out.
+    await plaintext.performed(20);
   }
   const login = await cluster.login();
   const admin = await cluster.client(login);
   const callers = await admin.security.plaintextCallers();
   expect(callers.some(({ node }) => node === 0)).toBe(true);
-  await expectNoFailure(plaintext);
+  await plaintext.expectNoFailure();
 
   const loginFile = join(cluster.directory, "login.json");
   await privateFile(loginFile).write(formatLogin(login));
-  const secured = workload(cluster, 10, loginFile);
-  await secured.said(/./);
+  await using secured = new VerifiedWorkload(cluster.endpoint, load, { QUORUMFS_LOGIN: loginFile });
+  await secured.performed(50);
   await cluster.stop("supernode");
   await cluster.startSuperNode("--tls", "required");
-  await expectNoFailure(secured);
+  await cluster.ready();
+  await secured.performed(200);
+  await secured.expectNoFailure();
   expect(await codeOf(connect({ endpoints: [cluster.endpoint], login: false }))).toBe("permission_denied");
   // Nodes keep their settings and certificates across a restart without the flags.
   await cluster.stop(1);
