@@ -51,7 +51,7 @@ describe("command line", () => {
     ["-e a:1 rb old", "bucket delete"],
     ["mb --help", "bucket create"],
     ["drain 3", "node drain"],
-    ["bucket add x", "create"],
+    ["bucket add x", "create or set"],
     ["info", "stat or status"],
   ])("for %s, suggests %s", async (line, meant) => {
     await expect(parse(line.split(" "))).rejects.toThrow(`; did you mean ${meant}? `);
