@@ -41,7 +41,7 @@ export class SecureCluster {
     this.#endRedirection = redirectPorts(this.#basePort);
     this.environment = {
       COMPAT_BASE_PORT: String(this.#basePort),
-      NODE_OPTIONS: `--import=${new URL("redirect-ports.mjs", import.meta.url).href}`,
+      NODE_OPTIONS: `${process.env["NODE_OPTIONS"] ?? ""} --import=${new URL("redirect-ports.mjs", import.meta.url).href}`,
     };
     const loginFile = join(this.#directory, "supernode-1/admin-login.json");
     const isNew = !existsSync(loginFile);

@@ -25,7 +25,10 @@ let bucket: string;
 let nowMs = Date.UTC(2026, 0, 1);
 
 beforeAll(async () => {
-  [source, target] = await Promise.all([startCluster({ nodes: 3 }), startCluster({ nodes: 1 })]);
+  [source, target] = await Promise.all([
+    startCluster({ nodes: 3, superNode: { partitions: 64 } }),
+    startCluster({ nodes: 1, superNode: { partitions: 64 } }),
+  ]);
   [fs, restored] = await Promise.all([source.client(), target.client()]);
 });
 

@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
@@ -37,7 +38,11 @@ function urlOf(...ports: number[]): string {
 }
 
 function untilListed(path: string, server = postgres): Promise<void> {
-  const isListed = async () => (await server.rows(`SELECT 1 FROM file WHERE path = '${path}'`)).length === 1;
+  // Each query starts a process, so pause between them.
+  const isListed = async () => {
+    await sleep(200);
+    return (await server.rows(`SELECT 1 FROM file WHERE path = '${path}'`)).length === 1;
+  };
   return cluster.waitUntil(`${path} is in the table`, isListed, 60_000);
 }
 
@@ -85,7 +90,10 @@ async function startLink(serverPort: number) {
   beforeAll(async () => {
     buildOnce();
     port = await freePort();
-    [cluster, postgres] = await Promise.all([startCluster(), Postgres.create(port)]);
+    [cluster, postgres] = await Promise.all([
+      startCluster({ nodes: 1, superNode: { partitions: 64 } }),
+      Postgres.create(port),
+    ]);
     servers.push(postgres);
     client = await cluster.client();
     expect(await catalog(urlOf(port), "--once").ended).toMatchObject({ code: 0 });

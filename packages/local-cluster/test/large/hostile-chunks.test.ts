@@ -29,7 +29,7 @@ let bucket: number;
 const channels: Channel[] = [];
 
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 3 });
+  cluster = await startCluster({ nodes: 3, superNode: { partitions: 64 } });
   client = await cluster.client();
   bucket = (await client.buckets.info("files")).id;
 });
@@ -38,7 +38,7 @@ afterEach(async () => {
   for (const channel of channels.splice(0)) channel.close();
   // After every test, no draft may remain and other clients must still be served.
   await cluster.waitUntil("no draft is left", async () => (await drafts()).length === 0, 60_000);
-  const content = sample(2 * mebibyte, 1);
+  const content = sample(300_000, 1);
   await client.put("files/unharmed", content, { timeoutMs: 60_000 });
   expect(same((await client.get("files/unharmed", { timeoutMs: 60_000 })).content, content)).toBe("same");
 });

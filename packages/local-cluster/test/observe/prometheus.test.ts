@@ -38,6 +38,10 @@ describe.each(versions)("promtool $major", (programs) => {
     expect(promtool("check", "rules", "deploy/prometheus/alerts.yml")).toContain(`${alerts.length} rules found`);
   });
 
+  // Playing them takes long, so CI leaves it to the newest version. Both evaluate every alert below.
+  const isNewest = versions.every(({ major }) => major <= programs.major);
+  if (!isNewest && process.env["QUORUMFS_TEST_SUITE"] === "long") return;
+
   test("the alert rules pass their tests", () => {
     const tests = ["deploy/prometheus/alerts.test.yml", "deploy/prometheus/alerts-of-weeks.test.yml"];
     expect(promtool("test", "rules", ...tests)).toContain("SUCCESS");

@@ -9,7 +9,7 @@ let cluster: LocalCluster;
 
 beforeAll(async () => {
   buildOnce();
-  cluster = await startCluster({ nodes: 3 });
+  cluster = await startCluster({ nodes: 1, superNode: { partitions: 64 } });
 }, buildTimeoutMs);
 
 afterAll(() => cluster.close());

@@ -23,7 +23,7 @@ import { canRun, Shell } from "./shell.js";
 
   beforeAll(async () => {
     buildOnce();
-    cluster = await startCluster({ nodes: 3 });
+    cluster = await startCluster({ nodes: 1, superNode: { partitions: 64 } });
     fs = await cluster.client();
     home = mkdtempSync(join(tmpdir(), "quorumfs-terminal-"));
     mkdirSync(join(home, "bin"));

@@ -52,7 +52,7 @@ async function quorumfs(...args: readonly string[]) {
 async function shell(line: string) {
   const child = spawn("sh", ["-c", line], {
     cwd: work.path,
-    env: { ...process.env, NODE_OPTIONS: "", ...environment, Q: `${process.execPath} ${binary("client")}` },
+    env: { ...process.env, ...environment, Q: `${process.execPath} ${binary("client")}` },
   });
   let [stdout, stderr] = ["", ""];
   child.stdout.setEncoding("utf8").on("data", (text: string) => (stdout += text));

@@ -12,7 +12,7 @@ let directory: TemporaryDirectory;
 beforeAll(async () => {
   buildOnce();
   directory = await temporaryDirectory("quorumfs-test-");
-  cluster = await startCluster({ nodes: 3 });
+  cluster = await startCluster({ nodes: 3, superNode: { partitions: 64 } });
 }, buildTimeoutMs);
 
 afterAll(async () => {

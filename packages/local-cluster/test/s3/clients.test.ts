@@ -14,7 +14,7 @@ let source: string;
 let tree: Awaited<ReturnType<typeof readTree>>;
 
 beforeAll(async () => {
-  cluster = await S3Cluster.start();
+  cluster = await S3Cluster.start({ nodes: 1 });
   source = join(cluster.directory, "source");
   await writeTree(source);
   tree = await readTree(source);

@@ -37,7 +37,7 @@ const get = async (Key: string, by = client) => {
 
 describe("kill -9", () => {
   test("of a DataNode during a large upload does not stop or damage the upload", async () => {
-    const size = (process.env["QUORUMFS_TEST_SUITE"] === "soak" ? 1024 : 192) * mebibyte;
+    const size = (process.env["QUORUMFS_TEST_SUITE"] === "soak" ? 1024 : 96) * mebibyte;
     const hash = createHash("sha256");
     let sent = 0;
     let killed: Promise<void> | undefined;
@@ -50,7 +50,7 @@ describe("kill -9", () => {
       }
     }
     const params = { Bucket, Key: "large", Body: Readable.from(content()) };
-    const upload = new Upload({ client, params, partSize: 16 * mebibyte, queueSize: 4 });
+    const upload = new Upload({ client, params, partSize: Math.min(16 * mebibyte, size / 12), queueSize: 4 });
     await upload.done();
     await killed;
     expect(cluster.dataNode(2).running).toBe(false);

@@ -29,7 +29,7 @@ describeProgram(isInstalled("minio") ? "rclone" : "minio")("docs/FROM-MINIO.md",
   let minio: OtherStore;
 
   beforeAll(async () => {
-    cluster = await S3Cluster.start();
+    cluster = await S3Cluster.start({ nodes: 1 });
     minio = await startOtherStore("minio");
   }, startTimeoutMs);
 

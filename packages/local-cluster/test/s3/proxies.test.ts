@@ -29,7 +29,7 @@ let agent: Agent;
 let secondGateway: string;
 
 beforeAll(async () => {
-  cluster = await S3Cluster.start();
+  cluster = await S3Cluster.start({ nodes: 1 });
   certificate = join(cluster.directory, "fullchain.pem");
   privateKey = join(cluster.directory, "privkey.pem");
   const key = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", privateKey];

@@ -29,7 +29,7 @@ let fs: QuorumFs;
 let remote: S3Cluster;
 
 beforeAll(async () => {
-  remote = await S3Cluster.start();
+  remote = await S3Cluster.start({ nodes: 1 });
   source = await startCluster({ nodes: 3, superNode: { partitions: 64 } });
   fs = await source.client();
 });
@@ -215,7 +215,7 @@ test("a new process continues a large upload to S3 after its last whole part", a
 });
 
 test("replicates to and from a cluster with TLS, using a key for one prefix", async () => {
-  await using secure = await SecureCluster.start();
+  await using secure = await SecureCluster.start({ nodes: 1 });
   const login = await secure.login();
   const admin = await secure.client(login);
   const { accessKey, secretKey } = await admin.keys.create("copier", { allow: ["read,write,delete,list:files/copy/"] });

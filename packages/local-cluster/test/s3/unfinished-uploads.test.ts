@@ -27,7 +27,7 @@ afterAll(() => cluster[Symbol.asyncDispose]());
 
 async function quorumfs(...args: string[]): Promise<string> {
   const all = [commandScript("quorumfs"), ...args, "--endpoint", cluster.processes.endpoints.join()];
-  return (await promisify(execFile)(process.execPath, all)).stdout;
+  return (await promisify(execFile)(process.execPath, all, { env: process.env })).stdout;
 }
 
 async function begin(Key: string) {

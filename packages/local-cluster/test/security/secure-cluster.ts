@@ -11,6 +11,7 @@ export class SecureCluster implements AsyncDisposable {
   readonly #programs = new Map<number | "supernode", Program>();
   readonly #ports = new Map<number | "supernode", number>();
   readonly #clients: QuorumFs[] = [];
+  #nodes = 3;
 
   private constructor(directory: string) {
     this.directory = directory;
@@ -20,13 +21,14 @@ export class SecureCluster implements AsyncDisposable {
     return new SecureCluster(await mkdtemp(join(tmpdir(), "quorumfs-secure-")));
   }
 
-  /** Starts a cluster of three DataNodes with TLS from the beginning. */
-  static async start(): Promise<SecureCluster> {
+  /** Starts a cluster with TLS from the beginning. Each DataNode holds every file. */
+  static async start({ nodes = 3 } = {}): Promise<SecureCluster> {
     const cluster = await SecureCluster.create();
+    cluster.#nodes = nodes;
     try {
-      await cluster.startSuperNode("--tls", "required");
+      await cluster.startSuperNode("--tls", "required", "--replicas", String(nodes));
       const token = cluster.joinToken;
-      await Promise.all([1, 2, 3].map((node) => cluster.startNode(node, "--join", token)));
+      await Promise.all(Array.from({ length: nodes }, (_, at) => cluster.startNode(at + 1, "--join", token)));
       await cluster.ready();
       return cluster;
     } catch (thrown) {
@@ -89,7 +91,7 @@ export class SecureCluster implements AsyncDisposable {
     const client = await this.client(login ?? (await this.login()));
     for (;;) {
       const { ready, nodes } = await client.status();
-      if (ready && nodes.filter(({ state }) => state === "up").length === 3) return;
+      if (ready && nodes.filter(({ state }) => state === "up").length === this.#nodes) return;
       await new Promise((resolve) => setTimeout(resolve, 100));
     }
   }
