@@ -1,7 +1,7 @@
 // Leads the tests' imports to the sources, never to a stale build. `moduleNameMapper` could do that too, but Jest would then resolve
 // every import again for each test file, while it remembers a resolver's answers.
-const { existsSync } = require("node:fs");
-const { join } = require("node:path");
+const { existsSync } = process.getBuiltinModule("node:fs");
+const { join } = process.getBuiltinModule("node:path");
 
 const root = join(__dirname, "..");
 

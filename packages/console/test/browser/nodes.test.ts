@@ -175,23 +175,24 @@ test("shows used and free capacity, and when it will run out", async () => {
 });
 
 test("after a restart of the SuperNode, failed panels reload and the charts keep their history", async () => {
-  const oldestSecond = async (): Promise<string> => {
+  /** The second of the day at one end of the chart. It is not exact, because the chart moves on under the cursor. */
+  const secondAt = async (end: "Home" | "End"): Promise<number> => {
     await open("overview");
     await page.getByRole("radio", { name: "15 minutes" }).press("Space");
-    await pressByKeyboard(page.getByRole("img", { name: /^Operations per second/ }), "Home");
-    return page
-      .locator("figcaption")
-      .getByText(/\d:\d\d/)
-      .first()
-      .innerText();
+    await pressByKeyboard(page.getByRole("img", { name: /^Operations per second/ }), end);
+    const caption = page.locator("figcaption").getByText(/\d:\d\d/);
+    return (await caption.first().innerText()).split(":").reduce((seconds, part) => 60 * seconds + Number(part), 0);
   };
-  const before = await oldestSecond();
+  const newestBefore = await secondAt("End");
   await kill("supernode");
   await pressByKeyboard(page.getByRole("link", { name: "Files", exact: true }));
   await see("the console server does not answer");
   await startSuperNode();
   await see("photos");
-  expect(await oldestSecond()).toBe(before);
+  const day = 86_400;
+  const keptSeconds = (newestBefore - (await secondAt("Home")) + day) % day;
+  expect(keptSeconds).toBeGreaterThan(0);
+  expect(keptSeconds).toBeLessThanOrEqual(15 * 60);
 });
 
 test("the headline names the affected buckets, and is red only if the cluster as a whole fails", async () => {

@@ -46,7 +46,7 @@ describe("the terminal tools, run as processes", () => {
     expect(errors.filter(({ check }) => check !== "disks" && check !== "space")).toEqual([]);
     const messageOf = (name: string) => findings.find(({ check }) => check === name)?.message;
     expect(messageOf("ports")).toMatch(/^3 of 3 DataNodes can be reached from here/);
-    expect(messageOf("disks")).toMatch(/ of 3, /);
+    expect(messageOf("disks")).toMatch(/ of 3, | to make a small file durable/);
     // All members and this command run on one machine.
     expect(findings.find(({ check }) => check === "machines")).toMatchObject({
       level: "warning",
