@@ -123,7 +123,7 @@ export const settings = command({
   options: {},
   examples: [
     ["$0 bucket settings site", "Who has access, besides the keys whose own rules cover it"],
-    ["$0 bucket settings site --json", "The documents themselves"],
+    ["$0 bucket settings site -o json", "The documents themselves"],
   ],
   async run({ operands: [name = ""] }, context) {
     const cluster = await context.cluster();

@@ -54,7 +54,7 @@ test("bucket set opens a prefix, bucket settings shows it, and --public none clo
     /everybody: GetObject avatars\/\*.*https:\/\/a\.example.*team=web/s,
   );
 
-  const closed = await bucket("set", "--public", "none", "--json");
+  const closed = await bucket("set", "--public", "none", "-o", "json");
   expect(JSON.parse(closed.stdout).settings).toMatchObject({ tags: { team: "web" } });
   await untilAnonymous({ "/avatars/a": 403 });
 });
