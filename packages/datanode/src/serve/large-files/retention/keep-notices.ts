@@ -131,7 +131,7 @@ class NoticeQueue {
     while (this.#waiting.size > 0) {
       const batch = this.#takeBatch();
       await Promise.all(batch.map((notice) => this.#send(notice)));
-      // A lone notice is never delayed, and neither is a backlog.
+      // Pause only after concurrent writes, and not while a full batch is waiting.
       if (batch.length > 1 && this.#waiting.size < batchMax) await pause(this.#options.clock, gatherMs);
     }
     this.#isSending = false;
