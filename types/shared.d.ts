@@ -649,6 +649,19 @@ interface AccessKeySet {
   /** What requests without a key may do. */
   readonly anonymousRules: readonly AccessRule[];
 }
+/** `suspended`: existing versions stay, but a write replaces the file's null version instead of adding one. */
+type BucketVersioning = "enabled" | "suspended";
+/** The retention of new versions that do not name their own. It has either `days` or `years`, up to 100 years. */
+interface DefaultRetention {
+  /** `governance`: keys with the right `bypass` can shorten or remove it. `compliance`: nobody can. */
+  readonly mode: "governance" | "compliance";
+  readonly days?: number;
+  readonly years?: number;
+}
+/** In a bucket with Object Lock, versions can have a retention and a legal hold. */
+interface ObjectLockSettings {
+  readonly defaultRetention?: DefaultRetention;
+}
 /** The canned ACLs that grant something. Without one, a bucket or an object is `private`. */
 declare const publicAcls: readonly ["public-read", "public-read-write", "authenticated-read"];
 type PublicAcl = (typeof publicAcls)[number];
@@ -678,6 +691,12 @@ interface CorsRule {
 }
 /** Policy, ACL and CORS apply to requests through S3 gateways. */
 interface BucketSettings {
+  /** Absent: the bucket has never been versioned. Once set, it cannot be removed. */
+  readonly versioning?: BucketVersioning;
+  /** Needs versioning to be enabled. Once set, only its default retention can be changed or removed. */
+  readonly objectLock?: ObjectLockSettings;
+  /** Writes are refused once all versions of the bucket's files have this total size. Checked every ten seconds. */
+  readonly quotaBytes?: number;
   /** An S3 bucket policy as JSON text, at most 20 KiB; docs/S3.md says which statements are supported. */
   readonly policy?: string;
   readonly acl?: PublicAcl;
@@ -1139,6 +1158,12 @@ interface CreateBucketOptions extends OperationOptions {
   readonly durability?: "fsync" | "memory";
   /** What the audit log records; default: `off`. It can be changed later. */
   readonly audit?: AuditSetting;
+  /** Keeps the older versions of files. It can be turned on later. Not with durability `memory`. */
+  readonly versioning?: BucketVersioning;
+  /** Turns Object Lock on for good, and versioning with it; `{}` sets no default retention. */
+  readonly objectLock?: ObjectLockSettings;
+  /** Writes are refused once all versions of the bucket's files have this total size. It can be changed later. */
+  readonly quotaBytes?: number;
 }
 /** Filters audit log entries. Omitted fields match everything. */
 interface AuditQuery extends OperationOptions {
@@ -1738,6 +1763,14 @@ interface BucketInfo {
   readonly feedKeepMs?: number;
   /** Grows with every change of its {@link BucketSettings}. Absent if it has never had any. */
   readonly settingsRevision?: number;
+  /** Absent if it has never been versioned. */
+  readonly versioning?: BucketVersioning;
+  /** Absent if it has no Object Lock. */
+  readonly objectLock?: ObjectLockSettings;
+  /** The limit for the total size of all versions of its files. Absent if it has none. */
+  readonly quotaBytes?: number;
+  /** With a quota: whether it has been reached, so that writes are refused. */
+  readonly full?: boolean;
 }
 interface BucketSettingsInfo {
   /** The bucket's id. */
@@ -2447,18 +2480,19 @@ interface Buckets {
    */
   infoFromDataNodes(name: string, options?: OperationOptions): Promise<BucketInfo>;
   /**
-   * A bucket's policy, ACL, public access block, CORS rules and tags.
+   * A bucket's versioning, Object Lock, quota, policy, ACL, public access block, CORS rules and tags.
    *
    * @throws QuorumError `not_found`, `permission_denied` unless the key has `admin`, or `list` for the whole bucket
    */
   settings(name: string, options?: OperationOptions): Promise<BucketSettingsInfo>;
   /**
-   * Replaces the documents that `change` names, all or none. S3 gateways follow within about a second.
+   * Replaces the documents that `change` names, all or none. S3 gateways follow within about a second. A change of
+   * versioning or Object Lock resolves once every DataNode that is up follows it.
    *
    * @param options.ifRevision change them only if they still have this revision
    * @throws QuorumError `invalid_argument`, `not_found`, `unknown_outcome`; `permission_denied` without the right `admin`
    *   (`all` for policy, ACL and public access block), or if the public access block forbids it; `precondition_failed` for
-   *   another revision, or while a part of the cluster runs an earlier release
+   *   another revision, for a change that versioning or Object Lock rules out, or while a part of the cluster runs an earlier release
    */
   setSettings(
     name: string,
@@ -2588,6 +2622,7 @@ export {
   type BucketSettings,
   type BucketSettingsChange,
   type BucketSettingsInfo,
+  type BucketVersioning,
   type Buckets,
   type ChangeBatch,
   type Checkup,
@@ -2605,6 +2640,7 @@ export {
   type CreateAccessKeyOptions,
   type CreateBucketOptions,
   type DamageInfo,
+  type DefaultRetention,
   type DeleteChange,
   type DeleteOptions,
   type DeleteResult,
@@ -2656,6 +2692,7 @@ export {
   type NodeScrub,
   type NodeShare,
   type NodeTransfer,
+  type ObjectLockSettings,
   type OperationFigures,
   type OperationKind,
   type OperationOptions,

@@ -1,4 +1,4 @@
-import type { EventSeverity, QuorumError } from "@quorumfs/core";
+import type { BucketVersioning, EventSeverity, ObjectLockSettings, QuorumError } from "@quorumfs/core";
 import type { AuditSetting } from "./model/audit.js";
 import type { FileContent } from "./model/file.js";
 import type { UploadedPart } from "./model/uploaded-part.js";
@@ -225,6 +225,12 @@ export interface CreateBucketOptions extends OperationOptions {
   readonly durability?: "fsync" | "memory";
   /** What the audit log records; default: `off`. It can be changed later. */
   readonly audit?: AuditSetting;
+  /** Keeps the older versions of files. It can be turned on later. Not with durability `memory`. */
+  readonly versioning?: BucketVersioning;
+  /** Turns Object Lock on for good, and versioning with it; `{}` sets no default retention. */
+  readonly objectLock?: ObjectLockSettings;
+  /** Writes are refused once all versions of the bucket's files have this total size. It can be changed later. */
+  readonly quotaBytes?: number;
 }
 
 /** Filters audit log entries. Omitted fields match everything. */

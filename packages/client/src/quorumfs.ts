@@ -417,18 +417,19 @@ export interface Buckets {
    */
   infoFromDataNodes(name: string, options?: OperationOptions): Promise<BucketInfo>;
   /**
-   * A bucket's policy, ACL, public access block, CORS rules and tags.
+   * A bucket's versioning, Object Lock, quota, policy, ACL, public access block, CORS rules and tags.
    *
    * @throws QuorumError `not_found`, `permission_denied` unless the key has `admin`, or `list` for the whole bucket
    */
   settings(name: string, options?: OperationOptions): Promise<BucketSettingsInfo>;
   /**
-   * Replaces the documents that `change` names, all or none. S3 gateways follow within about a second.
+   * Replaces the documents that `change` names, all or none. S3 gateways follow within about a second. A change of
+   * versioning or Object Lock resolves once every DataNode that is up follows it.
    *
    * @param options.ifRevision change them only if they still have this revision
    * @throws QuorumError `invalid_argument`, `not_found`, `unknown_outcome`; `permission_denied` without the right `admin`
    *   (`all` for policy, ACL and public access block), or if the public access block forbids it; `precondition_failed` for
-   *   another revision, or while a part of the cluster runs an earlier release
+   *   another revision, for a change that versioning or Object Lock rules out, or while a part of the cluster runs an earlier release
    */
   setSettings(
     name: string,

@@ -83,3 +83,5 @@ export * from "./units/bytes.js";
 export * from "./units/count.js";
 export * from "./units/duration.js";
 export * from "./units/percentage.js";
+export * from "./versions/bucket-versioning.js";
+export * from "./versions/twin.js";

@@ -119,7 +119,6 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   const driver = new LayoutDriver({ state, layoutChanges, changes, deadAfterMs, notice, clock, log });
   const joins = new Joins({ state, heartbeats, changes, initialNodes, partitions, notice, instruments, clock, log });
   const requests = new RequestLog({ state, disk, log });
-  const buckets = new Buckets({ state, changes, requests, initialNodes, notice, clock, log });
   const dataNodes = new DataNodes({ network, state, clock, version });
   const queries = new StateQueries({ state, dataNodes, initialNodes, instruments, clock });
   const keys = new AccessKeys({ disk, changes, notice, clock, random, log });
@@ -140,6 +139,8 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   const knownKeys = new KnownKeys({ keys, clusterId, clock });
   const gateways = new GatewayKeys(keys);
   const hasTls = authority !== undefined;
+  const upgradeGate = { state, roster, gateways, network, hasTls };
+  const buckets = new Buckets({ ...upgradeGate, changes, requests, initialNodes, notice, clock, log });
   const routes = [
     ...clusterRoutes({
       state,
@@ -162,7 +163,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
       startedAtMs: clock.wallMs(),
       process: () => ({ wallMs: clock.wallMs(), ...(options.processFacts?.() ?? nothingKnown) }),
     }),
-    ...settingsRoutes({ state, changes, requests, roster, gateways, network, hasTls, notice, clock, log }),
+    ...settingsRoutes({ ...upgradeGate, changes, requests, timeoutMs: config.deletionTimeoutMs, notice, clock, log }),
     ...accessRoutes({ keys, gateways, clusterId, clock, stopping: stopping.signal }),
     ...auditRoutes({
       heads: new AuditHeads({ disk, clock, log }),

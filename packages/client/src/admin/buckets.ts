@@ -52,14 +52,18 @@ export function bucketsOf(parts: BucketsParts): Buckets {
   return {
     info,
     async create(name, options = {}) {
-      const { readQuorum, writeQuorum, durability, audit } = options;
+      const { readQuorum, writeQuorum, durability, audit, versioning, objectLock, quotaBytes } = options;
       checkBucketName(name);
+      const settings = JSON.stringify({ versioning, objectLock, quotaBytes });
+      // A SuperNode of an earlier release would create the bucket without them.
+      if (settings !== "{}") await requireSettingsSupport(control, options);
       const request = {
         name,
         readQuorum: quorum("R", readQuorum),
         writeQuorum: quorum("W", writeQuorum),
         durability: fromDurability(durability),
         ...(audit !== undefined && { audit: fromAuditSetting(audit) }),
+        ...(settings !== "{}" && { settings }),
         actsFor: options.actsFor,
       };
       const title = `bucket create ${name}`;
@@ -123,10 +127,20 @@ async function explainEarlierRelease(
   options: OperationOptions,
 ): Promise<never> {
   if (!(cause.cause instanceof QuorumError) || cause.cause.code !== "internal") throw cause;
-  const leader = await control.ask(ControlServiceService.findLeader, {}, callWith(options)).catch(() => undefined);
-  if (!leader || leader.storeFormat !== undefined) throw cause;
+  await requireSettingsSupport(control, options).catch((thrown: unknown) => {
+    if (QuorumError.from(thrown).code === "precondition_failed") throw thrown;
+  });
+  throw cause;
+}
+
+async function requireSettingsSupport(control: ControlPlane, options: OperationOptions): Promise<void> {
+  const leader = await control.ask(ControlServiceService.findLeader, {}, callWith(options)).catch((thrown: unknown) => {
+    // Release 0.1.0 does not know this call.
+    if (QuorumError.from(thrown).code !== "internal") throw thrown;
+  });
+  if (leader?.storeFormat !== undefined) return;
   const message = "buckets cannot have settings yet: upgrade the SuperNode, which runs an earlier release";
-  throw new QuorumError({ code: "precondition_failed", message, cause });
+  throw new QuorumError({ code: "precondition_failed", message });
 }
 
 /** A bucket is deleted only after every DataNode has heard that it is being deleted, so no answer can hide a deletion. */

@@ -1,5 +1,5 @@
-import type { BucketSettings } from "@quorumfs/core";
-import type { Bucket, StoredBucketSettings } from "@quorumfs/proto";
+import type { BucketSettings, BucketVersioning, ObjectLockSettings } from "@quorumfs/core";
+import { type Bucket, type ObjectLock, RetentionMode, type StoredBucketSettings, Versioning } from "@quorumfs/proto";
 import { type WallDate, wallDate } from "../adapters/wall-date.js";
 import { type AuditSetting, toAuditSetting } from "./audit.js";
 import { type DurabilityClass, toDurability } from "./durability.js";
@@ -23,6 +23,14 @@ export interface BucketInfo {
   readonly feedKeepMs?: number;
   /** Grows with every change of its {@link BucketSettings}. Absent if it has never had any. */
   readonly settingsRevision?: number;
+  /** Absent if it has never been versioned. */
+  readonly versioning?: BucketVersioning;
+  /** Absent if it has no Object Lock. */
+  readonly objectLock?: ObjectLockSettings;
+  /** The limit for the total size of all versions of its files. Absent if it has none. */
+  readonly quotaBytes?: number;
+  /** With a quota: whether it has been reached, so that writes are refused. */
+  readonly full?: boolean;
 }
 
 export interface BucketSettingsInfo {
@@ -49,7 +57,19 @@ export function toBucketInfo(bucket: Bucket, replicas: number): BucketInfo {
     audit: toAuditSetting(bucket.audit),
     ...(bucket.feed && { feedKeepMs: bucket.feed.keepMs }),
     ...(bucket.settingsRevision !== undefined && { settingsRevision: bucket.settingsRevision }),
+    ...(bucket.versioning && {
+      versioning: bucket.versioning === Versioning.VERSIONING_ENABLED ? "enabled" : "suspended",
+    }),
+    ...(bucket.objectLock && { objectLock: toObjectLock(bucket.objectLock) }),
+    ...(bucket.quotaBytes !== undefined && { quotaBytes: bucket.quotaBytes, full: bucket.full ?? false }),
   };
+}
+
+function toObjectLock({ defaultRetention }: ObjectLock): ObjectLockSettings {
+  if (!defaultRetention) return {};
+  const { days = 0, years } = defaultRetention;
+  const mode = defaultRetention.mode === RetentionMode.RETENTION_MODE_GOVERNANCE ? "governance" : "compliance";
+  return { defaultRetention: years === undefined ? { mode, days } : { mode, years } };
 }
 
 export function byName(a: { readonly name: string }, b: { readonly name: string }): number {

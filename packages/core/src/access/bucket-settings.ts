@@ -4,6 +4,12 @@
  */
 import { QuorumError } from "../errors.js";
 import { invalidArgument } from "../errors/invalid-argument.js";
+import {
+  type BucketVersioning,
+  checkObjectLock,
+  checkVersioningChange,
+  type ObjectLockSettings,
+} from "../versions/bucket-versioning.js";
 import { type AccessRule, isAllowed, type Right, rights } from "./access-rule.js";
 import { everyPath, type Grant, isPublicGrant, parsePolicy, type PolicyAction } from "./bucket-policy.js";
 
@@ -39,6 +45,12 @@ export interface CorsRule {
 
 /** Policy, ACL and CORS apply to requests through S3 gateways. */
 export interface BucketSettings {
+  /** Absent: the bucket has never been versioned. Once set, it cannot be removed. */
+  readonly versioning?: BucketVersioning;
+  /** Needs versioning to be enabled. Once set, only its default retention can be changed or removed. */
+  readonly objectLock?: ObjectLockSettings;
+  /** Writes are refused once all versions of the bucket's files have this total size. Checked every ten seconds. */
+  readonly quotaBytes?: number;
   /** An S3 bucket policy as JSON text, at most 20 KiB; docs/S3.md says which statements are supported. */
   readonly policy?: string;
   readonly acl?: PublicAcl;
@@ -62,6 +74,10 @@ const settingsLengthMax = 64 * 1024;
 const corsMethods = ["GET", "HEAD", "PUT", "POST", "DELETE"];
 
 const checks: Readonly<Record<keyof BucketSettings, (document: unknown, bucket: string) => void>> = {
+  versioning: (state) =>
+    demand(state === "enabled" || state === "suspended", "versioning must be enabled or suspended"),
+  objectLock: checkObjectLock,
+  quotaBytes: (bytes) => demand(Number.isSafeInteger(bytes) && Number(bytes) > 0, "a quota must be at least 1 byte"),
   policy: (policy, bucket) => {
     demand(typeof policy === "string", "the policy must be JSON text");
     parsePolicy(policy, bucket);
@@ -111,11 +127,13 @@ export function checkSettingsChange(change: unknown, bucket: string): BucketSett
 
 /**
  * @param change has passed {@link checkSettingsChange}
- * @throws QuorumError `permission_denied` if the public access block forbids it; `invalid_argument` if they get too large
+ * @throws QuorumError `permission_denied` if the public access block forbids it; `invalid_argument` if they get too large;
+ *   `precondition_failed` if versioning or Object Lock cannot change in this way
  */
 export function changeSettings(before: BucketSettings, change: BucketSettingsChange, bucket: string): BucketSettings {
   const kept = Object.entries({ ...before, ...change }).filter(([, document]) => document !== null);
   const after: BucketSettings = Object.fromEntries(kept);
+  checkVersioningChange({ bucket, before, after });
   const block = after.publicAccessBlock;
   const isPolicyBlocked = block?.blockPublicPolicy && change.policy && isPolicyPublic(change.policy, bucket);
   if (isPolicyBlocked || (block?.blockPublicAcls && change.acl)) {

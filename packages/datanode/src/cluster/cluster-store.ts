@@ -2,6 +2,7 @@ import { type Disk, type Log, noop, QuorumError, type TableWrite } from "@quorum
 import { Cluster } from "@quorumfs/proto";
 import { SealedTable } from "@quorumfs/storage";
 import { ClusterView } from "./cluster-view.js";
+import { formatWrites } from "./store-format.js";
 
 const clusterKey = new TextEncoder().encode("cluster");
 
@@ -94,7 +95,7 @@ export class ClusterStore {
   async #store(cluster: Cluster, view: ClusterView): Promise<void> {
     const companion = this.#companion?.prepare(view);
     const row = this.#table.write(clusterKey, Cluster.encode(cluster).finish());
-    await this.#disk.commit([row, ...(companion?.writes ?? [])]);
+    await this.#disk.commit([row, ...formatWrites(this.#disk, cluster), ...(companion?.writes ?? [])]);
     companion?.follow();
     this.#follow(view);
   }

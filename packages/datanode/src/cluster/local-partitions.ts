@@ -26,6 +26,7 @@ import { SealedTable } from "@quorumfs/storage";
 import type { ViewCompanion } from "./cluster-store.js";
 import type { ClusterView } from "./cluster-view.js";
 import type { LocalNode } from "./local-node.js";
+import { isFormatKey } from "./store-format.js";
 
 interface LocalPartition {
   readonly state: "held" | "dropping";
@@ -74,7 +75,8 @@ export class LocalPartitions implements ViewCompanion {
   constructor(options: LocalPartitionsOptions) {
     this.#options = options;
     this.#table = new SealedTable(options.disk.table("holdings"));
-    this.#written = new Map(this.#table.entries().map(({ key, value }) => [partitionIn(key), decode(value)]));
+    const rows = this.#table.entries().filter(({ key }) => !isFormatKey(key));
+    this.#written = new Map(rows.map(({ key, value }) => [partitionIn(key), decode(value)]));
     for (const [partition, entry] of this.#written) this.#setDurable(partition, entry);
   }
 

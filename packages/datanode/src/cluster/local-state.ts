@@ -3,6 +3,7 @@ import { ClusterStore } from "./cluster-store.js";
 import { type Identity, openIdentity } from "./identity.js";
 import { LocalNode } from "./local-node.js";
 import { LocalPartitions } from "./local-partitions.js";
+import { checkStoreFormat } from "./store-format.js";
 
 /** What this node knows about itself and its cluster from its own disk. */
 export interface LocalState {
@@ -25,6 +26,7 @@ export async function openLocalState(options: {
   readonly forgive: boolean;
 }): Promise<LocalState> {
   const { disk, log, version, certificateId = "" } = options;
+  checkStoreFormat(disk);
   const identity = await openIdentity(options);
   const { incarnation, member } = identity;
   const self = new LocalNode({ incarnation, version, member, certificateId });

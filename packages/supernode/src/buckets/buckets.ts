@@ -2,15 +2,21 @@
  * Creates and changes buckets. Their quorums never change, because a read with different quorums could miss a write.
  */
 import {
+  type BucketSettings,
+  type BucketSettingsChange,
+  changeSettings,
   checkBucketName,
   checkFeedKeepMs,
+  checkSettingsChange,
   type Clock,
   completeQuorum,
   feedKeepMsDefault,
   invalidArgument,
   isInternalBucket,
   type Log,
+  noop,
   QuorumError,
+  rightsToChange,
   type Semaphore,
 } from "@quorumfs/core";
 import { AuditMode, type Bucket, type CreateBucketRequest, Durability } from "@quorumfs/proto";
@@ -20,6 +26,8 @@ import { earlierNodes } from "../cluster/member.js";
 import type { RequestLog } from "../cluster/request-log.js";
 import type { Notice } from "../events/event-log.js";
 import { auditModeText, checkAuditMode } from "./audit-mode.js";
+import { withSettings } from "./published-settings.js";
+import { prepareUpgradeCheck, type UpgradeGateOptions } from "./upgrade-gate.js";
 
 /** Every watcher gets them all, and every DataNode keeps them. */
 const bucketsMax = 1000;
@@ -27,8 +35,7 @@ const bucketsMax = 1000;
 /** The names that DataNodes of release 0.1.0 accept: no dots. */
 const earlierName = /^[a-z0-9-]+$/;
 
-export interface BucketsOptions {
-  readonly state: ClusterState;
+export interface BucketsOptions extends UpgradeGateOptions {
   /** The lock that serializes all changes to the cluster. */
   readonly changes: Semaphore;
   readonly requests: RequestLog;
@@ -46,8 +53,12 @@ export class Buckets {
   }
 
   /** @throws QuorumError `invalid_argument`, `precondition_failed` if it exists, `unavailable` while the cluster forms */
-  create(request: CreateBucketRequest, by: string): Promise<Bucket> {
-    return this.#options.changes.run(() => this.#create(request, by));
+  async create(request: CreateBucketRequest, by: string): Promise<Bucket> {
+    const requireUpgradedCluster = request.settings === undefined ? noop : await prepareUpgradeCheck(this.#options);
+    return this.#options.changes.run(() => {
+      requireUpgradedCluster();
+      return this.#create(request, by);
+    });
   }
 
   /**
@@ -130,14 +141,36 @@ export class Buckets {
       deleting: false,
       audit: auditMode,
     };
-    await requests.apply({ buckets: [bucket] }, requestId);
+    const settings = request.settings === undefined ? undefined : firstSettings(request.settings, name);
+    await requests.apply(settings ? withSettings(bucket, settings, clock.wallMs()) : { buckets: [bucket] }, requestId);
     log.info("bucket.created", { bucket: name, bucketId: bucket.id, read: quorum.read, write: quorum.write });
     if (isInternalBucket(name)) return bucket;
     notice("bucket.created", `bucket ${name} was created by ${by}, with R=${quorum.read} and W=${quorum.write}`, {
       fields: { bucket: name, read: quorum.read, write: quorum.write, by },
     });
-    return bucket;
+    return state.requireBucket(name);
   }
+}
+
+/** @throws QuorumError `invalid_argument` */
+export function parseSettings(text: string, bucket: string): BucketSettingsChange {
+  if (isInternalBucket(bucket)) throw invalidArgument(`bucket ${bucket} is internal, and cannot have settings`);
+  let change: unknown;
+  try {
+    change = JSON.parse(text);
+  } catch {
+    throw invalidArgument("the settings of a bucket must be a JSON object");
+  }
+  return checkSettingsChange(change, bucket);
+}
+
+/** As in S3, Object Lock turns versioning on. */
+function firstSettings(text: string, bucket: string): BucketSettings {
+  const change = parseSettings(text, bucket);
+  // Creating a bucket needs only the right `admin`.
+  if (rightsToChange(change).length > 1) throw invalidArgument("set public access after creating the bucket");
+  if (change.objectLock && change.versioning === "suspended") throw invalidArgument("Object Lock needs versioning on");
+  return changeSettings({}, { ...(change.objectLock && { versioning: "enabled" }), ...change }, bucket);
 }
 
 /**

@@ -7,16 +7,12 @@ import {
   type BucketSettings,
   type BucketSettingsChange,
   changeSettings,
-  checkSettingsChange,
   type Clock,
   formatAccessRule,
-  invalidArgument,
-  isInternalBucket,
   isPolicyPublic,
   type Log,
   mayAccess,
   mayReadSettings,
-  type Network,
   notAllowed,
   type Principal,
   publicAccessBlock,
@@ -32,28 +28,19 @@ import {
   type SetBucketSettingsRequest,
   type StoredBucketSettings,
 } from "@quorumfs/proto";
-import type { GatewayKeys } from "../access/gateway-keys.js";
 import { checkCallersCluster, describeCaller } from "../caller.js";
-import type { ClusterState } from "../cluster/cluster-state.js";
-import { settingsFormat } from "../cluster/identity.js";
 import type { RequestLog } from "../cluster/request-log.js";
 import type { Notice } from "../events/event-log.js";
-import { probe } from "../group/joining.js";
-import type { Roster } from "../group/roster.js";
-import { requireChangeable } from "./buckets.js";
+import { parseSettings, requireChangeable } from "./buckets.js";
+import { publishedSettings, withSettings } from "./published-settings.js";
+import { prepareUpgradeCheck, type UpgradeGateOptions } from "./upgrade-gate.js";
 
-/** From this value of `JoinRequest.file_rules` on, DataNodes keep the revision of a bucket's settings. */
-const fileRulesMin = 2;
-
-export interface SettingsOptions {
-  readonly state: ClusterState;
+export interface SettingsOptions extends UpgradeGateOptions {
   /** The lock that serializes all changes to the cluster. */
   readonly changes: Semaphore;
   readonly requests: RequestLog;
-  readonly roster: Roster;
-  readonly gateways: GatewayKeys;
-  readonly network: Network;
-  readonly hasTls: boolean;
+  /** How long to wait for the DataNodes to confirm a change. */
+  readonly timeoutMs: number;
   readonly notice: Notice;
   readonly clock: Clock;
   readonly log: Log;
@@ -78,8 +65,17 @@ export function settingsRoutes(options: SettingsOptions): readonly Route[] {
   ];
 }
 
+function settingsOf(bucket: Bucket, options: SettingsOptions): StoredBucketSettings {
+  const stored = documentsOf(bucket, options);
+  const documents = { ...(JSON.parse(stored.documents) as BucketSettings), ...publishedSettings(bucket) };
+  return { ...stored, documents: JSON.stringify(documents) };
+}
+
 /** A rebuilt, restored or damaged store may lack the bucket's latest settings. It then blocks public access until they are set again. */
-function settingsOf({ id, name, settingsRevision = 0 }: Bucket, { state, log }: SettingsOptions): StoredBucketSettings {
+function documentsOf(
+  { id, name, settingsRevision = 0 }: Bucket,
+  { state, log }: SettingsOptions,
+): StoredBucketSettings {
   const empty = { bucketId: id, revision: settingsRevision, documents: "{}" };
   if (settingsRevision === 0) return empty;
   try {
@@ -98,15 +94,14 @@ async function set(
   options: SettingsOptions,
 ): Promise<StoredBucketSettings> {
   const { state, changes, requests, clock } = options;
-  if (isInternalBucket(name)) throw invalidArgument(`bucket ${name} is internal, and cannot have settings`);
-  const change = checkSettingsChange(parseJson(documents), name);
+  const change = parseSettings(documents, name);
   const rights = rightsToChange(change);
   if (!rights.every((right) => mayAccess(principal, { right, bucket: name }))) {
     const rule = formatAccessRule({ rights, bucket: name, prefix: "" });
     throw notAllowed(principal, `to change these settings of bucket ${name}; that needs the rule ${rule}`);
   }
-  const obstacles = await upgradesMissing(options);
-  return changes.run(async () => {
+  const requireUpgraded = await prepareUpgradeCheck(options);
+  const settings = await changes.run(async () => {
     const bucket = requireChangeable(state, name);
     const stored = settingsOf(bucket, options);
     if (requests.isDone(requestId)) return stored;
@@ -116,45 +111,49 @@ async function set(
     const before = JSON.parse(stored.documents) as BucketSettings;
     const after = changeSettings(before, change, name);
     if (isDeepStrictEqual(before, after)) return stored;
-    if (obstacles.length > 0) throw refused(`buckets cannot have settings yet: ${obstacles.join("; ")}`);
-    // Based on the time, so that a rebuilt or restored store never reuses a revision for different settings.
-    const revision = Math.max(stored.revision + 1, clock.wallMs());
-    const settings = { bucketId: bucket.id, revision, documents: JSON.stringify(after) };
-    await requests.apply({ buckets: [{ ...bucket, settingsRevision: revision }], settings }, requestId);
+    requireUpgraded();
+    await requests.apply(withSettings(bucket, after, clock.wallMs()), requestId);
     report({ bucket: name, change, by: describeCaller(principal, actsFor) }, options);
-    return settings;
+    return settingsOf(state.requireBucket(name), options);
   });
+  if (change.versioning || change.objectLock) await awaitDataNodes(name, options);
+  return settings;
 }
 
-/** Why the cluster cannot store its first settings yet. Once it has, SuperNodes of earlier releases are refused. */
-async function upgradesMissing(options: SettingsOptions): Promise<string[]> {
-  const { state, roster, gateways } = options;
-  if (state.storeFormat >= settingsFormat) return [];
-  const upgrade = (who: string) => `upgrade ${who}, which runs an earlier release`;
-  const followers = roster.list().filter(({ leader }) => !leader);
-  const superNodes = await Promise.all(
-    followers.map(async ({ address }) => {
-      const answer = await probe(address, options);
-      if (!answer) return [`start or remove the SuperNode at ${address}, whose release is unknown`];
-      return (answer.storeFormat ?? 0) < settingsFormat ? [upgrade(`the SuperNode at ${address}`)] : [];
-    }),
-  );
-  const dataNodes = state.members.filter(({ fileRules, role }) => fileRules < fileRulesMin && role !== "lost");
-  return [
-    ...superNodes.flat(),
-    ...dataNodes.map(({ id }) => upgrade(`DataNode ${id}`)),
-    ...gateways.earlier.map((peer) => upgrade(`the S3 gateway that connects from ${peer}`)),
-  ];
+/**
+ * Waits until every DataNode that is not down follows the current cluster view. A node that is down gets it when it
+ * joins again.
+ */
+async function awaitDataNodes(bucket: string, { state, clock, timeoutMs }: SettingsOptions): Promise<void> {
+  const { revision } = state;
+  const behind = () =>
+    state.members.filter(
+      ({ id, role }) => role !== "lost" && state.healthOf(id) !== "down" && state.followedBy(id) < revision,
+    );
+  const deadline = new AbortController();
+  const cancel = clock.after(timeoutMs, () => deadline.abort());
+  while (behind().length > 0 && !deadline.signal.aborted) await state.beaten.next(deadline.signal);
+  cancel();
+  const nodes = behind().map(({ id }) => id);
+  if (nodes.length === 0) return;
+  const message = `the settings of bucket ${bucket} are stored, but DataNodes ${nodes.join(", ")} have not confirmed them; set them again to wait longer`;
+  throw new QuorumError({ code: "unknown_outcome", message });
 }
 
 function report(
   { bucket, change, by }: { readonly bucket: string; readonly change: BucketSettingsChange; readonly by: string },
   { notice, log }: SettingsOptions,
 ): void {
-  const { policy, acl, publicAccessBlock: block } = change;
+  const { policy, acl, publicAccessBlock: block, versioning, quotaBytes } = change;
+  const retention = change.objectLock?.defaultRetention;
   const details: Readonly<Record<string, string | null | undefined>> = {
     policy: policy && (isPolicyPublic(policy, bucket) ? "public" : "for named keys"),
     acl,
+    versioning,
+    objectLock: retention
+      ? `${retention.mode}, ${retention.years ? `${retention.years}y` : `${retention.days}d`}`
+      : "on",
+    quotaBytes: quotaBytes?.toString(),
     publicAccessBlock:
       block &&
       (Object.keys(block)
@@ -169,14 +168,6 @@ function report(
   notice("bucket.settings-changed", `the settings of bucket ${bucket} were changed by ${by}: ${what}`, {
     fields: { bucket, what, by },
   });
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    throw invalidArgument("the settings of a bucket must be a JSON object");
-  }
 }
 
 function refused(message: string): QuorumError {

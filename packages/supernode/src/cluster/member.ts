@@ -12,6 +12,9 @@ import { hex, StoredRow } from "./stored-row.js";
 export const roles = ["active", "draining", "leaving", "lost"] as const;
 export type Role = (typeof roles)[number];
 
+/** From this value of `JoinRequest.file_rules` on, DataNodes know bucket settings, versions, locks and quotas. */
+export const settingsFileRules = 2;
+
 /** A DataNode as of its last Join. */
 export interface Member {
   readonly id: NodeId;

@@ -3,9 +3,10 @@ import { type Clock, type Log, type NodeId, QuorumError, type Semaphore } from "
 import type { JoinRequest, JoinResponse } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { defaultBucket, layoutIfDue } from "../cluster/forming.js";
+import { settingsFormat } from "../cluster/identity.js";
 import { admit } from "../cluster/joining.js";
 import { layoutToWire } from "../cluster/layout-wire.js";
-import { isUnchanged } from "../cluster/member.js";
+import { isUnchanged, settingsFileRules } from "../cluster/member.js";
 import type { Notice } from "../events/event-log.js";
 import type { SuperNodeInstruments } from "../metrics.js";
 import type { Heartbeats } from "./heartbeats.js";
@@ -48,6 +49,10 @@ export class Joins {
         request,
         certificateId,
       );
+      if (state.storeFormat >= settingsFormat && member.fileRules < settingsFileRules) {
+        const message = "this DataNode runs an earlier release, which does not know bucket settings; upgrade it";
+        throw new QuorumError({ code: "permission_denied", message });
+      }
       const before = members.find(({ id }) => id === member.id);
       // All DataNodes join a new leader at once. A commit for each would hold up every other change.
       if (before && displaced.length === 0 && isUnchanged(before, member)) state.noteCommits(member.id, member.commits);

@@ -1,6 +1,12 @@
 import { afterEach, beforeEach, expect, test } from "@jest/globals";
 import { publicAccessBlock } from "@quorumfs/core";
-import { AccessServiceService, AdminServiceService } from "@quorumfs/proto";
+import {
+  AccessServiceService,
+  AdminServiceService,
+  CreateBucketRequest,
+  Durability,
+  Versioning,
+} from "@quorumfs/proto";
 import { SealedTable } from "@quorumfs/storage";
 import { ControlStore } from "../../src/cluster/control-store.js";
 import { settle } from "../support/virtual-clock.js";
@@ -71,4 +77,58 @@ test("a row of store format 4 can be read", async () => {
   await fixture.disk.commit([table().write(rowKey, Buffer.from('\x08\x01\x10\x07\x1a\x15{"acl":"public-read"}'))]);
   const store = ControlStore.peek(fixture.disk, ControlStore.identityOn(fixture.disk));
   expect(store.settingsOf(1)).toEqual({ bucketId: 1, revision: 7, documents: '{"acl":"public-read"}' });
+});
+
+function create(name: string, settings: object, more = {}) {
+  const request = CreateBucketRequest.fromPartial({ name, settings: JSON.stringify(settings), ...more });
+  return fixture.channel.unary(AdminServiceService.createBucket, request, {});
+}
+
+/** Lets the DataNodes confirm the change. */
+async function setAndConfirm(change: object) {
+  await Promise.all([set(change), fixture.clock.advance(1200)]);
+}
+
+test("a versioned bucket waits for earlier DataNodes, which are refused afterwards", async () => {
+  const node = fixture.node(2);
+  const joinAs = (fileRules: number) => node.join({ fileRules, incarnation: (node.incarnation += 1) });
+  await joinAs(1);
+  await expect(create("docs", { versioning: "enabled" })).rejects.toThrow("upgrade DataNode 2");
+  await joinAs(2);
+  const { bucket } = await create("docs", { objectLock: {} });
+  expect(bucket).toMatchObject({ versioning: Versioning.VERSIONING_ENABLED, objectLock: {} });
+  await expect(joinAs(1)).rejects.toThrow("runs an earlier release");
+});
+
+test("memory buckets and internal buckets cannot be versioned", async () => {
+  const versioned = { versioning: "enabled" };
+  await expect(create("cache", versioned, { durability: Durability.DURABILITY_MEMORY })).rejects.toThrow("memory");
+  await expect(create(".own", versioned)).rejects.toThrow("internal");
+  await expect(create("open", { acl: "public-read" })).rejects.toThrow("after creating");
+});
+
+test("versioning and Object Lock cannot be turned off, and survive the loss of the documents", async () => {
+  const objectLock = { defaultRetention: { mode: "compliance", years: 2 } };
+  await expect(set({ objectLock })).rejects.toThrow("needs versioning on");
+  await setAndConfirm({ versioning: "suspended" });
+  await expect(set({ versioning: null })).rejects.toThrow("can only be suspended");
+  await setAndConfirm({ versioning: "enabled", objectLock });
+  await expect(set({ versioning: "suspended" })).rejects.toThrow("must stay on");
+  await expect(set({ objectLock: null })).rejects.toThrow("cannot be turned off");
+  for (const period of [{}, { days: 0 }, { days: 1, years: 1 }, { years: 101 }]) {
+    const defaultRetention = { mode: "governance", ...period };
+    await expect(set({ objectLock: { defaultRetention } })).rejects.toMatchObject({ code: "invalid_argument" });
+  }
+  await fixture.disk.commit([table().write(rowKey, undefined)]);
+  expect(await get()).toMatchObject({ versioning: "enabled", objectLock });
+});
+
+test("a change of versioning waits for the DataNodes that are up", async () => {
+  let isDone = false;
+  const changed = set({ versioning: "enabled" }).then(() => (isDone = true));
+  await settle();
+  expect(isDone).toBe(false);
+  await fixture.node(3).kill();
+  await fixture.clock.advance(4000);
+  await changed;
 });

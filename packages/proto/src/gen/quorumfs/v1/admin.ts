@@ -58,6 +58,10 @@ export interface CreateBucketRequest {
   audit?:
     | AuditMode
     | undefined;
+  /** Its first settings, like SetBucketSettingsRequest.documents. SuperNodes without FindLeaderResponse.store_format ignore this. */
+  settings?:
+    | string
+    | undefined;
   /** Name of the access key that a gateway acts for; events name it. */
   actsFor?:
     | string
@@ -391,6 +395,7 @@ function createBaseCreateBucketRequest(): CreateBucketRequest {
     writeQuorum: 0,
     durability: 0,
     audit: undefined,
+    settings: undefined,
     actsFor: undefined,
     requestId: undefined,
   };
@@ -412,6 +417,9 @@ export const CreateBucketRequest: MessageFns<CreateBucketRequest> = {
     }
     if (message.audit !== undefined) {
       writer.uint32(40).int32(message.audit);
+    }
+    if (message.settings !== undefined) {
+      writer.uint32(50).string(message.settings);
     }
     if (message.actsFor !== undefined) {
       writer.uint32(114).string(message.actsFor);
@@ -475,6 +483,14 @@ export const CreateBucketRequest: MessageFns<CreateBucketRequest> = {
             message.audit = reader.int32() as any;
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.settings = reader.string();
+            continue;
+          }
           case 14: {
             if (tag !== 114) {
               break;
@@ -513,6 +529,7 @@ export const CreateBucketRequest: MessageFns<CreateBucketRequest> = {
     message.writeQuorum = object.writeQuorum ?? 0;
     message.durability = object.durability ?? 0;
     message.audit = object.audit ?? undefined;
+    message.settings = object.settings ?? undefined;
     message.actsFor = object.actsFor ?? undefined;
     message.requestId = object.requestId ?? undefined;
     return message;

@@ -25,6 +25,42 @@ export namespace Durability {
   export type UNRECOGNIZED = typeof Durability.UNRECOGNIZED;
 }
 
+export const Versioning = {
+  /** VERSIONING_UNSPECIFIED - Never versioned. */
+  VERSIONING_UNSPECIFIED: 0,
+  VERSIONING_ENABLED: 1,
+  /** VERSIONING_SUSPENDED - Existing versions stay, but a write replaces the file's null version. */
+  VERSIONING_SUSPENDED: 2,
+  UNRECOGNIZED: -1,
+} as const;
+
+export type Versioning = typeof Versioning[keyof typeof Versioning];
+
+export namespace Versioning {
+  export type VERSIONING_UNSPECIFIED = typeof Versioning.VERSIONING_UNSPECIFIED;
+  export type VERSIONING_ENABLED = typeof Versioning.VERSIONING_ENABLED;
+  export type VERSIONING_SUSPENDED = typeof Versioning.VERSIONING_SUSPENDED;
+  export type UNRECOGNIZED = typeof Versioning.UNRECOGNIZED;
+}
+
+export const RetentionMode = {
+  RETENTION_MODE_UNSPECIFIED: 0,
+  /** RETENTION_MODE_GOVERNANCE - Callers with the right `bypass` can shorten or remove the retention. */
+  RETENTION_MODE_GOVERNANCE: 1,
+  /** RETENTION_MODE_COMPLIANCE - The retention can only be extended. */
+  RETENTION_MODE_COMPLIANCE: 2,
+  UNRECOGNIZED: -1,
+} as const;
+
+export type RetentionMode = typeof RetentionMode[keyof typeof RetentionMode];
+
+export namespace RetentionMode {
+  export type RETENTION_MODE_UNSPECIFIED = typeof RetentionMode.RETENTION_MODE_UNSPECIFIED;
+  export type RETENTION_MODE_GOVERNANCE = typeof RetentionMode.RETENTION_MODE_GOVERNANCE;
+  export type RETENTION_MODE_COMPLIANCE = typeof RetentionMode.RETENTION_MODE_COMPLIANCE;
+  export type UNRECOGNIZED = typeof RetentionMode.UNRECOGNIZED;
+}
+
 /** What a bucket's audit log records. */
 export const AuditMode = {
   AUDIT_MODE_UNSPECIFIED: 0,
@@ -208,7 +244,35 @@ export interface Bucket {
     | BucketFeed
     | undefined;
   /** StoredBucketSettings.revision. Absent: the bucket has never had settings. */
-  settingsRevision?: number | undefined;
+  settingsRevision?:
+    | number
+    | undefined;
+  /** Absent: the bucket has never been versioned. */
+  versioning?:
+    | Versioning
+    | undefined;
+  /** Absent: the bucket has no Object Lock. Once present, it stays, and versioning stays enabled. */
+  objectLock?:
+    | ObjectLock
+    | undefined;
+  /** The bucket has reached its quota: DataNodes refuse new content. */
+  full?:
+    | boolean
+    | undefined;
+  /** Limits the total size of all versions of its files. Absent: no limit. */
+  quotaBytes?: number | undefined;
+}
+
+export interface ObjectLock {
+  /** For new versions that do not name a retention of their own. */
+  defaultRetention?: DefaultRetention | undefined;
+}
+
+/** Has either days or years. */
+export interface DefaultRetention {
+  mode: RetentionMode;
+  days?: number | undefined;
+  years?: number | undefined;
 }
 
 /** The setting of a bucket's change feed. */
@@ -865,6 +929,10 @@ function createBaseBucket(): Bucket {
     audit: undefined,
     feed: undefined,
     settingsRevision: undefined,
+    versioning: undefined,
+    objectLock: undefined,
+    full: undefined,
+    quotaBytes: undefined,
   };
 }
 
@@ -899,6 +967,18 @@ export const Bucket: MessageFns<Bucket> = {
     }
     if (message.settingsRevision !== undefined) {
       writer.uint32(80).uint64(message.settingsRevision);
+    }
+    if (message.versioning !== undefined) {
+      writer.uint32(88).int32(message.versioning);
+    }
+    if (message.objectLock !== undefined) {
+      ObjectLock.encode(message.objectLock, writer.uint32(98).fork()).join();
+    }
+    if (message.full !== undefined) {
+      writer.uint32(104).bool(message.full);
+    }
+    if (message.quotaBytes !== undefined) {
+      writer.uint32(112).uint64(message.quotaBytes);
     }
     return writer;
   },
@@ -996,6 +1076,38 @@ export const Bucket: MessageFns<Bucket> = {
             message.settingsRevision = reader.safeUint64();
             continue;
           }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.versioning = reader.int32() as any;
+            continue;
+          }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.objectLock = ObjectLock.decode(reader, reader.uint32());
+            continue;
+          }
+          case 13: {
+            if (tag !== 104) {
+              break;
+            }
+
+            message.full = reader.bool();
+            continue;
+          }
+          case 14: {
+            if (tag !== 112) {
+              break;
+            }
+
+            message.quotaBytes = reader.safeUint64();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1025,6 +1137,148 @@ export const Bucket: MessageFns<Bucket> = {
       ? BucketFeed.fromPartial(object.feed)
       : undefined;
     message.settingsRevision = object.settingsRevision ?? undefined;
+    message.versioning = object.versioning ?? undefined;
+    message.objectLock = (object.objectLock !== undefined && object.objectLock !== null)
+      ? ObjectLock.fromPartial(object.objectLock)
+      : undefined;
+    message.full = object.full ?? undefined;
+    message.quotaBytes = object.quotaBytes ?? undefined;
+    return message;
+  },
+};
+
+function createBaseObjectLock(): ObjectLock {
+  return { defaultRetention: undefined };
+}
+
+export const ObjectLock: MessageFns<ObjectLock> = {
+  encode(message: ObjectLock, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.defaultRetention !== undefined) {
+      DefaultRetention.encode(message.defaultRetention, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ObjectLock {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseObjectLock();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.defaultRetention = DefaultRetention.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ObjectLock>, I>>(base?: I): ObjectLock {
+    return ObjectLock.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ObjectLock>, I>>(object: I): ObjectLock {
+    const message = createBaseObjectLock();
+    message.defaultRetention = (object.defaultRetention !== undefined && object.defaultRetention !== null)
+      ? DefaultRetention.fromPartial(object.defaultRetention)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseDefaultRetention(): DefaultRetention {
+  return { mode: 0, days: undefined, years: undefined };
+}
+
+export const DefaultRetention: MessageFns<DefaultRetention> = {
+  encode(message: DefaultRetention, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.mode !== 0) {
+      writer.uint32(8).int32(message.mode);
+    }
+    if (message.days !== undefined) {
+      writer.uint32(16).uint32(message.days);
+    }
+    if (message.years !== undefined) {
+      writer.uint32(24).uint32(message.years);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DefaultRetention {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDefaultRetention();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.mode = reader.int32() as any;
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.days = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.years = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<DefaultRetention>, I>>(base?: I): DefaultRetention {
+    return DefaultRetention.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<DefaultRetention>, I>>(object: I): DefaultRetention {
+    const message = createBaseDefaultRetention();
+    message.mode = object.mode ?? 0;
+    message.days = object.days ?? undefined;
+    message.years = object.years ?? undefined;
     return message;
   },
 };

@@ -1,0 +1,34 @@
+/**
+ * The format number of a DataNode's store. A store has none until it learns of a versioned bucket, and then has format 2.
+ *
+ * Earlier releases would take versioned records for damage, and look for no format number. They do refuse to start on
+ * a row of unknown length in the table `holdings`, so the number is kept there.
+ */
+import { type Disk, QuorumError, type TableWrite } from "@quorumfs/core";
+import type { Cluster } from "@quorumfs/proto";
+import { SealedTable } from "@quorumfs/storage";
+
+const versionsFormat = 2;
+const formatKey = Buffer.from("format");
+
+export function isFormatKey(key: Uint8Array): boolean {
+  return formatKey.equals(key);
+}
+
+/** What must be committed together with this cluster view. */
+export function formatWrites(disk: Disk, { buckets }: Cluster): readonly TableWrite[] {
+  const isVersioned = buckets.some(({ versioning }) => versioning);
+  return isVersioned ? [tableOn(disk).write(formatKey, Uint8Array.of(versionsFormat))] : [];
+}
+
+/** @throws QuorumError `precondition_failed` if a later release has written the store */
+export function checkStoreFormat(disk: Disk): void {
+  const [format = 0] = tableOn(disk).get(formatKey) ?? [];
+  if (format <= versionsFormat) return;
+  const message = `this DataNode's store has format ${format}, and this release knows only ${versionsFormat}; start a newer release`;
+  throw new QuorumError({ code: "precondition_failed", message });
+}
+
+function tableOn(disk: Disk): SealedTable {
+  return new SealedTable(disk.table("holdings"));
+}

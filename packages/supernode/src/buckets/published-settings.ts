@@ -1,0 +1,50 @@
+/** Versioning, Object Lock and the quota are fields of `Bucket`, because DataNodes need them. The rest are documents. */
+import { type BucketSettings, type DefaultRetention, invalidArgument } from "@quorumfs/core";
+import { type Bucket, Durability, RetentionMode, type StoredBucketSettings, Versioning } from "@quorumfs/proto";
+
+/**
+ * The change that stores a bucket with these settings.
+ *
+ * @throws QuorumError `invalid_argument`
+ */
+export function withSettings(
+  before: Bucket,
+  { versioning, objectLock, quotaBytes, ...documents }: BucketSettings,
+  wallMs: number,
+): { readonly buckets: readonly [Bucket]; readonly settings: StoredBucketSettings } {
+  if (versioning && before.durability === Durability.DURABILITY_MEMORY) {
+    throw invalidArgument(`bucket ${before.name} cannot have versions: with durability memory, a crash can lose them`);
+  }
+  // Based on the time, so that a rebuilt or restored store never reuses a revision for different settings.
+  const revision = Math.max((before.settingsRevision ?? 0) + 1, wallMs);
+  const retention = objectLock?.defaultRetention;
+  const bucket: Bucket = {
+    ...before,
+    settingsRevision: revision,
+    versioning: versioning && versioningToWire[versioning],
+    objectLock: objectLock && { defaultRetention: retention && { ...retention, mode: modeToWire[retention.mode] } },
+    quotaBytes,
+    // A bucket with a higher quota accepts writes until it is measured again.
+    full: (quotaBytes ?? Infinity) <= (before.quotaBytes ?? 0) ? before.full : undefined,
+  };
+  return { buckets: [bucket], settings: { bucketId: bucket.id, revision, documents: JSON.stringify(documents) } };
+}
+
+export function publishedSettings({ versioning, objectLock, quotaBytes }: Bucket): BucketSettings {
+  const retention = objectLock?.defaultRetention;
+  const defaultRetention: DefaultRetention | undefined = retention && {
+    mode: retention.mode === modeToWire.governance ? "governance" : "compliance",
+    ...(retention.years === undefined ? { days: retention.days ?? 0 } : { years: retention.years }),
+  };
+  return {
+    ...(versioning && { versioning: versioning === versioningToWire.enabled ? "enabled" : "suspended" }),
+    ...(objectLock && { objectLock: defaultRetention ? { defaultRetention } : {} }),
+    ...(quotaBytes !== undefined && { quotaBytes }),
+  };
+}
+
+const versioningToWire = { enabled: Versioning.VERSIONING_ENABLED, suspended: Versioning.VERSIONING_SUSPENDED };
+const modeToWire = {
+  governance: RetentionMode.RETENTION_MODE_GOVERNANCE,
+  compliance: RetentionMode.RETENTION_MODE_COMPLIANCE,
+};

@@ -1,0 +1,49 @@
+/**
+ * Earlier releases would ignore bucket settings and take versioned records for damage. The first settings therefore
+ * wait until the whole cluster is upgraded. They raise the store's format, and from then on earlier DataNodes and
+ * SuperNodes cannot join.
+ */
+import { type Network, QuorumError } from "@quorumfs/core";
+import type { GatewayKeys } from "../access/gateway-keys.js";
+import type { ClusterState } from "../cluster/cluster-state.js";
+import { settingsFormat } from "../cluster/identity.js";
+import { settingsFileRules } from "../cluster/member.js";
+import { probe } from "../group/joining.js";
+import type { Roster } from "../group/roster.js";
+
+export interface UpgradeGateOptions {
+  readonly state: ClusterState;
+  readonly roster: Roster;
+  readonly gateways: GatewayKeys;
+  readonly network: Network;
+  readonly hasTls: boolean;
+}
+
+/**
+ * Asks the other SuperNodes for their release, which may take seconds. Call the result under the lock for changes, so
+ * that no DataNode joins in between; it throws `precondition_failed` with all that is left to upgrade.
+ */
+export async function prepareUpgradeCheck(options: UpgradeGateOptions): Promise<() => void> {
+  const { state, roster, gateways } = options;
+  const upgrade = (who: string) => `upgrade ${who}, which runs an earlier release`;
+  const followers = state.storeFormat >= settingsFormat ? [] : roster.list().filter(({ leader }) => !leader);
+  const superNodes = await Promise.all(
+    followers.map(async ({ address }) => {
+      const answer = await probe(address, options);
+      if (!answer) return [`start or remove the SuperNode at ${address}, whose release is unknown`];
+      return (answer.storeFormat ?? 0) < settingsFormat ? [upgrade(`the SuperNode at ${address}`)] : [];
+    }),
+  );
+  return () => {
+    if (state.storeFormat >= settingsFormat) return;
+    const dataNodes = state.members.filter(({ fileRules, role }) => fileRules < settingsFileRules && role !== "lost");
+    const obstacles = [
+      ...superNodes.flat(),
+      ...dataNodes.map(({ id }) => upgrade(`DataNode ${id}`)),
+      ...gateways.earlier.map((peer) => upgrade(`the S3 gateway that connects from ${peer}`)),
+    ];
+    if (obstacles.length === 0) return;
+    const message = `buckets cannot have settings yet: ${obstacles.join("; ")}`;
+    throw new QuorumError({ code: "precondition_failed", message });
+  };
+}
