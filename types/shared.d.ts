@@ -387,11 +387,12 @@ interface Clock {
   endOfTurn(action: () => void): void;
 }
 /**
- * `read`: get files and their attributes. `write`: create and overwrite files. `delete`: delete files. `list`: see which
- * files there are. `admin`: create and delete buckets.
+ * The rights that `all` includes. `read`: get files and their attributes. `write`: create and overwrite files. `delete`:
+ * delete files. `list`: see which files there are. `admin`: create and delete buckets. `purge`: delete versions for good.
  */
-declare const rights: readonly ["read", "write", "delete", "list", "admin"];
-type Right = (typeof rights)[number];
+declare const rights: readonly ["read", "write", "delete", "list", "admin", "purge"];
+/** `bypass` overrides a retention in governance mode. It must be given by name. */
+type Right = (typeof rights)[number] | "bypass";
 /**
  * Rights on the cluster itself, always written `observe:*` or `operate:*`. `observe`: see nodes, events, load and the
  * state of files, which reveals their names. `operate`: also change nodes, layout and access keys, which amounts to
@@ -400,7 +401,7 @@ type Right = (typeof rights)[number];
 declare const clusterRights: readonly ["observe", "operate"];
 type ClusterRight = (typeof clusterRights)[number];
 interface AccessRule {
-  /** In the order of {@link rights} and {@link clusterRights}; no duplicates. */
+  /** In the order of {@link rights}, `bypass` and {@link clusterRights}; no duplicates. */
   readonly rights: readonly (Right | ClusterRight)[];
   /** `*`: every bucket, also those that are created later; internal ones only in a rule with `operate`. */
   readonly bucket: string;

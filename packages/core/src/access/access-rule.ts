@@ -8,11 +8,13 @@ import { checkBucketName, isInternalBucket } from "../file/bucket-name.js";
 import { checkPrefix } from "../file/path.js";
 
 /**
- * `read`: get files and their attributes. `write`: create and overwrite files. `delete`: delete files. `list`: see which
- * files there are. `admin`: create and delete buckets.
+ * The rights that `all` includes. `read`: get files and their attributes. `write`: create and overwrite files. `delete`:
+ * delete files. `list`: see which files there are. `admin`: create and delete buckets. `purge`: delete versions for good.
  */
-export const rights = ["read", "write", "delete", "list", "admin"] as const;
-export type Right = (typeof rights)[number];
+export const rights = ["read", "write", "delete", "list", "admin", "purge"] as const;
+/** `bypass` overrides a retention in governance mode. It must be given by name. */
+export type Right = (typeof rights)[number] | "bypass";
+const bucketRights: readonly Right[] = [...rights, "bypass"];
 
 /**
  * Rights on the cluster itself, always written `observe:*` or `operate:*`. `observe`: see nodes, events, load and the
@@ -23,7 +25,7 @@ export const clusterRights = ["observe", "operate"] as const;
 export type ClusterRight = (typeof clusterRights)[number];
 
 export interface AccessRule {
-  /** In the order of {@link rights} and {@link clusterRights}; no duplicates. */
+  /** In the order of {@link rights}, `bypass` and {@link clusterRights}; no duplicates. */
   readonly rights: readonly (Right | ClusterRight)[];
   /** `*`: every bucket, also those that are created later; internal ones only in a rule with `operate`. */
   readonly bucket: string;
@@ -40,8 +42,6 @@ export interface AccessRequest {
 
 /** Stands for all buckets in a rule. */
 export const everyBucket = "*";
-// The rights that can be limited to a prefix: all but `admin`, which applies to a whole bucket.
-const fileRights = rights.filter((right) => right !== "admin");
 
 export function isAllowed(rules: readonly AccessRule[], { right, bucket, path = "" }: AccessRequest): boolean {
   return rules.some((rule) => rule.rights.includes(right) && isAbout(rule, bucket) && path.startsWith(rule.prefix));
@@ -53,7 +53,7 @@ export function isAllowedInCluster(rules: readonly AccessRule[], right: ClusterR
 
 /** Whether any rule applies to the bucket; if so, the key may know that it exists. */
 export function isBucketVisible(rules: readonly AccessRule[], bucket: string): boolean {
-  return rules.some((rule) => isAbout(rule, bucket) && rights.some((right) => rule.rights.includes(right)));
+  return rules.some((rule) => isAbout(rule, bucket) && bucketRights.some((right) => rule.rights.includes(right)));
 }
 
 function isAbout(rule: AccessRule, bucket: string): boolean {
@@ -86,7 +86,6 @@ export function parseAccessRule(text: string): AccessRule {
 
 function parseRights(text: string, list: string, { bucket, prefix }: Omit<AccessRule, "rights">): AccessRule["rights"] {
   const words = new Set(list.split(","));
-  const available = prefix === "" ? rights : fileRights;
   const aboutCluster = clusterRights.filter((right) => words.delete(right));
   if (aboutCluster.length > 0 && bucket !== everyBucket) {
     throw refused(
@@ -97,19 +96,19 @@ function parseRights(text: string, list: string, { bucket, prefix }: Omit<Access
   if (words.has("admin") && prefix !== "") {
     throw refused(text, "gives admin for a part of a bucket; admin is to create and delete whole buckets");
   }
-  const unknown = [...words].find((word) => word !== "all" && !rights.some((right) => right === word));
+  const unknown = [...words].find((word) => word !== "all" && !bucketRights.some((right) => right === word));
   if (unknown !== undefined) {
-    const known = [...rights, ...clusterRights].join(", ");
+    const known = [...bucketRights, ...clusterRights].join(", ");
     throw refused(text, `has an unknown right ${JSON.stringify(unknown)}; use ${known} or all`);
   }
-  return [...available.filter((right) => words.has("all") || words.has(right)), ...aboutCluster];
+  if (words.has("all")) for (const right of rights) if (right !== "admin" || prefix === "") words.add(right);
+  return [...bucketRights.filter((right) => words.has(right)), ...aboutCluster];
 }
 
 /** The inverse of {@link parseAccessRule}. Writes `all` only if the rights include `admin`, so never with a prefix. */
 export function formatAccessRule({ rights: given, bucket, prefix }: AccessRule): string {
   const isAll = rights.every((right) => given.includes(right));
-  const aboutCluster = clusterRights.filter((right) => given.includes(right));
-  const words = isAll ? ["all", ...aboutCluster] : given;
+  const words = isAll ? ["all", ...given.filter((right) => !rights.some((included) => included === right))] : given;
   return `${words.join(",")}:${bucket}${prefix === "" ? "" : `/${prefix}`}`;
 }
 

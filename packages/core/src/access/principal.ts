@@ -7,6 +7,7 @@ import {
   isAllowed,
   isAllowedInCluster,
   isBucketVisible,
+  type Right,
 } from "./access-rule.js";
 
 /**
@@ -65,6 +66,12 @@ export function maySee(principal: Principal | undefined, bucket: string): boolea
   return isBucketVisible(principal.rules, bucket) || isAllowedInCluster(principal.rules, "observe");
 }
 
+const verbs: Readonly<Partial<Record<Right, string>>> = {
+  admin: "create or delete",
+  purge: "purge versions of",
+  bypass: "bypass the retention of",
+};
+
 /**
  * Call this before any lookup, so that the answer does not reveal whether the bucket or file exists.
  *
@@ -73,7 +80,7 @@ export function maySee(principal: Principal | undefined, bucket: string): boolea
 export function requireAccess(principal: Principal | undefined, request: AccessRequest): void {
   if (mayAccess(principal, request)) return;
   const { right, bucket, path = "" } = request;
-  const verb = right === "admin" ? "create or delete" : right;
+  const verb = verbs[right] ?? right;
   throw notAllowed(principal, `to ${verb} ${path === "" ? `bucket ${bucket}` : `${bucket}/${path}`}`);
 }
 

@@ -36,11 +36,12 @@ describe("parse", () => {
     ["read,write:builds", { rights: ["read", "write"], bucket: "builds", prefix: "" }, "read,write:builds"],
     ["write,read,read:builds/", { rights: ["read", "write"], bucket: "builds", prefix: "" }, "read,write:builds"],
     ["list:my.bucket/ci/a:b", { rights: ["list"], bucket: "my.bucket", prefix: "ci/a:b" }, "list:my.bucket/ci/a:b"],
+    ["bypass,all:*", { rights: [...rights, "bypass"], bucket: "*", prefix: "" }, "all,bypass:*"],
     ["all:*", { rights, bucket: "*", prefix: "" }, "all:*"],
     [
       "all:builds/ci/",
-      { rights: ["read", "write", "delete", "list"], bucket: "builds", prefix: "ci/" },
-      "read,write,delete,list:builds/ci/",
+      { rights: ["read", "write", "delete", "list", "purge"], bucket: "builds", prefix: "ci/" },
+      "read,write,delete,list,purge:builds/ci/",
     ],
     [
       "read,write,delete,list:builds",
@@ -57,7 +58,10 @@ describe("parse", () => {
     ["read", "write it as RIGHTS:BUCKET/PREFIX"],
     ["read:", "write it as RIGHTS:BUCKET/PREFIX"],
     [":builds", "write it as RIGHTS:BUCKET/PREFIX"],
-    ["raed:builds", 'unknown right "raed"; use read, write, delete, list, admin, observe, operate or all'],
+    [
+      "raed:builds",
+      'unknown right "raed"; use read, write, delete, list, admin, purge, bypass, observe, operate or all',
+    ],
     ["read,:builds", 'unknown right ""'],
     ["read:Builds", "bucket name"],
     ["read:*/ci", "name a bucket"],

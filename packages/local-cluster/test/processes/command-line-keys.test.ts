@@ -73,7 +73,10 @@ test("an imported key pair takes its secret from the environment or a file, and 
 
 test.each([
   [["create", "ci"], "allow"],
-  [["create", "ci", "--allow", "raed:files"], "use read, write, delete, list, admin, observe, operate or all"],
+  [
+    ["create", "ci", "--allow", "raed:files"],
+    "use read, write, delete, list, admin, purge, bypass, observe, operate or all",
+  ],
   [["create", "anonymous", "--allow", "write:files"], "only be allowed to read and list"],
   [["rotate", "ci", "--grace", "24"], "is not a duration"],
 ])("%j is refused, and says what to do", async (args, said) => {

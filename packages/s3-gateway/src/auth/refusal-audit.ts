@@ -26,6 +26,8 @@ export const operationNeeding: Readonly<Record<Right, string>> = {
   delete: "delete",
   list: "list",
   admin: "admin",
+  purge: "delete",
+  bypass: "delete",
 };
 
 /** A request as the audit log describes it. `key` is empty until the caller is authenticated. */

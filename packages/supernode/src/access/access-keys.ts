@@ -5,6 +5,7 @@
  */
 import {
   anonymousName,
+  type AccessRule,
   checkAnonymousRules,
   checkKeyName,
   checkKeyPair,
@@ -305,13 +306,21 @@ function checkRules(name: string, texts: readonly string[]): string[] {
   }
   const rules = texts.map(parseAccessRule);
   if (name === anonymousName) checkAnonymousRules(rules);
-  return [...new Set(rules.map(formatAccessRule))];
+  return [...new Set(rules.flatMap(storedRules))];
+}
+
+/** Nodes of earlier releases ignore a whole rule that names `purge` or `bypass`, so these get a rule of their own. */
+function storedRules(rule: AccessRule): string[] {
+  const isAll = formatAccessRule(rule).startsWith("all");
+  const newer = rule.rights.filter((right) => right === "bypass" || (right === "purge" && !isAll));
+  const older = rule.rights.filter((right) => !newer.some((other) => other === right));
+  return [older, newer].filter(({ length }) => length > 0).map((rights) => formatAccessRule({ ...rule, rights }));
 }
 
 /** Earlier releases stored `all` for a rule with a prefix, although such a rule never includes `admin`. */
 function withRulesSpelledOut(key: AccessKey): AccessKey {
-  const spelledOut = (rule: string) => (rule.startsWith("all:") ? formatAccessRule(parseAccessRule(rule)) : rule);
-  return { ...key, rules: key.rules.map(spelledOut) };
+  const spelledOut = (rule: string) => (rule.startsWith("all:") ? storedRules(parseAccessRule(rule)) : [rule]);
+  return { ...key, rules: key.rules.flatMap(spelledOut) };
 }
 
 function withoutExpired({ key, secrets }: StoredKey, wallMs: number): StoredKey {

@@ -43,7 +43,7 @@ test("a rule that an earlier release stored as `all` with a prefix is shown with
   const disk = new MemoryDisk();
   const key = AccessKey.fromPartial({ name: "ci", rules: ["all:builds/ci/", "all:logs"] });
   await new KeyStore({ disk, log: silentLog }).commit({ name: "ci", key: { key, secrets: new Map() }, revision: 1 });
-  expect(keysOn(disk).list()[0]?.rules).toEqual(["read,write,delete,list:builds/ci/", "all:logs"]);
+  expect(keysOn(disk).list()[0]?.rules).toEqual(["read,write,delete,list:builds/ci/", "purge:builds/ci/", "all:logs"]);
 });
 
 test("a gateway that joins disables the keys of gateways whose certificates have expired", async () => {
