@@ -25,7 +25,6 @@ const patterns = {
     "/packages/local-cluster/test/observe/(deploy|metrics-page|prometheus|terminal-tools|traces)",
     "/packages/local-cluster/test/(backup|processes|s3|security)/",
     "/packages/console/test/server/(binaries|stream|workload)",
-    "/packages/testkit/test/system/command",
   ],
   // These watch how a cluster reacts in real time, so nothing may compete with them for the processors.
   faults: [

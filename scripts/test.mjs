@@ -36,7 +36,6 @@ const suites = {
     unit: { title: "unit tests", workers: allCores, flags: ["--workerIdleMemoryLimit=600MB"] },
   },
   long: {
-    simulation: { title: "more seeds", files: "/(histories|seeds-)", workers: allCores, background: true },
     mutants: { title: "mutation tests, and simulations of several SuperNodes", workers: allCores, background: true },
     faults: { title: "faults, overload and the browser", workers: 1 },
     install: { title: "the installed package and its manual", workers: 1, concurrent: true },

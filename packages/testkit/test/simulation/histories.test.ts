@@ -1,16 +1,14 @@
 import { describe, expect, test } from "@jest/globals";
 import type { QuorumSettings } from "@quorumfs/core";
+import { isSoak } from "../../../../scripts/test-suite.mjs";
 import { Coverage, drawAnyPlan, drawMovingPlan, runHistory } from "../../src/index.js";
 import { buildMutant } from "./mutants/build-mutant.js";
 import { shortRing } from "./mutants/mutants.js";
 
 // Each suite plays other seeds. `npm run sim -- register --seed S` replays any of them. Histories with moves take five times as long.
-const short = { firstSeed: 1, historiesPerQuorum: 350, movesPerQuorum: 60 };
-const sizes: Record<string, typeof short> = {
-  long: { firstSeed: 351, historiesPerQuorum: 1_400, movesPerQuorum: 170 },
-  soak: { firstSeed: 1_751, historiesPerQuorum: 5_000, movesPerQuorum: 500 },
-};
-const { firstSeed, historiesPerQuorum, movesPerQuorum } = sizes[process.env["QUORUMFS_TEST_SUITE"] ?? ""] ?? short;
+const { firstSeed, historiesPerQuorum, movesPerQuorum } = isSoak
+  ? { firstSeed: 351, historiesPerQuorum: 6_400, movesPerQuorum: 670 }
+  : { firstSeed: 1, historiesPerQuorum: 350, movesPerQuorum: 60 };
 
 const quorums = [
   [3, 2, 2],

@@ -113,22 +113,10 @@ describe("some run fails without this rule", () => {
       const { violation } = await run(plan(seed));
       if (violation !== undefined) caught = { seed, violation };
     }
-    expect(caught).toBeDefined();
-    caughtBy.push(`${String(caught?.seed).padStart(4)}  ${rule}: ${caught?.violation.split("\n")[0]}`);
-  });
-
-  test.each([
-    ["blackouts", blackouts],
-    ["replacements", replacements],
-    ["rollbacks", rollbacks],
-    ["exchanges", exchanges],
-    ["uploads", uploads],
-    ["appends", appends],
-  ])("no run fails with all rules in place: %s", async (_, plan) => {
-    for (let seed = 1; seed <= 3; seed += 1) {
-      const { violation } = await runSystem(plan(seed));
-      expect({ seed, violation }).toEqual({ seed, violation: undefined });
-    }
+    if (!caught) throw new Error(`none of ${seedsMax} runs has failed`);
+    caughtBy.push(`${String(caught.seed).padStart(4)}  ${rule}: ${caught.violation.split("\n")[0]}`);
+    // The same run passes with the rule in place.
+    expect((await runSystem(plan(caught.seed))).violation).toBeUndefined();
   });
 
   test("detects a disk that falsely reports writes as durable", async () => {
