@@ -3,6 +3,7 @@
  * keys silently, or end the process with a signal. Rows have checksums of their own; this checks the path to them:
  *
  * - each page is what it should be, its nodes fill it, its keys are in order and within the range set by its parents
+ * - the header of a large value's overflow pages agrees with its leaf
  * - each tree has as many entries as its header records
  * - no page is in use twice, or in use and free: the next write would corrupt it
  *
@@ -14,7 +15,9 @@ import {
   type Bounds,
   compareBytes,
   type CompareKeys,
+  isOverflowHeader,
   numberAt,
+  type Overflow,
   pageHeaderBytes,
   type Tree,
   treeAt,
@@ -104,14 +107,19 @@ export function freePagesOf(file: PageFile, commit: Commit): FreePages {
  * Reads a value stored on overflow pages.
  * @throws TreeDamage
  */
-export function overflowValue(
-  file: PageFile,
-  value: { readonly page: number; readonly pages: number; readonly bytes: number },
-): Buffer {
+export function overflowValue(file: PageFile, value: Overflow): Buffer {
   const end = pageHeaderBytes + value.bytes;
   const pages = Math.ceil(end / file.pageBytes);
   if (pages > value.pages || value.page + pages > file.pages) throw new TreeDamage("a value that does not fit");
   return file.read(value.page, pages).subarray(pageHeaderBytes, end);
+}
+
+/** @throws TreeDamage */
+export function checkOverflowHeader(file: PageFile, value: Overflow, txn: number): void {
+  if (isOverflowHeader(file.read(value.page, 1), value, txn)) return;
+  const damage = new TreeDamage(`the header of overflow page ${value.page} does not match its leaf`);
+  damage.overflow = value;
+  throw damage;
 }
 
 /** @throws anything that does not mean damage, such as a failed read */
@@ -230,6 +238,7 @@ class TreeCheck {
     if (value.pages * this.#file.pageBytes < pageHeaderBytes + value.bytes)
       throw new TreeDamage("a value that does not fit");
     this.#take(value.page, value.pages);
+    checkOverflowHeader(this.#file, value, this.#txn);
   }
 
   /** Reads a list of page numbers. A negative entry is the length of a run that starts at the next entry. */

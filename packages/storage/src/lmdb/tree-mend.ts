@@ -11,7 +11,14 @@
  */
 import type { Buffer } from "node:buffer";
 import { damageOfTrees, type PageFile } from "./tree-check.js";
-import { type DamagedPage, type TreeDamage, TreePage } from "./tree-page.js";
+import {
+  type DamagedPage,
+  isOverflowHeader,
+  type Overflow,
+  pageHeaderBytes,
+  type TreeDamage,
+  TreePage,
+} from "./tree-page.js";
 
 /** The position of a bit in the file. */
 export interface FileBit {
@@ -27,6 +34,7 @@ const candidatesMax = 8;
 export function wrongBit(file: PageFile, damage: TreeDamage): FileBit | undefined {
   const [lowest, above] = damage.path;
   if (!lowest) return undefined;
+  if (damage.overflow) return bitsThatMend(file, bitsOfOverflowHeader(file, damage.overflow, lowest.txn))[0];
   const [mended, ...more] = bitsThatMend(file, bitsOfPage(file, lowest));
   if (mended && more.length === 0) return mended;
   if (!above) return undefined;
@@ -37,6 +45,19 @@ export function wrongBit(file: PageFile, damage: TreeDamage): FileBit | undefine
 function bitsThatMend(file: PageFile, candidates: readonly FileBit[]): readonly FileBit[] {
   if (candidates.length > candidatesMax) return [];
   return candidates.filter((bit) => damageOfTrees(withFlipped(file, bit)) === undefined);
+}
+
+/** Several bits may bring a transaction number back into the past. Any of them will do, so only the first is returned. */
+function bitsOfOverflowHeader(file: PageFile, value: Overflow, txn: number): readonly FileBit[] {
+  if (value.page >= file.pages) return [];
+  const bytes = file.read(value.page, 1);
+  const bits: FileBit[] = [];
+  for (let bit = 0; bit < pageHeaderBytes * 8; bit += 1) {
+    flip(bytes, bit);
+    if (isOverflowHeader(bytes, value, txn)) bits.push({ page: value.page, bit });
+    flip(bytes, bit);
+  }
+  return bits.slice(0, 1);
 }
 
 /** Finds the bits that, when flipped, make the page pass its own checks. */

@@ -3,6 +3,7 @@
  *
  * ```
  * page    number 8 | txn 8 | unused 2 | flags 2 | lower 2 | upper 2 | offsets of nodes, 2 each | ... | nodes
+ * value   number 8 | txn 8 | unused 2 | flags 2 | pages 4 | a value too large for a leaf, on these overflow pages
  * node    low 4 | flags 2 | key length 2 | key | value, of a leaf
  * tree    unused 4 | flags 2 | depth 2 | branch pages 8 | leaf pages 8 | overflow pages 8 | entries 8 | root 8
  * ```
@@ -17,9 +18,6 @@ export const pageHeaderBytes = 24;
 const branchFlag = 1;
 const leafFlag = 2;
 
-/** Flags used during a transaction. They are meaningless if left in a stored page. */
-const passingFlags = 0xe000;
-
 const nodeHeaderBytes = 8;
 const onOverflowPages = 1;
 const subTree = 2;
@@ -31,6 +29,8 @@ export class TreeDamage extends Error {
   override readonly name = "TreeDamage";
   /** The damaged page, followed by its ancestors. */
   readonly path: DamagedPage[] = [];
+  /** Set if the damage is in the header of this value's overflow pages. */
+  overflow: Overflow | undefined;
 }
 
 export interface DamagedPage {
@@ -106,7 +106,30 @@ export function numberAt(bytes: Buffer, offset: number): number {
 export type LeafValue =
   | { readonly kind: "here"; readonly bytes: Buffer }
   | { readonly kind: "tree"; readonly tree: Tree }
-  | { readonly kind: "overflow"; readonly bytes: number; readonly page: number; readonly pages: number };
+  | Overflow;
+
+/** A leaf's reference to a value on overflow pages. */
+export interface Overflow {
+  readonly kind: "overflow";
+  readonly bytes: number;
+  readonly page: number;
+  readonly pages: number;
+}
+
+/**
+ * Reads ignore the header of overflow pages, but LMDB trusts it when it replaces the value. It frees the pages that the
+ * header names, and takes pages of a future transaction for writable memory, which ends the process with SIGSEGV.
+ *
+ * @param txn the newest transaction
+ */
+export function isOverflowHeader(header: Buffer, value: Overflow, txn: number): boolean {
+  return (
+    header.length >= pageHeaderBytes &&
+    header.readBigUInt64LE(0) === BigInt(value.page) &&
+    header.readBigUInt64LE(8) <= BigInt(txn) &&
+    header.readUInt32LE(20) === value.pages
+  );
+}
 
 /** Scratch space for one page: 1 at each even offset where a node begins. */
 const nodeStarts = new Uint8Array(2 ** 15);
@@ -126,8 +149,8 @@ export class TreePage {
     this.#isLeaf = isLeaf;
     this.txn = numberAt(bytes, 8);
     if (this.txn > txn) throw new TreeDamage("a page from a future transaction");
-    const kind = bytes.readUInt16LE(18) & ~passingFlags;
-    if (kind !== (isLeaf ? leafFlag : branchFlag)) throw new TreeDamage("a page of the wrong kind");
+    // No other flag is ever stored. LMDB copies the flags with the page, and some would keep it from writing the copy.
+    if (bytes.readUInt16LE(18) !== (isLeaf ? leafFlag : branchFlag)) throw new TreeDamage("a page of the wrong kind");
     const lower = bytes.readUInt16LE(20);
     this.#upper = bytes.readUInt16LE(22);
     if (lower % 2 !== 0 || lower > this.#upper || this.#upper > bytes.length - pageHeaderBytes) {
@@ -235,8 +258,8 @@ export class TreePage {
     const start = offset + nodeHeaderBytes + this.#u16(offset + 6);
     const bytes = this.#u32(offset);
     if (flags === onOverflowPages) {
-      const pages = numberAt(this.#bytes, start + 16);
-      return { kind: "overflow", bytes, page: numberAt(this.#bytes, start), pages };
+      const [page, pages] = [numberAt(this.#bytes, start), numberAt(this.#bytes, start + 16)];
+      return { kind: "overflow", bytes, page, pages };
     }
     if (flags === subTree && bytes === treeBytes) return { kind: "tree", tree: treeAt(this.#bytes, start) };
     if (flags !== 0) throw new TreeDamage("a node of an unknown kind");

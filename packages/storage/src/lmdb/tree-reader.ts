@@ -11,7 +11,14 @@
  * RowCheck}.
  */
 import type { Buffer } from "node:buffer";
-import { type Commit, damageOfTrees, type FreePages, overflowValue, type PageFile } from "./tree-check.js";
+import {
+  checkOverflowHeader,
+  type Commit,
+  damageOfTrees,
+  type FreePages,
+  overflowValue,
+  type PageFile,
+} from "./tree-check.js";
 import { type Bounds, compareBytes, type Tree, TreeDamage, TreePage } from "./tree-page.js";
 
 /**
@@ -92,7 +99,7 @@ export class TreeReader {
   }
 
   /**
-   * Checks the pages that LMDB will copy when it writes this key. A copy would hide their damage for good.
+   * Checks the pages that LMDB will copy or free when it writes this key. A copy would hide their damage for good.
    *
    * @param options.isRemoval a removal may also merge each page with its neighbor
    * @returns the damaged key under which the row is now stored, if any
@@ -103,10 +110,13 @@ export class TreeReader {
     this.#checkOwner(leaf);
     const { page } = leaf;
     const index = page.search(key);
-    if (page.hasAt(index, key)) return undefined;
-    this.#checkEdge(leaf, index);
-    const misplaced = this.#misplaced(page, key, index);
-    return misplaced === undefined ? undefined : page.key(misplaced);
+    const isThere = page.hasAt(index, key);
+    if (!isThere) this.#checkEdge(leaf, index);
+    const row = isThere ? index : this.#misplaced(page, key, index);
+    if (row === undefined) return undefined;
+    const replaced = page.value(row);
+    if (replaced.kind === "overflow") checkOverflowHeader(this.#snapshot.file, replaced, this.#snapshot.commit.txn);
+    return isThere ? undefined : page.key(row);
   }
 
   /** The rows from `start` (inclusive) to `end` (exclusive), a leaf at a time, in either direction. */

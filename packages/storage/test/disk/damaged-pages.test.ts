@@ -168,6 +168,21 @@ test.each([
   await tables.close();
 });
 
+test("a write that replaces a value whose overflow header was damaged after the start is refused", async () => {
+  const { directory, path } = copy();
+  const tables = new LmdbTables(directory);
+  const write = { table: "contents", key, value: Buffer.alloc(9000, 7) };
+  tables.applySync([write]);
+  // The highest bit of the header's transaction number.
+  flipInFile(path, (readStore(directory).indexOf(write.value) - 8) * 8 - 1);
+  await expect(tables.apply([write])).rejects.toEqual(corrupt);
+  await tables.close();
+
+  const restarted = new LmdbTables(directory);
+  await expect(restarted.apply([write])).resolves.toBeUndefined();
+  await restarted.close();
+});
+
 test("a scan that outlasts several commits continues in the newest one", async () => {
   const tables = new LmdbTables(copy().directory, { rowChecks });
   for (const reverse of [false, true]) {

@@ -4,7 +4,10 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { type Disk, type Log, type LogFields, QuorumError } from "@quorumfs/core";
 import { openLmdbDisk } from "../../src/adapters/lmdb-disk.js";
+import { LmdbTables } from "../../src/adapters/lmdb-tables.js";
+import { damageOfTrees } from "../../src/lmdb/tree-check.js";
 import { type TemporaryDirectory, temporaryDirectory } from "../temporary-directory.js";
+import { inMemory, pathTo, readStore } from "./paged-store.js";
 
 const pageBytes = 4096;
 const headerBytes = 24;
@@ -49,6 +52,24 @@ function losses(disk: Disk): { readonly lost: number; readonly strange: number }
     }
   }
   return { lost, strange };
+}
+
+/** Some damage shows only when LMDB writes: it frees pages that are in use, skips a page, or crashes the process. */
+async function expectWritable(directory: string): Promise<void> {
+  const indexes = Array.from({ length: rowsPerTable }, (_, index) => index);
+  const tables = new LmdbTables(directory);
+  try {
+    for (const fill of [1, 2, 3]) {
+      const rows = indexes.map((index) => ({ key: keyOf(index), value: valueOf(index).fill(fill) }));
+      tables.applySync(names.flatMap((table) => rows.map((row) => ({ table, ...row }))));
+      for (const name of names) {
+        expect(rows.filter(({ key, value }) => !value.equals(tables.table(name).get(key) ?? Buffer.of(0)))).toEqual([]);
+      }
+    }
+  } finally {
+    await tables.close();
+  }
+  expect(damageOfTrees(inMemory(readStore(directory)))).toBeUndefined();
 }
 
 class WarningLog implements Log {
@@ -102,6 +123,7 @@ function flippedBitTests({ randomFlips, bitsOfEachByte }: Sample): void {
       const disk = openLmdbDisk({ directory: copy.path, log });
       const { lost, strange } = losses(disk);
       await disk.close();
+      await expectWritable(copy.path).catch((cause) => Promise.reject(new Error(`not writable: ${String(cause)}`)));
       if (log.warnings.length > 0) {
         expect([lost, strange]).toEqual([0, 0]);
         expect(log.warnings).toEqual([
@@ -174,6 +196,21 @@ function flippedBitTests({ randomFlips, bitsOfEachByte }: Sample): void {
     ["where one of them is", 24],
   ])("is corrected if the bit is in a leaf: %s", async (_what, offset) => {
     expect(await withBitFlipped(leafPage() * pageBytes + offset, 1)).toBe("put right");
+  });
+
+  test.each([6, 7])("is corrected if bit %i of a leaf's flags would keep LMDB from writing its copy", async (bit) => {
+    expect(await withBitFlipped(leafPage() * pageBytes + 19, bit)).toBe("put right");
+  });
+
+  test.each([
+    ["its number", 0],
+    ["its transaction", 15],
+    ["its length", 20],
+  ])("is corrected if the bit is in the header of an overflow page: %s", async (_what, offset) => {
+    const leaf = pathTo(inMemory(file), "records", keyOf(17)).at(-1)?.page;
+    const value = leaf?.value(leaf.search(keyOf(17)));
+    if (value?.kind !== "overflow") throw new Error("the value is on overflow pages");
+    expect(await withBitFlipped(value.page * pageBytes + offset, 2)).toBe("put right");
   });
 
   // A wrong pointer may have several solutions.
