@@ -7,6 +7,7 @@
 import { type Clock, QuorumError } from "@quorumfs/core";
 import type { Party } from "@quorumfs/local-cluster";
 import type { Fault, FaultKind, FaultTools } from "./faults/fault.js";
+import type { Progress } from "./progress.js";
 import type { FaultRecord } from "./timeline.js";
 
 export interface DriverOptions {
@@ -14,6 +15,7 @@ export interface DriverOptions {
   readonly tools: FaultTools;
   readonly clock: Clock;
   readonly signal: AbortSignal;
+  readonly progress: Progress;
   /** Resolves when clients are served everywhere; rejects if that takes too long. */
   readonly served: () => Promise<void>;
   readonly onRecord: (record: FaultRecord) => void;
@@ -73,6 +75,11 @@ export class Driver {
     );
   }
 
+  /** The kinds of fault that have not had their turn. */
+  get missing(): readonly string[] {
+    return this.#options.kinds.map(({ name }) => name).filter((name) => !this.#done.has(name));
+  }
+
   /** Whether a process exit is explained by an active fault, or by the delayed effect of an earlier one. */
   explains(party: Party): boolean {
     if (this.#options.clock.nowMs() < (this.#mayEndUntilMs.get(party) ?? -Infinity)) return true;
@@ -86,12 +93,11 @@ export class Driver {
   }
 
   get #isOver(): boolean {
-    const { kinds, signal } = this.#options;
-    return signal.aborted || this.#isDegraded || (this.#isTimeUp && kinds.every(({ name }) => this.#done.has(name)));
+    return this.#options.signal.aborted || this.#isDegraded || (this.#isTimeUp && this.missing.length === 0);
   }
 
   async #runLane(bag: WeightedShuffle): Promise<void> {
-    const { tools } = this.#options;
+    const { tools, progress } = this.#options;
     const lane = {};
     while (!this.#isOver) {
       const kind = bag.draw();
@@ -105,7 +111,7 @@ export class Driver {
         await this.#pause(retryMs);
         continue;
       }
-      await this.#play(kind, planned);
+      await progress.waitUntil(`this fault is over: ${planned.fault.what}`, () => this.#play(kind, planned));
       this.#leaveStage(lane);
       await this.#pause(tools.pace * tools.dice.between(gapMs.least, gapMs.most));
     }

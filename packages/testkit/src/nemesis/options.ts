@@ -42,6 +42,8 @@ export interface NemesisConfig {
   readonly markdown: string | undefined;
   readonly json: boolean;
   readonly keep: boolean;
+  /** Limit for the whole run; undefined: none. */
+  readonly timeoutMinutes: number | undefined;
 }
 
 /** The flags of the command line, by name. */
@@ -79,6 +81,11 @@ export const settings = {
   },
   json: { type: "boolean", default: false, describe: "Print the report as JSON on stdout instead of a table" },
   keep: { type: "boolean", default: false, describe: "Leave logs and data; a violation always leaves them" },
+  "timeout-minutes": {
+    type: "number",
+    defaultDescription: "none",
+    describe: "Fail if the whole run takes longer, and say what it was waiting for",
+  },
 } as const;
 
 /** What the flags hold once they are parsed. */
@@ -100,6 +107,7 @@ export interface SettingValues {
   readonly markdown?: string | undefined;
   readonly json: boolean;
   readonly keep: boolean;
+  readonly "timeout-minutes"?: number | undefined;
 }
 
 /**
@@ -111,6 +119,10 @@ export function nemesisConfig(values: SettingValues, randomSeed: number): Nemesi
   if (!(minutes > 0 && minutes <= 24 * 60)) throw invalidArgument("--minutes must be above 0 and at most 1440, a day");
   if (!(values["ops-rate"] > 0 && values["ops-rate"] <= 5_000)) {
     throw invalidArgument("--ops-rate must be above 0 and at most 5000: the load is to meet faults, not to be one");
+  }
+  const timeoutMinutes = values["timeout-minutes"];
+  if (timeoutMinutes !== undefined && !(timeoutMinutes > 0 && timeoutMinutes <= 7 * 24 * 60)) {
+    throw invalidArgument("--timeout-minutes must be above 0 and at most 10080, a week");
   }
   const gateways = whole("--gateways", values.gateways, { min: 0, max: 8 });
   const possible = faultNames.filter((name) => name !== "gateway" || gateways > 0);
@@ -140,6 +152,7 @@ export function nemesisConfig(values: SettingValues, randomSeed: number): Nemesi
     markdown: values.markdown,
     json: values.json,
     keep: values.keep,
+    timeoutMinutes,
   };
 }
 

@@ -1,6 +1,6 @@
 /** A whole run: start the cluster and its clients, inject faults, let it heal, and check every guarantee. */
 import type { QuorumFs } from "@quorumfs/client";
-import { type Clock, QuorumError, type Random } from "@quorumfs/core";
+import { type Clock, pause, QuorumError, type Random } from "@quorumfs/core";
 import { partyName } from "@quorumfs/local-cluster";
 import { checkLinearizable, formatTimeline, type Operation, type Plot } from "@quorumfs/workload-generator";
 import type { Machine } from "./adapters/machine.js";
@@ -17,6 +17,7 @@ import { Crew } from "./load/crew.js";
 import type { FileSet, Target } from "./load/messages.js";
 import { Samples } from "./load/samples.js";
 import type { FaultName, NemesisConfig } from "./options.js";
+import { Progress } from "./progress.js";
 import { type NemesisReport, rowsOf, type Verification } from "./report/report.js";
 import { setupOf } from "./report/table.js";
 import type { FaultRecord, Note } from "./timeline.js";
@@ -47,6 +48,8 @@ const hurry = 0.4;
 /** Long enough for upload leases to expire and for the next sweep to find them. */
 const chunksTimeoutMs = 150_000;
 const briefMinutes = 1;
+/** After a failure, whatever has not stopped by then is left to the watchdog. */
+const closeTimeoutMs = 20_000;
 /**
  * The pause between bucket changes in runs that test leaders. Other runs make fewer changes, since each sends the whole
  * cluster view to every process.
@@ -84,22 +87,25 @@ function targetsOf(bed: TestBed, { clients }: NemesisConfig): readonly Target[] 
 }
 
 export async function runNemesis(options: RunOptions): Promise<RunResult> {
-  const { machine } = options;
+  const { machine, config, say } = options;
   const { kinds, skipped, volumes } = await possible(options);
   const workspace = await machine.workspace();
   const run = new Run({ ...options, dataDir: workspace.path, volumes, names: kinds, skipped });
+  const { progress } = run;
   try {
-    await run.start();
-    await run.injure();
-    await run.settle();
+    await progress.phase("starting the cluster", () => run.start());
+    await progress.phase("injecting faults", () => run.injure());
+    await progress.phase("checking the healed cluster", () => run.settle());
     const result = run.result();
-    const keep = options.config.keep || result.report.violations.length > 0;
-    await run.close(keep);
+    const keep = config.keep || result.report.violations.length > 0;
+    await progress.phase("stopping the cluster", () => run.close(keep));
     await workspace.close(keep);
     return keep ? { ...result, report: { ...result.report, evidence: workspace.path } } : result;
   } catch (error) {
-    await run.close(options.config.keep);
-    await workspace.close(options.config.keep);
+    const keep = config.keep || progress.isGivenUp;
+    await Promise.race([run.close(keep), pause(machine.clock, closeTimeoutMs)]);
+    await workspace.close(keep);
+    if (keep) say(`logs and data are in ${workspace.path}`);
     throw error;
   }
 }
@@ -131,6 +137,7 @@ interface RunParts extends RunOptions {
 }
 
 class Run {
+  readonly progress: Progress;
   readonly #options: RunParts;
   readonly #clock: Clock;
   readonly #random: Random;
@@ -157,6 +164,9 @@ class Run {
     this.#clock = options.machine.clock;
     this.#random = options.machine.seededRandom(options.config.seed);
     this.#files = filesOf(options.config.replicas);
+    this.progress = new Progress({ clock: this.#clock, say: (line) => options.say(`${this.#elapsed()}  ${line}`) });
+    const { timeoutMinutes } = options.config;
+    if (timeoutMinutes !== undefined) this.#clock.after(timeoutMinutes * 60_000, () => this.#onTimeout());
     const stop = (): void => this.#stop.abort();
     if (options.signal.aborted) stop();
     options.signal.addEventListener("abort", stop, { once: true });
@@ -165,12 +175,14 @@ class Run {
   async start(): Promise<void> {
     const { config, machine, dataDir, volumes, say } = this.#options;
     const { watchdog } = machine;
+    const { progress } = this;
     const { superNodes, gateways, tls, encrypt } = config;
     say(`seed ${config.seed}: starting in ${dataDir}: ${setupOf(config)}`);
     const bed = await TestBed.start({
       ...{ nodes: config.nodes, replicas: config.replicas, zones: config.zones, dataDir, volumes, watchdog },
       clock: this.#clock,
       random: this.#random,
+      progress,
       ...{ superNodes, gateways, tls, encrypt, buckets: [bucket, narrowBucket] },
       uploadLease: config.minutes < briefMinutes ? "12s" : "40s",
       clientPids: () => this.#crew?.pids ?? [],
@@ -179,7 +191,13 @@ class Run {
     this.#bed = bed;
     const admin = await bed.connect();
     this.#admin = admin;
-    const health = new ClusterHealth({ client: admin, clock: this.#clock, bucket, signal: this.#stop.signal });
+    const health = new ClusterHealth({
+      client: admin,
+      clock: this.#clock,
+      bucket,
+      signal: this.#stop.signal,
+      progress,
+    });
     this.#health = health;
     await health.served();
     await admin.buckets.create(narrowBucket, { readQuorum: 1, writeQuorum: config.replicas });
@@ -217,6 +235,7 @@ class Run {
       kinds,
       clock: this.#clock,
       signal: this.#stop.signal,
+      progress: this.progress,
       tools: {
         ...{
           bed,
@@ -245,11 +264,12 @@ class Run {
   async settle(): Promise<void> {
     const { config, say } = this.#options;
     const { bed, admin, health, crew } = this.#parts();
+    const { progress } = this;
     const stopped = this.#stop.signal;
     say(`${this.#elapsed()}  faults are over; the load ends`);
-    await (stopped.aborted ? crew.killAll() : crew.stop());
+    await progress.waitUntil("the clients have ended", () => (stopped.aborted ? crew.killAll() : crew.stop()));
     this.#endedAt = this.#clock.nowMs();
-    await this.#control?.stop();
+    await progress.waitUntil("the changes of buckets have ended", async () => this.#control?.stop());
     if (stopped.aborted) return;
     await this.#must("not-recovered", async () => this.#control?.ledger.verify(admin));
     for (const what of new Set(this.#control?.ledger.violations)) this.#violate("lost", what, undefined);
@@ -260,7 +280,9 @@ class Run {
     say(`${this.#elapsed()}  healed; reading everything`);
     this.#healedAt = this.#clock.nowMs();
     const files = [...this.#files.small, ...this.#files.big, ...coldFiles];
-    const { reads, unreadable } = await readAll({ client: admin, files, clock: this.#clock });
+    const { reads, unreadable } = await progress.waitUntil("all files are read", () =>
+      readAll({ client: admin, files, clock: this.#clock }),
+    );
     crew.history.add(reads);
     for (const { file, why } of unreadable) this.#violate("lost", why, file);
     await this.#must("not-recovered", () => health.scrubbed());
@@ -315,6 +337,13 @@ class Run {
     await this.#control?.stop();
     await this.#admin?.close();
     await this.#bed?.close({ keepData });
+    this.progress.close();
+  }
+
+  #onTimeout(): void {
+    const missing = this.#driver?.missing ?? [];
+    const faults = missing.length > 0 ? `; faults not injected yet: ${missing.join(", ")}` : "";
+    this.progress.giveUp(`--timeout-minutes ${this.#options.config.timeoutMinutes} has passed${faults}`);
   }
 
   #verify(history: readonly Operation[]): Verification {

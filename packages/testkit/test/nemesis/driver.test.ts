@@ -3,6 +3,7 @@ import { systemClock, systemRandom } from "@quorumfs/platform";
 import { Driver } from "../../src/nemesis/driver.js";
 import { Dice } from "../../src/nemesis/faults/dice.js";
 import type { Fault, FaultTools } from "../../src/nemesis/faults/fault.js";
+import { Progress } from "../../src/nemesis/progress.js";
 
 /** Injects one fault on DataNode 1, using a manual clock. */
 async function afterFault(parts: Partial<Fault>) {
@@ -24,6 +25,7 @@ async function afterFault(parts: Partial<Fault>) {
     tools: tools as unknown as FaultTools,
     clock: { ...systemClock(), nowMs: () => time.nowMs },
     signal: new AbortController().signal,
+    progress: new Progress({ clock: systemClock(), say: () => undefined }),
     served: nothing,
     onRecord: () => undefined,
     onInjected: () => undefined,

@@ -38,9 +38,15 @@ export function run(args: readonly string[], whenSaid?: { readonly text: string;
   });
 }
 
-export function reportIn({ stdout, stderr }: Ended): NemesisReport {
+/** @throws with the run's progress output if it failed, since its logs do not outlive a CI machine */
+export function reportIn({ code, stdout, stderr }: Ended): NemesisReport {
   if (stdout === "") throw new Error(`nemesis printed no report:\n${stderr}`);
-  return JSON.parse(stdout) as NemesisReport;
+  const report = JSON.parse(stdout) as NemesisReport;
+  if (code === 0) return report;
+  const { violations, verification } = report;
+  throw new Error(
+    `nemesis exited with ${code}:\n${stderr}${JSON.stringify({ violations, verification }, undefined, 2)}`,
+  );
 }
 
 /** The kinds of fault that were injected, or that this machine cannot inject. */

@@ -14,7 +14,8 @@ test.each([
 ])(
   `with %s, no kind of fault breaks a guarantee or leaves a chunk behind (seed ${seed})`,
   async (_, options) => {
-    const ended = await run([...options, "--minutes", "1", "--ops-rate", "40", "--seed", seed, "--json"]);
+    const size = ["--minutes", "1", "--ops-rate", "40", "--timeout-minutes", "14"];
+    const ended = await run([...options, ...size, "--seed", seed, "--json"]);
     const report = reportIn(ended);
     expect(report).toMatchObject({ violations: [], complete: true, verification: { linearizable: true } });
     expect(ended.code).toBe(0);

@@ -9,7 +9,9 @@ const faults = ["kill", "pause", "partition", "disk-full", "bit-flip", "supernod
 
 test(`with TLS, encryption, three SuperNodes and S3, faults break no guarantee (seed ${seed})`, async () => {
   const size = ["--nodes", "3", "--clients", "1", "--ops-rate", "30", "--minutes", "0.2"];
-  const ended = await run([...allOptions, ...size, "--faults", faults.join(","), "--seed", seed, "--json"]);
+  // Before Jest's own timeout, which would discard the output.
+  const limit = ["--timeout-minutes", "6"];
+  const ended = await run([...allOptions, ...size, ...limit, "--faults", faults.join(","), "--seed", seed, "--json"]);
   const report = reportIn(ended);
   expect(report).toMatchObject({ violations: [], complete: true, verification: { linearizable: true } });
   expect(ended.code).toBe(0);

@@ -1,6 +1,7 @@
 /** Checks whether the cluster has recovered, using both its own status and probe writes. */
 import type { DamageInfo, NodeChange, NodeInfo, QuorumFs } from "@quorumfs/client";
 import { type Clock, QuorumError } from "@quorumfs/core";
+import type { Progress } from "../progress.js";
 
 const lookEveryMs = 250;
 const callTimeoutMs = 5_000;
@@ -30,36 +31,37 @@ export class ClusterHealth {
   readonly #clock: Clock;
   readonly #bucket: string;
   readonly #signal: AbortSignal;
+  readonly #progress: Progress;
   /** The sets of probe files that are in use. */
   readonly #probing = new Set<number>();
 
-  constructor(options: { client: QuorumFs; clock: Clock; bucket: string; signal: AbortSignal }) {
-    const { client, clock, bucket, signal } = options;
+  constructor(options: { client: QuorumFs; clock: Clock; bucket: string; signal: AbortSignal; progress: Progress }) {
+    const { client, clock, bucket, signal, progress } = options;
     this.#client = client;
     this.#clock = clock;
     this.#bucket = bucket;
     this.#signal = signal;
+    this.#progress = progress;
   }
 
   /** @throws QuorumError `unavailable` if the condition does not hold in time; `cancelled` */
-  async until(what: string, condition: () => Promise<boolean>, timeoutMs = patienceMs): Promise<void> {
+  until(what: string, condition: () => Promise<boolean>, timeoutMs = patienceMs): Promise<void> {
     const startedMs = this.#clock.nowMs();
     let cause: unknown;
-    do {
-      if (this.#signal.aborted) throw new QuorumError({ code: "cancelled", message: "stopped" });
-      try {
-        cause = undefined;
-        if (await condition()) return;
-      } catch (thrown) {
-        cause = thrown;
-      }
-      await this.pause(lookEveryMs);
-    } while (this.#clock.nowMs() - startedMs < timeoutMs);
-    const last = cause === undefined ? "" : ` (${QuorumError.from(cause).message})`;
-    throw new QuorumError({
-      code: "unavailable",
-      message: `waited ${timeoutMs / 1000} s in vain until ${what}${last}`,
-      cause,
+    const describe = () => (cause === undefined ? what : `${what} (${QuorumError.from(cause).message})`);
+    return this.#progress.waitUntil(describe, async () => {
+      do {
+        if (this.#signal.aborted) throw new QuorumError({ code: "cancelled", message: "stopped" });
+        try {
+          if (await condition()) return;
+          cause = undefined;
+        } catch (thrown) {
+          cause = thrown;
+        }
+        await this.pause(lookEveryMs);
+      } while (this.#clock.nowMs() - startedMs < timeoutMs);
+      const message = `waited ${timeoutMs / 1000} s in vain until ${describe()}`;
+      throw new QuorumError({ code: "unavailable", message, cause });
     });
   }
 
@@ -146,10 +148,13 @@ export class ClusterHealth {
     await this.until("the change of the layout is done", isDone, layoutPatienceMs);
   }
 
-  /** Whether all of these are up. */
+  /** @throws QuorumError `unavailable`, naming the nodes that are not up */
   async allUp(addresses: readonly string[]): Promise<boolean> {
     const nodes = await this.nodes();
-    return addresses.every((address) => nodes.some((node) => node.address === address && node.state === "up"));
+    const isUp = (address: string) => nodes.some((node) => node.address === address && node.state === "up");
+    const others = addresses.filter((address) => !isUp(address));
+    if (others.length > 0) throw notYet(`not those at ${others.join(", ")}`);
+    return true;
   }
 
   /**
@@ -198,7 +203,9 @@ export class ClusterHealth {
     const call = { ...nodes, timeoutMs: callTimeoutMs };
     await this.until("a scrub has begun", async () => {
       const begun = await this.#client.scrub.start({ ...call, restart: true, bytesPerSecond: scrubBytesPerSecond });
-      return begun.every(({ error }) => error === undefined);
+      const failed = begun.filter(({ error }) => error !== undefined).map(({ node }) => node);
+      if (failed.length > 0) throw notYet(`not on DataNodes ${failed.join(", ")}`);
+      return true;
     });
     let last = "";
     let sinceMs = this.#clock.nowMs();

@@ -24,6 +24,7 @@ import { LinkProxy } from "../adapters/link-proxy.js";
 import { copyContents, emptyDirectory, readAdminLogin, writeEncryptionKey } from "../adapters/node-files.js";
 import { mountVolume, unmountVolume } from "../adapters/volumes.js";
 import type { Watchdog } from "../adapters/watchdog.js";
+import type { Progress } from "../progress.js";
 import { type Access, grantAccess } from "./access.js";
 import { Links } from "./links.js";
 
@@ -34,6 +35,9 @@ const volumeBytes = 512 * 2 ** 20;
 
 /** A process that exits unexpectedly is restarted after this delay, as a service manager would do. */
 const restartDelayMs = 500;
+
+/** More failed starts in a row than fit into the longest fault, such as a full disk, that prevents a start. */
+const failedStartsMax = 20;
 
 /** One process of the cluster under test, and its proxy. */
 interface BedNode {
@@ -67,6 +71,7 @@ export interface TestBedOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly watchdog: Watchdog;
+  readonly progress: Progress;
   /** Processes of clients, whose connections count as those of "client". */
   readonly clientPids: () => readonly number[];
   /** Called when a process exits unexpectedly. */
@@ -79,6 +84,10 @@ export class TestBed {
   readonly #nodes = new Map<Party, BedNode>();
   readonly #processes = new ConnectingProcesses(() => [...this.#parties.keys()]);
   readonly #gateways: ProcessMember[] = [];
+  /** Since each member was last ready. */
+  readonly #failedStarts = new Map<ProcessMember, number>();
+  /** Cancels the pending restart of each member. */
+  readonly #restarts = new Map<ProcessMember, () => void>();
   #access: Access | undefined;
   #highest = 0;
 
@@ -185,13 +194,21 @@ export class TestBed {
 
   async startMember(member: ProcessMember): Promise<void> {
     if (member.running) return;
+    const { watchdog, progress } = this.#options;
+    const name = partyName(member.party);
+    const started = member.start();
+    const { pid } = member;
+    if (pid !== undefined) watchdog.add("process", pid);
     try {
-      const started = member.start();
-      if (member.pid !== undefined) this.#options.watchdog.add("process", member.pid);
-      await started;
+      await progress.waitUntil(`${name} is ready`, () => started);
+      this.#failedStarts.delete(member);
     } catch (thrown) {
+      if (pid !== undefined) watchdog.remove("process", pid);
       const { code, message } = QuorumError.from(thrown);
-      throw new QuorumError({ code, message: `${partyName(member.party)} did not start: ${message}`, cause: thrown });
+      const failures = (this.#failedStarts.get(member) ?? 0) + 1;
+      this.#failedStarts.set(member, failures);
+      if (failures === failedStartsMax) progress.giveUp(`${name} failed to start ${failures} times: ${message}`);
+      throw new QuorumError({ code, message: `${name} did not start: ${message}`, cause: thrown });
     }
   }
 
@@ -246,7 +263,9 @@ export class TestBed {
 
   async #end(member: ProcessMember, how: () => Promise<void>): Promise<void> {
     const { pid } = member;
-    await how();
+    // Otherwise the member could start while a fault is replacing its data.
+    this.#restarts.get(member)?.();
+    await this.#options.progress.waitUntil(`${partyName(member.party)} has exited`, how);
     if (pid !== undefined) this.#options.watchdog.remove("process", pid);
   }
 
@@ -358,9 +377,10 @@ export class TestBed {
     const belongs = () => this.#nodes.has(member.party) || this.#gateways.includes(member);
     if (!belongs()) return;
     this.#options.onExit(member.party, describeExit(exit));
-    this.#options.clock.after(restartDelayMs, () => {
+    const cancel = this.#options.clock.after(restartDelayMs, () => {
       // If the start fails, the resulting exit reports it and triggers another attempt.
       if (belongs()) this.startMember(member).catch(() => undefined);
     });
+    this.#restarts.set(member, cancel);
   }
 }
