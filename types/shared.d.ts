@@ -104,6 +104,8 @@ interface ErrorDetails {
   readonly requestId?: string;
   /** A watch cannot resume from its cursor, for `precondition_failed`. */
   readonly cursorExpired?: boolean;
+  /** The bucket has reached its quota, for `permission_denied`. */
+  readonly quotaExceeded?: true;
   /** Why a DataNode may not join with its store. */
   readonly storeFault?: StoreFault;
   /** With `unavailable`: the SuperNode that was asked is not the leader, and has not acted on the request. */
@@ -243,7 +245,15 @@ declare const eventKinds: {
   };
   readonly "bucket.settings-changed": {
     readonly severity: "info";
-    readonly meaning: "The policy, ACL, public access block, CORS rules or tags of a bucket were changed.";
+    readonly meaning: "Settings of a bucket, such as its policy, versioning or quota, were changed.";
+  };
+  readonly "bucket.full": {
+    readonly severity: "warning";
+    readonly meaning: "A bucket has reached its quota, and accepts no new content.";
+  };
+  readonly "bucket.has-room": {
+    readonly severity: "info";
+    readonly meaning: "A bucket is below its quota again.";
   };
   readonly "bucket.audit-changed": {
     readonly severity: "warning";
@@ -1821,6 +1831,12 @@ interface StateSummary {
   readonly bytes: number;
   /** Files with fewer up-to-date copies than the layout asks for. */
   readonly underReplicated: number;
+  /**
+   * The number and total size of older versions, which `files` and `bytes` leave out and `underReplicated` includes.
+   * Absent if the query covers no versioned bucket, or has `limit` or `after`.
+   */
+  readonly olderVersions?: number;
+  readonly olderBytes?: number;
   /** Nodes that did not answer; what only they hold is missing. */
   readonly unreachable: readonly number[];
 }
@@ -2488,7 +2504,7 @@ interface Buckets {
   settings(name: string, options?: OperationOptions): Promise<BucketSettingsInfo>;
   /**
    * Replaces the documents that `change` names, all or none. S3 gateways follow within about a second. A change of
-   * versioning or Object Lock resolves once every DataNode that is up follows it.
+   * versioning, Object Lock or the quota resolves once every DataNode that is up follows it.
    *
    * @param options.ifRevision change them only if they still have this revision
    * @throws QuorumError `invalid_argument`, `not_found`, `unknown_outcome`; `permission_denied` without the right `admin`

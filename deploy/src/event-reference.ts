@@ -30,6 +30,8 @@ const advice: Readonly<Record<EventKind, string>> = {
   "bucket.deleted": "",
   "bucket.feed-changed": "Nothing. If the feed was turned off, its readers have to start over.",
   "bucket.settings-changed": "If it has become public, check that this was intended: `quorumfs bucket settings NAME`.",
+  "bucket.full": "Delete files, purge older versions, or raise the quota: `quorumfs bucket set NAME --quota SIZE`.",
+  "bucket.has-room": "",
   "bucket.audit-changed": "Check that the owner of the key in the message was meant to do this.",
   "audit.gap-accepted": "Check that the owner of the key in the message was meant to do this.",
   "key.created": "",

@@ -424,7 +424,7 @@ export interface Buckets {
   settings(name: string, options?: OperationOptions): Promise<BucketSettingsInfo>;
   /**
    * Replaces the documents that `change` names, all or none. S3 gateways follow within about a second. A change of
-   * versioning or Object Lock resolves once every DataNode that is up follows it.
+   * versioning, Object Lock or the quota resolves once every DataNode that is up follows it.
    *
    * @param options.ifRevision change them only if they still have this revision
    * @throws QuorumError `invalid_argument`, `not_found`, `unknown_outcome`; `permission_denied` without the right `admin`

@@ -51,6 +51,8 @@ export interface ErrorDetails {
   readonly requestId?: string;
   /** A watch cannot resume from its cursor, for `precondition_failed`. */
   readonly cursorExpired?: boolean;
+  /** The bucket has reached its quota, for `permission_denied`. */
+  readonly quotaExceeded?: true;
   /** Why a DataNode may not join with its store. */
   readonly storeFault?: StoreFault;
   /** With `unavailable`: the SuperNode that was asked is not the leader, and has not acted on the request. */

@@ -12,17 +12,20 @@ const statusOf = {
   ConditionalRequestConflict: 409,
   EntityTooLarge: 400,
   EntityTooSmall: 400,
+  IllegalVersioningConfigurationException: 400,
   IncompleteBody: 400,
   InternalError: 500,
   InvalidAccessKeyId: 403,
   InvalidArgument: 400,
   InvalidBucketName: 400,
+  InvalidBucketState: 409,
   InvalidDigest: 400,
   InvalidPart: 400,
   InvalidPartOrder: 400,
   InvalidPolicyDocument: 400,
   InvalidRange: 416,
   InvalidRequest: 400,
+  InvalidRetentionPeriod: 400,
   InvalidStorageClass: 400,
   InvalidTag: 400,
   InvalidURI: 400,
@@ -51,6 +54,7 @@ const statusOf = {
   OwnershipControlsNotFoundError: 404,
   ReplicationConfigurationNotFoundError: 404,
   PreconditionFailed: 412,
+  QuotaExceeded: 403,
   RequestHeaderSectionTooLarge: 431,
   RequestTimeout: 400,
   RequestTimeTooSkewed: 403,
@@ -133,7 +137,7 @@ function codeOf(error: QuorumError): S3ErrorCode {
     case "cancelled":
       return "ServiceUnavailable";
     case "permission_denied":
-      return "AccessDenied";
+      return error.details.quotaExceeded ? "QuotaExceeded" : "AccessDenied";
     // The retry carries the same request id, and so finds its own write.
     case "unknown_outcome":
       return isOverload(error.cause) ? "SlowDown" : "InternalError";

@@ -27,6 +27,7 @@ import type { Authority } from "./authority/authority.js";
 import { trustRoutes } from "./authority/trust-service.js";
 import { Buckets } from "./buckets/buckets.js";
 import { Deletion, recoverDeletions } from "./buckets/deletion.js";
+import { watchQuotas } from "./buckets/quotas.js";
 import { settingsRoutes } from "./buckets/settings.js";
 import { clusterRoutes } from "./cluster-service.js";
 import { ClusterState, type TlsSetting } from "./cluster/cluster-state.js";
@@ -141,6 +142,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   const hasTls = authority !== undefined;
   const upgradeGate = { state, roster, gateways, network, hasTls };
   const buckets = new Buckets({ ...upgradeGate, changes, requests, initialNodes, notice, clock, log });
+  const quotas = { state, changes, queries, stopping: stopping.signal, notice, clock, log };
   const routes = [
     ...clusterRoutes({
       state,
@@ -163,7 +165,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
       startedAtMs: clock.wallMs(),
       process: () => ({ wallMs: clock.wallMs(), ...(options.processFacts?.() ?? nothingKnown) }),
     }),
-    ...settingsRoutes({ ...upgradeGate, changes, requests, timeoutMs: config.deletionTimeoutMs, notice, clock, log }),
+    ...settingsRoutes({ ...upgradeGate, ...quotas, requests, timeoutMs: config.deletionTimeoutMs }),
     ...accessRoutes({ keys, gateways, clusterId, clock, stopping: stopping.signal }),
     ...auditRoutes({
       heads: new AuditHeads({ disk, clock, log }),
@@ -203,6 +205,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
       }
       roster.start();
       driver.start();
+      void watchQuotas(quotas);
       const { text: condition } = conditionOf(state, initialNodes);
       log.info(isTakeover ? "supernode.elected" : "supernode.started", { ...fields, cluster: clusterId, condition });
     },

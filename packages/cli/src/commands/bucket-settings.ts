@@ -10,6 +10,7 @@ import {
 import { readText } from "../adapters/read-text.js";
 import { command } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
+import { protectionFacts, protectionOf, protectionOptions } from "../options/bucket-options.js";
 import { printable } from "../output/wording.js";
 
 const publicActions: Readonly<Record<"none" | "read" | "list", readonly PolicyAction[]>> = {
@@ -25,10 +26,11 @@ export const set = command({
   completes: ["bucket"],
   operands: "<name>",
   shape: "NAME",
-  describe: "Change a bucket's public access, policy, CORS rules or tags",
+  describe: "Change a bucket's versioning, Object Lock, quota, public access, policy, CORS rules or tags",
   details:
     "Public access, the policy and CORS apply to requests through S3 gateways. What you do not name stays as it is.",
   options: {
+    ...protectionOptions,
     public: {
       choices: ["none", "read", "list"] as const,
       describe: "What everybody may do: nothing, read files, or read and list them; replaces earlier public access",
@@ -56,6 +58,7 @@ export const set = command({
   },
   canBeSilent: true,
   examples: [
+    ["$0 bucket set docs --versioning on --quota 500GiB", "Keep older versions, up to this total size"],
     ["$0 bucket set site --public read", "Everybody can download its files from a gateway"],
     ["$0 bucket set app --public read --prefix avatars/", "Only those below avatars/"],
     ["$0 bucket set media --public-acls honor", "Objects that were uploaded as public-read are public"],
@@ -70,7 +73,7 @@ export const set = command({
     if (block === "on" && acls === "honor") throw invalidArgument("--block-public on contradicts --public-acls honor");
     const cluster = await context.cluster();
     const { revision, settings } = await cluster.buckets.settings(name, operationOptions(context));
-    const change: { -readonly [Kind in keyof BucketSettingsChange]: BucketSettingsChange[Kind] } = {};
+    const change: { -readonly [Kind in keyof BucketSettingsChange]: BucketSettingsChange[Kind] } = protectionOf(values);
     if (file !== undefined) change.policy = file === "none" ? null : await readText(file, context.terminal);
     if (access !== undefined) {
       const policy = file === undefined ? settings.policy : (change.policy ?? undefined);
@@ -119,7 +122,7 @@ export const settings = command({
   completes: ["bucket"],
   operands: "<name>",
   shape: "NAME",
-  describe: "Show what a bucket's policy and ACL allow, its CORS rules and its tags",
+  describe: "Show what a bucket's policy and ACL allow, and its other settings",
   options: {},
   examples: [
     ["$0 bucket settings site", "Who has access, besides the keys whose own rules cover it"],
@@ -131,7 +134,8 @@ export const settings = command({
   },
 });
 
-function print({ printer }: Context, name: string, info: BucketSettingsInfo): Promise<void> {
+async function print(context: Context, name: string, info: BucketSettingsInfo): Promise<void> {
+  const bucket = await (await context.cluster()).buckets.info(name, operationOptions(context));
   const { policy, acl, publicAccessBlock: block, cors, tags = {} } = info.settings;
   const { grants, honorsAcls } = grantsOf(info.settings, { bucket: name, honorsAcls: false });
   const blocks = Object.entries(block ?? {}).flatMap(([flag, isOn]) => (isOn ? [flag] : []));
@@ -142,11 +146,12 @@ function print({ printer }: Context, name: string, info: BucketSettingsInfo): Pr
     ["public block", blocks.length > 0 ? [blocks.join(", ")] : []],
     ["CORS", cors?.map(({ methods, origins }) => `${methods.join(", ")} from ${origins.join(", ")}`) ?? []],
     ["tags", Object.entries(tags).map(([key, value]) => `${key}=${value}`)],
+    ...protectionFacts(bucket).map(([what, is]): [string, string[]] => [what, [is]]),
   ];
   const lines = facts.flatMap(([what, all]) =>
     (all.length > 0 ? all : ["none"]).map((is, index) => `  ${(index === 0 ? what : "").padEnd(13)} ${printable(is)}`),
   );
-  return printer.one({ name, ...info }, [name, ...lines].join("\n"));
+  return context.printer.one({ name, ...info, full: bucket.full }, [name, ...lines].join("\n"));
 }
 
 function grantText({ to, action, paths }: Grant): string {

@@ -1,7 +1,15 @@
+import { isDeepStrictEqual } from "node:util";
 import type { AuditSetting, BucketInfo } from "@quorumfs/client";
 import { invalidArgument, QuorumError } from "@quorumfs/core";
 import { command, group } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
+import {
+  protectionFacts,
+  protectionOf,
+  protectionOptions,
+  quotaText,
+  versioningText,
+} from "../options/bucket-options.js";
 import { allOption } from "../options/shared-options.js";
 import { tableText } from "../output/table.js";
 import { timeText } from "../output/wording.js";
@@ -38,10 +46,11 @@ const create = command({
       describe: "Record who writes and deletes files, or also who reads them; default: off, see `bucket audit`",
       requiresArg: true,
     },
+    ...protectionOptions,
     "if-absent": {
       type: "boolean",
       default: false,
-      describe: "Succeed if the bucket already exists with these quorums and this durability",
+      describe: "Succeed if the bucket already exists with these settings",
     },
   },
   canBeSilent: true,
@@ -49,9 +58,17 @@ const create = command({
     ["$0 bucket create backups", "Majorities, on disk"],
     ["$0 bucket create config -R 1 -W 3", "Cheap reads; writes need every replica (N = 3)"],
     ["$0 bucket create cache --durability memory", "Fast; the newest writes can be lost when DataNodes crash"],
+    ["$0 bucket create docs --versioning on --quota 500GiB", "Overwrites and deletes can be undone"],
+    ["$0 bucket create vault --lock compliance:30d", "Nobody can destroy a version in its first 30 days"],
   ],
   async run({ operands: [name = ""], values }, context) {
     const { read, write, durability, audit } = values;
+    const { versioning, objectLock, quotaBytes } = protectionOf(values);
+    const protection = {
+      ...(versioning && { versioning }),
+      ...(objectLock && { objectLock }),
+      ...(typeof quotaBytes === "number" && { quotaBytes }),
+    };
     const cluster = await context.cluster();
     const quorums = {
       ...(read === undefined ? {} : { readQuorum: read }),
@@ -59,14 +76,21 @@ const create = command({
     };
     const wanted = { ...quorums, durability };
     try {
-      const settings = { ...wanted, ...(audit !== undefined && { audit }) };
+      const settings = { ...wanted, ...protection, ...(audit !== undefined && { audit }) };
       const bucket = await cluster.buckets.create(name, { ...operationOptions(context), ...settings });
       await context.printer.one(bucket, block(bucket));
     } catch (thrown) {
       const isThere = values["if-absent"] && thrown instanceof QuorumError && thrown.code === "precondition_failed";
       if (!isThere) throw thrown;
-      const bucket = await cluster.buckets.info(name, operationOptions(context));
+      const bucket = await cluster.buckets.info(name, operationOptions(context)).catch((failure: unknown) => {
+        // The bucket was refused for another reason, such as an unfinished upgrade.
+        throw QuorumError.from(failure).code === "not_found" ? thrown : failure;
+      });
       requireSame(bucket, wanted);
+      if (!isDeepStrictEqual({ ...bucket, ...protection }, { ...bucket })) {
+        const message = `bucket ${name} already exists, with other settings; change them with: quorumfs bucket set ${name}`;
+        throw new QuorumError({ code: "precondition_failed", message });
+      }
       requireAudit(bucket, audit);
       await context.printer.one(bucket, `${name} already exists`);
     }
@@ -118,7 +142,7 @@ async function printBuckets(context: Context, buckets: readonly BucketInfo[]): P
 
 export function bucketTable(buckets: readonly BucketInfo[]): string {
   return tableText(
-    ["BUCKET", "N", "R", "W", "DURABILITY", "CREATED", "AUDIT"],
+    ["BUCKET", "N", "R", "W", "DURABILITY", "CREATED", "AUDIT", "VERSIONING", "QUOTA"],
     buckets.map((bucket) => [
       bucket.name,
       bucket.replicas,
@@ -127,6 +151,8 @@ export function bucketTable(buckets: readonly BucketInfo[]): string {
       bucket.durability,
       timeText(bucket.createdAt),
       bucket.audit,
+      bucket.objectLock ? "locked" : versioningText(bucket),
+      quotaText(bucket),
     ]),
   );
 }
@@ -203,6 +229,7 @@ function block(bucket: BucketInfo): string {
     ],
     ["survives", survival(bucket)],
     ["audit", auditTexts[bucket.audit]],
+    ...protectionFacts(bucket),
   ];
   return [name, ...facts.map(([what, is]) => `  ${what.padEnd(13)} ${is}`)].join("\n");
 }

@@ -1,5 +1,5 @@
 import type { FileState, StateOptions, StateQuery, StateSummary } from "@quorumfs/client";
-import { formatBytes, invalidArgument, parseBytes } from "@quorumfs/core";
+import { countText, formatBytes, invalidArgument, parseBytes } from "@quorumfs/core";
 import { command } from "../command.js";
 import type { Context } from "../context.js";
 import { allOption } from "../options/shared-options.js";
@@ -121,14 +121,16 @@ function lineOf({ name, version, size, holders, behind }: FileState): string {
   return `${formatBytes(size).padStart(10)}  ${`version ${version}`.padEnd(18)}  on ${nodesText(holders)}${late}  ${printable(name)}`;
 }
 
-function totalsText({ files, bytes, underReplicated, unreachable }: StateSummary): string {
+function totalsText(summary: StateSummary): string {
+  const { files, bytes, olderVersions, olderBytes = 0, underReplicated, unreachable } = summary;
+  const older = olderVersions ? `${countText(olderVersions, "older version")}, ${formatBytes(olderBytes)}, ` : "";
   const copies =
     underReplicated === 0 ? "all fully replicated" : `${underReplicated} with fewer copies than they should have`;
   const missing =
     unreachable.length === 0
       ? ""
       : `; DataNodes ${nodesText(unreachable)} did not answer, so files that only they have are missing`;
-  return `${files} ${files === 1 ? "file" : "files"}, ${formatBytes(bytes)}, ${copies}${missing}`;
+  return `${files} ${files === 1 ? "file" : "files"}, ${formatBytes(bytes)}, ${older}${copies}${missing}`;
 }
 
 function endText(next: string | undefined): string {

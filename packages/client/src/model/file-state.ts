@@ -26,6 +26,12 @@ export interface StateSummary {
   readonly bytes: number;
   /** Files with fewer up-to-date copies than the layout asks for. */
   readonly underReplicated: number;
+  /**
+   * The number and total size of older versions, which `files` and `bytes` leave out and `underReplicated` includes.
+   * Absent if the query covers no versioned bucket, or has `limit` or `after`.
+   */
+  readonly olderVersions?: number;
+  readonly olderBytes?: number;
   /** Nodes that did not answer; what only they hold is missing. */
   readonly unreachable: readonly number[];
 }
@@ -43,8 +49,14 @@ export interface StateQuery extends AsyncIterable<FileState> {
 }
 
 export function toStateSummary(summary: WireSummary): StateSummary {
-  const { files, bytes, underReplicated, unreachable } = summary;
-  return { files, bytes, underReplicated, unreachable };
+  const { files, bytes, underReplicated, unreachable, olderVersions, olderBytes = 0 } = summary;
+  return {
+    files,
+    bytes,
+    underReplicated,
+    unreachable,
+    ...(olderVersions !== undefined && { olderVersions, olderBytes }),
+  };
 }
 
 const numberBytes = 8;

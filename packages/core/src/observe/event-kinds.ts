@@ -61,8 +61,10 @@ export const eventKinds = {
   },
   "bucket.settings-changed": {
     severity: "info",
-    meaning: "The policy, ACL, public access block, CORS rules or tags of a bucket were changed.",
+    meaning: "Settings of a bucket, such as its policy, versioning or quota, were changed.",
   },
+  "bucket.full": { severity: "warning", meaning: "A bucket has reached its quota, and accepts no new content." },
+  "bucket.has-room": { severity: "info", meaning: "A bucket is below its quota again." },
   "bucket.audit-changed": {
     severity: "warning",
     meaning: "What the audit log records of a bucket was changed; the message says by whom.",

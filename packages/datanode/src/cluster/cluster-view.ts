@@ -37,6 +37,8 @@ export interface BucketView {
   readonly durability: "fsync" | "memory";
   /** Being deleted: its files can be read, and no longer changed. */
   readonly deleting: boolean;
+  /** It has reached its quota. */
+  readonly full?: boolean | undefined;
   /** Which operations the audit log records. Refusals are always recorded. */
   readonly audit: "off" | "writes" | "all";
   /** Undefined while its change feed is off. */
@@ -253,6 +255,7 @@ export function bucketView(bucket: Bucket): BucketView {
     write: bucket.writeQuorum,
     durability: bucket.durability === Durability.DURABILITY_MEMORY ? "memory" : "fsync",
     deleting: bucket.deleting,
+    full: bucket.full,
     audit: auditOf(bucket.audit),
     feed: bucket.feed && bucket.feed.keepMs > 0 ? { bucket: bucket.id, ...bucket.feed } : undefined,
   };

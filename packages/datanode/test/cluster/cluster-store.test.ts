@@ -1,6 +1,9 @@
 import { describe, expect, it } from "@jest/globals";
 import { silentLog } from "@quorumfs/core";
+import { Bucket, Versioning } from "@quorumfs/proto";
+import { SealedTable } from "@quorumfs/storage";
 import { ClusterStore } from "../../src/cluster/cluster-store.js";
+import { checkStoreFormat } from "../../src/cluster/store-format.js";
 import { MemoryDisk } from "../support/memory-disk.js";
 import { FakeSuperNode } from "../support/fake-super-node.js";
 import { settle } from "../support/step-clock.js";
@@ -18,6 +21,21 @@ describe("cluster store", () => {
     const disk = new MemoryDisk();
     await open(disk).install({ ...cluster(4), layout: layout(2) });
     expect(open(disk.crash()).view).toMatchObject({ revision: 4, layoutNumber: 2 });
+  });
+
+  it("marks the store for good once it has seen a versioned bucket, and refuses a later format", async () => {
+    const disk = new MemoryDisk();
+    const holdings = new SealedTable(disk.table("holdings"));
+    const bucket = Bucket.fromPartial({ id: 1, name: "docs", readQuorum: 2, writeQuorum: 2 });
+    await open(disk).install({ ...cluster(4), buckets: [bucket] });
+    expect(holdings.entries()).toEqual([]);
+    await open(disk).install({ ...cluster(5), buckets: [{ ...bucket, versioning: Versioning.VERSIONING_ENABLED }] });
+    await open(disk).install(cluster(6));
+    const [{ key, value }] = holdings.entries();
+    expect([...value]).toEqual([2]);
+    checkStoreFormat(disk);
+    await disk.commit([holdings.write(key, Uint8Array.of(3))]);
+    expect(() => checkStoreFormat(disk)).toThrow("start a newer release");
   });
 
   it("ignores an older revision", async () => {

@@ -287,6 +287,40 @@ test("a backup restores settings, but no public access under another name", asyn
   expect((await fs.buckets.settings("renamed")).settings).toEqual({ ...settings, policy: undefined });
 });
 
+test("versioning and Object Lock are configured through S3, with S3's errors", async () => {
+  const { s3 } = gateway;
+  const Bucket = await newBucket();
+  const setVersioning = (Status) => s3("PutBucketVersioning", { Bucket, VersioningConfiguration: { Status } });
+  const setLock = (DefaultRetention) => {
+    const ObjectLockConfiguration = { ObjectLockEnabled: "Enabled", Rule: { DefaultRetention } };
+    return s3("PutObjectLockConfiguration", { Bucket, ObjectLockConfiguration });
+  };
+  const retention = { Mode: "GOVERNANCE", Days: 3 };
+  await expect(setLock(retention)).rejects.toMatchObject({ name: "InvalidBucketState" });
+  await setVersioning("Enabled");
+  expect(await s3("GetBucketVersioning", { Bucket })).toMatchObject({ Status: "Enabled" });
+  await expect(setLock({ ...retention, Years: 1 })).rejects.toMatchObject({ name: "MalformedXML" });
+  await expect(setLock({ ...retention, Days: 0 })).rejects.toMatchObject({ name: "InvalidRetentionPeriod" });
+  await setLock(retention);
+  const { ObjectLockConfiguration } = await s3("GetObjectLockConfiguration", { Bucket });
+  expect(ObjectLockConfiguration.Rule.DefaultRetention).toEqual(retention);
+  await expect(setVersioning("Suspended")).rejects.toMatchObject({ name: "InvalidBucketState" });
+});
+
+test("a full bucket refuses small and large files at once, and still allows deletes", async () => {
+  const Bucket = await newBucket();
+  await fs.buckets.setSettings(Bucket, { quotaBytes: 10 });
+  for (const size of [1, 200_000]) {
+    const refusal = { code: "permission_denied", details: { quotaExceeded: true } };
+    await expect(fs.put(`${Bucket}/new`, new Uint8Array(size))).rejects.toMatchObject(refusal);
+  }
+  const put = () => gateway.s3("PutObject", { Bucket, Key: "new", Body: "x" });
+  await expect(put()).rejects.toMatchObject({ name: "QuotaExceeded" });
+  await fs.delete(`${Bucket}/secret`);
+  await fs.buckets.setSettings(Bucket, { quotaBytes: 9 });
+  await put();
+});
+
 async function removeBucket(bucket) {
   for (const path of ["open/a", "secret"]) await fs.delete(`${bucket}/${path}`);
   await fs.buckets.delete(bucket);

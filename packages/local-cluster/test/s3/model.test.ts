@@ -24,7 +24,8 @@ let client: S3Client;
 beforeAll(async () => {
   cluster = await S3Cluster.start({ nodes: 1 });
   client = cluster.client(clientOptions);
-  for (const name of [Bucket, "configured"]) await send(client, "CreateBucket", { Bucket: name });
+  await send(client, "CreateBucket", { Bucket });
+  await send(client, "CreateBucket", { Bucket: "configured", ObjectLockEnabledForBucket: true });
   await send(client, "PutObject", { Bucket, Key: "source", Body: content, Tagging: "from=source" });
   for (const Key of ["list/a", "list/b/1", "list/c d"]) {
     await send(client, "PutObject", { Bucket, Key, Body: content });
@@ -73,6 +74,8 @@ const supported: Record<string, object> = {
     }),
   },
   PutBucketTagging: { Bucket: "configured", Tagging: { TagSet: [] } },
+  PutBucketVersioning: { Bucket: "configured", VersioningConfiguration: { Status: "Enabled" } },
+  PutObjectLockConfiguration: { Bucket: "configured", ObjectLockConfiguration: { ObjectLockEnabled: "Enabled" } },
   PutPublicAccessBlock: { Bucket: "configured", PublicAccessBlockConfiguration: {} },
   PutObject: { Body: "abc" },
   PutObjectAcl: { ACL: "private" },
@@ -180,6 +183,7 @@ const effects: Record<string, Effect> = {
 
   StorageClass: fails("GLACIER", "InvalidStorageClass"),
   ConfirmRemoveSelfBucketAccess: holds(true),
+  ObjectLockEnabledForBucket: fails(true, "BucketAlreadyOwnedByYou"),
   RequestPayer: holds("requester"),
   BypassGovernanceRetention: holds(true),
 };
@@ -191,7 +195,6 @@ const onlyValues: Record<string, unknown> = {
   BucketNamespace: "global",
   ExpectedBucketOwner: "quorumfs",
   ExpectedSourceBucketOwner: "quorumfs",
-  ObjectLockEnabledForBucket: false,
   ObjectOwnership: "BucketOwnerEnforced",
   OptionalObjectAttributes: ["RestoreStatus"],
 };

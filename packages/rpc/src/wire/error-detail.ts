@@ -62,6 +62,7 @@ export function errorToDetail(error: QuorumError): ErrorDetail {
     requestId: requestId ?? "",
     storeFault: storeFault === undefined ? WireFault.STORE_FAULT_UNSPECIFIED : faultToWire[storeFault],
     ...(error.details.notLeader && { notLeader: true }),
+    ...(error.details.quotaExceeded && { quotaExceeded: true }),
   };
 }
 
@@ -78,6 +79,7 @@ export function errorFromDetail(detail: ErrorDetail): QuorumError {
     ...(detail.requestId === "" ? {} : { requestId: detail.requestId }),
     ...(storeFault === undefined ? {} : { storeFault }),
     ...(detail.notLeader === true && { notLeader: true }),
+    ...(detail.quotaExceeded === true && { quotaExceeded: true }),
   };
   return new QuorumError({ code, message: detail.message, details });
 }

@@ -70,9 +70,12 @@ export class BucketNames {
     return this.find(name);
   }
 
-  /** Waits until this gateway has heard of a new bucket. */
-  async untilKnown(name: string): Promise<void> {
-    await this.#until(() => this.find(name) !== undefined);
+  /** Waits until this gateway has heard of a new bucket, and of this revision of its settings. */
+  async untilKnown(name: string, settingsRevision = 0): Promise<void> {
+    await this.#until(() => {
+      const bucket = this.find(name);
+      return bucket !== undefined && (bucket.settingsRevision ?? 0) >= settingsRevision;
+    });
   }
 
   /** Waits until this gateway has heard that a bucket was deleted. */

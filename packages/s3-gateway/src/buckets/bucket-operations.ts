@@ -3,6 +3,7 @@ import {
   type BucketSettingsChange,
   isBucketVisible,
   isPublicAcl,
+  noop,
   publicAccessBlock,
   QuorumError,
 } from "@quorumfs/core";
@@ -14,7 +15,7 @@ import { ownerXml } from "../objects/owner.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
 import { checkS3BucketName } from "./bucket-names.js";
-import { changeSettings, checkMayChange, documentBytesMax } from "./settings-operations.js";
+import { changeSettings, checkMayChange, documentBytesMax, sentence } from "./settings-operations.js";
 
 /** The cluster has no regions, but some clients require a region name. */
 export const region = "us-east-1";
@@ -49,15 +50,24 @@ export async function createBucket(call: Call): Promise<Answer> {
   checkConfiguration(await call.readDocument({ bytesMax: documentBytesMax }));
   const settings = initialSettings(call);
   if (settings) checkMayChange(call, settings);
+  const isLocked = call.header("x-amz-bucket-object-lock-enabled")?.toLowerCase() === "true";
   try {
-    await fs.buckets.create(bucket, { actsFor: call.identity.name });
+    await fs.buckets.create(bucket, { actsFor: call.identity.name, ...(isLocked && { objectLock: {} }) });
   } catch (thrown) {
     // As in us-east-1, creating a bucket that already exists succeeds.
     if (QuorumError.from(thrown).code !== "precondition_failed") throw thrown;
+    if (isLocked) await requireLocked(call, thrown);
   }
   await context.buckets.untilKnown(bucket);
   if (settings) await changeSettings(call, settings);
   return { status: 200, headers: { Location: `/${bucket}` } };
+}
+
+/** A client that has asked for Object Lock must not get a bucket without it. */
+async function requireLocked({ fs, bucket }: Call, refusal: unknown): Promise<void> {
+  const existing = await fs.buckets.info(bucket).catch(noop);
+  if (!existing) throw new S3Error("InvalidRequest", sentence(refusal));
+  if (!existing.objectLock) throw new S3Error("BucketAlreadyOwnedByYou", "The bucket exists, without Object Lock.");
 }
 
 function initialSettings(call: Call): BucketSettingsChange | undefined {
@@ -106,11 +116,6 @@ export async function getBucketLocation(call: Call): Promise<Answer> {
   await call.bucketInfo();
   // S3 returns an empty element for us-east-1.
   return { status: 200, body: xmlDocument("LocationConstraint") };
-}
-
-export async function getBucketVersioning(call: Call): Promise<Answer> {
-  await call.bucketInfo();
-  return { status: 200, body: xmlDocument("VersioningConfiguration") };
 }
 
 export async function getBucketRequestPayment(call: Call): Promise<Answer> {

@@ -92,7 +92,7 @@ export function checkMayChange({ identity, bucket }: Call, change: BucketSetting
   throw new S3Error("AccessDenied", `Only a key with the rule all:${bucket} can change who has access to the bucket.`);
 }
 
-function sentence(thrown: unknown): string {
+export function sentence(thrown: unknown): string {
   const { message } = QuorumError.from(thrown);
   return `${message.charAt(0).toUpperCase()}${message.slice(1)}.`;
 }
@@ -188,7 +188,7 @@ function corsRuleXml({ id, origins, methods, headers, exposeHeaders, maxAgeSecon
 }
 
 /** An unknown element may be a restriction, so it cannot be ignored. */
-function withOnly(parent: XmlElement, names: readonly string[]): XmlElement {
+export function withOnly(parent: XmlElement, names: readonly string[]): XmlElement {
   const unknown = parent.filledNames.find((name) => !names.includes(name));
   if (unknown !== undefined) throw new S3Error("NotImplemented", `The element ${unknown} is not supported.`);
   return parent;

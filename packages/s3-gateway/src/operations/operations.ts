@@ -6,7 +6,6 @@ import {
   deleteBucket,
   getBucketLocation,
   getBucketRequestPayment,
-  getBucketVersioning,
   headBucket,
   listBuckets,
 } from "../buckets/bucket-operations.js";
@@ -17,6 +16,12 @@ import {
   bucketTagging,
   getBucketPolicyStatus,
 } from "../buckets/settings-operations.js";
+import {
+  getBucketVersioning,
+  getObjectLockConfiguration,
+  putBucketVersioning,
+  putObjectLockConfiguration,
+} from "../buckets/versioning-operations.js";
 import type { Answer } from "../http/answer.js";
 import { parameterOf, type RequestHead } from "../http/request-head.js";
 import { abortMultipartUpload } from "../multipart/abort-upload.js";
@@ -90,6 +95,9 @@ const tables: Readonly<Record<Level, readonly Row[]>> = {
   bucket: [
     ["GET", { parameter: "location" }, "GetBucketLocation", "visible", getBucketLocation],
     ["GET", { parameter: "versioning" }, "GetBucketVersioning", "visible", getBucketVersioning],
+    ["PUT", { parameter: "versioning" }, "PutBucketVersioning", "admin", putBucketVersioning],
+    ["GET", { parameter: "object-lock" }, "GetObjectLockConfiguration", "visible", getObjectLockConfiguration],
+    ["PUT", { parameter: "object-lock" }, "PutObjectLockConfiguration", "admin", putObjectLockConfiguration],
     ["GET", { parameter: "requestPayment" }, "GetBucketRequestPayment", "visible", getBucketRequestPayment],
     ["GET", { parameter: "acl" }, "GetBucketAcl", "visible", getBucketAcl],
     ["PUT", { parameter: "acl" }, "PutBucketAcl", "admin", putBucketAcl],
@@ -112,12 +120,6 @@ const tables: Readonly<Record<Level, readonly Row[]>> = {
       "GetBucketLifecycleConfiguration",
       "NoSuchLifecycleConfiguration",
       "The lifecycle configuration does not exist",
-    ),
-    lacking(
-      "object-lock",
-      "GetObjectLockConfiguration",
-      "ObjectLockConfigurationNotFoundError",
-      "Object Lock configuration does not exist for this bucket",
     ),
     lacking(
       "encryption",

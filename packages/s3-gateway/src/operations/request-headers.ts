@@ -84,7 +84,11 @@ const rules: ReadonlyMap<string, Rule> = new Map<string, Rule>([
   // No policy can lock a key out.
   ["x-amz-confirm-remove-self-bucket-access", onlyIn("PutBucketPolicy")],
   ["x-amz-bucket-namespace", oneOf(["global"])],
-  ["x-amz-bucket-object-lock-enabled", oneOf(["false", "False", "FALSE"])],
+  [
+    "x-amz-bucket-object-lock-enabled",
+    (value, operation) =>
+      oneOf(operation === "CreateBucket" ? ["true", "false"] : ["false"])(value.toLowerCase(), operation),
+  ],
   ["x-amz-expected-bucket-owner", oneOf([owner])],
   ["x-amz-source-expected-bucket-owner", oneOf([owner])],
   // Objects have no annotations, were never restored from an archive, and all have the same owner.

@@ -24,8 +24,7 @@ export function withSettings(
     versioning: versioning && versioningToWire[versioning],
     objectLock: objectLock && { defaultRetention: retention && { ...retention, mode: modeToWire[retention.mode] } },
     quotaBytes,
-    // A bucket with a higher quota accepts writes until it is measured again.
-    full: (quotaBytes ?? Infinity) <= (before.quotaBytes ?? 0) ? before.full : undefined,
+    full: quotaBytes === undefined ? undefined : before.full,
   };
   return { buckets: [bucket], settings: { bucketId: bucket.id, revision, documents: JSON.stringify(documents) } };
 }

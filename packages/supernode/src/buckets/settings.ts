@@ -7,10 +7,8 @@ import {
   type BucketSettings,
   type BucketSettingsChange,
   changeSettings,
-  type Clock,
   formatAccessRule,
   isPolicyPublic,
-  type Log,
   mayAccess,
   mayReadSettings,
   notAllowed,
@@ -19,7 +17,6 @@ import {
   QuorumError,
   rightsToChange,
   type Route,
-  type Semaphore,
   unaryRoute,
 } from "@quorumfs/core";
 import {
@@ -30,20 +27,15 @@ import {
 } from "@quorumfs/proto";
 import { checkCallersCluster, describeCaller } from "../caller.js";
 import type { RequestLog } from "../cluster/request-log.js";
-import type { Notice } from "../events/event-log.js";
 import { parseSettings, requireChangeable } from "./buckets.js";
 import { publishedSettings, withSettings } from "./published-settings.js";
+import { applyQuota, type QuotasOptions } from "./quotas.js";
 import { prepareUpgradeCheck, type UpgradeGateOptions } from "./upgrade-gate.js";
 
-export interface SettingsOptions extends UpgradeGateOptions {
-  /** The lock that serializes all changes to the cluster. */
-  readonly changes: Semaphore;
+export interface SettingsOptions extends UpgradeGateOptions, QuotasOptions {
   readonly requests: RequestLog;
   /** How long to wait for the DataNodes to confirm a change. */
   readonly timeoutMs: number;
-  readonly notice: Notice;
-  readonly clock: Clock;
-  readonly log: Log;
 }
 
 export function settingsRoutes(options: SettingsOptions): readonly Route[] {
@@ -116,7 +108,8 @@ async function set(
     report({ bucket: name, change, by: describeCaller(principal, actsFor) }, options);
     return settingsOf(state.requireBucket(name), options);
   });
-  if (change.versioning || change.objectLock) await awaitDataNodes(name, options);
+  if (change.quotaBytes) await applyQuota(state.requireBucket(name), options);
+  if (change.versioning || change.objectLock || change.quotaBytes !== undefined) await awaitDataNodes(name, options);
   return settings;
 }
 

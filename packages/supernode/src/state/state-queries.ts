@@ -17,6 +17,7 @@ import {
   type NodeId,
   QuorumError,
   Semaphore,
+  twinBucketId,
 } from "@quorumfs/core";
 import type { Bucket, FilePage, FileState, GetFileSystemStateResponse, StateSummary } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
@@ -56,6 +57,8 @@ interface Run {
   readonly query: StateQuery;
   readonly signal: CancelSignal;
   readonly totals: Totals;
+  /** The totals of twin buckets; undefined until one is counted. */
+  older: Totals | undefined;
   readonly size: WindowSize;
   readonly unreachable: Set<NodeId>;
   readonly turn: number;
@@ -97,7 +100,7 @@ export class StateQueries {
     let outcome = "abandoned";
     try {
       for (const bucket of buckets) {
-        for await (const message of query.totalsOnly ? this.#count(run, bucket) : this.#list(run, bucket)) {
+        for await (const message of this.#scan(run, bucket)) {
           turn.handOver();
           yield message;
           turn.takeBack();
@@ -116,6 +119,13 @@ export class StateQueries {
       instruments.queryFiles.add(run.totals.files);
     }
     yield { ...nothing, summary: summaryOf(run) };
+  }
+
+  /** The totals of a whole bucket. Does not wait for a turn, since DataNodes keep count of them. */
+  async totals(bucket: Bucket, signal: CancelSignal): Promise<StateSummary> {
+    const run = this.#begin({ ...anyFile, limit: Infinity, totalsOnly: true }, signal);
+    for await (const _progress of this.#scan(run, bucket)) continue;
+    return summaryOf(run);
   }
 
   /** Finds a file in the bucket, if there is one, and the nodes that did not answer. */
@@ -142,6 +152,7 @@ export class StateQueries {
       query,
       signal,
       totals: new Totals(),
+      older: undefined,
       size: new WindowSize(query),
       unreachable: new Set(down.map(({ id }) => id)),
       turn: this.#queries,
@@ -156,6 +167,19 @@ export class StateQueries {
     const isMeant = ({ name }: Bucket): boolean => internal || !isInternalBucket(name);
     const buckets = bucket === "" ? state.buckets.filter(isMeant) : [state.requireBucket(bucket)];
     return after ? buckets.filter(({ name }) => name >= after.bucket) : buckets;
+  }
+
+  /** Older versions are only counted, and only by queries that are not read page by page. */
+  async *#scan(run: Run, bucket: Bucket): AsyncGenerator<GetFileSystemStateResponse> {
+    const { query } = run;
+    yield* query.totalsOnly ? this.#count(run, bucket) : this.#list(run, bucket);
+    if (!bucket.versioning || query.limit !== Infinity || query.after) return;
+    const totals = (run.older ??= new Totals());
+    const counting = { ...query, totalsOnly: true };
+    const ofTwin = { ...run, query: counting, totals, size: new WindowSize(counting) };
+    for await (const _progress of this.#count(ofTwin, { ...bucket, id: twinBucketId(bucket.id) })) {
+      if (query.totalsOnly) yield { ...nothing, progress: summaryOf(run) };
+    }
   }
 
   async *#list(run: Run, bucket: Bucket): AsyncGenerator<GetFileSystemStateResponse> {
@@ -240,8 +264,16 @@ const anyFile: StateQuery = {
   columns: true,
 };
 
-function summaryOf({ totals, unreachable, isTruncated }: Run): StateSummary {
-  return totals.summary({ unreachable, truncated: isTruncated });
+function summaryOf({ totals, older, unreachable, isTruncated: truncated }: Run): StateSummary {
+  const summary = totals.summary({ unreachable, truncated });
+  if (!older) return summary;
+  const { files, bytes, underReplicated } = older.summary({ unreachable, truncated });
+  return {
+    ...summary,
+    olderVersions: files,
+    olderBytes: bytes,
+    underReplicated: summary.underReplicated + underReplicated,
+  };
 }
 
 /** Converts a page into batches of one message per file, for callers that do not support columns. */

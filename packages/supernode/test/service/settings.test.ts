@@ -1,10 +1,13 @@
 import { afterEach, beforeEach, expect, test } from "@jest/globals";
-import { publicAccessBlock } from "@quorumfs/core";
+import { publicAccessBlock, twinBucketId, unaryRoute } from "@quorumfs/core";
 import {
   AccessServiceService,
   AdminServiceService,
+  ControlServiceService,
   CreateBucketRequest,
   Durability,
+  FindLeaderResponse,
+  SuperNodeServiceService,
   Versioning,
 } from "@quorumfs/proto";
 import { SealedTable } from "@quorumfs/storage";
@@ -131,4 +134,30 @@ test("a change of versioning waits for the DataNodes that are up", async () => {
   await fixture.node(3).kill();
   await fixture.clock.advance(4000);
   await changed;
+});
+
+test("a SuperNode of an earlier release cannot join a cluster that has settings", async () => {
+  await set({ tags });
+  const routes = [unaryRoute(ControlServiceService.findLeader, async () => FindLeaderResponse.fromPartial({}))];
+  const { address } = await fixture.network.listen({ host: "127.0.0.1", port: 0, routes });
+  const joined = fixture.channel.unary(SuperNodeServiceService.joinGroup, { id: 7, address, spare: false }, {});
+  await expect(joined).rejects.toThrow("runs an earlier release");
+});
+
+test("older versions count towards the quota, and events report when a bucket fills and has room again", async () => {
+  const hold = (files) => fixture.nodes.forEach((node) => (node.files = files));
+  const current = { bucket: 1, path: "a", counter: 2, size: 60 };
+  const isFullLater = async () => {
+    await fixture.clock.advance(10_500);
+    return (await fixture.cluster()).buckets[0].full ?? false;
+  };
+  await setAndConfirm({ versioning: "enabled", quotaBytes: 100 });
+  hold([current, { bucket: twinBucketId(1), path: "a\0old", counter: 1, size: 40 }]);
+  expect(await isFullLater()).toBe(true);
+  fixture.node(3).files = [current];
+  expect((await fixture.state()).summary).toMatchObject({ files: 1, olderVersions: 1, underReplicated: 1 });
+  hold([current]);
+  expect(await isFullLater()).toBe(false);
+  const { events } = await fixture.channel.unary(AdminServiceService.listEvents, { beforeId: 0, limit: 2 }, {});
+  expect(events.map(({ kind }) => kind)).toEqual(["bucket.has-room", "bucket.full"]);
 });

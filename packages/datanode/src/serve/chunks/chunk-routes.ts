@@ -33,6 +33,7 @@ import {
   type WriteChunkRequest,
   type WriteChunkResponse,
 } from "@quorumfs/proto";
+import { checkQuota } from "../../cluster/quota.js";
 import type { ChunkTraffic } from "../../observe/chunk-traffic.js";
 import { AuditedCaller, type FileAudit } from "../audit/file-audit.js";
 import { isFromNode, votingCaller } from "../../vote/replica/caller.js";
@@ -230,6 +231,7 @@ class ChunkService {
     if (bucket.deleting) {
       throw new QuorumError({ code: "not_found", message: `bucket ${key.owner.bucket} is being deleted` });
     }
+    if (!isFromNode(call)) checkQuota(bucket);
     const layout = context.layout();
     if (!layout) throw unavailable("this DataNode has no layout yet");
     if (holdsChunk(context, key.upload, key.index)) return key;

@@ -16,6 +16,7 @@ import type { OperationKind } from "../admission/admission.js";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { BucketView } from "../../cluster/cluster-view.js";
 import { checkFileRules } from "../../cluster/file-rules.js";
+import { checkQuota } from "../../cluster/quota.js";
 import type { FileChanges } from "./file-changes.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
 import type { CancelOperation, Done, Found } from "../../vote/coordinator/operations.js";
@@ -94,6 +95,7 @@ export class FileDispatcher {
     call.contentBytes = content.byteLength + request.manifest.byteLength;
     const subject = { kind: "put", bucket: request.bucket, path, mayHaveRun: request.mutation?.mayHaveRun } as const;
     return this.#calls.run(subject, call, done, (bucket, settle) => {
+      checkQuota(bucket);
       const terms = putTerms(request, this.#options.random);
       checkFileRules(this.#options.store.view, { path, attributes: terms.intent.attributes });
       call.requestId = terms.requestId;

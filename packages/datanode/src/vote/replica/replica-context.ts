@@ -5,6 +5,8 @@ export interface ReplicaBucket {
   readonly name: string;
   /** Being deleted: no more writes. */
   readonly deleting: boolean;
+  /** It has reached its quota. */
+  readonly full?: boolean | undefined;
   /** `memory`: votes count before the disk has them. */
   readonly durability: "fsync" | "memory";
 }

@@ -431,12 +431,18 @@ export interface GetFileSystemStateResponse {
 export interface StateSummary {
   files: number;
   bytes: number;
-  /** Files with fewer up-to-date copies than the layout asks for. */
+  /** Files and older versions with fewer up-to-date copies than the layout asks for. */
   underReplicated: number;
   /** Nodes that did not answer; what only they hold is missing here. */
   unreachable: number[];
   /** The limit was reached, so more files may follow. */
   truncated: boolean;
+  /**
+   * Older versions and older delete markers, which `files` and `bytes` leave out. Absent if the query covers no versioned
+   * bucket, or has a limit or a place to resume.
+   */
+  olderVersions?: number | undefined;
+  olderBytes?: number | undefined;
 }
 
 export interface ListFilesOnNodeRequest {
@@ -3224,7 +3230,15 @@ export const GetFileSystemStateResponse: MessageFns<GetFileSystemStateResponse> 
 };
 
 function createBaseStateSummary(): StateSummary {
-  return { files: 0, bytes: 0, underReplicated: 0, unreachable: [], truncated: false };
+  return {
+    files: 0,
+    bytes: 0,
+    underReplicated: 0,
+    unreachable: [],
+    truncated: false,
+    olderVersions: undefined,
+    olderBytes: undefined,
+  };
 }
 
 export const StateSummary: MessageFns<StateSummary> = {
@@ -3247,6 +3261,12 @@ export const StateSummary: MessageFns<StateSummary> = {
     }
     if (message.truncated !== false) {
       writer.uint32(40).bool(message.truncated);
+    }
+    if (message.olderVersions !== undefined) {
+      writer.uint32(48).uint64(message.olderVersions);
+    }
+    if (message.olderBytes !== undefined) {
+      writer.uint32(56).uint64(message.olderBytes);
     }
     return writer;
   },
@@ -3314,6 +3334,22 @@ export const StateSummary: MessageFns<StateSummary> = {
             message.truncated = reader.bool();
             continue;
           }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.olderVersions = reader.safeUint64();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.olderBytes = reader.safeUint64();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3336,6 +3372,8 @@ export const StateSummary: MessageFns<StateSummary> = {
     message.underReplicated = object.underReplicated ?? 0;
     message.unreachable = object.unreachable?.map((e) => e) || [];
     message.truncated = object.truncated ?? false;
+    message.olderVersions = object.olderVersions ?? undefined;
+    message.olderBytes = object.olderBytes ?? undefined;
     return message;
   },
 };

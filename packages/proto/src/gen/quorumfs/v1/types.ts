@@ -316,7 +316,11 @@ export interface ErrorDetail {
   /** Set when a DataNode may not join with the store that it has. */
   storeFault: StoreFault;
   /** Set with UNAVAILABLE by a SuperNode that does not lead. ControlService.FindLeader finds the one that does. */
-  notLeader?: boolean | undefined;
+  notLeader?:
+    | boolean
+    | undefined;
+  /** Set with PERMISSION_DENIED: the bucket has reached its quota. */
+  quotaExceeded?: boolean | undefined;
 }
 
 function createBaseBallot(): Ballot {
@@ -1520,6 +1524,7 @@ function createBaseErrorDetail(): ErrorDetail {
     requestId: "",
     storeFault: 0,
     notLeader: undefined,
+    quotaExceeded: undefined,
   };
 }
 
@@ -1554,6 +1559,9 @@ export const ErrorDetail: MessageFns<ErrorDetail> = {
     }
     if (message.notLeader !== undefined) {
       writer.uint32(80).bool(message.notLeader);
+    }
+    if (message.quotaExceeded !== undefined) {
+      writer.uint32(120).bool(message.quotaExceeded);
     }
     return writer;
   },
@@ -1651,6 +1659,14 @@ export const ErrorDetail: MessageFns<ErrorDetail> = {
             message.notLeader = reader.bool();
             continue;
           }
+          case 15: {
+            if (tag !== 120) {
+              break;
+            }
+
+            message.quotaExceeded = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1678,6 +1694,7 @@ export const ErrorDetail: MessageFns<ErrorDetail> = {
     message.requestId = object.requestId ?? "";
     message.storeFault = object.storeFault ?? 0;
     message.notLeader = object.notLeader ?? undefined;
+    message.quotaExceeded = object.quotaExceeded ?? undefined;
     return message;
   },
 };
