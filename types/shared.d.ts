@@ -106,6 +106,10 @@ interface ErrorDetails {
   readonly cursorExpired?: boolean;
   /** The bucket has reached its quota, for `permission_denied`. */
   readonly quotaExceeded?: true;
+  /** With `not_found`: the version that was asked for is a delete marker, and has this id. */
+  readonly deleteMarker?: string;
+  /** With `permission_denied`: a retention or a legal hold protects the version. */
+  readonly locked?: true;
   /** Why a DataNode may not join with its store. */
   readonly storeFault?: StoreFault;
   /** With `unavailable`: the SuperNode that was asked is not the leader, and has not acted on the request. */
@@ -899,6 +903,24 @@ interface FileInfo {
   readonly modifiedAt: WallDate;
   /** The name-value pairs that the writer attached. */
   readonly attributes: Readonly<Record<string, string>>;
+  /**
+   * In a bucket that has been versioned, except in `list`: decimal digits, or `"null"` for the one version that was written
+   * while versioning was off or suspended. Unlike `version`, it never changes.
+   */
+  readonly versionId?: string;
+  /** Present if the version has a retention or a legal hold. */
+  readonly lock?: FileLock;
+}
+/** Until then, the version cannot be purged. */
+interface FileRetention {
+  /** `governance`: a key with the right `bypass` can shorten or override it. `compliance`: it can only be extended. */
+  readonly mode: "governance" | "compliance";
+  readonly until: WallDate;
+}
+interface FileLock {
+  readonly retention?: FileRetention;
+  /** The version cannot be purged until the hold is lifted, whatever its retention. */
+  readonly legalHold: boolean;
 }
 /** The replicas that voted for an answer. */
 interface VoteInfo {
@@ -956,8 +978,12 @@ interface ReadResult extends VoteInfo, Traced {
 /** Takes the next bytes of a file. Their memory is reused once it has returned or resolved, so copy what you keep. */
 type ByteSink = (bytes: Uint8Array) => void | Promise<void>;
 interface DeleteResult extends VoteInfo, Traced {
-  /** Version of the delete itself: higher than that of anything deleted. */
+  /** Version of the delete itself: higher than that of anything deleted. After a purge, that of the purged version. */
   readonly version: number;
+  /** In a versioned bucket: the id of the new delete marker, or of the purged version. */
+  readonly versionId?: string;
+  /** Whether `versionId` names a delete marker. It may be false for one that an earlier attempt has purged. */
+  readonly deleteMarker?: boolean;
 }
 /**
  * Describes a stored part, as plain JSON of at most 600 bytes. Keep it, and pass it unchanged to `uploads.complete`.
@@ -992,7 +1018,14 @@ interface TraceOptions {
    */
   readonly trace?: boolean;
 }
-interface ReadOptions extends OperationOptions, TraceOptions {
+/** Which version of a file is meant; at most one of these. Default: the current one. */
+interface VersionOptions {
+  /** As in `FileInfo`. */
+  readonly versionId?: string | undefined;
+  /** The newest version that was created by then, by the DataNodes' clocks, and has not been purged. Needs the right `list`. */
+  readonly asOf?: WallDate | undefined;
+}
+interface ReadOptions extends OperationOptions, TraceOptions, VersionOptions {
   /**
    * `linearizable` (the default): the newest acknowledged version, decided by a read quorum. `relaxed`: one replica's
    * answer; faster and available while a single replica is, but perhaps stale.
@@ -1057,6 +1090,8 @@ interface PutOptions extends MutationOptions, ProgressOptions {
    * such as a checksum. What it throws ends the put without effect, and is the `cause` of its error.
    */
   readonly attributes?: WantedAttributes;
+  /** Only in a bucket with Object Lock. Without a retention, the version gets the bucket's default. */
+  readonly lock?: Partial<FileLock>;
   /** The content's length in bytes, for streams. If the actual length differs, the put fails with no effect. */
   readonly size?: number;
   /**
@@ -1094,6 +1129,8 @@ interface CompleteUploadOptions extends UploadOptions, ConditionOptions {
   readonly ifAbsent?: boolean;
   /** See {@link PutOptions}. */
   readonly attributes?: WantedAttributes;
+  /** See {@link PutOptions}. */
+  readonly lock?: Partial<FileLock>;
   /**
    * Set if an earlier attempt may have completed the upload. That is detected either way, but with this flag a
    * temporary failure is reported as `unknown_outcome`, since the earlier attempt may have succeeded.
@@ -1109,8 +1146,29 @@ interface RenewUploadOptions extends UploadOptions {
   readonly parts?: readonly UploadedPart[];
 }
 /** Like the options of a put. The content comes from the source, and so do the attributes unless others are given. */
-type CopyOptions = Omit<PutOptions, "size" | "resume" | "keepOnFailure">;
-interface SetAttributesOptions extends OperationOptions, ConditionOptions {}
+interface CopyOptions extends Omit<PutOptions, "size" | "resume" | "keepOnFailure"> {
+  /** The version of the source. Default: the current one. */
+  readonly fromVersionId?: string;
+}
+interface SetAttributesOptions extends OperationOptions, ConditionOptions {
+  /** In a versioned bucket, changes this version in place instead of making a new one. Conditions apply to the current one. */
+  readonly versionId?: string;
+}
+/** Needs `versionId` or `asOf`. Conditions apply to the current version. */
+interface RestoreOptions extends Omit<MutationOptions, "trace">, VersionOptions {
+  /** The file is deleted. */
+  readonly ifAbsent?: boolean;
+}
+interface LockOptions extends OperationOptions {
+  /** Default: the current version. */
+  readonly versionId?: string | undefined;
+  /** `null` removes it. Default: it stays as it is. */
+  readonly retention?: FileRetention | null;
+  /** Lifting a hold needs the right `purge`. Default: it stays as it is. */
+  readonly legalHold?: boolean;
+  /** Overrides a retention in governance mode. Needs the right `bypass`. */
+  readonly bypassGovernance?: boolean;
+}
 interface AppendOptions extends OperationOptions, ProgressOptions {
   /** The content's length in bytes, for streams. */
   readonly size?: number;
@@ -1136,7 +1194,12 @@ interface ProbeDisksOptions extends MaintenanceOptions {
   /** Small files that each node writes, 1 to 100. Default 20. */
   readonly files?: number;
 }
-type DeleteOptions = MutationOptions;
+interface DeleteOptions extends MutationOptions, Pick<LockOptions, "bypassGovernance"> {
+  /** Purges this version or delete marker for good. Needs the right `purge`. Conditions apply to the current version. */
+  readonly versionId?: string;
+  /** In a versioned bucket, adds a delete marker even if the file does not exist, as S3 does. */
+  readonly evenIfAbsent?: boolean;
+}
 interface ListOptions extends OperationOptions {
   /** Only paths that begin with it; may end in the middle of a segment. */
   readonly prefix?: string;
@@ -1149,6 +1212,13 @@ interface ListOptions extends OperationOptions {
   readonly after?: string;
   /** Entries per request, 1 to 10,000; default 1000. `timeoutMs` is per page. */
   readonly pageSize?: number;
+}
+interface ListVersionsOptions extends ListOptions {
+  /**
+   * Begins with the versions of `after` that are older than this one, which may have been purged since. For the null
+   * version, `String(sequence)` has that property, and `"null"` does not.
+   */
+  readonly afterVersionId?: string;
 }
 interface ListBucketsOptions extends OperationOptions {
   /** Includes programs' internal buckets, whose names begin with a dot. Default: false. */
@@ -2170,6 +2240,26 @@ interface AbortedUpload {
   /** DataNodes that did not answer; they keep their chunks until the lease ends, or until you abort again. */
   readonly unreachable: readonly NodeFailure[];
 }
+/** One version of a file, or a delete marker. A marker has size 0, and an empty etag. */
+interface VersionInfo extends FileInfo {
+  readonly versionId: string;
+  /** It is the current version: the one that a read without `versionId` finds. */
+  readonly isLatest: boolean;
+  readonly isDeleteMarker: boolean;
+  /** Grows from version to version of one file. It equals the id, except for the null version. */
+  readonly sequence: number;
+}
+/** One line of a listing of versions. */
+type VersionEntry =
+  | ({
+      readonly kind: "version";
+    } & VersionInfo)
+  | Extract<
+      ListEntry,
+      {
+        kind: "prefix";
+      }
+    >;
 /**
  * A connection to a cluster. Share one per process: it is made for many operations at once, which it batches.
  *
@@ -2262,11 +2352,42 @@ interface QuorumFs extends AsyncDisposable {
   /** Returns a file's metadata without its content. Throws the same errors as {@link get}. */
   stat(name: string, options?: ReadOptions): Promise<StatResult>;
   /**
-   * Deletes a file; resolves once W replicas have the delete.
+   * Deletes a file; resolves once W replicas have the delete. In a versioned bucket, this only adds a delete marker. With
+   * `versionId`, it purges that version for good; if that was the current one, the next older one takes its place.
    *
-   * @throws QuorumError `not_found` if there is no such file; else as {@link put}
+   * @throws QuorumError `not_found` if there is no such file or version; `permission_denied` with `details.locked` if a
+   *   retention or a legal hold protects the version; else as {@link put}
    */
   delete(name: string, options?: DeleteOptions): Promise<DeleteResult>;
+  /**
+   * Lists the versions and delete markers of a bucket's files, by path and newest first. It has every version that existed
+   * throughout the call exactly once, and none that was purged before it. In a bucket that has never been versioned, each
+   * file is a null version.
+   *
+   * @throws QuorumError as {@link list}
+   */
+  versions(bucket: string, options?: ListVersionsOptions): AsyncIterable<VersionEntry>;
+  /**
+   * Makes a new version with the content and attributes of an existing one. It moves no data and removes no version.
+   *
+   * @throws QuorumError `not_found`, with `details.deleteMarker` if `versionId` names a marker; `invalid_argument` if the
+   *   bucket is not versioned; else as {@link put}
+   */
+  restore(name: string, options: RestoreOptions): Promise<PutResult>;
+  /**
+   * Restores the newest version of a deleted file. The delete marker stays in its history.
+   *
+   * @throws QuorumError `precondition_failed` if the file is not deleted; else as {@link restore}
+   */
+  undelete(name: string, options?: OperationOptions): Promise<PutResult>;
+  /**
+   * Changes the retention or the legal hold of a version, in a bucket with Object Lock. A retention that has not ended can
+   * only be extended in the same mode, unless it is in governance mode and `bypassGovernance` is set.
+   *
+   * @throws QuorumError `permission_denied` with `details.locked`; `invalid_argument` if the bucket has no Object Lock; else
+   *   as {@link restore}
+   */
+  lock(name: string, options: LockOptions): Promise<PutResult>;
   /**
    * Explains a file's voting state: what each of its replicas has, what a read would conclude and why, and what a write
    * would need. Asks all of them and changes nothing. A missing file or quorum is reported as the verdict, not as an
@@ -2676,6 +2797,8 @@ export {
   type FileChunks,
   type FileContent,
   type FileInfo,
+  type FileLock,
+  type FileRetention,
   type FileState,
   type GetOptions,
   type GetResult,
@@ -2693,6 +2816,8 @@ export {
   type ListEventsOptions,
   type ListOptions,
   type ListUploadsOptions,
+  type ListVersionsOptions,
+  type LockOptions,
   Log,
   type Login,
   type MaintenanceOptions,
@@ -2734,6 +2859,7 @@ export {
   type RenewUploadOptions,
   type ReplicaCopy,
   type ReplicaVote,
+  type RestoreOptions,
   type RevocationResult,
   type Right,
   type RotateAccessKeyOptions,
@@ -2763,6 +2889,9 @@ export {
   type UploadedPart,
   type Uploads,
   type ValidityOptions,
+  type VersionEntry,
+  type VersionInfo,
+  type VersionOptions,
   type VoteInfo,
   type WantedAttributes,
   type Watch,

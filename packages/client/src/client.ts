@@ -36,6 +36,8 @@ import type { DeleteResult, FileContent, GetResult, PutResult, ReadResult, StatR
 import type { FileChunks } from "./model/file-chunks.js";
 import { entriesOf, type ListEntry } from "./model/list-entry.js";
 import { layoutOf } from "./admin/layout.js";
+import { Versions } from "./files/versions.js";
+import type { VersionEntry } from "./model/version.js";
 import { pagesAhead } from "./files/listing.js";
 import { AbortListeners } from "./operation/abort-listeners.js";
 import { CongestionWindow, Throughput } from "./operation/congestion-window.js";
@@ -53,9 +55,12 @@ import type {
   GetOptions,
   ListEventsOptions,
   ListOptions,
+  ListVersionsOptions,
+  LockOptions,
   OperationOptions,
   PutOptions,
   ReadOptions,
+  RestoreOptions,
   SetAttributesOptions,
   StateOptions,
   TraceOptions,
@@ -65,7 +70,7 @@ import type {
 } from "./options.js";
 import { callWith, checkTimeout } from "./operation/call-options.js";
 import type { Buckets, Checkup, Layout, QuorumFs, Scrub, Uploads } from "./quorumfs.js";
-import { attributesOf, checkPageSize, mutationOf } from "./files/mutation-request.js";
+import { attributesOf, checkPageSize, lockOf, mutationOf } from "./files/mutation-request.js";
 import { hedgesPerRead, RetryBudget } from "./retry/retry-budget.js";
 import { SeenVersions } from "./retry/seen-versions.js";
 import { DataNodes } from "./routing/data-nodes.js";
@@ -111,6 +116,7 @@ export class Client implements QuorumFs {
   readonly #watch: ClusterWatch;
   readonly #deps: OperationDeps;
   readonly #calls: FileCalls;
+  readonly #versions: Versions;
   readonly #transfers: Transfers;
   readonly #feed: FeedContext;
   readonly #closed = new AbortController();
@@ -146,6 +152,7 @@ export class Client implements QuorumFs {
     });
     const view = (): ClusterView => this.#view();
     this.#calls = new FileCalls({ deps: this.#deps, seen: new SeenVersions(), view });
+    this.#versions = new Versions(this.#calls, random);
     this.#transfers = new Transfers({ deps: this.#deps, calls: this.#calls, files: this, view });
     setMaxListeners(0, this.#closed.signal);
     this.#feed = { clock, random, dataNodes, view, control: this.#control, closed: this.#closed.signal };
@@ -181,7 +188,8 @@ export class Client implements QuorumFs {
     const mutation = mutationOf(name, options, this.#options.random);
     const attributes = typeof options.attributes === "function" ? options.attributes : attributesOf(options.attributes);
     const tracer = this.#trace("put", name, options, mutation.requestId);
-    return { ...options, timeoutMs: checkTimeout(options.timeoutMs), mutation, attributes, tracer };
+    const lock = lockOf(options.lock);
+    return { ...options, timeoutMs: checkTimeout(options.timeoutMs), mutation, attributes, lock, tracer };
   }
 
   async append(name: string, content: FileContent, options: AppendOptions = {}): Promise<PutResult> {
@@ -193,6 +201,7 @@ export class Client implements QuorumFs {
     attributes: Readonly<Record<string, string>>,
     options: SetAttributesOptions = {},
   ): Promise<PutResult> {
+    if (options.versionId !== undefined) return this.#versions.setAttributes(name, attributes, options);
     // Validate the condition before sending any request.
     mutationOf(name, options, this.#options.random);
     const timeoutMs = checkTimeout(options.timeoutMs);
@@ -200,36 +209,60 @@ export class Client implements QuorumFs {
   }
 
   async copy(from: string, to: string, options: CopyOptions = {}): Promise<PutResult> {
-    const { timeoutMs, signal } = options;
-    const source = await this.#calls.get(from, { timeoutMs: checkTimeout(timeoutMs), ...(signal && { signal }) });
+    const { timeoutMs, signal, fromVersionId: versionId } = options;
+    const source = await this.#calls.get(from, {
+      timeoutMs: checkTimeout(timeoutMs),
+      versionId,
+      ...(signal && { signal }),
+    });
     const checked = this.#checkPut(to, { attributes: source.file.attributes, ...options });
     const copying = this.#transfers.copy(source, to, checked);
     return checked.tracer ? checked.tracer.record(copying) : copying;
   }
 
   async get(name: string, options: GetOptions = {}): Promise<GetResult> {
+    if (options.asOf !== undefined) return this.get(name, await this.#versions.resolve(name, options));
     const tracer = this.#trace("get", name, options);
     const getting = this.#transfers.get(name, tracer ? { ...options, tracer } : options);
     return await (tracer ? tracer.record(getting) : getting);
   }
 
   async read(name: string, options: GetOptions = {}): Promise<ReadResult> {
+    if (options.asOf !== undefined) return this.read(name, await this.#versions.resolve(name, options));
     const tracer = this.#trace("read", name, options);
     return this.#transfers.read(name, tracer ? { ...options, tracer } : options);
   }
 
   async stat(name: string, options: ReadOptions = {}): Promise<StatResult> {
+    if (options.asOf !== undefined) return this.stat(name, await this.#versions.resolve(name, options));
     const tracer = this.#trace("stat", name, options);
     return tracer ? tracer.record(this.#calls.stat(name, { ...options, tracer })) : this.#calls.stat(name, options);
   }
 
   async delete(name: string, options: DeleteOptions = {}): Promise<DeleteResult> {
+    if (options.versionId !== undefined) return this.#versions.purge(name, options);
     const mutation = mutationOf(name, options, this.#options.random);
-    const { signal } = options;
+    const { signal, evenIfAbsent } = options;
     const tracer = this.#trace("delete", name, options, mutation.requestId);
     const timeoutMs = checkTimeout(options.timeoutMs);
-    const deleting = this.#calls.delete(name, { mutation, timeoutMs, signal, tracer });
+    const deleting = this.#calls.delete(name, { mutation, evenIfAbsent, timeoutMs, signal, tracer });
     return tracer ? tracer.record(deleting) : deleting;
+  }
+
+  versions(bucket: string, options: ListVersionsOptions = {}): AsyncIterable<VersionEntry> {
+    return this.#versions.list(bucket, options);
+  }
+
+  restore(name: string, options: RestoreOptions): Promise<PutResult> {
+    return this.#versions.restore(name, options);
+  }
+
+  undelete(name: string, options: OperationOptions = {}): Promise<PutResult> {
+    return this.#versions.undelete(name, options);
+  }
+
+  lock(name: string, options: LockOptions): Promise<PutResult> {
+    return this.#versions.lock(name, options);
   }
 
   async chunks(name: string, options: OperationOptions = {}): Promise<FileChunks> {

@@ -70,6 +70,8 @@ export type {
   DeleteResult,
   FileContent,
   FileInfo,
+  FileLock,
+  FileRetention,
   GetResult,
   PutResult,
   ReadResult,
@@ -79,6 +81,7 @@ export type {
 } from "./model/file.js";
 export type { DurabilityClass } from "./model/durability.js";
 export type { ListEntry } from "./model/list-entry.js";
+export type { VersionEntry, VersionInfo } from "./model/version.js";
 export { hasEnded as hasLayoutChangeEnded } from "./model/layout.js";
 export type {
   LayoutChange,
@@ -108,6 +111,8 @@ export type {
   ListBucketsOptions,
   ListOptions,
   ListUploadsOptions,
+  ListVersionsOptions,
+  LockOptions,
   MaintenanceOptions,
   MutationOptions,
   OperationOptions,
@@ -117,6 +122,7 @@ export type {
   ReadOptions,
   RemoveNodeOptions,
   RenewUploadOptions,
+  RestoreOptions,
   SetAttributesOptions,
   StartScrubOptions,
   StoredContent,
@@ -128,6 +134,7 @@ export type {
   WantedAttributes,
   WatchCursorOptions,
   WatchEventsOptions,
+  VersionOptions,
   WatchOptions,
 } from "./options.js";
 export { isCursorExpired } from "./feed/cursor.js";

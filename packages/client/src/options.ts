@@ -1,6 +1,7 @@
 import type { BucketVersioning, EventSeverity, ObjectLockSettings, QuorumError } from "@quorumfs/core";
 import type { AuditSetting } from "./model/audit.js";
-import type { FileContent } from "./model/file.js";
+import type { WallDate } from "./adapters/wall-date.js";
+import type { FileContent, FileLock, FileRetention } from "./model/file.js";
 import type { UploadedPart } from "./model/uploaded-part.js";
 
 /** What every operation takes. */
@@ -25,7 +26,15 @@ export interface TraceOptions {
   readonly trace?: boolean;
 }
 
-export interface ReadOptions extends OperationOptions, TraceOptions {
+/** Which version of a file is meant; at most one of these. Default: the current one. */
+export interface VersionOptions {
+  /** As in `FileInfo`. */
+  readonly versionId?: string | undefined;
+  /** The newest version that was created by then, by the DataNodes' clocks, and has not been purged. Needs the right `list`. */
+  readonly asOf?: WallDate | undefined;
+}
+
+export interface ReadOptions extends OperationOptions, TraceOptions, VersionOptions {
   /**
    * `linearizable` (the default): the newest acknowledged version, decided by a read quorum. `relaxed`: one replica's
    * answer; faster and available while a single replica is, but perhaps stale.
@@ -98,6 +107,8 @@ export interface PutOptions extends MutationOptions, ProgressOptions {
    * such as a checksum. What it throws ends the put without effect, and is the `cause` of its error.
    */
   readonly attributes?: WantedAttributes;
+  /** Only in a bucket with Object Lock. Without a retention, the version gets the bucket's default. */
+  readonly lock?: Partial<FileLock>;
   /** The content's length in bytes, for streams. If the actual length differs, the put fails with no effect. */
   readonly size?: number;
   /**
@@ -138,6 +149,8 @@ export interface CompleteUploadOptions extends UploadOptions, ConditionOptions {
   readonly ifAbsent?: boolean;
   /** See {@link PutOptions}. */
   readonly attributes?: WantedAttributes;
+  /** See {@link PutOptions}. */
+  readonly lock?: Partial<FileLock>;
   /**
    * Set if an earlier attempt may have completed the upload. That is detected either way, but with this flag a
    * temporary failure is reported as `unknown_outcome`, since the earlier attempt may have succeeded.
@@ -156,9 +169,32 @@ export interface RenewUploadOptions extends UploadOptions {
 }
 
 /** Like the options of a put. The content comes from the source, and so do the attributes unless others are given. */
-export type CopyOptions = Omit<PutOptions, "size" | "resume" | "keepOnFailure">;
+export interface CopyOptions extends Omit<PutOptions, "size" | "resume" | "keepOnFailure"> {
+  /** The version of the source. Default: the current one. */
+  readonly fromVersionId?: string;
+}
 
-export interface SetAttributesOptions extends OperationOptions, ConditionOptions {}
+export interface SetAttributesOptions extends OperationOptions, ConditionOptions {
+  /** In a versioned bucket, changes this version in place instead of making a new one. Conditions apply to the current one. */
+  readonly versionId?: string;
+}
+
+/** Needs `versionId` or `asOf`. Conditions apply to the current version. */
+export interface RestoreOptions extends Omit<MutationOptions, "trace">, VersionOptions {
+  /** The file is deleted. */
+  readonly ifAbsent?: boolean;
+}
+
+export interface LockOptions extends OperationOptions {
+  /** Default: the current version. */
+  readonly versionId?: string | undefined;
+  /** `null` removes it. Default: it stays as it is. */
+  readonly retention?: FileRetention | null;
+  /** Lifting a hold needs the right `purge`. Default: it stays as it is. */
+  readonly legalHold?: boolean;
+  /** Overrides a retention in governance mode. Needs the right `bypass`. */
+  readonly bypassGovernance?: boolean;
+}
 
 export interface AppendOptions extends OperationOptions, ProgressOptions {
   /** The content's length in bytes, for streams. */
@@ -189,7 +225,12 @@ export interface ProbeDisksOptions extends MaintenanceOptions {
   readonly files?: number;
 }
 
-export type DeleteOptions = MutationOptions;
+export interface DeleteOptions extends MutationOptions, Pick<LockOptions, "bypassGovernance"> {
+  /** Purges this version or delete marker for good. Needs the right `purge`. Conditions apply to the current version. */
+  readonly versionId?: string;
+  /** In a versioned bucket, adds a delete marker even if the file does not exist, as S3 does. */
+  readonly evenIfAbsent?: boolean;
+}
 
 export interface ListOptions extends OperationOptions {
   /** Only paths that begin with it; may end in the middle of a segment. */
@@ -203,6 +244,14 @@ export interface ListOptions extends OperationOptions {
   readonly after?: string;
   /** Entries per request, 1 to 10,000; default 1000. `timeoutMs` is per page. */
   readonly pageSize?: number;
+}
+
+export interface ListVersionsOptions extends ListOptions {
+  /**
+   * Begins with the versions of `after` that are older than this one, which may have been purged since. For the null
+   * version, `String(sequence)` has that property, and `"null"` does not.
+   */
+  readonly afterVersionId?: string;
 }
 
 export interface ListBucketsOptions extends OperationOptions {

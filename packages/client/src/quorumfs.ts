@@ -21,6 +21,7 @@ import type { FileChunks } from "./model/file-chunks.js";
 import type { ListEntry } from "./model/list-entry.js";
 import type { AbortedUpload, UnfinishedUploads } from "./model/unfinished-upload.js";
 import type { UploadedPart } from "./model/uploaded-part.js";
+import type { VersionEntry } from "./model/version.js";
 import type {
   ActivityOptions,
   AppendOptions,
@@ -34,6 +35,8 @@ import type {
   ListBucketsOptions,
   ListOptions,
   ListUploadsOptions,
+  ListVersionsOptions,
+  LockOptions,
   MaintenanceOptions,
   OperationOptions,
   ProbeDisksOptions,
@@ -41,6 +44,7 @@ import type {
   ReadOptions,
   RemoveNodeOptions,
   RenewUploadOptions,
+  RestoreOptions,
   SetAttributesOptions,
   StartScrubOptions,
   StateOptions,
@@ -151,11 +155,46 @@ export interface QuorumFs extends AsyncDisposable {
   stat(name: string, options?: ReadOptions): Promise<StatResult>;
 
   /**
-   * Deletes a file; resolves once W replicas have the delete.
+   * Deletes a file; resolves once W replicas have the delete. In a versioned bucket, this only adds a delete marker. With
+   * `versionId`, it purges that version for good; if that was the current one, the next older one takes its place.
    *
-   * @throws QuorumError `not_found` if there is no such file; else as {@link put}
+   * @throws QuorumError `not_found` if there is no such file or version; `permission_denied` with `details.locked` if a
+   *   retention or a legal hold protects the version; else as {@link put}
    */
   delete(name: string, options?: DeleteOptions): Promise<DeleteResult>;
+
+  /**
+   * Lists the versions and delete markers of a bucket's files, by path and newest first. It has every version that existed
+   * throughout the call exactly once, and none that was purged before it. In a bucket that has never been versioned, each
+   * file is a null version.
+   *
+   * @throws QuorumError as {@link list}
+   */
+  versions(bucket: string, options?: ListVersionsOptions): AsyncIterable<VersionEntry>;
+
+  /**
+   * Makes a new version with the content and attributes of an existing one. It moves no data and removes no version.
+   *
+   * @throws QuorumError `not_found`, with `details.deleteMarker` if `versionId` names a marker; `invalid_argument` if the
+   *   bucket is not versioned; else as {@link put}
+   */
+  restore(name: string, options: RestoreOptions): Promise<PutResult>;
+
+  /**
+   * Restores the newest version of a deleted file. The delete marker stays in its history.
+   *
+   * @throws QuorumError `precondition_failed` if the file is not deleted; else as {@link restore}
+   */
+  undelete(name: string, options?: OperationOptions): Promise<PutResult>;
+
+  /**
+   * Changes the retention or the legal hold of a version, in a bucket with Object Lock. A retention that has not ended can
+   * only be extended in the same mode, unless it is in governance mode and `bypassGovernance` is set.
+   *
+   * @throws QuorumError `permission_denied` with `details.locked`; `invalid_argument` if the bucket has no Object Lock; else
+   *   as {@link restore}
+   */
+  lock(name: string, options: LockOptions): Promise<PutResult>;
 
   /**
    * Explains a file's voting state: what each of its replicas has, what a read would conclude and why, and what a write

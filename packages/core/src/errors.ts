@@ -53,6 +53,10 @@ export interface ErrorDetails {
   readonly cursorExpired?: boolean;
   /** The bucket has reached its quota, for `permission_denied`. */
   readonly quotaExceeded?: true;
+  /** With `not_found`: the version that was asked for is a delete marker, and has this id. */
+  readonly deleteMarker?: string;
+  /** With `permission_denied`: a retention or a legal hold protects the version. */
+  readonly locked?: true;
   /** Why a DataNode may not join with its store. */
   readonly storeFault?: StoreFault;
   /** With `unavailable`: the SuperNode that was asked is not the leader, and has not acted on the request. */

@@ -4,3 +4,4 @@ export { type LaneCaller, serveLane, type ServedLane, type ServeLaneOptions } fr
 export { LeaderChannel } from "./leader/leader-channel.js";
 export { errorFromDetail, errorToDetail } from "./wire/error-detail.js";
 export { decodeManifest, encodeManifest } from "./wire/manifest-codec.js";
+export { lockFromWire, lockToWire, retentionFromWire, retentionToWire, versioningFromWire } from "./wire/versions.js";

@@ -1,6 +1,13 @@
 /** The file calls that take a single operation: validates their names and options, and converts their results. */
-import { checkManifest, type Manifest, parseFileName, QuorumError } from "@quorumfs/core";
-import { Consistency, type Mutation } from "@quorumfs/proto";
+import { checkManifest, type Manifest, parseFileName, parseVersionId, QuorumError } from "@quorumfs/core";
+import {
+  type ChangeVersionRequest,
+  Consistency,
+  type ListVersionsRequest,
+  type ListVersionsResponse,
+  type Mutation,
+  type VersionLock,
+} from "@quorumfs/proto";
 import { decodeManifest } from "@quorumfs/rpc";
 import type { ClusterView } from "../cluster/cluster-view.js";
 import {
@@ -36,6 +43,7 @@ export type PutBody =
 export interface PutCall {
   readonly body: PutBody;
   readonly attributes: Map<string, string>;
+  readonly lock?: VersionLock | undefined;
   readonly mutation: Mutation;
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
@@ -52,6 +60,8 @@ export type FoundFile = VoteInfo & { readonly file: FileInfo } & (
     | { readonly kind: "inline"; readonly bytes: Uint8Array }
     | { readonly kind: "manifest"; readonly manifest: Manifest }
   );
+
+export type ChangedVersion = VoteInfo & { readonly file: FileInfo; readonly deleteMarker: boolean };
 
 export interface FileCallsOptions {
   readonly deps: OperationDeps;
@@ -70,7 +80,7 @@ export class FileCalls {
   }
 
   put(name: string, call: PutCall): Promise<PutResult> {
-    const { body, attributes, mutation, timeoutMs, signal, repair, tracer } = call;
+    const { body, attributes, lock, mutation, timeoutMs, signal, repair, tracer } = call;
     const { bucket, path } = parseFileName(name);
     const { bucketId, replicas } = this.#place(bucket, path);
     const { content, etag, manifest, size } =
@@ -80,7 +90,7 @@ export class FileCalls {
     return this.#run({
       verb: "put",
       name,
-      request: { $case: "put", value: { bucket, path, attributes, mutation, content, etag, manifest, size } },
+      request: { $case: "put", value: { bucket, path, attributes, mutation, content, etag, manifest, size, lock } },
       replicas,
       requestId: toHex(mutation.requestId),
       prepare: () => this.#tellSeen(name, bucketId, mutation),
@@ -92,6 +102,7 @@ export class FileCalls {
         const { file, vote } = expect(answer, "put").value;
         const info = toFileInfo(bucket, required(file, "file"));
         this.#note(name, bucketId, info.version);
+        if (lock && info.versionId === undefined) throw lockIgnored(name);
         const { acknowledged, replicas, durability } = toVoteInfo(vote);
         return { file: info, acknowledged, replicas, durability };
       },
@@ -103,16 +114,17 @@ export class FileCalls {
     const { bucket, path } = parseFileName(name);
     const { bucketId, replicas } = this.#place(bucket, path);
     const consistency = fromConsistency(options.consistency);
+    const version = versionRequest({ bucket, path, withContent: true }, options);
     return this.#run<FoundFile>({
       verb: "get",
       name,
-      request: { $case: "get", value: { bucket, path, consistency, acceptManifest: true } },
+      request: version ?? { $case: "get", value: { bucket, path, consistency, acceptManifest: true } },
       replicas,
       timeoutMs: checkTimeout(options.timeoutMs),
       signal: options.signal,
       tracer: options.tracer,
       read: (answer) => {
-        const response = expect(answer, "get").value;
+        const response = expect(answer, version ? "readVersion" : "get").value;
         const file = toFileInfo(bucket, required(response.file, "file"));
         const { acknowledged, replicas, durability } = toVoteInfo(response.vote);
         this.#note(name, bucketId, file.version);
@@ -131,16 +143,17 @@ export class FileCalls {
     const { bucket, path } = parseFileName(name);
     const { bucketId, replicas } = this.#place(bucket, path);
     const consistency = fromConsistency(options.consistency);
+    const version = versionRequest({ bucket, path, withContent: false }, options);
     return this.#run({
       verb: "stat",
       name,
-      request: { $case: "stat", value: { bucket, path, consistency } },
+      request: version ?? { $case: "stat", value: { bucket, path, consistency } },
       replicas,
       timeoutMs: checkTimeout(options.timeoutMs),
       signal: options.signal,
       tracer: options.tracer,
       read: (answer) => {
-        const { file, vote } = expect(answer, "stat").value;
+        const { file, vote } = expect(answer, version ? "readVersion" : "stat").value;
         const info = toFileInfo(bucket, required(file, "file"));
         this.#note(name, bucketId, info.version);
         return { file: info, ...toVoteInfo(vote) };
@@ -148,14 +161,19 @@ export class FileCalls {
     });
   }
 
-  delete(name: string, call: Pick<PutCall, "mutation" | "timeoutMs" | "signal" | "tracer">): Promise<DeleteResult> {
-    const { mutation, timeoutMs, signal, tracer } = call;
+  delete(
+    name: string,
+    call: Pick<PutCall, "mutation" | "timeoutMs" | "signal" | "tracer"> & {
+      readonly evenIfAbsent?: boolean | undefined;
+    },
+  ): Promise<DeleteResult> {
+    const { mutation, evenIfAbsent, timeoutMs, signal, tracer } = call;
     const { bucket, path } = parseFileName(name);
     const { bucketId, replicas } = this.#place(bucket, path);
     return this.#run({
       verb: "delete",
       name,
-      request: { $case: "delete", value: { bucket, path, mutation } },
+      request: { $case: "delete", value: { bucket, path, mutation, evenIfAbsent } },
       replicas,
       requestId: toHex(mutation.requestId),
       prepare: () => this.#tellSeen(name, bucketId, mutation),
@@ -163,10 +181,46 @@ export class FileCalls {
       signal,
       tracer,
       read: (answer) => {
-        const { version, vote } = expect(answer, "delete").value;
+        const { version, vote, versionId } = expect(answer, "delete").value;
         this.#note(name, bucketId, version);
-        return { version, ...toVoteInfo(vote) };
+        return { version, ...toVoteInfo(vote), ...(versionId !== undefined && { versionId, deleteMarker: true }) };
       },
+    });
+  }
+
+  changeVersion(
+    name: string,
+    request: Pick<ChangeVersionRequest, "versionId" | "bypassGovernance" | "change">,
+    { mutation, timeoutMs, signal }: Pick<PutCall, "mutation" | "timeoutMs" | "signal">,
+  ): Promise<ChangedVersion> {
+    const { bucket, path } = parseFileName(name);
+    const { bucketId, replicas } = this.#place(bucket, path);
+    return this.#run({
+      verb: request.change?.$case ?? "change",
+      name,
+      request: { $case: "changeVersion", value: { bucket, path, mutation, ...request } },
+      replicas,
+      requestId: toHex(mutation.requestId),
+      prepare: () => this.#tellSeen(name, bucketId, mutation),
+      timeoutMs,
+      signal,
+      read: (answer) => {
+        const { file, vote, deleteMarker, revision } = expect(answer, "changeVersion").value;
+        this.#note(name, bucketId, revision);
+        return { file: toFileInfo(bucket, required(file, "file")), deleteMarker, ...toVoteInfo(vote) };
+      },
+    });
+  }
+
+  listVersions(value: ListVersionsRequest, call: Pick<PutCall, "timeoutMs" | "signal">): Promise<ListVersionsResponse> {
+    this.#options.view();
+    return this.#run({
+      verb: "list the versions of",
+      name: `${value.bucket}/${value.prefix}`,
+      request: { $case: "listVersions", value },
+      replicas: [],
+      ...call,
+      read: (answer) => expect(answer, "listVersions").value,
     });
   }
 
@@ -191,6 +245,21 @@ export class FileCalls {
   #run<Result>(spec: OperationSpec<Result>): Promise<Result> {
     return new Operation(spec, this.#options.deps).run();
   }
+}
+
+/** @returns undefined if the current version is meant */
+function versionRequest(
+  file: { readonly bucket: string; readonly path: string; readonly withContent: boolean },
+  { versionId }: ReadOptions,
+): Request | undefined {
+  if (versionId === undefined) return undefined;
+  parseVersionId(versionId);
+  return { $case: "readVersion", value: { ...file, versionId } };
+}
+
+function lockIgnored(name: string): QuorumError {
+  const message = `${name} was stored without its lock, by a DataNode of an earlier release; upgrade all nodes`;
+  return new QuorumError({ code: "precondition_failed", message });
 }
 
 type AnswerTo<Case extends Request["$case"]> = Extract<Answer, { $case: Case }>;

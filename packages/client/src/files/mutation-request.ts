@@ -1,6 +1,9 @@
 /** Validates callers' options and converts them to protocol messages. */
 import { checkAttributes, invalidArgument, type Random } from "@quorumfs/core";
-import type { Condition, Mutation } from "@quorumfs/proto";
+import { type Condition, type Mutation, type Retention, RetentionMode, type VersionLock } from "@quorumfs/proto";
+import { retentionToWire } from "@quorumfs/rpc";
+import { isWallDate } from "../adapters/wall-date.js";
+import type { FileRetention } from "../model/file.js";
 import type { ConditionOptions, PutOptions } from "../options.js";
 import { fromHex } from "../model/hex.js";
 
@@ -44,6 +47,23 @@ function conditionOf(options: MutationTerms): Condition | undefined {
     );
   }
   return { test: { $case: "ifVersion", value: ifVersion } };
+}
+
+/** Removes a version's retention. */
+export const noRetention: Retention = { mode: RetentionMode.RETENTION_MODE_UNSPECIFIED, untilMs: 0 };
+
+/** @throws QuorumError `invalid_argument` */
+export function retentionOf({ mode, until }: FileRetention): Retention {
+  if (!["governance", "compliance"].includes(mode))
+    throw invalidArgument("the mode of a retention must be governance or compliance");
+  if (!isWallDate(until) || !(until.getTime() >= 0))
+    throw invalidArgument("a retention needs until, a Date from 1970 on");
+  return retentionToWire({ mode, untilMs: until.getTime() });
+}
+
+/** @throws QuorumError `invalid_argument` */
+export function lockOf(lock: PutOptions["lock"]): VersionLock | undefined {
+  return lock && { retention: lock.retention && retentionOf(lock.retention), legalHold: lock.legalHold ?? false };
 }
 
 const noAttributes: Map<string, string> = new Map();

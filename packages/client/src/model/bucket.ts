@@ -1,5 +1,6 @@
 import type { BucketSettings, BucketVersioning, ObjectLockSettings } from "@quorumfs/core";
-import { type Bucket, type ObjectLock, RetentionMode, type StoredBucketSettings, Versioning } from "@quorumfs/proto";
+import type { Bucket, StoredBucketSettings } from "@quorumfs/proto";
+import { versioningFromWire } from "@quorumfs/rpc";
 import { type WallDate, wallDate } from "../adapters/wall-date.js";
 import { type AuditSetting, toAuditSetting } from "./audit.js";
 import { type DurabilityClass, toDurability } from "./durability.js";
@@ -57,19 +58,9 @@ export function toBucketInfo(bucket: Bucket, replicas: number): BucketInfo {
     audit: toAuditSetting(bucket.audit),
     ...(bucket.feed && { feedKeepMs: bucket.feed.keepMs }),
     ...(bucket.settingsRevision !== undefined && { settingsRevision: bucket.settingsRevision }),
-    ...(bucket.versioning && {
-      versioning: bucket.versioning === Versioning.VERSIONING_ENABLED ? "enabled" : "suspended",
-    }),
-    ...(bucket.objectLock && { objectLock: toObjectLock(bucket.objectLock) }),
+    ...versioningFromWire(bucket),
     ...(bucket.quotaBytes !== undefined && { quotaBytes: bucket.quotaBytes, full: bucket.full ?? false }),
   };
-}
-
-function toObjectLock({ defaultRetention }: ObjectLock): ObjectLockSettings {
-  if (!defaultRetention) return {};
-  const { days = 0, years } = defaultRetention;
-  const mode = defaultRetention.mode === RetentionMode.RETENTION_MODE_GOVERNANCE ? "governance" : "compliance";
-  return { defaultRetention: years === undefined ? { mode, days } : { mode, years } };
 }
 
 export function byName(a: { readonly name: string }, b: { readonly name: string }): number {

@@ -1,6 +1,7 @@
 import type { ReadableStream } from "node:stream/web";
 import type { OperationTrace } from "@quorumfs/core";
-import type { FileInfo as WireFile, Vote } from "@quorumfs/proto";
+import type { FileInfo as WireFile, VersionLock, Vote } from "@quorumfs/proto";
+import { lockFromWire } from "@quorumfs/rpc";
 import { type WallDate, wallDate } from "../adapters/wall-date.js";
 import { type DurabilityClass, toDurability } from "./durability.js";
 import { toHex } from "./hex.js";
@@ -37,6 +38,26 @@ export interface FileInfo {
   readonly modifiedAt: WallDate;
   /** The name-value pairs that the writer attached. */
   readonly attributes: Readonly<Record<string, string>>;
+  /**
+   * In a bucket that has been versioned, except in `list`: decimal digits, or `"null"` for the one version that was written
+   * while versioning was off or suspended. Unlike `version`, it never changes.
+   */
+  readonly versionId?: string;
+  /** Present if the version has a retention or a legal hold. */
+  readonly lock?: FileLock;
+}
+
+/** Until then, the version cannot be purged. */
+export interface FileRetention {
+  /** `governance`: a key with the right `bypass` can shorten or override it. `compliance`: it can only be extended. */
+  readonly mode: "governance" | "compliance";
+  readonly until: WallDate;
+}
+
+export interface FileLock {
+  readonly retention?: FileRetention;
+  /** The version cannot be purged until the hold is lifted, whatever its retention. */
+  readonly legalHold: boolean;
 }
 
 /** The replicas that voted for an answer. */
@@ -102,14 +123,18 @@ export interface ReadResult extends VoteInfo, Traced {
 export type ByteSink = (bytes: Uint8Array) => void | Promise<void>;
 
 export interface DeleteResult extends VoteInfo, Traced {
-  /** Version of the delete itself: higher than that of anything deleted. */
+  /** Version of the delete itself: higher than that of anything deleted. After a purge, that of the purged version. */
   readonly version: number;
+  /** In a versioned bucket: the id of the new delete marker, or of the purged version. */
+  readonly versionId?: string;
+  /** Whether `versionId` names a delete marker. It may be false for one that an earlier attempt has purged. */
+  readonly deleteMarker?: boolean;
 }
 
 export const noAttributes: Readonly<Record<string, string>> = Object.freeze({});
 
 export function toFileInfo(bucket: string, file: WireFile): FileInfo {
-  return {
+  const info: FileInfo = {
     name: `${bucket}/${file.path}`,
     bucket,
     path: file.path,
@@ -120,6 +145,15 @@ export function toFileInfo(bucket: string, file: WireFile): FileInfo {
     // fromEntries defines properties rather than assigning them, so that `__proto__` is a name like any other.
     attributes: file.attributes.size === 0 ? noAttributes : Object.fromEntries(file.attributes),
   };
+  const { versionId, lock } = file;
+  return versionId === undefined ? info : { ...info, versionId, ...(lock && { lock: toFileLock(lock) }) };
+}
+
+function toFileLock(lock: VersionLock): FileLock {
+  const { retention, legalHold = false } = lockFromWire(lock);
+  return retention
+    ? { retention: { mode: retention.mode, until: wallDate(retention.untilMs) }, legalHold }
+    : { legalHold };
 }
 
 export function toVoteInfo(vote: Vote | undefined): VoteInfo {

@@ -36,6 +36,8 @@ export function titleOf(spec: OperationSpec): string {
 }
 
 export function intentOf(request: Request): "read" | "put" | "delete" {
+  // As for a delete, `not_found` is the answer of a vote.
+  if (request.$case === "changeVersion") return "delete";
   return request.$case === "put" || request.$case === "delete" ? request.$case : "read";
 }
 
@@ -43,15 +45,18 @@ export function kindOf(request: Request): Waiting["kind"] {
   switch (request.$case) {
     case "put":
     case "delete":
+    case "changeVersion":
       return "write";
     case "get":
     case "stat":
+    case "readVersion":
       return "read";
     case "list":
+    case "listVersions":
       return "list";
   }
 }
 
 export function mutationOf(request: Request): { mayHaveRun: boolean; seenVersion: number } | undefined {
-  return request.$case === "put" || request.$case === "delete" ? request.value.mutation : undefined;
+  return "mutation" in request.value ? request.value.mutation : undefined;
 }

@@ -79,8 +79,11 @@ export class RetryPolicy {
         // For a delete, the file is absent. For a put, the bucket is, which says nothing about earlier attempts.
         this.#isDefinite = this.#options.kind === "delete";
         return finish;
-      case "invalid_argument":
       case "permission_denied":
+        // A lock refuses by a vote, which binds all attempts.
+        this.#isDefinite = error.details.locked === true;
+        return finish;
+      case "invalid_argument":
         return finish;
       case "unavailable":
         // A node that names a retry delay is alive, so retry there.

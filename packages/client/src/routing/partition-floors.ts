@@ -23,7 +23,7 @@ export class PartitionFloors {
 
   /** Call just before sending a request. All attempts of a mutation must carry the same floor. */
   tell({ operation }: FileRequest): void {
-    if (this.#floors.length === 0 || (operation?.$case !== "put" && operation?.$case !== "delete")) return;
+    if (this.#floors.length === 0 || typeof operation?.value !== "object" || !("mutation" in operation.value)) return;
     const { bucket, path, mutation } = operation.value;
     if (!mutation || mutation.mayHaveRun) return;
     const partition = this.#view?.partitionOf(bucket, path);

@@ -1,6 +1,6 @@
 /** The last step of an upload: the vote on the version that names its chunks. */
 import { assert, type Extent, firstPageIndex, type Manifest, manifestBytesMax } from "@quorumfs/core";
-import type { Mutation } from "@quorumfs/proto";
+import type { Mutation, VersionLock } from "@quorumfs/proto";
 import { encodeManifest } from "@quorumfs/rpc";
 import type { PutResult } from "../model/file.js";
 import type { OperationTracer } from "../tracing/operation-tracer.js";
@@ -16,6 +16,7 @@ export interface CommitOptions {
   /** The hash state saved for a later append; empty if unknown. */
   readonly hashState: Uint8Array;
   readonly attributes: Map<string, string>;
+  readonly lock?: VersionLock | undefined;
   readonly mutation: Mutation;
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
@@ -28,7 +29,7 @@ export interface CommitOptions {
 
 /** @throws QuorumError as `put` */
 export async function commit(context: TransferContext, upload: Upload, options: CommitOptions): Promise<PutResult> {
-  const { extents, size, etag, hashState, attributes, mutation, timeoutMs, signal, tracer } = options;
+  const { extents, size, etag, hashState, attributes, lock, mutation, timeoutMs, signal, tracer } = options;
   const { firstPage = firstPageIndex, repair = (lacking) => repairChunks(context, upload, lacking) } = options;
   const { name, upload: id } = upload.options;
   let bytes = encodeManifest({ extents, hashState });
@@ -42,6 +43,7 @@ export async function commit(context: TransferContext, upload: Upload, options: 
   return context.calls.put(name, {
     body: { kind: "manifest", bytes, size, etag },
     attributes,
+    lock,
     mutation,
     timeoutMs,
     signal,

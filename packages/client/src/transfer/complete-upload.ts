@@ -41,7 +41,7 @@ export async function completeUpload(
     const { timeoutMs, signal } = call;
     // A random index, because a failed attempt with other parts may have left pages that cannot be overwritten.
     const firstPage = firstPageIndex + Math.floor(context.random.fraction() * firstPages);
-    const stored = { extents, size, etag, hashState: new Uint8Array(0), attributes, firstPage };
+    const stored = { extents, size, etag, hashState: new Uint8Array(0), attributes, lock: call.lock, firstPage };
     return commit(context, upload, { ...stored, mutation, timeoutMs, signal, repair });
   };
   let lost: QuorumError | undefined;

@@ -71,6 +71,7 @@ export async function copyFile(
       ...content,
       extents: renumbered(source.extents, mutation.requestId),
       hashState: manifest.hashState,
+      lock: options.lock,
     };
     const attributes = attributesToCommit(options, content);
     const result = await commit(context, upload, { ...stored, attributes, mutation, timeoutMs, signal, tracer });

@@ -6,7 +6,7 @@ import {
   parseFileName,
   QuorumError,
 } from "@quorumfs/core";
-import type { Condition, Mutation } from "@quorumfs/proto";
+import type { Condition, Mutation, VersionLock } from "@quorumfs/proto";
 import { sha256 } from "../files/content-hash.js";
 import type { FileCalls } from "../files/file-calls.js";
 import { attributesOf } from "../files/mutation-request.js";
@@ -25,7 +25,8 @@ import { Upload } from "./upload.js";
 import { type NextPiece, sha256Running, uploadContent } from "./upload-content.js";
 
 /** The validated options of a put. */
-export interface CheckedPutOptions extends Omit<PutOptions, "attributes"> {
+export interface CheckedPutOptions extends Omit<PutOptions, "attributes" | "lock"> {
+  readonly lock?: VersionLock | undefined;
   readonly timeoutMs: number;
   readonly mutation: Mutation;
   readonly attributes: Map<string, string> | Extract<WantedAttributes, (content: StoredContent) => unknown>;
@@ -45,10 +46,18 @@ export function putBytes(
   bytes: Uint8Array,
   options: CheckedPutOptions,
 ): Promise<PutResult> {
-  const { mutation, timeoutMs, signal, tracer } = options;
+  const { mutation, lock, timeoutMs, signal, tracer } = options;
   const etag = sha256(bytes);
   const attributes = attributesToCommit(options, { size: bytes.length, etag });
-  return calls.put(name, { body: { kind: "inline", bytes, etag }, attributes, mutation, timeoutMs, signal, tracer });
+  return calls.put(name, {
+    body: { kind: "inline", bytes, etag },
+    attributes,
+    lock,
+    mutation,
+    timeoutMs,
+    signal,
+    tracer,
+  });
 }
 
 /** Runs the caller's last callbacks; after this the put may take effect. */
@@ -123,7 +132,7 @@ export async function putContent(
     const extents = extent ? [extent] : [];
     const etag = hash.digest();
     const attributes = attributesToCommit(options, { size, etag });
-    const stored = { extents, size, etag, hashState: new Uint8Array(0) };
+    const stored = { extents, size, etag, hashState: new Uint8Array(0), lock: options.lock };
     const result = await commit(context, upload, { ...stored, attributes, mutation, timeoutMs, signal, tracer });
     progress.finish();
     return result;

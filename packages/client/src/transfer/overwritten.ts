@@ -5,6 +5,7 @@
 import { QuorumError } from "@quorumfs/core";
 import type { FileCalls } from "../files/file-calls.js";
 import type { FileInfo } from "../model/file.js";
+import type { ReadOptions } from "../options.js";
 
 /**
  * @param file the version that could not be read
@@ -12,13 +13,15 @@ import type { FileInfo } from "../model/file.js";
  */
 export async function overwrittenOr(
   calls: Pick<FileCalls, "stat">,
-  file: Pick<FileInfo, "name" | "version">,
+  file: Pick<FileInfo, "name" | "version" | "versionId">,
   reading: { readonly error: QuorumError; readonly timeoutMs: number },
 ): Promise<QuorumError> {
   const { error, timeoutMs } = reading;
   if (error.code !== "corrupt") return error;
-  const now = await versionNow(calls, file.name, timeoutMs);
-  if (now === undefined || now === file.version) return error;
+  const now = await versionNow(calls, file.name, { timeoutMs, versionId: file.versionId });
+  // A version with an id of its own keeps its chunks until it is purged.
+  const isKept = now !== 0 && file.versionId !== undefined && file.versionId !== "null";
+  if (now === undefined || now === file.version || isKept) return error;
   const message = `${file.name} was ${now === 0 ? "deleted" : "overwritten"} while it was being read, and its old content is gone; read it again`;
   return new QuorumError({ code: "unavailable", message, details: error.details, cause: error });
 }
@@ -27,10 +30,10 @@ export async function overwrittenOr(
 async function versionNow(
   calls: Pick<FileCalls, "stat">,
   name: string,
-  timeoutMs: number,
+  options: ReadOptions,
 ): Promise<number | undefined> {
   try {
-    return (await calls.stat(name, { timeoutMs })).file.version;
+    return (await calls.stat(name, options)).file.version;
   } catch (thrown) {
     return QuorumError.from(thrown).code === "not_found" ? 0 : undefined;
   }

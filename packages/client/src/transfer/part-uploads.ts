@@ -3,7 +3,7 @@
  * of the final mutation, and callers keep the part descriptions. Any process can thus continue any upload.
  */
 import { type ChunkRange, type NodeFailure, parseFileName, QuorumError } from "@quorumfs/core";
-import { attributesOf, mutationOf } from "../files/mutation-request.js";
+import { attributesOf, lockOf, mutationOf } from "../files/mutation-request.js";
 import type { PutResult } from "../model/file.js";
 import { fromHex } from "../model/hex.js";
 import type { AbortedUpload, UnfinishedUploads } from "../model/unfinished-upload.js";
@@ -66,9 +66,10 @@ export class PartUploads implements Uploads {
     // permanently, and the parts with it.
     const terms = { ...options, requestId: uploadId, mayHaveRun: false };
     const mutation = mutationOf(name, terms, this.#context.random);
+    const lock = lockOf(options.lock);
     try {
       return await this.#within(name, options, (scope) => {
-        const call = { mutation, attributes, timeoutMs: scope.timeoutMs, ...(signal && { signal }) };
+        const call = { mutation, attributes, lock, timeoutMs: scope.timeoutMs, ...(signal && { signal }) };
         return completeUpload(this.#context, scope, parts, call);
       });
     } catch (thrown) {

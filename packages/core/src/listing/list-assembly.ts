@@ -121,12 +121,13 @@ export function commonPrefixOf(
   const { prefix, delimiter } = query;
   if (delimiter === "" || !path.startsWith(prefix)) return undefined;
   const at = path.indexOf(delimiter, prefix.length);
-  return at < 0 ? undefined : path.slice(0, at + delimiter.length);
+  // What follows a NUL is the id of an older version, not part of the file's path.
+  return at < 0 || path.lastIndexOf("\0", at) >= 0 ? undefined : path.slice(0, at + delimiter.length);
 }
 
 /** A string that sorts after every path with this prefix, and before every other greater path. */
 export function behindPrefix(prefix: string): string {
   const bytesLeft = Math.max(0, pathBytesMax - utf8Length(prefix));
-  // The highest code point takes four bytes. One too many does no harm: the result is only a bound, never a path.
-  return prefix + "\u{10ffff}".repeat(Math.ceil(bytesLeft / 4));
+  // The highest code point takes four bytes. The result is longer than any path, so it is also behind its older versions.
+  return prefix + "\u{10ffff}".repeat(Math.floor(bytesLeft / 4) + 1);
 }

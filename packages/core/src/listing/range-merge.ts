@@ -15,6 +15,7 @@ import type { NodeId } from "../ids.js";
 import { type Electorate, hasQuorum } from "../quorum/electorate.js";
 import { type Ballot, compareBallots, sameBallot, zeroBallot } from "../register/ballot.js";
 import type { Value } from "../register/value.js";
+import { hasBlock } from "../versions/block.js";
 
 /** What one replica holds of one path. */
 export type RangeEntry =
@@ -73,13 +74,15 @@ interface Cursor {
  * @param options.pages at least a read quorum of the voters of every path in the range
  * @param options.votersOf the electorate of a path
  * @param options.commonPrefixOf what a path rolls up into, if anything
+ * @param options.withMarkers tombstones with a version block count as live files
  */
 export function mergeRange(options: {
   readonly pages: ReadonlyMap<NodeId, RangePage>;
   readonly votersOf: (path: string) => Electorate;
   readonly commonPrefixOf?: (path: string) => string | undefined;
+  readonly withMarkers?: boolean | undefined;
 }): MergedRange {
-  const { votersOf, commonPrefixOf = () => undefined } = options;
+  const { votersOf, commonPrefixOf = () => undefined, withMarkers = false } = options;
   const upTo = reachOf(options.pages.values());
   const cursors = [...options.pages].map(([node, { entries, floor }]): Cursor => ({
     node,
@@ -104,7 +107,8 @@ export function mergeRange(options: {
     if (isOver) return { entries: merged, upTo };
     const voters = votersOf(path);
     const agreed = agreedEntry(cursors);
-    const entry = agreed && isDecisive(voters) ? listed(agreed) : decide(path, cursors, voters);
+    const decided = agreed && isDecisive(voters) ? agreed : decide(path, cursors, voters);
+    const entry = decided?.kind === "record" ? listed(decided, withMarkers) : decided;
     if (entry) merged.push(entry);
     if (entry?.kind === "live") settled = commonPrefixOf(path);
     for (const cursor of cursors) {
@@ -138,18 +142,18 @@ function advance(cursors: readonly Cursor[]): string | undefined {
   return lowest;
 }
 
-function decide(path: string, cursors: readonly Cursor[], voters: Electorate): MergedEntry | undefined {
+function decide(path: string, cursors: readonly Cursor[], voters: Electorate): RecordEntry | MergedEntry | undefined {
   const newest = newestOf(cursors, voters);
   const counter = newest?.accepted.counter ?? Infinity;
   const answers = (node: NodeId) => cursors.some((cursor) => cursor.node === node && vouches(cursor, path, counter));
   if (!hasQuorum(voters, "read", answers)) return { kind: "unknown", path };
   if (!newest) return undefined;
   if (!isKnown(newest.accepted, cursors, voters)) return { kind: "unknown", path };
-  return listed(newest);
+  return newest;
 }
 
-function listed({ path, value }: RecordEntry): MergedEntry | undefined {
-  return value.kind === "live" ? { kind: "live", path, value } : undefined;
+function listed({ path, value }: RecordEntry, withMarkers: boolean): MergedEntry | undefined {
+  return value.kind === "live" || (withMarkers && hasBlock(value)) ? { kind: "live", path, value } : undefined;
 }
 
 /** The usual case: every page has a record for the path, and all have the same ballot. */

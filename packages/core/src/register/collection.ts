@@ -12,6 +12,7 @@
  */
 import type { NodeId } from "../ids.js";
 import { type Electorate, isJoint } from "../quorum/electorate.js";
+import { hasBlock } from "../versions/block.js";
 import { type Ballot, zeroBallot } from "./ballot.js";
 import type { CommonOutcome, Effects, RegisterOperation } from "./effects.js";
 import { type ReplicaReply, reasonOf } from "./messages.js";
@@ -28,7 +29,7 @@ export interface CollectionRequest {
 export type CollectionOutcome =
   /** ERASE has been sent to all replicas. */
   | { readonly kind: "erasing"; readonly ballot: Ballot }
-  /** The file exists. */
+  /** The file exists, or its tombstone is a delete marker. */
   | { readonly kind: "nothing_to_collect" }
   /** A replica is unreachable, or the file was written meanwhile: the tombstone stays until a later attempt. */
   | { readonly kind: "postponed"; readonly reason: string }
@@ -102,6 +103,7 @@ export class Collection implements RegisterOperation<CollectionOutcome> {
     if (outcome.kind !== "applied") return this.#finish({ kind: "postponed", reason: outcome.kind });
     const { value, ballot, acknowledged } = outcome;
     if (value.kind === "live") return this.#finish({ kind: "nothing_to_collect" });
+    if (hasBlock(value)) return this.#finish({ kind: "nothing_to_collect" });
     this.#phase = "complete";
     this.#ballot = ballot;
     this.#voted = new Set(acknowledged);

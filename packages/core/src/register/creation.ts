@@ -17,7 +17,9 @@ import type { MutationRequest } from "./mutation.js";
 /** Whether any two promises of `ballot` that find no record, one of them the coordinator's, would lead to an ACCEPT. */
 export function mayCreate(request: MutationRequest, ballot: Ballot): boolean {
   const { voters, self, intent, condition, mayHaveRun, mayBeRepeated, seenVersion } = request;
-  if (intent.kind !== "put") return false;
+  if (intent.kind !== "put" && intent.kind !== "update") return false;
+  // A replica that votes has erased nothing at or above the ballot.
+  if (intent.kind === "update" && intent.judge(undefined, ballot.counter - 1) !== "apply") return false;
   if (!conditionHolds(condition, undefined)) return false;
   // A vote only proves that nothing was erased at or above the ballot. Below it, another attempt may have run and been
   // erased since.

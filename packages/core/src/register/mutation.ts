@@ -21,6 +21,7 @@ import { assert } from "../assert.js";
 import type { NodeId } from "../ids.js";
 import type { Electorate, QuorumKind } from "../quorum/electorate.js";
 import { Tally } from "../quorum/tally.js";
+import { hasBlock, revisionOf } from "../versions/block.js";
 import { type Ballot, sameBallot, zeroBallot } from "./ballot.js";
 import { type Condition, conditionHolds } from "./condition.js";
 import { isEmptyPromise, mayCreate } from "./creation.js";
@@ -29,7 +30,8 @@ import { type Finding, highestAccepted, isKnown } from "./known.js";
 import { type ReplicaReply, type ReplicaRequest, type ReplicaState, reasonOf } from "./messages.js";
 import { type KnownMarks, withEarlier } from "./mark-history.js";
 import { findMark, isRefusal, mayBeForgotten, refusalOf, withMark } from "./request-ring.js";
-import { type Content, type RequestMark, type Value, hasContent, withoutContent } from "./value.js";
+import type { Update } from "./update.js";
+import { type Content, type RequestMark, type Value, hasContent, tombstoneAt, withoutContent } from "./value.js";
 
 /** What a mutation does to a file. */
 export type Intent =
@@ -41,6 +43,7 @@ export type Intent =
       readonly attributes: ReadonlyMap<string, string>;
     }
   | { readonly kind: "delete" }
+  | Update
   | {
       readonly kind: "identity";
       /** If nothing was ever chosen, or all of it was erased, choose a tombstone. */
@@ -57,7 +60,7 @@ export interface MutationRequest {
   readonly self: { readonly node: NodeId; readonly incarnation: number };
   readonly intent: Intent;
   readonly condition: Condition;
-  /** 16 bytes; the same in every attempt. */
+  /** 16 bytes; the same in every attempt. Empty for an update that does no harm if it is applied twice. */
   readonly requestId: Uint8Array;
   /** An earlier attempt, through this or another coordinator, may have taken effect. */
   readonly mayHaveRun: boolean;
@@ -112,6 +115,11 @@ export type MutationOutcome =
    * attempt has changed nothing. A client that has made no other attempt retries with `version` as its `seenVersion`.
    */
   | { readonly kind: "unproven"; readonly version: number }
+  /**
+   * The file is not what the update was planned for, or it is versioned and needs an update. Every later write to it has a
+   * counter above `counter`. Unless `mayHaveRun`, nothing has changed.
+   */
+  | { readonly kind: "outdated"; readonly counter: number; readonly mayHaveRun: boolean }
   | CommonOutcome;
 
 /** Six ballots in all; a coordinator that loses that often reports contention, and the clients' retries spread the load out. */
@@ -350,7 +358,8 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
     const { condition, requestId } = this.#request;
     // The kept value may be stale. That is safe for a proposal, whose vote would then fail, but not for a refusal.
     if (findMark(this.#past(current).value, requestId) || !conditionHolds(condition, current)) return this.#prepare();
-    if (this.#isUnproven(current, 0)) return this.#finish({ kind: "unproven", version: current.version.counter });
+    if (this.#judge(current, 0) !== "apply") return this.#prepare();
+    if (this.#isUnproven(current, 0)) return this.#finish({ kind: "unproven", version: revisionOf(current) });
     return this.#proposeOurs(current, true);
   }
 
@@ -375,7 +384,11 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
     if (lowest !== undefined && mayBeForgotten({ ...this.#past(current), erased: finding.erased, lowest })) {
       return this.#finish({ kind: "unknown", reason: "the file has changed too often since then to tell" });
     }
-    if (conditionHolds(condition, current)) {
+    const verdict = conditionHolds(condition, current) ? this.#judge(current, finding.erased) : "refuse";
+    if (verdict === "outdated") {
+      return this.#finish({ kind: "outdated", counter: this.#ballot.counter - 1, mayHaveRun: this.#mayTakeEffect });
+    }
+    if (verdict === "apply") {
       if (!this.#isUnproven(current, finding.erased)) return this.#proposeOurs(current, known);
       // From now on, any other attempt has to use a ballot above the one that a quorum has promised to this attempt.
       return this.#finish({ kind: "unproven", version: this.#ballot.counter - 1 });
@@ -383,6 +396,13 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
     if (known && !this.#mayTakeEffect) return this.#finish({ kind: "condition_failed", current, before: false });
     const value = this.#refusing(current);
     return this.#proposeCurrent(finding, { kind: "current", value, then: "condition_failed", before: false });
+  }
+
+  #judge(current: Value | undefined, erased: number): ReturnType<Update["judge"]> {
+    const { intent } = this.#request;
+    if (intent.kind === "update") return intent.judge(current, erased);
+    // This coordinator has not heard that the bucket is versioned, and would cut the file off from its history.
+    return hasBlock(current) ? "outdated" : "apply";
   }
 
   #decideIdentity(finding: Finding, orTombstone: boolean): Effects<MutationOutcome> {
@@ -449,14 +469,14 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
 
   /** A value's history: its ring, extended with older marks if they are needed. */
   #past(value: Value | undefined): {
-    readonly value: Pick<Value, "version" | "ring"> | undefined;
+    readonly value: Pick<Value, "version" | "attributes" | "ring"> | undefined;
     readonly fromStart?: boolean;
   } {
     const { earlierMarks, seenVersion } = this.#request;
     const lowest = this.#lowestPossibleVersion() ?? seenVersion + 1;
     if (!value || !earlierMarks || !mayBeForgotten({ value, erased: 0, lowest })) return { value };
     const { marks, fromStart } = withEarlier(value.ring, earlierMarks);
-    return { value: { version: value.version, ring: marks }, fromStart };
+    return { value: { version: value.version, attributes: value.attributes, ring: marks }, fromStart };
   }
 
   #holders(finding: Finding): readonly NodeId[] {
@@ -487,8 +507,13 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
   #newValue(current: Value | undefined): Value {
     const { intent, requestId, nowMs } = this.#request;
     const version = this.#ballot;
-    const ring = withMark(current, { requestId, counter: version.counter });
+    const ring =
+      requestId.length > 0 ? withMark(current, { requestId, counter: version.counter }) : (current?.ring ?? []);
     assert(intent.kind !== "identity", "an identity round proposes the existing value");
+    if (intent.kind === "update") {
+      const { kind, version: kept, size, etag, modifiedAtMs, content, attributes } = intent.make(version);
+      return { kind, version: kept, size, etag, modifiedAtMs, content, attributes, ring };
+    }
     if (intent.kind === "put") {
       const { size, etag, content, attributes } = intent;
       return { kind: "live", version, size, etag, modifiedAtMs: nowMs, content, attributes, ring };
@@ -497,16 +522,7 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
   }
 
   #tombstone(): Value {
-    return {
-      kind: "tombstone",
-      version: this.#ballot,
-      size: 0,
-      etag: new Uint8Array(0),
-      content: { kind: "none" },
-      attributes: new Map(),
-      modifiedAtMs: this.#request.nowMs,
-      ring: [],
-    };
+    return tombstoneAt(this.#ballot, this.#request.nowMs);
   }
 
   #proposeCurrent(finding: Finding, proposal: CurrentProposal): Effects<MutationOutcome> {
@@ -587,7 +603,7 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
     const kept = this.#isTransfer ? undefined : { next: this.#next, current: withoutContent(value) };
     if (proposal.kind === "ours") {
       const { replaced } = proposal;
-      return { kind: "applied", value, ballot, version: value.version.counter, replaced, acknowledged, kept };
+      return { kind: "applied", value, ballot, version: ballot.counter, replaced, acknowledged, kept };
     }
     // The chosen value is above all our earlier ballots, so those can never be chosen; and its mark stops other
     // attempts.

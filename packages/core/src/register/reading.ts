@@ -344,6 +344,7 @@ function readingOutcomeOf(outcome: MutationOutcome): ReadingOutcome {
       return { kind: "not_found" };
     case "unknown":
     case "unproven":
+    case "outdated":
       // A read that could not be settled has had no visible effect.
       return { kind: "contended" };
     case "contended":

@@ -4,6 +4,7 @@
  * a request is missing from a full ring: either the ring reaches back to the request's first attempt, so it never ran,
  * or marks since then have been evicted, so the outcome is unknown.
  */
+import { revisionOf } from "../versions/block.js";
 import { sameBytes } from "./condition.js";
 import { type RequestMark, type Value, ringSizeMax } from "./value.js";
 
@@ -28,17 +29,17 @@ export function isRefusal(mark: RequestMark): boolean {
 /**
  * Whether a mutation may have run although it is not in `value`'s ring. `lowest` is the lowest counter that its version
  * can have. Its mark may have dropped out of the ring, or have been erased with a tombstone whose counter was at most
- * `erased`. There is no doubt if the ring reaches back to `lowest`, or if the current version is below `lowest`.
+ * `erased`. There is no doubt if the ring reaches back to `lowest`, or if the last mutation is below `lowest`.
  */
 export function mayBeForgotten(options: {
-  readonly value: Pick<Value, "version" | "ring"> | undefined;
+  readonly value: Pick<Value, "version" | "attributes" | "ring"> | undefined;
   readonly erased: number;
   readonly lowest: number;
   /** Whether the ring reaches back to the file's creation; by default, whether it is not full. */
   readonly fromStart?: boolean | undefined;
 }): boolean {
   const { value, erased, lowest, fromStart = (value?.ring.length ?? 0) < ringSizeMax } = options;
-  if (value && value.version.counter < lowest) return false;
+  if (value && revisionOf(value) < lowest) return false;
   const ring = value?.ring ?? [];
   const oldest = ring.find((mark) => !isRefusal(mark));
   if (oldest && oldest.counter <= lowest) return false;

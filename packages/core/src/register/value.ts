@@ -57,6 +57,19 @@ export function withContent(value: Value, content: Content): Value {
   return { kind, version, size, etag, modifiedAtMs, content, attributes, ring };
 }
 
+export function tombstoneAt(version: Ballot, nowMs: number): Value {
+  return {
+    kind: "tombstone",
+    version,
+    size: 0,
+    etag: new Uint8Array(0),
+    modifiedAtMs: nowMs,
+    content: { kind: "none" },
+    attributes: new Map(),
+    ring: [],
+  };
+}
+
 export function hasContent(value: Value): boolean {
   return value.content.kind !== "omitted";
 }

@@ -10,3 +10,8 @@ export function twinBucketId(bucket: number): BucketId {
 export function isTwinBucketId(bucket: number): boolean {
   return bucket > twinOffset;
 }
+
+/** The bucket to which a twin belongs. */
+export function bucketOfTwin(twin: number): BucketId {
+  return bucketId(twin - twinOffset);
+}

@@ -2,15 +2,18 @@ import {
   bucketAssignmentAt,
   type BucketId,
   bucketId,
+  type BucketVersioning,
   checkQuorum,
   type Electorate,
   filePartition,
   type Layout,
   type NodeId,
   nodeId,
+  type ObjectLockSettings,
   type PartitionAssignment,
   type PartitionId,
   QuorumError,
+  twinBucketId,
   votersOf,
 } from "@quorumfs/core";
 import {
@@ -25,6 +28,7 @@ import {
   type Partition,
   TlsMode,
 } from "@quorumfs/proto";
+import { versioningFromWire } from "@quorumfs/rpc";
 
 /** The bucket settings that voting needs. */
 export interface BucketView {
@@ -41,6 +45,9 @@ export interface BucketView {
   readonly full?: boolean | undefined;
   /** Which operations the audit log records. Refusals are always recorded. */
   readonly audit: "off" | "writes" | "all";
+  /** Undefined if it has never been versioned. */
+  readonly versioning?: BucketVersioning | undefined;
+  readonly objectLock?: ObjectLockSettings | undefined;
   /** Undefined while its change feed is off. */
   readonly feed?: { readonly bucket: number; readonly epoch: number; readonly keepMs: number } | undefined;
 }
@@ -88,6 +95,7 @@ export class ClusterView {
   readonly nodes: ReadonlyMap<NodeId, NodeView>;
   /** Nodes of an earlier release, which cannot hold every file; see `file-rules.ts`. */
   readonly earlierNodes: readonly number[];
+  /** Includes twins, which cannot be found by name. */
   readonly buckets: ReadonlyMap<BucketId, BucketView>;
   readonly tlsMode: "off" | "optional" | "required";
   readonly #nodeNumbers: ReadonlySet<number>;
@@ -116,8 +124,10 @@ export class ClusterView {
         .map(({ certificateId, id }) => [certificateId, id]),
     );
     this.#formerNumbers = new Set(cluster.formerNodes);
-    this.buckets = new Map(cluster.buckets.map(bucketView).map((bucket) => [bucket.id, bucket]));
-    this.#bucketsByName = new Map([...this.buckets.values()].map((bucket) => [bucket.name, bucket]));
+    const named = cluster.buckets.map(bucketView);
+    const twins = named.filter(({ versioning }) => versioning).map(twinOf);
+    this.buckets = new Map([...named, ...twins].map((bucket) => [bucket.id, bucket]));
+    this.#bucketsByName = new Map(named.map((bucket) => [bucket.name, bucket]));
     for (const { read, write } of this.buckets.values()) {
       if (this.replicas > 0) checkQuorum({ replicas: this.replicas, read, write });
     }
@@ -257,8 +267,14 @@ export function bucketView(bucket: Bucket): BucketView {
     deleting: bucket.deleting,
     full: bucket.full,
     audit: auditOf(bucket.audit),
+    ...versioningFromWire(bucket),
     feed: bucket.feed && bucket.feed.keepMs > 0 ? { bucket: bucket.id, ...bucket.feed } : undefined,
   };
+}
+
+/** The hidden bucket that holds the older versions of a bucket's files. */
+export function twinOf({ id, name, read, write, durability, deleting }: BucketView): BucketView {
+  return { id: twinBucketId(id), name, read, write, durability, deleting, audit: "off" };
 }
 
 function auditOf(mode: AuditMode | undefined): BucketView["audit"] {

@@ -19,6 +19,8 @@ import { sweepEveryMsDefault } from "./large-files/retention/owner-checks.js";
 import { Lister } from "./listing/lister.js";
 import { RangeQuorum } from "./listing/range-quorum.js";
 import type { AdmissionSources } from "./metrics.js";
+import { VersionHistory } from "./versions/history.js";
+import { VersionCalls } from "./versions/version-calls.js";
 
 export interface ServingOptions extends Pick<LoadMeterOptions, "probe" | "disk" | "damage" | "sync"> {
   readonly local: LocalState;
@@ -74,16 +76,19 @@ export class Serving {
 
     const ranges = new RangeQuorum({ replica, context, isLocal, peers, clock, log });
     const lister = new Lister({ store, ranges, coordinator, clock, refresh: follow });
+    const history = new VersionHistory({ coordinator, lister });
     const admission = new Admission(limits, clock);
     const loadMeter = (this.loadMeter = new LoadMeter({ ...options, admission, replica, chunks }));
     const large = (this.large = new LargeContent({
       chunks,
       coordinator,
+      history,
       replica,
       peers,
       store,
       isLocal,
       clock,
+      random,
       log,
       isBusy: this.isBusy,
       refresh,
@@ -94,6 +99,7 @@ export class Serving {
       store,
       coordinator,
       changes: large.changes,
+      versions: new VersionCalls({ history, changes: large.versions, files: large.changes, clock, random }),
       lister,
       buckets,
       admission,

@@ -50,7 +50,7 @@ function isErrorCode(text: string): text is ErrorCode {
 
 /** Converts an error to its wire form. `cause` and `mayHaveRun` are local to the sender and are omitted. */
 export function errorToDetail(error: QuorumError): ErrorDetail {
-  const { needed, got, nodes, retryAfterMs, currentVersion, requestId, storeFault } = error.details;
+  const { needed, got, nodes, retryAfterMs, currentVersion, requestId, storeFault, deleteMarker } = error.details;
   return {
     code: toWire[error.code],
     message: error.message,
@@ -63,6 +63,8 @@ export function errorToDetail(error: QuorumError): ErrorDetail {
     storeFault: storeFault === undefined ? WireFault.STORE_FAULT_UNSPECIFIED : faultToWire[storeFault],
     ...(error.details.notLeader && { notLeader: true }),
     ...(error.details.quotaExceeded && { quotaExceeded: true }),
+    ...(deleteMarker !== undefined && { deleteMarker }),
+    ...(error.details.locked && { locked: true }),
   };
 }
 
@@ -80,6 +82,8 @@ export function errorFromDetail(detail: ErrorDetail): QuorumError {
     ...(storeFault === undefined ? {} : { storeFault }),
     ...(detail.notLeader === true && { notLeader: true }),
     ...(detail.quotaExceeded === true && { quotaExceeded: true }),
+    ...(detail.deleteMarker !== undefined && { deleteMarker: detail.deleteMarker }),
+    ...(detail.locked === true && { locked: true }),
   };
   return new QuorumError({ code, message: detail.message, details });
 }

@@ -2,11 +2,20 @@
  * The permission that each route needs. The table must name every route of every service, or it does not compile.
  * `guard.ts` checks every call against it.
  */
-import { type AccessRequest, type ClusterRight, type Method, type Principal, requireAccess } from "@quorumfs/core";
+import {
+  type AccessRequest,
+  type ClusterRight,
+  type Method,
+  notAllowed,
+  type Principal,
+  requireAccess,
+  type Right,
+} from "@quorumfs/core";
 import type {
   AccessServiceService,
   AdminServiceService,
   AuditServiceService,
+  ChangeVersionRequest,
   ChunkServiceService,
   ClusterServiceService,
   ControlServiceService,
@@ -160,15 +169,18 @@ export const routePermissions = {
   "/quorumfs.v1.FeedService/SetFeed": bucketAdmin,
   "/quorumfs.v1.FeedService/StartFeed": list,
 
+  "/quorumfs.v1.FileService/ChangeVersion": "each request",
   "/quorumfs.v1.FileService/Delete": {
     access: ({ bucket, path }) => ({ right: "delete", bucket, path }),
   },
   "/quorumfs.v1.FileService/Explain": read,
   "/quorumfs.v1.FileService/Get": read,
   "/quorumfs.v1.FileService/List": list,
+  "/quorumfs.v1.FileService/ListVersions": "each request",
   "/quorumfs.v1.FileService/Put": {
     access: ({ bucket, path }) => ({ right: "write", bucket, path }),
   },
+  "/quorumfs.v1.FileService/ReadVersion": "each request",
   "/quorumfs.v1.FileService/Session": "each request",
   "/quorumfs.v1.FileService/Stat": read,
 
@@ -217,11 +229,38 @@ type FileOperation = NonNullable<FileRequest["operation"]>;
  */
 export function requireFileAccess(principal: Principal | undefined, operation: FileOperation): void {
   if (principal?.kind === "trusted") return;
+  const { $case } = operation;
+  // A public bucket shows only what is current: an overwrite or a delete may have been meant to hide something.
+  if (
+    principal?.kind === "anonymous" &&
+    ($case === "readVersion" || $case === "listVersions" || $case === "changeVersion")
+  ) {
+    throw notAllowed(principal, "to use versions");
+  }
+  if ($case === "changeVersion") {
+    const { bucket, path } = operation.value;
+    for (const right of rightsToChange(operation.value)) requireAccess(principal, { right, bucket, path });
+    return;
+  }
   const access = accessOf(operation);
   if (access) requireAccess(principal, access);
 }
 
-function accessOf(operation: FileOperation): AccessRequest | undefined {
+function rightsToChange({ change, bypassGovernance }: ChangeVersionRequest): readonly Right[] {
+  const bypass = bypassGovernance ? (["bypass"] as const) : [];
+  switch (change?.$case) {
+    case "restore":
+      return ["read", "write", ...bypass];
+    case "amend":
+      // Lifting a hold can let a lifecycle rule purge the version.
+      return change.value.legalHold === false ? ["write", "purge", ...bypass] : ["write", ...bypass];
+    case "purge":
+    case undefined:
+      return ["purge", ...bypass];
+  }
+}
+
+function accessOf(operation: Exclude<FileOperation, { $case: "changeVersion" }>): AccessRequest | undefined {
   switch (operation.$case) {
     case "put":
       return routePermissions["/quorumfs.v1.FileService/Put"].access(operation.value);
@@ -233,6 +272,10 @@ function accessOf(operation: FileOperation): AccessRequest | undefined {
       return routePermissions["/quorumfs.v1.FileService/Stat"].access(operation.value);
     case "list":
       return routePermissions["/quorumfs.v1.FileService/List"].access(operation.value);
+    case "readVersion":
+      return read.access(operation.value);
+    case "listVersions":
+      return list.access(operation.value);
     case "cancel":
       return undefined;
   }

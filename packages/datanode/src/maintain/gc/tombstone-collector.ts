@@ -161,7 +161,7 @@ export class TombstoneCollector {
     for await (const records of replica.scans.survey({ wants: () => true })) {
       lookingMs += clock.nowMs() - lookedSinceMs;
       for (const record of records) {
-        if (record.kind !== "record" || !record.isTombstone || !this.#isDue(record)) continue;
+        if (record.kind !== "record" || !record.isTombstone || record.isVersioned || !this.#isDue(record)) continue;
         const leave = await underWay.acquire();
         await this.#pace.spend(0, signal);
         if (signal.aborted) {

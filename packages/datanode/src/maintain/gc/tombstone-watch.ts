@@ -14,7 +14,7 @@ export class TombstoneWatch implements RecordChanges {
 
   changed(file: FileState, before: StoredRecord | undefined): void {
     this.#next.changed(file, before);
-    if (file.record?.isTombstone === true) this.#onTombstone(file.record.modifiedAtMs);
+    if (file.record?.isTombstone === true && !file.record.isVersioned) this.#onTombstone(file.record.modifiedAtMs);
   }
 
   unsettled(): void {

@@ -27,7 +27,7 @@ import type { Coordinator } from "../../vote/coordinator/coordinator.js";
 import type { Settled } from "../../vote/coordinator/operations.js";
 import type { Vote, VoteLinks } from "../../vote/coordinator/vote-links.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
-import type { FileOwner } from "../../store/chunks/chunk-key.js";
+import { type FileOwner, ownerOfRecord } from "../../store/chunks/chunk-key.js";
 import type { LackingRecord } from "./lacking-records.js";
 import type { TransferPace } from "./transfer-pace.js";
 
@@ -111,7 +111,7 @@ export class RecordCatchUp {
         const outcome = await this.#fetchOne(source, record, signal);
         counts[outcome] += 1;
         this.#totals[outcome] += 1;
-        if (outcome === "held" && size > inlineBytesMax) large.push({ bucket, path });
+        if (outcome === "held" && size > inlineBytesMax) large.push(ownerOfRecord(bucket, path));
         onDone(record);
       };
       void fetched().finally(leave);

@@ -31,7 +31,7 @@ export interface OperationNames {
   readonly actsFor?: string | undefined;
 }
 
-const writes: ReadonlySet<FileOperationMessage["$case"]> = new Set(["put", "delete"]);
+const writes: ReadonlySet<FileOperationMessage["$case"]> = new Set(["put", "delete", "changeVersion"]);
 
 export class FileAudit {
   readonly #options: FileAuditOptions;
@@ -100,9 +100,10 @@ export class FileAudit {
     return (this.#options.view().bucketNamed(bucket)?.audit ?? "off") !== "off";
   }
 
-  refusedOperation(caller: AuditedCaller, { $case, value }: FileOperationMessage): void {
+  refusedOperation(caller: AuditedCaller, operation: FileOperationMessage): void {
+    const { value } = operation;
     const path = "path" in value ? value.path : value.prefix;
-    this.refused(caller, { operation: $case, bucket: value.bucket, path });
+    this.refused(caller, { operation: nameOf(operation), bucket: value.bucket, path });
   }
 
   /** Records calls that the shared route guard denies. */
@@ -124,14 +125,15 @@ export class FileAudit {
 
   #entry(
     caller: AuditedCaller,
-    { $case, value }: FileOperationMessage,
+    operation: FileOperationMessage,
     { operationId, actsFor }: OperationNames,
     { error, result }: { readonly error: QuorumError | undefined; readonly result: FileResult | undefined },
   ): string {
+    const { value } = operation;
     const path = "path" in value ? value.path : value.prefix;
     const id = ("mutation" in value && value.mutation?.requestId) || operationId;
     return (
-      `{"at":${this.#options.clock.wallMs()},${caller.text(actsFor)}"op":"${$case}","bucket":"${value.bucket}",` +
+      `{"at":${this.#options.clock.wallMs()},${caller.text(actsFor)}"op":"${nameOf(operation)}","bucket":"${value.bucket}",` +
       `"path":${JSON.stringify(path)},"outcome":"${result ? "ok" : QuorumError.from(error).code}"` +
       `${result ? versionTextOf(result) : ""}${id.length === 0 ? "" : `,"request":"${hex(id)}"`}}`
     );
@@ -182,16 +184,27 @@ function isRecorded({ audit }: BucketView, operation: FileOperationMessage["$cas
   return audit === "all" || (audit === "writes" && writes.has(operation));
 }
 
-/** The version that was written or read. */
+/** The entry's `op`. Reading versions counts as the same as reading files. */
+function nameOf({ $case, value }: FileOperationMessage): string {
+  if ($case === "readVersion") return value.withContent ? "get" : "stat";
+  if ($case === "listVersions") return "list";
+  if ($case !== "changeVersion") return $case;
+  return `${value.change?.$case ?? "change"}${value.bypassGovernance ? "-bypass" : ""}`;
+}
+
+/** The version that was written, read or purged. */
 function versionTextOf(result: FileResult): string {
   switch (result.$case) {
     case "put":
     case "get":
     case "stat":
+    case "readVersion":
+    case "changeVersion":
       return fileText(result.value.file);
     case "delete":
       return `,"version":${result.value.version}`;
     case "list":
+    case "listVersions":
       return "";
   }
 }

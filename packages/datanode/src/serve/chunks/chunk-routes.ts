@@ -190,11 +190,14 @@ class ChunkService {
     }
   }
 
-  async keepChunks({ owner, version, ranges }: KeepChunksRequest, call: CallContext): Promise<KeepChunksResponse> {
+  async keepChunks(
+    { owner, version, ranges, adds }: KeepChunksRequest,
+    call: CallContext,
+  ): Promise<KeepChunksResponse> {
     const { store, context } = this.#options;
     votingCaller(call, context);
     if (!version) throw invalidArgument("a notice must have a version");
-    await store.keep(ownerFromWire(owner), version, rangesFromWire(ranges));
+    await store.keep(ownerFromWire(owner), version, rangesFromWire(ranges), { adds });
     return {};
   }
 

@@ -1,4 +1,4 @@
-import { type ChunkRange, inlineBytesMax, type Manifest, noop, QuorumError } from "@quorumfs/core";
+import { type ChunkRange, hasBlock, inlineBytesMax, type Manifest, noop, QuorumError } from "@quorumfs/core";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
 import type { CancelOperation, Done, Mutated, MutateRequest } from "../../vote/coordinator/operations.js";
@@ -24,25 +24,31 @@ export class FileChanges {
 
   /** As {@link Coordinator.mutate}; a put may be refused as `resource_exhausted` for lack of space on this node. */
   change(request: ChangeRequest, done: Done<Mutated>): CancelOperation {
-    const { coordinator, largePuts, chunks } = this.#options;
+    const { mutate, largePuts, chunks } = this.#options;
     const { intent, manifest } = request;
     const tell: Done<Changed> = (error, changed) => {
       if (changed) this.#announce(request, changed);
       done(error, changed);
     };
-    if (intent.kind === "delete") return coordinator.mutate(request, tell);
+    if (intent.kind === "delete") return mutate(request, tell);
     if (chunks.isFull) {
       tell(nearlyFull(), undefined);
       return noop;
     }
-    return manifest ? largePuts.put({ ...request, intent, manifest }, tell) : coordinator.mutate(request, tell);
+    return manifest ? largePuts.put({ ...request, intent, manifest }, tell) : mutate(request, tell);
   }
 
   #announce(request: ChangeRequest, { value, version, replaced, ranges }: Changed): void {
     const { bucket, path, manifest, mayHaveRun } = request;
+    const owner = { bucket: bucket.id, path };
+    if (bucket.versioning || hasBlock(value)) {
+      // Older versions keep their chunks. Only a sweep retires any.
+      const created = { ...value.version, counter: version };
+      if (ranges) this.#options.notices.tellAll({ owner, version: created, ranges, adds: true });
+      return;
+    }
     // The file was overwritten since an earlier attempt, and that writer sends the notices.
     if (value.version.counter !== version) return;
-    const owner = { bucket: bucket.id, path };
     if (manifest) {
       if (ranges) this.#options.notices.tellAll({ owner, version: value.version, ranges });
       return;
@@ -54,7 +60,8 @@ export class FileChanges {
 }
 
 export interface FileChangesOptions {
-  readonly coordinator: Coordinator;
+  /** Runs the vote, as a change to the file's history if its bucket is versioned. */
+  readonly mutate: Coordinator["mutate"];
   readonly largePuts: LargePuts;
   readonly notices: KeepNotices;
   readonly chunks: Pick<ChunkStore, "isFull">;

@@ -12,6 +12,8 @@ import {
   type Random,
 } from "@quorumfs/core";
 import type { DeleteRequest, GetRequest, ListRequest, PutRequest, StatRequest } from "@quorumfs/proto";
+import { lockFromWire } from "@quorumfs/rpc";
+import { checkLockable, newVersionId, subjectOf, type VersionCalls } from "../versions/version-calls.js";
 import type { OperationKind } from "../admission/admission.js";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { BucketView } from "../../cluster/cluster-view.js";
@@ -21,17 +23,17 @@ import type { FileChanges } from "./file-changes.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
 import type { CancelOperation, Done, Found } from "../../vote/coordinator/operations.js";
 import type { Lister } from "../listing/lister.js";
-import { Hex } from "../../observe/hex.js";
 import { AdmittedCalls, type AdmittedCallsOptions } from "./admitted-calls.js";
 import { Call, type CallTerms, type FileOperationMessage, type FileResult } from "./call.js";
 import { checkFile, consistencyOf, deleteTerms, listQuery, putTerms } from "./requests.js";
-import { fileInfo, listResponse, voteOf } from "./responses.js";
+import { fileInfo, listResponse, named, voteOf } from "./responses.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
 
 export interface FileDispatcherOptions extends AdmittedCallsOptions {
   readonly store: Pick<ClusterStore, "view">;
   readonly coordinator: Coordinator;
   readonly changes: FileChanges;
+  readonly versions: VersionCalls;
   readonly lister: Lister;
   readonly clock: Clock;
   readonly random: Random;
@@ -46,6 +48,9 @@ const kindOf = {
   get: "read",
   stat: "read",
   list: "list",
+  readVersion: "read",
+  changeVersion: "write",
+  listVersions: "list",
 } as const satisfies Record<FileOperationMessage["$case"], OperationKind>;
 
 export class FileDispatcher {
@@ -85,6 +90,12 @@ export class FileDispatcher {
         return this.#stat(operation.value, call, done);
       case "list":
         return this.#list(operation.value, call, done);
+      case "readVersion":
+      case "changeVersion":
+      case "listVersions":
+        return this.#calls.run(subjectOf(operation), call, done, (bucket, settle) =>
+          this.#options.versions.start(operation, { bucket, call }, settle),
+        );
     }
   }
 
@@ -112,6 +123,7 @@ export class FileDispatcher {
         mayHaveRun,
         mayBeRepeated,
         seenVersion,
+        lock: request.lock && checkLockable(bucket, lockFromWire(request.lock)),
       };
       return this.#options.changes.change(change, (error, result) => {
         if (!result) {
@@ -121,9 +133,10 @@ export class FileDispatcher {
         const { value, version, acknowledged, place } = result;
         const { size, etag, attributes } = intent;
         // The file may have been overwritten since an earlier attempt; report the version that this request wrote.
-        const own = version === value.version.counter ? value : { ...value, size, etag, attributes };
-        const file = fileInfo(path, own);
+        const isCurrent = version === value.version.counter;
+        const file = fileInfo(path, isCurrent ? value : { ...value, size, etag, attributes });
         file.version = version;
+        if (!isCurrent && bucket.versioning) file.versionId = newVersionId(bucket, version);
         settle(undefined, { $case: "put", value: { file, vote: voteOf(bucket, place, acknowledged) } });
       });
     });
@@ -136,7 +149,7 @@ export class FileDispatcher {
     const subject = { kind: "delete", bucket: request.bucket, path, mayHaveRun: request.mutation?.mayHaveRun } as const;
     return this.#calls.run(subject, call, done, (bucket, settle) => {
       checkFileRules(this.#options.store.view, request);
-      const terms = deleteTerms(request, this.#options.random);
+      const terms = deleteTerms(request, this.#options.random, bucket);
       call.requestId = terms.requestId;
       const intent = { kind: "delete" } as const;
       return this.#options.changes.change({ bucket, path, deadlineMs, tracer, intent, ...terms }, (error, result) => {
@@ -144,15 +157,17 @@ export class FileDispatcher {
           settle(named(error, terms.requestId), undefined);
           return;
         }
-        const vote = voteOf(bucket, result.place, result.acknowledged);
-        settle(undefined, { $case: "delete", value: { version: result.version, vote } });
+        const { version, place, acknowledged } = result;
+        const vote = voteOf(bucket, place, acknowledged);
+        const versionId = bucket.versioning && newVersionId(bucket, version);
+        settle(undefined, { $case: "delete", value: { version, vote, versionId } });
       });
     });
   }
 
   #get(request: GetRequest, call: Call, done: Done<FileResult>): CancelOperation {
     return this.#read(request, { withContent: true, call }, done, (bucket, { value, holders, place }) => {
-      const file = fileInfo(request.path, value);
+      const file = fileInfo(request.path, value, bucket);
       const vote = voteOf(bucket, place, holders);
       switch (value.content.kind) {
         case "inline":
@@ -169,7 +184,10 @@ export class FileDispatcher {
 
   #stat(request: StatRequest, call: Call, done: Done<FileResult>): CancelOperation {
     return this.#read(request, { withContent: false, call }, done, (bucket, { value, holders, place }) => {
-      return { $case: "stat", value: { file: fileInfo(request.path, value), vote: voteOf(bucket, place, holders) } };
+      return {
+        $case: "stat",
+        value: { file: fileInfo(request.path, value, bucket), vote: voteOf(bucket, place, holders) },
+      };
     });
   }
 
@@ -212,12 +230,6 @@ export class FileDispatcher {
       }),
     );
   }
-}
-
-/** Adds the request id to a mutation's error, so the caller can find it in the nodes' logs and retry it. */
-function named(thrown: QuorumError | undefined, requestId: Uint8Array): QuorumError {
-  const { code, message, details, cause } = QuorumError.from(thrown);
-  return new QuorumError({ code, message, details: { ...details, requestId: new Hex(requestId).toJSON() }, cause });
 }
 
 function tooLargeToGet({ path }: GetRequest, size: number): QuorumError {

@@ -12,6 +12,7 @@ import {
   unaryRoute,
 } from "@quorumfs/core";
 import {
+  type ChangeVersionResponse,
   type DeleteRequest,
   type DeleteResponse,
   type FileInfo,
@@ -20,8 +21,10 @@ import {
   FileServiceService,
   type GetResponse,
   type ListResponse,
+  type ListVersionsResponse,
   type PutRequest,
   type PutResponse,
+  type ReadVersionResponse,
   type SessionRequest,
   type SessionResponse,
   type StatResponse,
@@ -66,12 +69,23 @@ export function fileRoutes(options: FileRoutesOptions): FileRoutes {
     id !== 0 &&
     (operation?.$case === "put" || operation?.$case === "delete") &&
     hasOtherWriter(operation.value);
+  // These need more than the one right that the route guard can check.
+  const checked = async <Case extends keyof Responses>(
+    operation: Extract<FileOperationMessage, { $case: Case }>,
+    call: CallContext,
+  ) => {
+    requireAccess(audit, new AuditedCaller(call), call, operation);
+    return await once<Case>(deps, operation, call);
+  };
   const routes = [
     unaryRoute(service.put, (value, context) => once(deps, { $case: "put", value }, context)),
     unaryRoute(service.get, (value, context) => once(deps, { $case: "get", value }, context)),
     unaryRoute(service.stat, (value, context) => once(deps, { $case: "stat", value }, context)),
     unaryRoute(service.delete, (value, context) => once(deps, { $case: "delete", value }, context)),
     unaryRoute(service.list, (value, context) => once(deps, { $case: "list", value }, context)),
+    unaryRoute(service.readVersion, (value, context) => checked({ $case: "readVersion", value }, context)),
+    unaryRoute(service.changeVersion, (value, context) => checked({ $case: "changeVersion", value }, context)),
+    unaryRoute(service.listVersions, (value, context) => checked({ $case: "listVersions", value }, context)),
     duplexRoute(service.session, (stream: Duplex<SessionResponse, SessionRequest>, call) => {
       const { signal } = call;
       const own = { dispatcher, audit, tracer, clock, caller: new Caller() };
@@ -194,6 +208,9 @@ interface Responses {
   readonly stat: StatResponse;
   readonly delete: DeleteResponse;
   readonly list: ListResponse;
+  readonly readVersion: ReadVersionResponse;
+  readonly changeVersion: ChangeVersionResponse;
+  readonly listVersions: ListVersionsResponse;
 }
 
 /** Runs one operation as a promise, and cancels it if the caller disconnects. */
@@ -232,7 +249,8 @@ function isResultOf<Case extends keyof Responses>(
 
 function sizeOf(response: FileResponse): number {
   switch (response.result?.$case) {
-    case "get": {
+    case "get":
+    case "readVersion": {
       const { file, content, manifest } = response.result.value;
       return sizeOfFile(file) + content.byteLength + manifest.byteLength;
     }
@@ -241,8 +259,16 @@ function sizeOf(response: FileResponse): number {
       const rest = envelopeBytes * (1 + commonPrefixes.length) + (packedFiles?.length ?? 0);
       return files.reduce((bytes, file) => bytes + sizeOfFile(file), rest);
     }
+    case "listVersions": {
+      const { versions, commonPrefixes } = response.result.value;
+      return versions.reduce(
+        (bytes, { file }) => bytes + sizeOfFile(file),
+        envelopeBytes * (1 + commonPrefixes.length),
+      );
+    }
     case "put":
     case "stat":
+    case "changeVersion":
       return sizeOfFile(response.result.value.file);
     case "delete":
     case "error":

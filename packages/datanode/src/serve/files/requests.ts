@@ -24,6 +24,7 @@ import {
   type PutRequest,
 } from "@quorumfs/proto";
 import { decodeManifest } from "@quorumfs/rpc";
+import type { BucketView } from "../../cluster/cluster-view.js";
 import { checkUploads } from "../large-files/check/manifest-uploads.js";
 import { etagOf, hasEtag } from "../../store/records/content-etag.js";
 
@@ -103,13 +104,14 @@ function manifestOf(bytes: Uint8Array, size: number): Manifest {
   }
 }
 
-export function deleteTerms(request: DeleteRequest, random: Random): MutationTerms {
+export function deleteTerms(request: DeleteRequest, random: Random, bucket?: BucketView): MutationTerms {
   const terms = mutationTerms(request.mutation, random);
   if (terms.condition.kind === "absent") throw invalidArgument("if_absent cannot be used with a delete");
+  if (request.evenIfAbsent === true && bucket?.versioning) return terms;
   return terms.condition.kind === "none" ? { ...terms, condition: { kind: "exists" } } : terms;
 }
 
-function mutationTerms(message: MutationMessage | undefined, random: Random): MutationTerms {
+export function mutationTerms(message: MutationMessage | undefined, random: Random): MutationTerms {
   const { requestId, mayHaveRun = false, mayBeRepeated = false, seenVersion = 0, condition } = message ?? {};
   if (requestId !== undefined && requestId.byteLength !== 0 && requestId.byteLength !== requestIdBytes) {
     throw invalidArgument(`a request id must have ${requestIdBytes} bytes, got ${requestId.byteLength}`);
@@ -170,7 +172,7 @@ export function consistencyOf(consistency: Consistency): "linearizable" | "relax
   }
 }
 
-export function listQuery(request: ListRequest): ListQuery {
+export function listQuery(request: Omit<ListRequest, "takesPackedFiles">): ListQuery {
   checkBucketName(request.bucket);
   const limit = request.limit === 0 ? listLimitDefault : request.limit;
   if (limit > listLimitMax) throw invalidArgument(`limit must be at most ${listLimitMax}, got ${limit}`);

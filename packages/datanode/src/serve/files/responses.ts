@@ -1,19 +1,27 @@
-import type { NodeId, Value } from "@quorumfs/core";
+import { blockOf, hasBlock, type NodeId, QuorumError, type Value, versionIdText, withoutBlock } from "@quorumfs/core";
 import { Durability, type FileInfo, type ListRequest, type ListResponse, type Vote } from "@quorumfs/proto";
+import { lockToWire } from "@quorumfs/rpc";
 import type { BucketView, FilePlace } from "../../cluster/cluster-view.js";
+import { Hex } from "../../observe/hex.js";
 import type { ListPage } from "../listing/lister.js";
 import { packFiles } from "../listing/packed-files.js";
 
-/** A value as users see it. */
-export function fileInfo(path: string, value: Value): FileInfo {
-  return {
+/** A value as users see it. Given its bucket, a file from before versioning is shown as a null version. */
+export function fileInfo(path: string, value: Value, bucket?: BucketView): FileInfo {
+  const { attributes } = value;
+  const file: FileInfo = {
     path,
     version: value.version.counter,
     size: value.size,
     etag: value.etag,
     modifiedAtMs: value.modifiedAtMs,
-    attributes: mutableCopy(value.attributes),
+    attributes: mutableCopy(withoutBlock(attributes)),
   };
+  if (!bucket?.versioning && !hasBlock({ attributes })) return file;
+  const block = blockOf(value);
+  return block.id === 0
+    ? file
+    : { ...file, versionId: versionIdText(block), lock: block.lock && lockToWire(block.lock) };
 }
 
 export function listResponse({ files, commonPrefixes, nextAfter }: ListPage, request: ListRequest): ListResponse {
@@ -34,4 +42,10 @@ export function voteOf(bucket: BucketView, place: FilePlace, nodes: readonly Nod
     replicas: [...place.voters.members],
     durability: bucket.durability === "memory" ? Durability.DURABILITY_MEMORY : Durability.DURABILITY_FSYNC,
   };
+}
+
+/** Adds the request id to a mutation's error, so the caller can find it in the nodes' logs and retry it. */
+export function named(thrown: QuorumError | undefined, requestId: Uint8Array): QuorumError {
+  const { code, message, details, cause } = QuorumError.from(thrown);
+  return new QuorumError({ code, message, details: { ...details, requestId: new Hex(requestId).toJSON() }, cause });
 }

@@ -1,7 +1,7 @@
 import { type Ballot, type CancelSignal, type ChunkRange, type NodeId, QuorumError } from "@quorumfs/core";
 import { type ChunkOwner, ChunkServiceService, type ReadChunkResponse } from "@quorumfs/proto";
 import type { ChunkKey, FileOwner } from "../../store/chunks/chunk-key.js";
-import type { ChunkContent, StoredPiece } from "../../store/chunks/chunk.js";
+import type { ChunkContent, KeepOptions, StoredPiece } from "../../store/chunks/chunk.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { Peer, Peers } from "../../cluster/peers.js";
 import { type ByteRange, checkedBytes } from "./fetch/chunk-blocks.js";
@@ -59,9 +59,15 @@ export class ChunkPeers {
    *
    * @throws QuorumError `unavailable`
    */
-  async keep(node: NodeId, owner: FileOwner, version: Ballot, ranges: readonly ChunkRange[]): Promise<void> {
-    if (this.#isLocal(node)) return this.#options.chunks.keep(owner, version, ranges);
-    const request = { owner: ownerMessage(owner), version, ranges: [...ranges] };
+  async keep(
+    node: NodeId,
+    owner: FileOwner,
+    version: Ballot,
+    ranges: readonly ChunkRange[],
+    { adds }: Pick<KeepOptions, "adds"> = {},
+  ): Promise<void> {
+    if (this.#isLocal(node)) return this.#options.chunks.keep(owner, version, ranges, { adds });
+    const request = { owner: ownerMessage(owner), version, ranges: [...ranges], adds };
     await this.#peer(node).chunks.keep(request, { timeoutMs: keepTimeoutMs });
   }
 

@@ -8,14 +8,7 @@ import {
 } from "@quorumfs/core";
 import { decodeManifest } from "@quorumfs/rpc";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
-import type {
-  CancelOperation,
-  Done,
-  FileRequest,
-  Found,
-  Settled,
-  SettleRequest,
-} from "../../vote/coordinator/operations.js";
+import type { CancelOperation, Done, FileRequest, Found } from "../../vote/coordinator/operations.js";
 import type { ManifestPages } from "./manifest-pages.js";
 
 /** The chosen version of a file and its chunks. */
@@ -48,7 +41,7 @@ export class CurrentFiles {
     const request = { ...file, withContent: true, consistency: "linearizable" } as const;
     try {
       const { value } = await finished<Found>((done) => this.#coordinator.read(request, done), signal);
-      return await this.#open(file, value, signal);
+      return await this.open(file, value, signal);
     } catch (thrown) {
       const error = QuorumError.from(thrown);
       if (error.code === "not_found") return undefined;
@@ -56,20 +49,8 @@ export class CurrentFiles {
     }
   }
 
-  /**
-   * Runs an identity round.
-   *
-   * @param file.orTombstone writes a tombstone if the file never existed. Only that guarantees that no earlier proposal
-   * can still be chosen: a promise does not stop a later proposer from finding an old vote and completing it
-   * @returns undefined if the file never existed or no trace of it is left
-   * @throws QuorumError as {@link read}
-   */
-  async settle(file: SettleRequest, signal: CancelSignal): Promise<CurrentFile | undefined> {
-    const { value } = await finished<Settled>((done) => this.#coordinator.settle(file, done), signal);
-    return value && (await this.#open(file, value, signal));
-  }
-
-  async #open({ bucket, path }: FileRequest, value: Value, signal: CancelSignal): Promise<CurrentFile> {
+  /** @param value with its content */
+  async open({ bucket, path }: FileRequest, value: Value, signal: CancelSignal): Promise<CurrentFile> {
     if (value.content.kind !== "manifest") return { value, extents: [], ranges: [] };
     const manifest = decodeManifest(value.content.bytes);
     const owner = { bucket: bucket.id, path };

@@ -1,4 +1,4 @@
-import type { Clock, Log, NodeId } from "@quorumfs/core";
+import type { Clock, Log, NodeId, Random } from "@quorumfs/core";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
@@ -14,6 +14,10 @@ import { KeepNotices } from "./retention/keep-notices.js";
 import { LargePuts } from "./check/large-puts.js";
 import { ManifestPages } from "./manifest-pages.js";
 import { MissingChunks } from "./fetch/missing-chunks.js";
+import { NeededChunks } from "./retention/needed-chunks.js";
+import type { FileOwner } from "../../store/chunks/chunk-key.js";
+import type { VersionHistory } from "../versions/history.js";
+import { VersionedChanges } from "../versions/versioned-changes.js";
 import { OwnerChecks } from "./retention/owner-checks.js";
 import { OwnerWalks } from "./retention/owner-walks.js";
 import { UploadCheck } from "./check/upload-check.js";
@@ -21,11 +25,13 @@ import { UploadCheck } from "./check/upload-check.js";
 export interface LargeContentOptions {
   readonly chunks: ChunkStore;
   readonly coordinator: Coordinator;
+  readonly history: VersionHistory;
   readonly replica: LocalReplica;
   readonly peers: Peers;
   readonly store: ClusterStore;
   readonly isLocal: (node: NodeId) => boolean;
   readonly clock: Clock;
+  readonly random: Random;
   readonly log: Log;
   /** Whether background work should yield to client traffic. */
   readonly isBusy: () => boolean;
@@ -44,6 +50,7 @@ export class LargeContent {
   readonly pages: ManifestPages;
   readonly fetch: ChunkFetch;
   readonly changes: FileChanges;
+  readonly versions: VersionedChanges;
   readonly ownerChecks: OwnerChecks;
   readonly ownerWalks: OwnerWalks;
   readonly #notices: KeepNotices;
@@ -58,12 +65,18 @@ export class LargeContent {
     const current = new CurrentFiles({ coordinator, pages });
     const durability = new DurabilityCheck({ peers, store, clock });
     const check = new UploadCheck({ durability, pages, current });
-    const largePuts = new LargePuts({ coordinator, check, clock });
+    const { history } = options;
+    const onChunksRemoved = (owner: FileOwner) => this.ownerChecks.sweep(owner);
+    const versions = (this.versions = new VersionedChanges({ ...options, onChunksRemoved }));
+    const mutate: Coordinator["mutate"] = (request, done) =>
+      request.bucket.versioning ? versions.mutate(request, done) : coordinator.mutate(request, done);
+    const largePuts = new LargePuts({ coordinator, mutate, check, clock });
     const fetch = (this.fetch = new ChunkFetch({ peers, places, isLocal }));
     this.#notices = new KeepNotices({ peers, store, clock, log });
     this.#missing = new MissingChunks({ ...options, fetch });
-    this.changes = new FileChanges({ coordinator, largePuts, notices: this.#notices, chunks });
-    const walks = (this.ownerWalks = new OwnerWalks({ ...options, current, notices: this.#notices }));
+    this.changes = new FileChanges({ mutate, largePuts, notices: this.#notices, chunks });
+    const needed = new NeededChunks({ coordinator, history, current, clock });
+    const walks = (this.ownerWalks = new OwnerWalks({ ...options, current: needed, notices: this.#notices }));
     this.ownerChecks = new OwnerChecks({ walks, store, isLocal, clock, log, sweepEveryMs });
   }
 

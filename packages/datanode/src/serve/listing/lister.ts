@@ -12,6 +12,7 @@ import {
   QuorumError,
   assert,
   commonPrefixOf,
+  hasBlock,
   mergeRange,
 } from "@quorumfs/core";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
@@ -32,6 +33,8 @@ export interface ListPage {
 export interface ListRequest {
   readonly bucket: BucketView;
   readonly query: ListQuery;
+  /** Also lists tombstones with a version block, such as delete markers. */
+  readonly withMarkers?: boolean;
   /** On the monotonic clock. */
   readonly deadlineMs: number;
 }
@@ -119,6 +122,7 @@ export class Lister {
           pages,
           votersOf: (path) => votersOf(view, bucket, path),
           commonPrefixOf: (path) => commonPrefixOf(path, query),
+          withMarkers: request.withMarkers,
         });
       } catch (thrown) {
         const error = QuorumError.from(thrown);
@@ -154,11 +158,12 @@ export class Lister {
     return found;
   }
 
-  #read(path: string, { bucket, deadlineMs }: ListRequest): Promise<ListedFile | undefined> {
+  #read(path: string, { bucket, deadlineMs, withMarkers = false }: ListRequest): Promise<ListedFile | undefined> {
     return new Promise((resolve, reject) => {
       const request = { bucket, path, deadlineMs, withContent: false, consistency: "linearizable" } as const;
-      this.#options.coordinator.read(request, (error, result) => {
-        if (result) resolve({ path, value: result.value });
+      this.#options.coordinator.read({ ...request, withTombstone: withMarkers }, (error, result) => {
+        const value = result?.value;
+        if (value) resolve(value.kind === "live" || hasBlock(value) ? { path, value } : undefined);
         else if (error?.code === "not_found") resolve(undefined);
         else reject(QuorumError.from(error));
       });

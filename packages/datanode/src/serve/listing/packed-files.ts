@@ -1,6 +1,6 @@
 /** Writes `ListResponse.packed_files`, whose format is described in `file.proto`. */
 import { Buffer } from "node:buffer";
-import { attributesMessageBytes, type ListedFile, type Value } from "@quorumfs/core";
+import { attributesMessageBytes, type ListedFile, type Value, withoutBlock } from "@quorumfs/core";
 import { ListedValue } from "../../store/records/listed-value.js";
 import { writeAttributes } from "../../store/records/record.js";
 
@@ -25,12 +25,13 @@ export function packFiles(files: readonly ListedFile[]): Uint8Array {
     view.setFloat64(offset + at.size, value.size, true);
     view.setFloat64(offset + at.modifiedAt, value.modifiedAtMs, true);
     bytes.set(value.etag, offset + at.etag);
-    if (value instanceof ListedValue) {
+    if (value instanceof ListedValue && !value.record.isVersioned) {
       view.setUint16(offset + at.attributeCount, value.record.attributeCount, true);
       offset = value.record.copyAttributes(bytes, offset + at.attributes);
     } else {
-      view.setUint16(offset + at.attributeCount, value.attributes.size, true);
-      offset = writeAttributes(bytes, offset + at.attributes, value.attributes);
+      const attributes = withoutBlock(value.attributes);
+      view.setUint16(offset + at.attributeCount, attributes.size, true);
+      offset = writeAttributes(bytes, offset + at.attributes, attributes);
     }
   }
   return bytes.subarray(0, offset);

@@ -9,7 +9,7 @@
  */
 import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
-import { type BucketId, bucketId } from "@quorumfs/core";
+import { type BucketId, bucketId, bucketOfTwin, isTwinBucketId, parseEntryPath } from "@quorumfs/core";
 
 /** The file that a chunk belongs to. */
 export interface FileOwner {
@@ -90,4 +90,9 @@ export function ownerPartOf(uploadKey: Buffer): Buffer {
 /** SHA-256 of a chunk key, used to name the chunk's file. */
 export function chunkKeyHash(chunkKey: Uint8Array): Buffer {
   return createHash("sha256").update(chunkKey).digest();
+}
+
+/** The owner of the chunks that a record names. Those of an older version belong to its file. */
+export function ownerOfRecord(bucket: BucketId, path: string): FileOwner {
+  return isTwinBucketId(bucket) ? { bucket: bucketOfTwin(bucket), path: parseEntryPath(path).path } : { bucket, path };
 }

@@ -231,7 +231,8 @@ export class ChunkStore {
     options: KeepOptions = {},
   ): Promise<void> {
     this.#checkOpen();
-    await this.#keeper.keep(owner, version, ranges, { afterIdentityRound: options.afterIdentityRound ?? false });
+    const { afterIdentityRound = false, adds = false } = options;
+    await this.#keeper.keep(owner, version, ranges, { afterIdentityRound, adds });
   }
 
   /** Whether the chunk is here, not known to be damaged, and not retired. */

@@ -65,6 +65,8 @@ export interface ChunkUsage {
 }
 
 export interface KeepOptions {
+  /** The file has other versions, whose chunks are not listed: nothing is retired. */
+  readonly adds?: boolean | undefined;
   /**
    * Set if an identity round has just found this version, so that no older one can still be chosen. Uploads that it
    * does not reference are then retired if their lease has expired.

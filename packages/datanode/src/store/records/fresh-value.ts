@@ -1,4 +1,4 @@
-import { type ReplicaReply, type ReplicaRequest, sameBallot } from "@quorumfs/core";
+import { blockOf, type ReplicaReply, type ReplicaRequest, sameBallot } from "@quorumfs/core";
 
 /**
  * Half of the minimum lease that chunks have when their manifest is created. A coordinator that was paused for longer
@@ -25,6 +25,8 @@ export function refusalOfFresh(request: ReplicaRequest, context: AcceptContext):
   const { value, ballot } = request;
   if (!isFull && value.content.kind !== "manifest") return undefined;
   if (!sameBallot(value.version, ballot)) return undefined;
+  // An existing version that is copied, amended or made current again. Refusing it would keep a full disk from being freed.
+  if (blockOf(value).id !== ballot.counter) return undefined;
   if (isFull) return { kind: "refused", code: "resource_exhausted", reason: "its disk is nearly full" };
   const ageMs = wallMs - value.modifiedAtMs;
   if (ageMs <= manifestAgeMaxMs) return undefined;

@@ -54,6 +54,8 @@ export type SurveyedRecord =
       /** Known to be chosen; zero if nothing is. */
       readonly committed: Ballot;
       readonly isTombstone: boolean;
+      /** Its value has a version block, so that a tombstone must stay. */
+      readonly isVersioned?: boolean;
       readonly size: number;
       readonly modifiedAtMs: number;
     }

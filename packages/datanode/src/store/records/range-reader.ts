@@ -192,7 +192,8 @@ export class RangeReader {
     if (!record) return { kind: "corrupt", bucket, path };
     const { accepted, isTombstone, size, modifiedAtMs } = record;
     const committed = this.#committedOf(bucket, path);
-    return { kind: "record", bucket, path, accepted, committed, isTombstone, size, modifiedAtMs };
+    const outline = { kind: "record", bucket, path, accepted, committed, isTombstone, size, modifiedAtMs } as const;
+    return record.isVersioned ? { ...outline, isVersioned: true } : outline;
   }
 
   /** @returns undefined if the record is damaged, which is reported */

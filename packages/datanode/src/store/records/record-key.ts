@@ -74,7 +74,7 @@ export function behindKey(range: KeyRange, key: Buffer): KeyRange {
   return Buffer.compare(next, range.start) > 0 ? { ...range, start: next } : range;
 }
 
-/** The next possible key: no path has a NUL. */
+/** The next possible key. */
 function nextKey(key: Buffer): Buffer {
   return Buffer.concat([key, Buffer.of(0)]);
 }

@@ -20,7 +20,15 @@
  */
 import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
-import { assert, type Ballot, type Content, type Register, type RequestMark, type Value } from "@quorumfs/core";
+import {
+  assert,
+  type Ballot,
+  type Content,
+  hasBlock,
+  type Register,
+  type RequestMark,
+  type Value,
+} from "@quorumfs/core";
 import { crc32 as bulkCrc32 } from "@quorumfs/platform";
 import { ballotAt, ballotBytes, unboxed, writeBallot } from "./ballot-codec.js";
 import type { RecordKey } from "./record-key.js";
@@ -35,6 +43,8 @@ const format = 1;
 const tombstoneFlag = 1;
 const manifestFlag = 2;
 const contentInTableFlag = 4;
+/** Its attributes include a version block. */
+const versionedFlag = 8;
 
 const at = {
   checksum: 0,
@@ -116,6 +126,10 @@ export class StoredRecord {
 
   get isTombstone(): boolean {
     return this.#has(tombstoneFlag);
+  }
+
+  get isVersioned(): boolean {
+    return this.#has(versionedFlag);
   }
 
   /** Size of the file in bytes. */
@@ -240,7 +254,8 @@ export function encodeRecord(
   bytes[at.flags] =
     (value.kind === "tombstone" ? tombstoneFlag : 0) |
     (value.content.kind === "manifest" ? manifestFlag : 0) |
-    (inTable ? contentInTableFlag : 0);
+    (inTable ? contentInTableFlag : 0) |
+    (hasBlock(value) ? versionedFlag : 0);
   bytes.writeUInt16LE(headerBytes, at.headerBytes);
   writeBallot(bytes, at.promised, promised);
   writeBallot(bytes, at.accepted, accepted);

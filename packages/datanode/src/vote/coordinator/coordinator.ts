@@ -17,7 +17,9 @@ import {
   Reading,
   type ReadingOutcome,
   type ReadingRequest,
+  sameBallot,
   transferVoters,
+  type Value,
 } from "@quorumfs/core";
 import type { BucketView, FilePlace } from "../../cluster/cluster-view.js";
 import type { LocalNode } from "../../cluster/local-node.js";
@@ -26,7 +28,7 @@ import type { LocalReplica } from "../replica/local-replica.js";
 import { Deadlines } from "./deadlines.js";
 import { FileOperation, type OperationContext, type OperationEnd } from "./file-operation.js";
 import { KeptPromises } from "./kept-promises.js";
-import { settleIdentity, settleMutation, settleRead } from "./operation-ends.js";
+import { settleIdentity, settleMutation, settleRead, settleUpdate } from "./operation-ends.js";
 import {
   type CancelOperation,
   type Collected,
@@ -39,6 +41,8 @@ import {
   type ReadRequest,
   type Settled,
   type SettleRequest,
+  type Updated,
+  type UpdateRequest,
 } from "./operations.js";
 import { errorOfOutcome, noRoomError } from "./outcome-errors.js";
 import { RelaxedReading } from "./relaxed-reading.js";
@@ -81,12 +85,30 @@ export class Coordinator {
   }
 
   mutate(request: MutateRequest, done: Done<Mutated>): CancelOperation {
-    const noRoom = this.#lackOfRoom(request);
+    const noRoom = this.lackOfRoom(request);
     if (noRoom) {
       done(noRoom, undefined);
       return noop;
     }
     return this.#change(request, (end) => settleMutation(request, end, done));
+  }
+
+  update(request: UpdateRequest, done: Done<Updated>): CancelOperation {
+    return this.#change(request, (end) => settleUpdate(request, end, done));
+  }
+
+  /**
+   * What this node can tell of a file without asking the others: a value that it got chosen itself, or that it has none.
+   * Either may be outdated, so use it only to plan an update.
+   */
+  guess({ bucket, path }: FileRequest): { readonly value: Value | undefined } | undefined {
+    const { replica } = this.#options;
+    const file = nameOf(bucket.id, path);
+    const accepted = replica.registerHint(bucket.id, path)?.accepted;
+    if (!accepted) return replica.isNew(file) ? { value: undefined } : undefined;
+    const chosen = this.#kept.chosenAt(file);
+    const value = chosen && sameBallot(chosen, accepted) ? replica.valueHint(bucket.id, path) : undefined;
+    return value && { value };
   }
 
   /** Re-chooses a file's current value at a new ballot, so that no earlier, unfinished proposal can still be chosen. */
@@ -193,7 +215,7 @@ export class Coordinator {
   }
 
   /** The error for a put if too many of the file's replicas are full. */
-  #lackOfRoom({ intent, bucket, path, mayHaveRun }: MutateRequest): QuorumError | undefined {
+  lackOfRoom({ intent, bucket, path, mayHaveRun }: MutateRequest): QuorumError | undefined {
     // A retry must first check whether it already took effect, even if the replicas are full.
     if (intent.kind !== "put" || mayHaveRun) return undefined;
     const { full } = this.#options.links;

@@ -44,6 +44,12 @@ export class KeptPromises {
     return register?.value && sameBallot(register.accepted, chosen) ? { next, current: register.value } : undefined;
   }
 
+  /** The ballot of this coordinator's last write to the file, at which its value was chosen. */
+  chosenAt(file: string): Ballot | undefined {
+    const slot = this.#slots.get(file);
+    return slot && ballotOf(slot, slot.chosenCounter);
+  }
+
   /** A write quorum has voted at `chosen`, and promised `next`. */
   put(file: string, { chosen, next }: { readonly chosen: Ballot; readonly next: Ballot }): void {
     const { node, incarnation } = chosen;

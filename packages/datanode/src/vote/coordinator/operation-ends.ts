@@ -1,7 +1,7 @@
 /** Reports the outcomes of operations to their callers. */
 import type { MutationOutcome, ReadingOutcome } from "@quorumfs/core";
 import type { OperationEnd } from "./file-operation.js";
-import type { Done, FileRequest, Found, Mutated, MutateRequest, ReadRequest, Settled } from "./operations.js";
+import type { Done, FileRequest, Found, Mutated, MutateRequest, ReadRequest, Settled, Updated } from "./operations.js";
 import { conditionError, errorOfOutcome } from "./outcome-errors.js";
 
 export function settleMutation(request: MutateRequest, end: OperationEnd<MutationOutcome>, done: Done<Mutated>): void {
@@ -33,9 +33,25 @@ export function settleMutation(request: MutateRequest, end: OperationEnd<Mutatio
     case "stale_layout":
     case "unknown":
     case "unproven":
+    case "outdated":
       done(errorOfOutcome(outcome, file), undefined);
       break;
   }
+}
+
+export function settleUpdate(
+  { bucket, path }: FileRequest,
+  end: OperationEnd<MutationOutcome>,
+  done: Done<Updated>,
+): void {
+  if (end.error) {
+    done(end.error, undefined);
+    return;
+  }
+  const { outcome, place } = end;
+  if (outcome.kind === "applied" || outcome.kind === "condition_failed" || outcome.kind === "outdated") {
+    done(undefined, { ...outcome, place });
+  } else done(errorOfOutcome(outcome, `${bucket.name}/${path}`), undefined);
 }
 
 export function settleIdentity(
@@ -60,6 +76,7 @@ export function settleIdentity(
     case "stale_layout":
     case "unknown":
     case "unproven":
+    case "outdated":
       done(errorOfOutcome(outcome, `${bucket.name}/${path}`), undefined);
       break;
   }

@@ -1,5 +1,16 @@
 /** The requests and results of a coordinator. */
-import type { Ballot, CollectionOutcome, Condition, Intent, NodeId, QuorumError, Value } from "@quorumfs/core";
+import type {
+  Ballot,
+  CollectionOutcome,
+  Condition,
+  Intent,
+  MutationOutcome,
+  NodeId,
+  QuorumError,
+  Update,
+  Value,
+  VersionLock,
+} from "@quorumfs/core";
 import type { BucketView, FilePlace } from "../../cluster/cluster-view.js";
 import type { OperationTracer } from "../../observe/tracing/operation-tracer.js";
 
@@ -19,7 +30,7 @@ export interface FileRequest {
 }
 
 export interface MutateRequest extends FileRequest {
-  readonly intent: Exclude<Intent, { kind: "identity" }>;
+  readonly intent: Extract<Intent, { kind: "put" | "delete" }>;
   readonly condition: Condition;
   readonly requestId: Uint8Array;
   readonly mayHaveRun: boolean;
@@ -27,7 +38,18 @@ export interface MutateRequest extends FileRequest {
   readonly seenVersion: number;
   /** The new version's wall-clock time. Default: when the mutation begins. */
   readonly modifiedAtMs?: number;
+  /** For a put into a bucket with Object Lock. */
+  readonly lock?: VersionLock | undefined;
 }
+
+export interface UpdateRequest extends Omit<MutateRequest, "intent"> {
+  readonly intent: Update;
+}
+
+/** The outcomes of an update that its planner handles; the others are errors. */
+export type Updated = Extract<MutationOutcome, { kind: "applied" | "condition_failed" | "outdated" }> & {
+  readonly place: FilePlace;
+};
 
 export interface Mutated {
   /** The value that is chosen now. */

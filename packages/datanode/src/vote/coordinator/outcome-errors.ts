@@ -1,14 +1,18 @@
 import {
+  blockOf,
   conditionFailed,
   type Electorate,
   type ErrorDetails,
   type FailedCondition,
+  isDeleteMarker,
   type MutationOutcome,
   type NodeFailure,
   type NodeId,
   QuorumError,
   quorumShortfall,
   type ReadingOutcome,
+  type VersionBlock,
+  versionIdText,
 } from "@quorumfs/core";
 
 // Competing writers have usually finished by then.
@@ -24,7 +28,7 @@ type Failed =
 export function errorOfOutcome(outcome: Failed, file: string): QuorumError {
   switch (outcome.kind) {
     case "not_found":
-      return fileNotFound(file);
+      return isDeleteMarker(outcome.tombstone) ? markerFound(file, blockOf(outcome.tombstone)) : fileNotFound(file);
     case "quorum_unavailable":
       return quorumUnavailable(outcome);
     case "contended":
@@ -35,6 +39,11 @@ export function errorOfOutcome(outcome: Failed, file: string): QuorumError {
       return failure(
         outcome.mayHaveRun ? "unknown_outcome" : "unavailable",
         `the replicas follow layout ${outcome.layout}, which this DataNode does not know yet; try again`,
+      );
+    case "outdated":
+      return failure(
+        outcome.mayHaveRun ? "unknown_outcome" : "unavailable",
+        `${file} has versions, and this DataNode has not heard yet that its bucket is versioned; try again`,
       );
     case "unproven":
       return failure(
@@ -89,7 +98,12 @@ export function noRoomError(voters: Electorate, isFull: (node: NodeId) => boolea
   );
 }
 
-function fileNotFound(file: string): QuorumError {
+export function markerFound(file: string, marker: VersionBlock): QuorumError {
+  const deleteMarker = versionIdText(marker);
+  return failure("not_found", `${file} was deleted: version ${deleteMarker} is a delete marker`, { deleteMarker });
+}
+
+export function fileNotFound(file: string): QuorumError {
   return failure("not_found", `${file} does not exist`);
 }
 

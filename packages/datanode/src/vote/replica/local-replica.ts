@@ -25,6 +25,7 @@ import {
   type ReplicaRequest,
   type ReplicaStep,
   type Span,
+  type Value,
   withContent,
   zeroBallot,
 } from "@quorumfs/core";
@@ -170,6 +171,14 @@ export class LocalReplica {
   registerHint(bucket: BucketId, path: string): Register | undefined {
     if (!this.#state.holds(bucket, path)) return undefined;
     return this.#state.fileOf(bucket, path).record?.decode();
+  }
+
+  /** As {@link registerHint}, but with the content; undefined also if that is damaged. */
+  valueHint(bucket: BucketId, path: string): Value | undefined {
+    const value = this.registerHint(bucket, path)?.value;
+    if (value?.kind !== "live") return value;
+    const content = this.#state.files.contentOf(this.#state.fileOf(bucket, path));
+    return content && withContent(value, content);
   }
 
   /** The file's cached state, if any. Files that are being overwritten are usually cached. */

@@ -1,5 +1,12 @@
 /** Converts pages of records between core and wire messages. */
-import { checkPrefix, comparePaths, type RangeEntry, type RangePage, type PartitionId } from "@quorumfs/core";
+import {
+  checkPrefix,
+  isTwinBucketId,
+  comparePaths,
+  type RangeEntry,
+  type RangePage,
+  type PartitionId,
+} from "@quorumfs/core";
 import type { RangeEntry as RangeEntryMessage, RangeReadRequest, RangeReadResponse } from "@quorumfs/proto";
 import { asBuffer } from "../../store/records/as-buffer.js";
 import type { RangeRequest, StoredPage } from "../../store/records/messages.js";
@@ -62,9 +69,11 @@ export function rangePageFromWire(message: RangeReadResponse, own?: RangeRows): 
 /** @throws QuorumError `invalid_argument` */
 export function rangeRequestFromWire(message: RangeReadRequest): RangeRequest {
   const { bucket, prefix, after, delimiter, limit } = message;
+  // The older versions of one file begin with its path and a NUL.
+  checkPrefix(isTwinBucketId(bucket) && prefix.endsWith("\0") ? prefix.slice(0, -1) : prefix);
   return {
     bucket: checkBucketId(bucket),
-    prefix: checkPrefix(prefix),
+    prefix,
     after: checkAfter(after),
     delimiter: checkPrefix(delimiter),
     limit,

@@ -2,7 +2,7 @@
 import { Buffer } from "node:buffer";
 import {
   type Ballot,
-  checkAttributes,
+  checkStoredAttributes,
   compareBallots,
   type ReplicaRequest,
   ringSizeMax,
@@ -55,7 +55,7 @@ export function recordFromWire({ bucket, path }: File, bytes: Uint8Array, follow
   const { accepted: ballot, promised: next, version } = record;
   if (!isValid(ballot) || !isValid(next) || !isValid(version)) throw malformed("the record has an invalid ballot");
   if (compareBallots(version, ballot) > 0) throw malformed("the value is newer than its ballot");
-  checkAttributes(record.attributes);
+  checkStoredAttributes(record.attributes);
   return { kind: "accept", ballot, value: new RecordedValue(record, content), next, followsChosen };
 }
 

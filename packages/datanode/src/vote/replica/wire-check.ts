@@ -7,13 +7,16 @@ import {
   type Ballot,
   type BucketId,
   bucketId,
-  checkAttributes,
   checkPath,
+  checkStoredAttributes,
   compareBallots,
   type Content,
+  entrySuffixBytes,
   inlineBytesMax,
   invalidArgument,
+  isTwinBucketId,
   manifestBytesMax,
+  parseEntryPath,
   pathBytesMax,
   type QuorumError,
   ringSizeMax,
@@ -24,8 +27,8 @@ import type { Ballot as BallotMessage, Value as ValueMessage } from "@quorumfs/p
 
 const etagBytes = 32;
 const requestIdBytes = 16;
-// A path plus one character, which means "after everything with this prefix".
-const afterBytesMax = pathBytesMax + 4;
+// The path of an older version. A path plus one character, which means "after everything with this prefix", is shorter.
+const afterBytesMax = pathBytesMax + entrySuffixBytes;
 
 const none: Content = Object.freeze({ kind: "none" });
 const omitted: Content = Object.freeze({ kind: "omitted" });
@@ -40,7 +43,9 @@ export function checkBucketId(value: number): BucketId {
 }
 
 export function checkTarget(bucket: number, path: string): { readonly bucket: BucketId; readonly path: string } {
-  return { bucket: checkBucketId(bucket), path: checkPath(path) };
+  if (isTwinBucketId(bucket)) parseEntryPath(path);
+  else checkPath(path);
+  return { bucket: checkBucketId(bucket), path };
 }
 
 /**
@@ -80,7 +85,7 @@ export function checkValue(message: ValueMessage): Value {
     throw malformed(`the value's ring has ${ring.length} requests; the limit is ${ringSizeMax}`);
   for (const mark of ring)
     if (mark.requestId.length !== requestIdBytes) throw malformed("the value's ring has an invalid request id");
-  checkAttributes(attributes);
+  checkStoredAttributes(attributes);
   const content = checkContent(message);
   return { kind: tombstone ? "tombstone" : "live", version, size, etag, modifiedAtMs, content, attributes, ring };
 }

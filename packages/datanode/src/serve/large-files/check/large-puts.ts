@@ -92,7 +92,7 @@ export class LargePuts {
   }
 
   #mutate(request: MutateRequest, signal: CancelSignal): Promise<Mutated> {
-    return finished<Mutated>((done) => this.#options.coordinator.mutate(request, done), signal);
+    return finished<Mutated>((done) => this.#options.mutate(request, done), signal);
   }
 
   /**
@@ -122,7 +122,8 @@ export class LargePuts {
 }
 
 export interface LargePutsOptions {
-  readonly coordinator: Pick<Coordinator, "mutate" | "settle">;
+  readonly coordinator: Pick<Coordinator, "settle">;
+  readonly mutate: Coordinator["mutate"];
   readonly check: Pick<UploadCheck, "check">;
   readonly clock: Clock;
 }

@@ -21,12 +21,16 @@ export interface KeepNotice {
   readonly version: Ballot;
   /** All chunks that this version references, including manifest pages. */
   readonly ranges: readonly ChunkRange[];
+  /** The file has other versions, whose chunks must stay too. */
+  readonly adds?: boolean;
 }
 
 // About a second of writes on a busy node. All queues share a notice's ranges.
 const waitingMax = 1024;
 // Limit on the ranges queued for one node: about 8 MiB.
 const rangesMax = 65_536;
+// About 3 MiB. One version has fewer; for a longer history, each node's own checks must do the work.
+const noticeRangesMax = 100_000;
 // The notices of a batch share a message and a commit. A receiver can handle batches from 64 nodes at once.
 const batchMax = 16;
 // While files are written concurrently, notices are collected for this long, so that they cost few commits.
@@ -61,7 +65,7 @@ export class KeepNotices {
     if (!queue) {
       queue = new NoticeQueue({
         clock: this.#options.clock,
-        send: ({ owner, version, ranges }) => this.#options.peers.keep(node, owner, version, ranges),
+        send: ({ owner, version, ranges, adds }) => this.#options.peers.keep(node, owner, version, ranges, { adds }),
         onDropped: (dropped, reason) => this.#onDropped(node, dropped, reason),
       });
       this.#queues.set(node, queue);
@@ -96,7 +100,7 @@ interface QueueOptions {
   readonly onDropped: (notice: KeepNotice, reason: string) => void;
 }
 
-/** The queue for one node. It keeps only the newest version of each file. */
+/** The queue for one node. Of the notices that list all chunks of a file, it keeps only the newest. */
 class NoticeQueue {
   readonly #options: QueueOptions;
   readonly #waiting = new Map<string, KeepNotice>();
@@ -108,7 +112,11 @@ class NoticeQueue {
   }
 
   add(notice: KeepNotice): void {
-    const name = `${notice.owner.bucket}/${notice.owner.path}`;
+    if (notice.ranges.length > noticeRangesMax) {
+      this.#options.onDropped(notice, "the versions of the file have too many uploads for one message");
+      return;
+    }
+    const name = `${notice.adds ? notice.version.counter : ""}/${notice.owner.bucket}/${notice.owner.path}`;
     const other = this.#waiting.get(name);
     if (other && compareBallots(other.version, notice.version) > 0) return;
     const ranges = this.#ranges - (other?.ranges.length ?? 0) + notice.ranges.length;

@@ -7,6 +7,7 @@
  * lack of a quorum is retried later.
  */
 import { type CancelTimer, type Clock, type Log, type NodeId, QuorumError } from "@quorumfs/core";
+import type { FileOwner } from "../../../store/chunks/chunk-key.js";
 import type { ClusterStore } from "../../../cluster/cluster-store.js";
 import type { ClusterView } from "../../../cluster/cluster-view.js";
 import type { Audience, OwnerWalks, WalkResult } from "./owner-walks.js";
@@ -17,11 +18,15 @@ export const ownersPerSecondDefault = 20;
 export const sweepEveryMsDefault = 60_000;
 // Other nodes usually start at the same time, and the first walk needs them.
 const startDelayMs = 5_000;
+// A sweep reads all versions of its file, so it waits for further removals.
+const sweepDelayMs = 1_000;
+// About 20 MiB of names. The chunks of further files stay until the next scrub.
+const unsweptMax = 65_536;
 const retryFirstMs = 30_000;
 const retryLongestMs = 3_600_000;
 
 export interface OwnerChecksOptions {
-  readonly walks: Pick<OwnerWalks, "lapsed" | "owners" | "holders">;
+  readonly walks: Pick<OwnerWalks, "lapsed" | "owners" | "holders" | "sweep">;
   readonly store: Pick<ClusterStore, "onInstalled">;
   readonly isLocal: (node: NodeId) => boolean;
   readonly clock: Clock;
@@ -40,6 +45,9 @@ export class OwnerChecks {
   #lapsedDue = false;
   #ownersDue = false;
   #audience: Audience = nobody;
+  /** Files that have lost a version since they were last swept. */
+  readonly #unswept = new Map<string, FileOwner>();
+  #isSweepDue = false;
   #retryMs = retryFirstMs;
   #working: Promise<void> | undefined;
 
@@ -67,6 +75,18 @@ export class OwnerChecks {
   checkHere(): void {
     this.#ownersDue = true;
     this.#work();
+  }
+
+  /** Called when a version that may have had chunks has been removed from a file. */
+  sweep(owner: FileOwner): void {
+    if (this.#unswept.size >= unsweptMax) return;
+    if (this.#unswept.size === 0) {
+      this.#after(sweepDelayMs, () => {
+        this.#isSweepDue = true;
+        this.#work();
+      });
+    }
+    this.#unswept.set(`${owner.bucket}/${owner.path}`, owner);
   }
 
   /** Idempotent. */
@@ -105,7 +125,9 @@ export class OwnerChecks {
   }
 
   get #isDue(): boolean {
-    return this.#lapsedDue || this.#ownersDue || this.#audience === "all" || this.#audience.size > 0;
+    return (
+      this.#isSweepDue || this.#lapsedDue || this.#ownersDue || this.#audience === "all" || this.#audience.size > 0
+    );
   }
 
   #work(): void {
@@ -115,10 +137,22 @@ export class OwnerChecks {
 
   async #workOn(): Promise<void> {
     while (this.#isDue && !this.#stop.signal.aborted) {
+      await this.#walkUnswept();
       await this.#walkLapsed();
       await this.#walkOwners();
       await this.#walkHolders();
     }
+  }
+
+  async #walkUnswept(): Promise<void> {
+    if (!this.#isSweepDue) return;
+    this.#isSweepDue = false;
+    const owners = [...this.#unswept.values()];
+    this.#unswept.clear();
+    const done = await this.#isDone("sweep", (signal) => this.#options.walks.sweep(owners, signal));
+    this.#retryUnless(done, () => {
+      for (const owner of owners) this.sweep(owner);
+    });
   }
 
   async #walkLapsed(): Promise<void> {

@@ -4,6 +4,8 @@
  *   lapsed    an upload that no version has named when its lease ended: identity round on its file, applied here
  *   owners    every file with chunks here: a read, applied here
  *   holders   every large file of which this node is the first live holder: a read, sent to nodes that may lack it
+ *
+ * A fourth, `sweep`, sends the notices for versioned files that have lost a version.
  */
 import {
   type BucketId,
@@ -15,14 +17,14 @@ import {
   QuorumError,
   zeroBallot,
 } from "@quorumfs/core";
-import type { FileOwner } from "../../../store/chunks/chunk-key.js";
+import { type FileOwner, ownerOfRecord } from "../../../store/chunks/chunk-key.js";
 import type { ChunkStore } from "../../../store/chunks/chunk-store.js";
 import type { ClusterStore } from "../../../cluster/cluster-store.js";
 import type { BucketView } from "../../../cluster/cluster-view.js";
 import type { FileRequest } from "../../../vote/coordinator/operations.js";
 import type { LocalReplica } from "../../../vote/replica/local-replica.js";
 import type { ScannedEntry } from "../../../store/records/messages.js";
-import type { CurrentFile, CurrentFiles } from "../current-file.js";
+import type { FileChunks, NeededChunks } from "./needed-chunks.js";
 import type { KeepNotices } from "./keep-notices.js";
 
 const operationTimeoutMs = 10_000;
@@ -35,7 +37,7 @@ const pagePauseMs = 10;
 export interface OwnerWalksOptions {
   readonly chunks: Pick<ChunkStore, "keep" | "release" | "lapsedUploads" | "owners" | "wasNamed">;
   readonly replica: Pick<LocalReplica, "scans">;
-  readonly current: Pick<CurrentFiles, "read" | "settle">;
+  readonly current: Pick<NeededChunks, "read" | "settle">;
   readonly notices: Pick<KeepNotices, "tell" | "tellAll">;
   readonly store: Pick<ClusterStore, "view">;
   readonly isLocal: (node: NodeId) => boolean;
@@ -89,7 +91,7 @@ export class OwnerWalks {
   }
 
   /** If a deleted file's tombstone was collected, writes a new one. A file that never existed is left alone. */
-  async #end(file: FileRequest, signal: AbortSignal): Promise<CurrentFile | undefined> {
+  async #end(file: FileRequest, signal: AbortSignal): Promise<FileChunks | undefined> {
     const { chunks, current } = this.#options;
     if (!chunks.wasNamed({ bucket: file.bucket.id, path: file.path })) return undefined;
     return current.settle({ ...file, orTombstone: true }, signal);
@@ -106,6 +108,15 @@ export class OwnerWalks {
     });
   }
 
+  /** Tells all nodes which chunks these files still need, after versions of them have been removed. */
+  sweep(owners: Iterable<FileOwner>, signal: AbortSignal): Promise<WalkResult> {
+    const { current, notices } = this.#options;
+    return this.#walk(owners, signal, async (owner, file) => {
+      const found = file && ((await current.read(file, signal)) ?? (await current.settle(file, signal)));
+      if (found) notices.tellAll({ owner, version: found.value.version, ranges: found.ranges });
+    });
+  }
+
   /** Yields each file once, even if several of its uploads have lapsed. */
   async *#lapsedOwners(): AsyncGenerator<FileOwner> {
     let before: FileOwner | undefined;
@@ -118,9 +129,13 @@ export class OwnerWalks {
 
   async *#largeFilesHere(signal: AbortSignal): AsyncGenerator<FileOwner> {
     const { replica, clock } = this.#options;
+    let before: FileOwner | undefined;
     for await (const page of replica.scans.scan()) {
       for (const scanned of page) {
-        if (this.#isLargeAndMine(scanned)) yield { bucket: scanned.bucket, path: scanned.entry.path };
+        if (!this.#isLargeAndMine(scanned)) continue;
+        const owner = ownerOfRecord(scanned.bucket, scanned.entry.path);
+        if (before?.bucket !== owner.bucket || before.path !== owner.path) yield owner;
+        before = owner;
       }
       await pause(clock, pagePauseMs, signal);
       await this.#yieldToClients(signal);

@@ -64,6 +64,8 @@ interface Notice {
   readonly version: Ballot | undefined;
   readonly named: NamedChunks;
   readonly afterIdentityRound: boolean;
+  /** It names one of several versions. Such notices apply in any order, and retire nothing. */
+  readonly adds: boolean;
 }
 
 /** A notice that is being applied. */
@@ -111,14 +113,20 @@ export class ChunkKeeper {
     owner: FileOwner,
     version: Ballot,
     ranges: readonly ChunkRange[],
-    { afterIdentityRound }: { readonly afterIdentityRound: boolean },
+    terms: Pick<Notice, "afterIdentityRound" | "adds">,
   ): Promise<void> {
-    return this.#submit({ owner, version, named: new NamedChunks(ranges), afterIdentityRound });
+    return this.#submit({ owner, version, named: new NamedChunks(ranges), ...terms });
   }
 
   /** See `ChunkStore.release`. */
   release(owner: FileOwner): Promise<void> {
-    return this.#submit({ owner, version: undefined, named: new NamedChunks([]), afterIdentityRound: true });
+    return this.#submit({
+      owner,
+      version: undefined,
+      named: new NamedChunks([]),
+      afterIdentityRound: true,
+      adds: false,
+    });
   }
 
   /** Resolves when no notice is being applied. */
@@ -163,7 +171,8 @@ export class ChunkKeeper {
     const { ownerKey, named } = job;
     let change = firstChange;
     const known = this.#knownVersion(change, job);
-    if (known === "unknown" || !isNews(known, version)) return;
+    if (known === "unknown" || (!job.adds && !isNews(known, version))) return;
+    if (job.adds) this.#applied.delete(job.name);
     let concernsUs = false;
     let rows = 0;
     for (const upload of named.uploads) {
@@ -179,9 +188,10 @@ export class ChunkKeeper {
       }
     }
     if (!concernsUs && !known && !change.hasAny(this.#options.index.tables.leases, ownerKey)) return;
+    if (!isNews(known, version)) return;
     // The periodic checks mostly repeat a known version, and should not write.
     if (!known || isZeroBallot(known) || !sameBallot(known, version)) change.setOwner(ownerKey, version);
-    yield* this.#retireOthers(change, job);
+    if (!job.adds) yield* this.#retireOthers(change, job);
   }
 
   /** The newest version that this node has heard of; undefined: none. */

@@ -154,6 +154,8 @@ export interface KeepChunksRequest {
   /** The version of the chosen value, which references exactly these chunks. */
   version: Ballot | undefined;
   ranges: ChunkRange[];
+  /** The file is versioned, and its other versions may reference other chunks: nothing is retired. */
+  adds?: boolean | undefined;
 }
 
 export interface KeepChunksResponse {
@@ -1335,7 +1337,7 @@ export const ChunkState: MessageFns<ChunkState> = {
 };
 
 function createBaseKeepChunksRequest(): KeepChunksRequest {
-  return { owner: undefined, version: undefined, ranges: [] };
+  return { owner: undefined, version: undefined, ranges: [], adds: undefined };
 }
 
 export const KeepChunksRequest: MessageFns<KeepChunksRequest> = {
@@ -1348,6 +1350,9 @@ export const KeepChunksRequest: MessageFns<KeepChunksRequest> = {
     }
     for (const v of message.ranges) {
       ChunkRange.encode(v!, writer.uint32(26).fork()).join();
+    }
+    if (message.adds !== undefined) {
+      writer.uint32(32).bool(message.adds);
     }
     return writer;
   },
@@ -1389,6 +1394,14 @@ export const KeepChunksRequest: MessageFns<KeepChunksRequest> = {
             message.ranges.push(ChunkRange.decode(reader, reader.uint32()));
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.adds = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1413,6 +1426,7 @@ export const KeepChunksRequest: MessageFns<KeepChunksRequest> = {
       ? Ballot.fromPartial(object.version)
       : undefined;
     message.ranges = object.ranges?.map((e) => ChunkRange.fromPartial(e)) || [];
+    message.adds = object.adds ?? undefined;
     return message;
   },
 };

@@ -20,7 +20,7 @@ import {
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
 import { ExplainRequest, ExplainResponse, OperationTrace } from "./explain.js";
-import { Durability, ErrorDetail } from "./types.js";
+import { Durability, ErrorDetail, RetentionMode } from "./types.js";
 
 export const Consistency = {
   /** CONSISTENCY_UNSPECIFIED - The default: linearizable. */
@@ -58,6 +58,11 @@ export interface FileRequest {
     | //
     /** Cancels the request with this id, unless it has already taken effect. Gets no reply. */
     { $case: "cancel"; value: number }
+    | //
+    /** Not fields of the requests above, which an older node would ignore. */
+    { $case: "readVersion"; value: ReadVersionRequest }
+    | { $case: "changeVersion"; value: ChangeVersionRequest }
+    | { $case: "listVersions"; value: ListVersionsRequest }
     | undefined;
   /** The client's id for this operation, 16 bytes, for logs and errors. May be empty; a mutation uses its request id. */
   operationId: Uint8Array;
@@ -100,6 +105,9 @@ export interface FileResponse {
     | { $case: "stat"; value: StatResponse }
     | { $case: "delete"; value: DeleteResponse }
     | { $case: "list"; value: ListResponse }
+    | { $case: "readVersion"; value: ReadVersionResponse }
+    | { $case: "changeVersion"; value: ChangeVersionResponse }
+    | { $case: "listVersions"; value: ListVersionsResponse }
     | undefined;
   trace:
     | OperationTrace
@@ -156,11 +164,25 @@ export interface FileInfo {
   modifiedAtMs: number;
   /** At most 128, none without a name, and 16 KiB in all. */
   attributes: Map<string, string>;
+  /** In a bucket that has been versioned: decimal digits, or "null" if versioning was not enabled at the write. */
+  versionId?: string | undefined;
+  lock?: VersionLock | undefined;
 }
 
 export interface FileInfo_AttributesEntry {
   key: string;
   value: string;
+}
+
+/** What keeps a version from being purged. */
+export interface VersionLock {
+  retention?: Retention | undefined;
+  legalHold: boolean;
+}
+
+export interface Retention {
+  mode: RetentionMode;
+  untilMs: number;
 }
 
 /** The replicas that voted for an answer. */
@@ -189,6 +211,8 @@ export interface PutRequest {
    */
   manifest: Uint8Array;
   size: number;
+  /** Only in a bucket with Object Lock. Without a retention, the version gets the bucket's default. */
+  lock?: VersionLock | undefined;
 }
 
 export interface PutRequest_AttributesEntry {
@@ -233,13 +257,21 @@ export interface StatResponse {
 export interface DeleteRequest {
   bucket: string;
   path: string;
-  mutation: Mutation | undefined;
+  mutation:
+    | Mutation
+    | undefined;
+  /** In a versioned bucket, adds a delete marker even if the file does not exist. */
+  evenIfAbsent?: boolean | undefined;
 }
 
 export interface DeleteResponse {
   /** Version of the tombstone. */
   version: number;
-  vote: Vote | undefined;
+  vote:
+    | Vote
+    | undefined;
+  /** In a versioned bucket: the id of the delete marker. */
+  versionId?: string | undefined;
 }
 
 export interface ListRequest {
@@ -267,6 +299,109 @@ export interface ListResponse {
    * u16 bytes of the value, the name, the value. Texts are UTF-8.
    */
   packedFiles?: Uint8Array | undefined;
+}
+
+export interface ReadVersionRequest {
+  bucket: string;
+  path: string;
+  /** As in FileInfo. */
+  versionId: string;
+  withContent: boolean;
+}
+
+/** As GetResponse. */
+export interface ReadVersionResponse {
+  file: FileInfo | undefined;
+  content: Uint8Array;
+  vote: Vote | undefined;
+  manifest: Uint8Array;
+}
+
+export interface ChangeVersionRequest {
+  bucket: string;
+  path: string;
+  /** As in FileInfo; empty: the current version. */
+  versionId: string;
+  /** Its condition applies to the current version, whichever version is changed. */
+  mutation:
+    | Mutation
+    | undefined;
+  /** Overrides a retention in governance mode. Needs the right `bypass`. */
+  bypassGovernance: boolean;
+  change: { $case: "purge"; value: PurgeVersion } | { $case: "restore"; value: RestoreVersion } | {
+    $case: "amend";
+    value: AmendVersion;
+  } | undefined;
+}
+
+/** Removes the version for good. If it is the current one, the next older one becomes current. */
+export interface PurgeVersion {
+}
+
+/** Makes a new version with the content and the attributes of this one. */
+export interface RestoreVersion {
+}
+
+/** Changes the version in place. What is absent stays as it is. */
+export interface AmendVersion {
+  attributes?:
+    | VersionAttributes
+    | undefined;
+  /** One without a mode removes the retention. */
+  retention?: Retention | undefined;
+  legalHold?: boolean | undefined;
+}
+
+export interface VersionAttributes {
+  attributes: Map<string, string>;
+}
+
+export interface VersionAttributes_AttributesEntry {
+  key: string;
+  value: string;
+}
+
+export interface ChangeVersionResponse {
+  /**
+   * The new version after a restore, the amended one, or the one that was purged. If an earlier attempt has made the
+   * change and that version has gone since, only path, version and version_id are set.
+   */
+  file: FileInfo | undefined;
+  vote: Vote | undefined;
+  deleteMarker: boolean;
+  /** The counter of this change, for the next one's Mutation.seen_version. */
+  revision: number;
+}
+
+export interface ListVersionsRequest {
+  bucket: string;
+  prefix: string;
+  delimiter: string;
+  /** Resume after this path or common prefix. */
+  after: string;
+  /**
+   * Resume with the versions of `after` that are older than this one, which need not exist any more. If it is "null" and
+   * has been purged, they begin again with the newest; its sequence in decimal digits avoids that.
+   */
+  afterVersionId: string;
+  /** Maximum number of versions and common prefixes, up to 10000; 0: 1000. */
+  limit: number;
+}
+
+export interface ListVersionsResponse {
+  versions: ListedVersion[];
+  commonPrefixes: string[];
+  /** Where the next page starts; empty on the last one. */
+  nextAfter: string;
+  nextAfterVersionId: string;
+}
+
+export interface ListedVersion {
+  file: FileInfo | undefined;
+  latest: boolean;
+  deleteMarker: boolean;
+  /** Orders the versions of one file, including its null version. For the others it equals the id. */
+  sequence: number;
 }
 
 function createBaseSessionRequest(): SessionRequest {
@@ -364,6 +499,15 @@ export const FileRequest: MessageFns<FileRequest> = {
       case "cancel":
         writer.uint32(64).uint32(message.operation.value);
         break;
+      case "readVersion":
+        ReadVersionRequest.encode(message.operation.value, writer.uint32(114).fork()).join();
+        break;
+      case "changeVersion":
+        ChangeVersionRequest.encode(message.operation.value, writer.uint32(122).fork()).join();
+        break;
+      case "listVersions":
+        ListVersionsRequest.encode(message.operation.value, writer.uint32(130).fork()).join();
+        break;
     }
     if (message.operationId.length !== 0) {
       writer.uint32(74).bytes(message.operationId);
@@ -460,6 +604,30 @@ export const FileRequest: MessageFns<FileRequest> = {
             message.operation = { $case: "cancel", value: reader.uint32() };
             continue;
           }
+          case 14: {
+            if (tag !== 114) {
+              break;
+            }
+
+            message.operation = { $case: "readVersion", value: ReadVersionRequest.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 15: {
+            if (tag !== 122) {
+              break;
+            }
+
+            message.operation = { $case: "changeVersion", value: ChangeVersionRequest.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 16: {
+            if (tag !== 130) {
+              break;
+            }
+
+            message.operation = { $case: "listVersions", value: ListVersionsRequest.decode(reader, reader.uint32()) };
+            continue;
+          }
           case 9: {
             if (tag !== 74) {
               break;
@@ -553,6 +721,27 @@ export const FileRequest: MessageFns<FileRequest> = {
       case "cancel": {
         if (object.operation?.value !== undefined && object.operation?.value !== null) {
           message.operation = { $case: "cancel", value: object.operation.value };
+        }
+        break;
+      }
+      case "readVersion": {
+        if (object.operation?.value !== undefined && object.operation?.value !== null) {
+          message.operation = { $case: "readVersion", value: ReadVersionRequest.fromPartial(object.operation.value) };
+        }
+        break;
+      }
+      case "changeVersion": {
+        if (object.operation?.value !== undefined && object.operation?.value !== null) {
+          message.operation = {
+            $case: "changeVersion",
+            value: ChangeVersionRequest.fromPartial(object.operation.value),
+          };
+        }
+        break;
+      }
+      case "listVersions": {
+        if (object.operation?.value !== undefined && object.operation?.value !== null) {
+          message.operation = { $case: "listVersions", value: ListVersionsRequest.fromPartial(object.operation.value) };
         }
         break;
       }
@@ -687,6 +876,15 @@ export const FileResponse: MessageFns<FileResponse> = {
       case "list":
         ListResponse.encode(message.result.value, writer.uint32(58).fork()).join();
         break;
+      case "readVersion":
+        ReadVersionResponse.encode(message.result.value, writer.uint32(90).fork()).join();
+        break;
+      case "changeVersion":
+        ChangeVersionResponse.encode(message.result.value, writer.uint32(98).fork()).join();
+        break;
+      case "listVersions":
+        ListVersionsResponse.encode(message.result.value, writer.uint32(106).fork()).join();
+        break;
     }
     if (message.trace !== undefined) {
       OperationTrace.encode(message.trace, writer.uint32(66).fork()).join();
@@ -769,6 +967,30 @@ export const FileResponse: MessageFns<FileResponse> = {
             message.result = { $case: "list", value: ListResponse.decode(reader, reader.uint32()) };
             continue;
           }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.result = { $case: "readVersion", value: ReadVersionResponse.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.result = { $case: "changeVersion", value: ChangeVersionResponse.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 13: {
+            if (tag !== 106) {
+              break;
+            }
+
+            message.result = { $case: "listVersions", value: ListVersionsResponse.decode(reader, reader.uint32()) };
+            continue;
+          }
           case 8: {
             if (tag !== 66) {
               break;
@@ -845,6 +1067,24 @@ export const FileResponse: MessageFns<FileResponse> = {
       case "list": {
         if (object.result?.value !== undefined && object.result?.value !== null) {
           message.result = { $case: "list", value: ListResponse.fromPartial(object.result.value) };
+        }
+        break;
+      }
+      case "readVersion": {
+        if (object.result?.value !== undefined && object.result?.value !== null) {
+          message.result = { $case: "readVersion", value: ReadVersionResponse.fromPartial(object.result.value) };
+        }
+        break;
+      }
+      case "changeVersion": {
+        if (object.result?.value !== undefined && object.result?.value !== null) {
+          message.result = { $case: "changeVersion", value: ChangeVersionResponse.fromPartial(object.result.value) };
+        }
+        break;
+      }
+      case "listVersions": {
+        if (object.result?.value !== undefined && object.result?.value !== null) {
+          message.result = { $case: "listVersions", value: ListVersionsResponse.fromPartial(object.result.value) };
         }
         break;
       }
@@ -1068,7 +1308,16 @@ export const Mutation: MessageFns<Mutation> = {
 };
 
 function createBaseFileInfo(): FileInfo {
-  return { path: "", version: 0, size: 0, etag: noBytes, modifiedAtMs: 0, attributes: new Map() };
+  return {
+    path: "",
+    version: 0,
+    size: 0,
+    etag: noBytes,
+    modifiedAtMs: 0,
+    attributes: new Map(),
+    versionId: undefined,
+    lock: undefined,
+  };
 }
 
 export const FileInfo: MessageFns<FileInfo> = {
@@ -1091,6 +1340,12 @@ export const FileInfo: MessageFns<FileInfo> = {
     message.attributes.forEach((value, key) => {
       FileInfo_AttributesEntry.encode({ key: key as any, value }, writer.uint32(50).fork()).join();
     });
+    if (message.versionId !== undefined) {
+      writer.uint32(58).string(message.versionId);
+    }
+    if (message.lock !== undefined) {
+      VersionLock.encode(message.lock, writer.uint32(66).fork()).join();
+    }
     return writer;
   },
 
@@ -1158,6 +1413,22 @@ export const FileInfo: MessageFns<FileInfo> = {
             }
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.versionId = reader.string();
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.lock = VersionLock.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1189,6 +1460,10 @@ export const FileInfo: MessageFns<FileInfo> = {
       });
       return m;
     })();
+    message.versionId = object.versionId ?? undefined;
+    message.lock = (object.lock !== undefined && object.lock !== null)
+      ? VersionLock.fromPartial(object.lock)
+      : undefined;
     return message;
   },
 };
@@ -1256,6 +1531,142 @@ export const FileInfo_AttributesEntry: MessageFns<FileInfo_AttributesEntry> = {
     const message = createBaseFileInfo_AttributesEntry();
     message.key = object.key ?? "";
     message.value = object.value ?? "";
+    return message;
+  },
+};
+
+function createBaseVersionLock(): VersionLock {
+  return { retention: undefined, legalHold: false };
+}
+
+export const VersionLock: MessageFns<VersionLock> = {
+  encode(message: VersionLock, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.retention !== undefined) {
+      Retention.encode(message.retention, writer.uint32(10).fork()).join();
+    }
+    if (message.legalHold !== false) {
+      writer.uint32(16).bool(message.legalHold);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): VersionLock {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseVersionLock();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.retention = Retention.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.legalHold = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<VersionLock>, I>>(base?: I): VersionLock {
+    return VersionLock.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<VersionLock>, I>>(object: I): VersionLock {
+    const message = createBaseVersionLock();
+    message.retention = (object.retention !== undefined && object.retention !== null)
+      ? Retention.fromPartial(object.retention)
+      : undefined;
+    message.legalHold = object.legalHold ?? false;
+    return message;
+  },
+};
+
+function createBaseRetention(): Retention {
+  return { mode: 0, untilMs: 0 };
+}
+
+export const Retention: MessageFns<Retention> = {
+  encode(message: Retention, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.mode !== 0) {
+      writer.uint32(8).int32(message.mode);
+    }
+    if (message.untilMs !== 0) {
+      writer.uint32(16).uint64(message.untilMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Retention {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRetention();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.mode = reader.int32() as any;
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.untilMs = reader.safeUint64();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<Retention>, I>>(base?: I): Retention {
+    return Retention.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<Retention>, I>>(object: I): Retention {
+    const message = createBaseRetention();
+    message.mode = object.mode ?? 0;
+    message.untilMs = object.untilMs ?? 0;
     return message;
   },
 };
@@ -1377,6 +1788,7 @@ function createBasePutRequest(): PutRequest {
     mutation: undefined,
     manifest: noBytes,
     size: 0,
+    lock: undefined,
   };
 }
 
@@ -1405,6 +1817,9 @@ export const PutRequest: MessageFns<PutRequest> = {
     }
     if (message.size !== 0) {
       writer.uint32(64).uint64(message.size);
+    }
+    if (message.lock !== undefined) {
+      VersionLock.encode(message.lock, writer.uint32(74).fork()).join();
     }
     return writer;
   },
@@ -1489,6 +1904,14 @@ export const PutRequest: MessageFns<PutRequest> = {
             message.size = reader.safeUint64();
             continue;
           }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.lock = VersionLock.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1524,6 +1947,9 @@ export const PutRequest: MessageFns<PutRequest> = {
       : undefined;
     message.manifest = object.manifest ?? noBytes;
     message.size = object.size ?? 0;
+    message.lock = (object.lock !== undefined && object.lock !== null)
+      ? VersionLock.fromPartial(object.lock)
+      : undefined;
     return message;
   },
 };
@@ -1991,7 +2417,7 @@ export const StatResponse: MessageFns<StatResponse> = {
 };
 
 function createBaseDeleteRequest(): DeleteRequest {
-  return { bucket: "", path: "", mutation: undefined };
+  return { bucket: "", path: "", mutation: undefined, evenIfAbsent: undefined };
 }
 
 export const DeleteRequest: MessageFns<DeleteRequest> = {
@@ -2004,6 +2430,9 @@ export const DeleteRequest: MessageFns<DeleteRequest> = {
     }
     if (message.mutation !== undefined) {
       Mutation.encode(message.mutation, writer.uint32(26).fork()).join();
+    }
+    if (message.evenIfAbsent !== undefined) {
+      writer.uint32(32).bool(message.evenIfAbsent);
     }
     return writer;
   },
@@ -2045,6 +2474,14 @@ export const DeleteRequest: MessageFns<DeleteRequest> = {
             message.mutation = Mutation.decode(reader, reader.uint32());
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.evenIfAbsent = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2067,12 +2504,13 @@ export const DeleteRequest: MessageFns<DeleteRequest> = {
     message.mutation = (object.mutation !== undefined && object.mutation !== null)
       ? Mutation.fromPartial(object.mutation)
       : undefined;
+    message.evenIfAbsent = object.evenIfAbsent ?? undefined;
     return message;
   },
 };
 
 function createBaseDeleteResponse(): DeleteResponse {
-  return { version: 0, vote: undefined };
+  return { version: 0, vote: undefined, versionId: undefined };
 }
 
 export const DeleteResponse: MessageFns<DeleteResponse> = {
@@ -2082,6 +2520,9 @@ export const DeleteResponse: MessageFns<DeleteResponse> = {
     }
     if (message.vote !== undefined) {
       Vote.encode(message.vote, writer.uint32(18).fork()).join();
+    }
+    if (message.versionId !== undefined) {
+      writer.uint32(26).string(message.versionId);
     }
     return writer;
   },
@@ -2115,6 +2556,14 @@ export const DeleteResponse: MessageFns<DeleteResponse> = {
             message.vote = Vote.decode(reader, reader.uint32());
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.versionId = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2134,6 +2583,7 @@ export const DeleteResponse: MessageFns<DeleteResponse> = {
     const message = createBaseDeleteResponse();
     message.version = object.version ?? 0;
     message.vote = (object.vote !== undefined && object.vote !== null) ? Vote.fromPartial(object.vote) : undefined;
+    message.versionId = object.versionId ?? undefined;
     return message;
   },
 };
@@ -2344,6 +2794,1042 @@ export const ListResponse: MessageFns<ListResponse> = {
   },
 };
 
+function createBaseReadVersionRequest(): ReadVersionRequest {
+  return { bucket: "", path: "", versionId: "", withContent: false };
+}
+
+export const ReadVersionRequest: MessageFns<ReadVersionRequest> = {
+  encode(message: ReadVersionRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.bucket !== "") {
+      writer.uint32(10).string(message.bucket);
+    }
+    if (message.path !== "") {
+      writer.uint32(18).string(message.path);
+    }
+    if (message.versionId !== "") {
+      writer.uint32(26).string(message.versionId);
+    }
+    if (message.withContent !== false) {
+      writer.uint32(32).bool(message.withContent);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReadVersionRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReadVersionRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.bucket = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.path = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.versionId = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.withContent = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ReadVersionRequest>, I>>(base?: I): ReadVersionRequest {
+    return ReadVersionRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ReadVersionRequest>, I>>(object: I): ReadVersionRequest {
+    const message = createBaseReadVersionRequest();
+    message.bucket = object.bucket ?? "";
+    message.path = object.path ?? "";
+    message.versionId = object.versionId ?? "";
+    message.withContent = object.withContent ?? false;
+    return message;
+  },
+};
+
+function createBaseReadVersionResponse(): ReadVersionResponse {
+  return { file: undefined, content: noBytes, vote: undefined, manifest: noBytes };
+}
+
+export const ReadVersionResponse: MessageFns<ReadVersionResponse> = {
+  encode(message: ReadVersionResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.file !== undefined) {
+      FileInfo.encode(message.file, writer.uint32(10).fork()).join();
+    }
+    if (message.content.length !== 0) {
+      writer.uint32(18).bytes(message.content);
+    }
+    if (message.vote !== undefined) {
+      Vote.encode(message.vote, writer.uint32(26).fork()).join();
+    }
+    if (message.manifest.length !== 0) {
+      writer.uint32(34).bytes(message.manifest);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReadVersionResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReadVersionResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.file = FileInfo.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.content = reader.bytes();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.vote = Vote.decode(reader, reader.uint32());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.manifest = reader.bytes();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ReadVersionResponse>, I>>(base?: I): ReadVersionResponse {
+    return ReadVersionResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ReadVersionResponse>, I>>(object: I): ReadVersionResponse {
+    const message = createBaseReadVersionResponse();
+    message.file = (object.file !== undefined && object.file !== null) ? FileInfo.fromPartial(object.file) : undefined;
+    message.content = object.content ?? noBytes;
+    message.vote = (object.vote !== undefined && object.vote !== null) ? Vote.fromPartial(object.vote) : undefined;
+    message.manifest = object.manifest ?? noBytes;
+    return message;
+  },
+};
+
+function createBaseChangeVersionRequest(): ChangeVersionRequest {
+  return { bucket: "", path: "", versionId: "", mutation: undefined, bypassGovernance: false, change: undefined };
+}
+
+export const ChangeVersionRequest: MessageFns<ChangeVersionRequest> = {
+  encode(message: ChangeVersionRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.bucket !== "") {
+      writer.uint32(10).string(message.bucket);
+    }
+    if (message.path !== "") {
+      writer.uint32(18).string(message.path);
+    }
+    if (message.versionId !== "") {
+      writer.uint32(26).string(message.versionId);
+    }
+    if (message.mutation !== undefined) {
+      Mutation.encode(message.mutation, writer.uint32(34).fork()).join();
+    }
+    if (message.bypassGovernance !== false) {
+      writer.uint32(40).bool(message.bypassGovernance);
+    }
+    switch (message.change?.$case) {
+      case "purge":
+        PurgeVersion.encode(message.change.value, writer.uint32(50).fork()).join();
+        break;
+      case "restore":
+        RestoreVersion.encode(message.change.value, writer.uint32(58).fork()).join();
+        break;
+      case "amend":
+        AmendVersion.encode(message.change.value, writer.uint32(66).fork()).join();
+        break;
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ChangeVersionRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseChangeVersionRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.bucket = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.path = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.versionId = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.mutation = Mutation.decode(reader, reader.uint32());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.bypassGovernance = reader.bool();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.change = { $case: "purge", value: PurgeVersion.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.change = { $case: "restore", value: RestoreVersion.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.change = { $case: "amend", value: AmendVersion.decode(reader, reader.uint32()) };
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ChangeVersionRequest>, I>>(base?: I): ChangeVersionRequest {
+    return ChangeVersionRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ChangeVersionRequest>, I>>(object: I): ChangeVersionRequest {
+    const message = createBaseChangeVersionRequest();
+    message.bucket = object.bucket ?? "";
+    message.path = object.path ?? "";
+    message.versionId = object.versionId ?? "";
+    message.mutation = (object.mutation !== undefined && object.mutation !== null)
+      ? Mutation.fromPartial(object.mutation)
+      : undefined;
+    message.bypassGovernance = object.bypassGovernance ?? false;
+    switch (object.change?.$case) {
+      case "purge": {
+        if (object.change?.value !== undefined && object.change?.value !== null) {
+          message.change = { $case: "purge", value: PurgeVersion.fromPartial(object.change.value) };
+        }
+        break;
+      }
+      case "restore": {
+        if (object.change?.value !== undefined && object.change?.value !== null) {
+          message.change = { $case: "restore", value: RestoreVersion.fromPartial(object.change.value) };
+        }
+        break;
+      }
+      case "amend": {
+        if (object.change?.value !== undefined && object.change?.value !== null) {
+          message.change = { $case: "amend", value: AmendVersion.fromPartial(object.change.value) };
+        }
+        break;
+      }
+    }
+    return message;
+  },
+};
+
+function createBasePurgeVersion(): PurgeVersion {
+  return {};
+}
+
+export const PurgeVersion: MessageFns<PurgeVersion> = {
+  encode(_: PurgeVersion, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PurgeVersion {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePurgeVersion();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<PurgeVersion>, I>>(base?: I): PurgeVersion {
+    return PurgeVersion.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<PurgeVersion>, I>>(_: I): PurgeVersion {
+    const message = createBasePurgeVersion();
+    return message;
+  },
+};
+
+function createBaseRestoreVersion(): RestoreVersion {
+  return {};
+}
+
+export const RestoreVersion: MessageFns<RestoreVersion> = {
+  encode(_: RestoreVersion, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RestoreVersion {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRestoreVersion();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RestoreVersion>, I>>(base?: I): RestoreVersion {
+    return RestoreVersion.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RestoreVersion>, I>>(_: I): RestoreVersion {
+    const message = createBaseRestoreVersion();
+    return message;
+  },
+};
+
+function createBaseAmendVersion(): AmendVersion {
+  return { attributes: undefined, retention: undefined, legalHold: undefined };
+}
+
+export const AmendVersion: MessageFns<AmendVersion> = {
+  encode(message: AmendVersion, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.attributes !== undefined) {
+      VersionAttributes.encode(message.attributes, writer.uint32(10).fork()).join();
+    }
+    if (message.retention !== undefined) {
+      Retention.encode(message.retention, writer.uint32(18).fork()).join();
+    }
+    if (message.legalHold !== undefined) {
+      writer.uint32(24).bool(message.legalHold);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AmendVersion {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAmendVersion();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.attributes = VersionAttributes.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.retention = Retention.decode(reader, reader.uint32());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.legalHold = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<AmendVersion>, I>>(base?: I): AmendVersion {
+    return AmendVersion.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<AmendVersion>, I>>(object: I): AmendVersion {
+    const message = createBaseAmendVersion();
+    message.attributes = (object.attributes !== undefined && object.attributes !== null)
+      ? VersionAttributes.fromPartial(object.attributes)
+      : undefined;
+    message.retention = (object.retention !== undefined && object.retention !== null)
+      ? Retention.fromPartial(object.retention)
+      : undefined;
+    message.legalHold = object.legalHold ?? undefined;
+    return message;
+  },
+};
+
+function createBaseVersionAttributes(): VersionAttributes {
+  return { attributes: new Map() };
+}
+
+export const VersionAttributes: MessageFns<VersionAttributes> = {
+  encode(message: VersionAttributes, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    message.attributes.forEach((value, key) => {
+      VersionAttributes_AttributesEntry.encode({ key: key as any, value }, writer.uint32(10).fork()).join();
+    });
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): VersionAttributes {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseVersionAttributes();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            const entry1 = VersionAttributes_AttributesEntry.decode(reader, reader.uint32());
+            if (entry1.value !== undefined) {
+              message.attributes.set(entry1.key, entry1.value);
+            }
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<VersionAttributes>, I>>(base?: I): VersionAttributes {
+    return VersionAttributes.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<VersionAttributes>, I>>(object: I): VersionAttributes {
+    const message = createBaseVersionAttributes();
+    message.attributes = (() => {
+      const m = new Map();
+      (object.attributes as Map<string, string> ?? new Map()).forEach((value, key) => {
+        if (value !== undefined) {
+          m.set(key, globalThis.String(value));
+        }
+      });
+      return m;
+    })();
+    return message;
+  },
+};
+
+function createBaseVersionAttributes_AttributesEntry(): VersionAttributes_AttributesEntry {
+  return { key: "", value: "" };
+}
+
+export const VersionAttributes_AttributesEntry: MessageFns<VersionAttributes_AttributesEntry> = {
+  encode(message: VersionAttributes_AttributesEntry, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== "") {
+      writer.uint32(18).string(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): VersionAttributes_AttributesEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseVersionAttributes_AttributesEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<VersionAttributes_AttributesEntry>, I>>(
+    base?: I,
+  ): VersionAttributes_AttributesEntry {
+    return VersionAttributes_AttributesEntry.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<VersionAttributes_AttributesEntry>, I>>(
+    object: I,
+  ): VersionAttributes_AttributesEntry {
+    const message = createBaseVersionAttributes_AttributesEntry();
+    message.key = object.key ?? "";
+    message.value = object.value ?? "";
+    return message;
+  },
+};
+
+function createBaseChangeVersionResponse(): ChangeVersionResponse {
+  return { file: undefined, vote: undefined, deleteMarker: false, revision: 0 };
+}
+
+export const ChangeVersionResponse: MessageFns<ChangeVersionResponse> = {
+  encode(message: ChangeVersionResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.file !== undefined) {
+      FileInfo.encode(message.file, writer.uint32(10).fork()).join();
+    }
+    if (message.vote !== undefined) {
+      Vote.encode(message.vote, writer.uint32(18).fork()).join();
+    }
+    if (message.deleteMarker !== false) {
+      writer.uint32(24).bool(message.deleteMarker);
+    }
+    if (message.revision !== 0) {
+      writer.uint32(32).uint64(message.revision);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ChangeVersionResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseChangeVersionResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.file = FileInfo.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.vote = Vote.decode(reader, reader.uint32());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.deleteMarker = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.revision = reader.safeUint64();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ChangeVersionResponse>, I>>(base?: I): ChangeVersionResponse {
+    return ChangeVersionResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ChangeVersionResponse>, I>>(object: I): ChangeVersionResponse {
+    const message = createBaseChangeVersionResponse();
+    message.file = (object.file !== undefined && object.file !== null) ? FileInfo.fromPartial(object.file) : undefined;
+    message.vote = (object.vote !== undefined && object.vote !== null) ? Vote.fromPartial(object.vote) : undefined;
+    message.deleteMarker = object.deleteMarker ?? false;
+    message.revision = object.revision ?? 0;
+    return message;
+  },
+};
+
+function createBaseListVersionsRequest(): ListVersionsRequest {
+  return { bucket: "", prefix: "", delimiter: "", after: "", afterVersionId: "", limit: 0 };
+}
+
+export const ListVersionsRequest: MessageFns<ListVersionsRequest> = {
+  encode(message: ListVersionsRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.bucket !== "") {
+      writer.uint32(10).string(message.bucket);
+    }
+    if (message.prefix !== "") {
+      writer.uint32(18).string(message.prefix);
+    }
+    if (message.delimiter !== "") {
+      writer.uint32(26).string(message.delimiter);
+    }
+    if (message.after !== "") {
+      writer.uint32(34).string(message.after);
+    }
+    if (message.afterVersionId !== "") {
+      writer.uint32(42).string(message.afterVersionId);
+    }
+    if (message.limit !== 0) {
+      writer.uint32(48).uint32(message.limit);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListVersionsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListVersionsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.bucket = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.prefix = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.delimiter = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.after = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.afterVersionId = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.limit = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ListVersionsRequest>, I>>(base?: I): ListVersionsRequest {
+    return ListVersionsRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListVersionsRequest>, I>>(object: I): ListVersionsRequest {
+    const message = createBaseListVersionsRequest();
+    message.bucket = object.bucket ?? "";
+    message.prefix = object.prefix ?? "";
+    message.delimiter = object.delimiter ?? "";
+    message.after = object.after ?? "";
+    message.afterVersionId = object.afterVersionId ?? "";
+    message.limit = object.limit ?? 0;
+    return message;
+  },
+};
+
+function createBaseListVersionsResponse(): ListVersionsResponse {
+  return { versions: [], commonPrefixes: [], nextAfter: "", nextAfterVersionId: "" };
+}
+
+export const ListVersionsResponse: MessageFns<ListVersionsResponse> = {
+  encode(message: ListVersionsResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    for (const v of message.versions) {
+      ListedVersion.encode(v!, writer.uint32(10).fork()).join();
+    }
+    for (const v of message.commonPrefixes) {
+      writer.uint32(18).string(v!);
+    }
+    if (message.nextAfter !== "") {
+      writer.uint32(26).string(message.nextAfter);
+    }
+    if (message.nextAfterVersionId !== "") {
+      writer.uint32(34).string(message.nextAfterVersionId);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListVersionsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListVersionsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.versions.push(ListedVersion.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.commonPrefixes.push(reader.string());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.nextAfter = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.nextAfterVersionId = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ListVersionsResponse>, I>>(base?: I): ListVersionsResponse {
+    return ListVersionsResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListVersionsResponse>, I>>(object: I): ListVersionsResponse {
+    const message = createBaseListVersionsResponse();
+    message.versions = object.versions?.map((e) => ListedVersion.fromPartial(e)) || [];
+    message.commonPrefixes = object.commonPrefixes?.map((e) => e) || [];
+    message.nextAfter = object.nextAfter ?? "";
+    message.nextAfterVersionId = object.nextAfterVersionId ?? "";
+    return message;
+  },
+};
+
+function createBaseListedVersion(): ListedVersion {
+  return { file: undefined, latest: false, deleteMarker: false, sequence: 0 };
+}
+
+export const ListedVersion: MessageFns<ListedVersion> = {
+  encode(message: ListedVersion, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.file !== undefined) {
+      FileInfo.encode(message.file, writer.uint32(10).fork()).join();
+    }
+    if (message.latest !== false) {
+      writer.uint32(16).bool(message.latest);
+    }
+    if (message.deleteMarker !== false) {
+      writer.uint32(24).bool(message.deleteMarker);
+    }
+    if (message.sequence !== 0) {
+      writer.uint32(32).uint64(message.sequence);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListedVersion {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListedVersion();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.file = FileInfo.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.latest = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.deleteMarker = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.sequence = reader.safeUint64();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ListedVersion>, I>>(base?: I): ListedVersion {
+    return ListedVersion.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListedVersion>, I>>(object: I): ListedVersion {
+    const message = createBaseListedVersion();
+    message.file = (object.file !== undefined && object.file !== null) ? FileInfo.fromPartial(object.file) : undefined;
+    message.latest = object.latest ?? false;
+    message.deleteMarker = object.deleteMarker ?? false;
+    message.sequence = object.sequence ?? 0;
+    return message;
+  },
+};
+
 /** The client API for files. Any DataNode serves any file, by coordinating a vote among the file's replicas. */
 export type FileServiceService = typeof FileServiceService;
 export const FileServiceService = {
@@ -2392,6 +3878,38 @@ export const FileServiceService = {
     responseSerialize: (value: ListResponse): Buffer => asBuffer(ListResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListResponse => ListResponse.decode(value),
   },
+  /** Reads one version of a file, current or older. */
+  readVersion: {
+    path: "/quorumfs.v1.FileService/ReadVersion" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ReadVersionRequest): Buffer => asBuffer(ReadVersionRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ReadVersionRequest => ReadVersionRequest.decode(value),
+    responseSerialize: (value: ReadVersionResponse): Buffer => asBuffer(ReadVersionResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ReadVersionResponse => ReadVersionResponse.decode(value),
+  },
+  /** Purges, restores or amends one version of a file. */
+  changeVersion: {
+    path: "/quorumfs.v1.FileService/ChangeVersion" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ChangeVersionRequest): Buffer => asBuffer(ChangeVersionRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ChangeVersionRequest => ChangeVersionRequest.decode(value),
+    responseSerialize: (value: ChangeVersionResponse): Buffer =>
+      asBuffer(ChangeVersionResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ChangeVersionResponse => ChangeVersionResponse.decode(value),
+  },
+  /** Lists all versions and delete markers, by path and newest first. */
+  listVersions: {
+    path: "/quorumfs.v1.FileService/ListVersions" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ListVersionsRequest): Buffer => asBuffer(ListVersionsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListVersionsRequest => ListVersionsRequest.decode(value),
+    responseSerialize: (value: ListVersionsResponse): Buffer =>
+      asBuffer(ListVersionsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListVersionsResponse => ListVersionsResponse.decode(value),
+  },
   /** Reports each replica's current state for a file, and the resulting verdict. Read-only. */
   explain: {
     path: "/quorumfs.v1.FileService/Explain" as const,
@@ -2420,6 +3938,12 @@ export interface FileServiceServer extends UntypedServiceImplementation {
   stat: handleUnaryCall<StatRequest, StatResponse>;
   delete: handleUnaryCall<DeleteRequest, DeleteResponse>;
   list: handleUnaryCall<ListRequest, ListResponse>;
+  /** Reads one version of a file, current or older. */
+  readVersion: handleUnaryCall<ReadVersionRequest, ReadVersionResponse>;
+  /** Purges, restores or amends one version of a file. */
+  changeVersion: handleUnaryCall<ChangeVersionRequest, ChangeVersionResponse>;
+  /** Lists all versions and delete markers, by path and newest first. */
+  listVersions: handleUnaryCall<ListVersionsRequest, ListVersionsResponse>;
   /** Reports each replica's current state for a file, and the resulting verdict. Read-only. */
   explain: handleUnaryCall<ExplainRequest, ExplainResponse>;
   /** Batches of the same requests on one stream; replies come in any order and are matched by id. */
@@ -2489,6 +4013,54 @@ export interface FileServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ListResponse) => void,
+  ): ClientUnaryCall;
+  /** Reads one version of a file, current or older. */
+  readVersion(
+    request: ReadVersionRequest,
+    callback: (error: ServiceError | null, response: ReadVersionResponse) => void,
+  ): ClientUnaryCall;
+  readVersion(
+    request: ReadVersionRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ReadVersionResponse) => void,
+  ): ClientUnaryCall;
+  readVersion(
+    request: ReadVersionRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ReadVersionResponse) => void,
+  ): ClientUnaryCall;
+  /** Purges, restores or amends one version of a file. */
+  changeVersion(
+    request: ChangeVersionRequest,
+    callback: (error: ServiceError | null, response: ChangeVersionResponse) => void,
+  ): ClientUnaryCall;
+  changeVersion(
+    request: ChangeVersionRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ChangeVersionResponse) => void,
+  ): ClientUnaryCall;
+  changeVersion(
+    request: ChangeVersionRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ChangeVersionResponse) => void,
+  ): ClientUnaryCall;
+  /** Lists all versions and delete markers, by path and newest first. */
+  listVersions(
+    request: ListVersionsRequest,
+    callback: (error: ServiceError | null, response: ListVersionsResponse) => void,
+  ): ClientUnaryCall;
+  listVersions(
+    request: ListVersionsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ListVersionsResponse) => void,
+  ): ClientUnaryCall;
+  listVersions(
+    request: ListVersionsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ListVersionsResponse) => void,
   ): ClientUnaryCall;
   /** Reports each replica's current state for a file, and the resulting verdict. Read-only. */
   explain(

@@ -186,6 +186,7 @@ export interface Value {
     /** Where the bytes are: CRC-32C (4 bytes, little-endian) of what follows, an encoded Manifest. */
     { $case: "manifest"; value: Uint8Array }
     | undefined;
+  /** In a versioned bucket, the attribute with the empty name holds the version block; see PROTOCOL.md, "Versions". */
   attributes: Map<string, string>;
   /** The last mutations, oldest first, at most 8. */
   ring: RequestMark[];
@@ -320,7 +321,15 @@ export interface ErrorDetail {
     | boolean
     | undefined;
   /** Set with PERMISSION_DENIED: the bucket has reached its quota. */
-  quotaExceeded?: boolean | undefined;
+  quotaExceeded?:
+    | boolean
+    | undefined;
+  /** Set with NOT_FOUND if the version that was asked for is a delete marker: its id. */
+  deleteMarker?:
+    | string
+    | undefined;
+  /** Set with PERMISSION_DENIED if a retention or a legal hold protects the version. */
+  locked?: boolean | undefined;
 }
 
 function createBaseBallot(): Ballot {
@@ -1525,6 +1534,8 @@ function createBaseErrorDetail(): ErrorDetail {
     storeFault: 0,
     notLeader: undefined,
     quotaExceeded: undefined,
+    deleteMarker: undefined,
+    locked: undefined,
   };
 }
 
@@ -1562,6 +1573,12 @@ export const ErrorDetail: MessageFns<ErrorDetail> = {
     }
     if (message.quotaExceeded !== undefined) {
       writer.uint32(120).bool(message.quotaExceeded);
+    }
+    if (message.deleteMarker !== undefined) {
+      writer.uint32(98).string(message.deleteMarker);
+    }
+    if (message.locked !== undefined) {
+      writer.uint32(104).bool(message.locked);
     }
     return writer;
   },
@@ -1667,6 +1684,22 @@ export const ErrorDetail: MessageFns<ErrorDetail> = {
             message.quotaExceeded = reader.bool();
             continue;
           }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.deleteMarker = reader.string();
+            continue;
+          }
+          case 13: {
+            if (tag !== 104) {
+              break;
+            }
+
+            message.locked = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1695,6 +1728,8 @@ export const ErrorDetail: MessageFns<ErrorDetail> = {
     message.storeFault = object.storeFault ?? 0;
     message.notLeader = object.notLeader ?? undefined;
     message.quotaExceeded = object.quotaExceeded ?? undefined;
+    message.deleteMarker = object.deleteMarker ?? undefined;
+    message.locked = object.locked ?? undefined;
     return message;
   },
 };

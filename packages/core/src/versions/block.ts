@@ -1,0 +1,128 @@
+/**
+ * What a value of a versioned file carries besides its content (PROTOCOL.md, "Versions").
+ *
+ * The block is stored as JSON in the attribute with the empty name, which users cannot set. Records, votes, catching up
+ * and repair therefore carry it without knowing of it, and files of other buckets stay as they are.
+ */
+import { invalidArgument } from "../errors/invalid-argument.js";
+import { checkAttributes } from "../file/attributes.js";
+import { quote } from "../file/quote.js";
+import { utf8Length } from "../file/utf8.js";
+import type { Value } from "../register/value.js";
+
+export interface Retention {
+  /** `governance` yields to the right `bypass`; `compliance` yields to nobody. */
+  readonly mode: "governance" | "compliance";
+  readonly untilMs: number;
+}
+
+/** What keeps a version from being purged. */
+export interface VersionLock {
+  readonly retention?: Retention | undefined;
+  readonly legalHold?: true | undefined;
+}
+
+/** A change to an older version that the head has decided, and that its entry may not show yet. */
+export type PendingChange =
+  | { readonly kind: "remove"; readonly id: number }
+  | {
+      readonly kind: "amend";
+      readonly id: number;
+      readonly attributes: readonly (readonly [string, string])[];
+      readonly lock?: VersionLock | undefined;
+    };
+
+export interface VersionBlock {
+  /** The counter of the ballot that created the version. 0 in a head that holds no version. */
+  readonly id: number;
+  /** It was written while versioning was off or suspended. A file has at most one such version. */
+  readonly isNull?: true | undefined;
+  readonly isMarker?: true | undefined;
+  readonly lock?: VersionLock | undefined;
+  /** In a head, the counter of its last change. In an entry, the head's revision on whose behalf it was written. */
+  readonly revision: number;
+  /** Heads only: the id of the file's null version. */
+  readonly nullId?: number | undefined;
+  /** Heads only: the revision that last removed a version which may have had chunks. */
+  readonly chunksRemovedAt?: number | undefined;
+  /** Heads only. */
+  readonly pending?: PendingChange | undefined;
+}
+
+type Attributed = Pick<Value, "attributes">;
+
+const blockName = "";
+// With 16 KiB of attributes, this fits the 64 KiB of a record's header. Only a pending amendment comes near it.
+const blockBytesMax = 40 * 1024;
+const noVersion: VersionBlock = { id: 0, revision: 0 };
+
+export function hasBlock(value: Attributed | undefined): boolean {
+  return value?.attributes.has(blockName) ?? false;
+}
+
+/** A file from before versioning counts as a null version, and a deleted or absent one as an empty history. */
+export function blockOf(value: Pick<Value, "kind" | "version" | "attributes"> | undefined): VersionBlock {
+  const text = value?.attributes.get(blockName);
+  if (text !== undefined) return decodeBlock(text);
+  if (value?.kind !== "live") return noVersion;
+  const id = value.version.counter;
+  return { id, isNull: true, nullId: id, revision: id };
+}
+
+/** The counter of a value's last mutation. Changes to older versions raise it, but not the version that users see. */
+export function revisionOf(value: Pick<Value, "version" | "attributes">): number {
+  const text = value.attributes.get(blockName);
+  return Math.max(value.version.counter, text === undefined ? 0 : decodeBlock(text).revision);
+}
+
+/** A version's id as users see it. */
+export function versionIdText({ id, isNull }: Pick<VersionBlock, "id" | "isNull">): string {
+  return isNull ? "null" : String(id);
+}
+
+/** @throws QuorumError `invalid_argument` */
+export function parseVersionId(text: string): number | "null" {
+  if (text === "null") return text;
+  if (/^[1-9][0-9]{0,15}$/.test(text) && Number.isSafeInteger(Number(text))) return Number(text);
+  throw invalidArgument(`${quote(text)} is not a version id; an id is a number from 1, or null`);
+}
+
+export function isDeleteMarker(value: Value | undefined): boolean {
+  return hasBlock(value) && blockOf(value).isMarker === true;
+}
+
+/** @throws QuorumError `invalid_argument` if the block is too large */
+export function withBlock(attributes: Iterable<readonly [string, string]>, block: VersionBlock): Map<string, string> {
+  const text = JSON.stringify(block);
+  if (utf8Length(text) > blockBytesMax) throw invalidArgument("the attributes are too large for an older version");
+  return new Map(attributes).set(blockName, text);
+}
+
+/** The attributes that users see. */
+export function withoutBlock(attributes: ReadonlyMap<string, string>): ReadonlyMap<string, string> {
+  if (!attributes.has(blockName)) return attributes;
+  const own = new Map(attributes);
+  own.delete(blockName);
+  return own;
+}
+
+/** Checks the attributes of a value from another node. @throws QuorumError `invalid_argument` */
+export function checkStoredAttributes(attributes: ReadonlyMap<string, string>): void {
+  checkAttributes(withoutBlock(attributes));
+  const text = attributes.get(blockName);
+  if (text === undefined) return;
+  if (utf8Length(text) > blockBytesMax || !isBlock(text)) throw invalidArgument("the version block is not valid");
+}
+
+function isBlock(text: string): boolean {
+  try {
+    const { id, revision, pending } = decodeBlock(text);
+    return [id, revision, pending?.id ?? 0].every((counter) => Number.isSafeInteger(counter) && counter >= 0);
+  } catch {
+    return false;
+  }
+}
+
+function decodeBlock(text: string): VersionBlock {
+  return JSON.parse(text) as VersionBlock;
+}

@@ -1,0 +1,225 @@
+/**
+ * Decides each change to a versioned file (PROTOCOL.md, "Versions"). The result is one update of the file's *head*, the
+ * register that holds its current version, and whether that version has to be copied to its entry first.
+ */
+import { assert, AssertionError } from "../assert.js";
+import type { Ballot } from "../register/ballot.js";
+import type { Update } from "../register/update.js";
+import { inlineBytesMax, tombstoneAt, type Value } from "../register/value.js";
+import {
+  blockOf,
+  type PendingChange,
+  type Retention,
+  type VersionBlock,
+  type VersionLock,
+  withBlock,
+  withoutBlock,
+} from "./block.js";
+
+/** A version as users name it; `current` is whichever is the newest. */
+export type VersionName = number | "null" | "current";
+
+type Body = Pick<Value, "size" | "etag" | "content" | "attributes">;
+
+export type VersionChange =
+  | ({ readonly kind: "put"; readonly lock?: VersionLock | undefined } & Body)
+  | { readonly kind: "delete" }
+  /** Makes a new version with the content of an existing one. */
+  | { readonly kind: "restore"; readonly version: VersionName; readonly lock?: VersionLock | undefined }
+  | { readonly kind: "purge"; readonly version: VersionName; readonly bypass: boolean }
+  | Amendment;
+
+/** Changes a version in place. What is undefined stays as it is. */
+export interface Amendment {
+  readonly kind: "amend";
+  readonly version: VersionName;
+  readonly attributes?: ReadonlyMap<string, string> | undefined;
+  readonly retention?: Retention | "none" | undefined;
+  readonly legalHold?: boolean | undefined;
+  readonly bypass: boolean;
+}
+
+/** What a change is decided from. The head's pending change has been completed, and all values have their content. */
+export interface History {
+  readonly head: Value | undefined;
+  /** The version that the change names, if it exists: the head, or an entry. */
+  readonly target?: Value | undefined;
+  /** If the current version is purged: the newest older one. */
+  readonly successor?: Value | undefined;
+  readonly isSuspended: boolean;
+  /** The creation time of a new version. */
+  readonly nowMs: number;
+  /** A time that has certainly come. It decides whether a retention has ended. */
+  readonly certainMs: number;
+}
+
+export type ChangeRefusal =
+  | { readonly kind: "no_version" }
+  | { readonly kind: "marker"; readonly marker: VersionBlock }
+  | { readonly kind: "locked"; readonly lock: VersionLock };
+
+export interface ChangePlan {
+  readonly update: Update;
+  /** The current version is replaced: its entry must be chosen before the update is sent. */
+  readonly copiesHead: boolean;
+  /** Why the update refuses, if it does. It is voted on all the same, so that every attempt gets the same answer. */
+  readonly refusal?: ChangeRefusal;
+}
+
+/** The id of the version that a name stands for; 0 if there can be none. */
+export function versionIdOf(name: VersionName, head: VersionBlock): number {
+  if (name === "current") return head.id;
+  return name === "null" ? (head.nullId ?? 0) : name;
+}
+
+export function planChange(change: VersionChange, history: History): ChangePlan {
+  if (change.kind === "put") return newVersion(history, { body: change, lock: change.lock });
+  if (change.kind === "delete") return newVersion(history, {});
+  const { target } = history;
+  if (!target) return refused(history, { kind: "no_version" });
+  if (change.kind === "purge") return purge(history, target, change.bypass);
+  const block = blockOf(target);
+  if (block.isMarker) return refused(history, { kind: "marker", marker: block });
+  if (change.kind === "restore") return newVersion(history, { body: target, lock: change.lock });
+  return amend(history, target, change);
+}
+
+/** Drops a head's pending change, once it is complete. The history stays the same, and so does the revision. */
+export function clearPending(head: Value): Update {
+  const block = blockOf(head);
+  // The block goes with the last version, so that the tombstone can be collected.
+  const attributes = block.id === 0 ? new Map() : withBlock(head.attributes, { ...block, pending: undefined });
+  return updateOf(head, () => ({ ...versionOf(head), attributes }));
+}
+
+/** @param made.body undefined for a delete marker */
+function newVersion(
+  { head, isSuspended, nowMs }: History,
+  made: { readonly body?: Body; readonly lock?: VersionLock | undefined },
+): ChangePlan {
+  const { body, lock } = made;
+  const before = blockOf(head);
+  // A null version takes the place of the previous one.
+  const removed = isSuspended ? before.nullId : undefined;
+  const removesChunks = removed !== undefined && (removed !== before.id || hasChunks(head));
+  const update = updateOf(head, (version) => {
+    const id = version.counter;
+    const block: VersionBlock = {
+      id,
+      isNull: isSuspended || undefined,
+      isMarker: body ? undefined : true,
+      lock,
+      revision: id,
+      nullId: isSuspended ? id : before.nullId,
+      chunksRemovedAt: removesChunks ? id : before.chunksRemovedAt,
+      pending: removed === undefined ? undefined : { kind: "remove", id: removed },
+    };
+    if (!body) return { ...tombstoneAt(version, nowMs), attributes: withBlock([], block) };
+    const { size, etag, content, attributes } = body;
+    return {
+      kind: "live",
+      version,
+      size,
+      etag,
+      content,
+      modifiedAtMs: nowMs,
+      attributes: withBlock(attributes, block),
+    };
+  });
+  return { update, copiesHead: before.id !== 0 && before.id !== removed };
+}
+
+function purge(history: History, target: Value, bypass: boolean): ChangePlan {
+  const { head, successor, nowMs, certainMs } = history;
+  const { id, lock = {} } = blockOf(target);
+  if (lock.legalHold || isRetained(lock.retention, { certainMs, bypass })) {
+    return refused(history, { kind: "locked", lock });
+  }
+  assert(head !== undefined, "a file with a version has a head");
+  const before = blockOf(head);
+  const removesChunks = hasChunks(target);
+  const update = updateOf(head, (ballot) => {
+    const revision = ballot.counter;
+    const changed = {
+      revision,
+      nullId: before.nullId === id ? undefined : before.nullId,
+      chunksRemovedAt: removesChunks ? revision : before.chunksRemovedAt,
+      // Also for the current version, which may have left a copy.
+      pending: { kind: "remove", id } satisfies PendingChange,
+    };
+    if (id !== before.id)
+      return { ...versionOf(head), attributes: withBlock(head.attributes, { ...before, ...changed }) };
+    if (!successor) return { ...tombstoneAt(ballot, nowMs), attributes: withBlock([], { id: 0, ...changed }) };
+    // The successor's entry stays, for listings that have read the head already.
+    const block = { ...blockOf(successor), ...changed };
+    const promoted = block.isMarker ? tombstoneAt(ballot, successor.modifiedAtMs) : versionOf(successor, ballot);
+    return { ...promoted, attributes: withBlock(successor.attributes, block) };
+  });
+  return { update, copiesHead: false };
+}
+
+function amend(history: History, target: Value, change: Amendment): ChangePlan {
+  const { head, certainMs } = history;
+  const { id, lock: was = {} } = blockOf(target);
+  const retention = change.retention === "none" ? undefined : (change.retention ?? was.retention);
+  if (isRetained(was.retention, { certainMs, bypass: change.bypass }) && !isExtension(retention, was.retention)) {
+    return refused(history, { kind: "locked", lock: { retention: was.retention } });
+  }
+  assert(head !== undefined, "a file with a version has a head");
+  const legalHold = (change.legalHold ?? was.legalHold) || undefined;
+  const lock = retention || legalHold ? { retention, legalHold } : undefined;
+  const attributes = change.attributes ?? withoutBlock(target.attributes);
+  const before = blockOf(head);
+  const update = updateOf(head, (ballot) => {
+    const revision = ballot.counter;
+    if (id !== before.id) {
+      const pending: PendingChange = { kind: "amend", id, attributes: [...attributes], lock };
+      return { ...versionOf(head), attributes: withBlock(head.attributes, { ...before, revision, pending }) };
+    }
+    // New attributes are news for conditions and for the feed; a new lock is not.
+    const current = change.attributes ? versionOf(head, ballot) : versionOf(head);
+    return { ...current, attributes: withBlock(attributes, { ...before, lock, revision, pending: undefined }) };
+  });
+  return { update, copiesHead: false };
+}
+
+function isRetained(
+  retention: Retention | undefined,
+  { certainMs, bypass }: { readonly certainMs: number; readonly bypass: boolean },
+): boolean {
+  if (!retention || retention.untilMs <= certainMs) return false;
+  return retention.mode === "compliance" || !bypass;
+}
+
+function isExtension(wanted: Retention | undefined, present: Retention | undefined): boolean {
+  return wanted?.mode === present?.mode && (wanted?.untilMs ?? 0) >= (present?.untilMs ?? 0);
+}
+
+function refused({ head }: History, refusal: ChangeRefusal): ChangePlan {
+  const update: Update = {
+    kind: "update",
+    judge: (current) => (isSameRevision(current, head) ? "refuse" : "outdated"),
+    make: () => {
+      throw new AssertionError("a refusal makes no value");
+    },
+  };
+  return { update, copiesHead: false, refusal };
+}
+
+function updateOf(head: Value | undefined, make: Update["make"]): Update {
+  return { kind: "update", judge: (current) => (isSameRevision(current, head) ? "apply" : "outdated"), make };
+}
+
+function isSameRevision(current: Value | undefined, head: Value | undefined): boolean {
+  return blockOf(current).revision === blockOf(head).revision;
+}
+
+/** Not a spread: the fields of a stored value may be getters. */
+function versionOf(value: Value, version: Ballot = value.version): Omit<Value, "ring" | "attributes"> {
+  const { kind, size, etag, modifiedAtMs, content } = value;
+  return { kind, version, size, etag, modifiedAtMs, content };
+}
+
+function hasChunks(value: Value | undefined): boolean {
+  return (value?.size ?? 0) > inlineBytesMax;
+}

@@ -1,0 +1,91 @@
+/**
+ * Each older version of a file is a register of its own in the twin bucket: an *entry* (PROTOCOL.md, "Versions"). Its path
+ * is the file's, a NUL, and the inverted id, so that entries sort like their files, and newest first.
+ */
+import { invalidArgument } from "../errors/invalid-argument.js";
+import { checkPath } from "../file/path.js";
+import type { Update } from "../register/update.js";
+import { tombstoneAt, type Value } from "../register/value.js";
+import { blockOf, type PendingChange, type VersionBlock, withBlock } from "./block.js";
+
+const idDigits = 14;
+const entryPattern = /^([^\0]+)\0([0-9a-f]{14})$/u;
+/** How much longer an entry's path is than its file's. */
+export const entrySuffixBytes = 1 + idDigits;
+
+/** The SHA-256 of no bytes. */
+const emptyEtag = Uint8Array.from(
+  "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855".match(/../g) ?? [],
+  (pair) => Number.parseInt(pair, 16),
+);
+
+/** All entries of a file, and no others, begin with this. */
+export function entryPrefix(path: string): string {
+  return `${path}\0`;
+}
+
+export function entryPath(path: string, id: number): string {
+  return entryPrefix(path) + (Number.MAX_SAFE_INTEGER - id).toString(16).padStart(idDigits, "0");
+}
+
+/** @throws QuorumError `invalid_argument` */
+export function parseEntryPath(text: string): { readonly path: string; readonly id: number } {
+  const [, path, digits] = entryPattern.exec(text) ?? [];
+  if (path === undefined || digits === undefined) throw invalidArgument("the path does not name an older version");
+  return { path: checkPath(path), id: Number.MAX_SAFE_INTEGER - Number.parseInt(digits, 16) };
+}
+
+/**
+ * An entry as its head makes it appear. Between the vote on a head and the write of an entry, the head is ahead of it.
+ *
+ * @returns undefined if the entry is not part of the history
+ */
+export function visibleEntry(head: VersionBlock, entry: Value): Value | undefined {
+  const block = blockOf(entry);
+  // A copy of the current version, or of a newer one that is being purged.
+  if (block.id >= head.id) return undefined;
+  const { pending } = head;
+  if (pending?.id !== block.id) return entry;
+  return pending.kind === "amend" ? amended(entry, pending) : undefined;
+}
+
+function amended(entry: Value, { attributes, lock }: Extract<PendingChange, { kind: "amend" }>): Value {
+  const { kind, version, size, etag, modifiedAtMs, content, ring } = entry;
+  const changed = withBlock(attributes, { ...blockOf(entry), lock });
+  return { kind, version, size, etag, modifiedAtMs, content, attributes: changed, ring };
+}
+
+/**
+ * Writes a version into its entry, on behalf of one revision of the head.
+ *
+ * The writer may be paused for any time, and must then neither undo an amendment nor revive a purged version. A later
+ * amendment shows in the entry's revision. A later removal is a tombstone above `unchangedSince`, which stays visible as
+ * `erased` when it has been collected.
+ *
+ * @param terms.unchangedSince a counter below that of every write to the entry on behalf of a later revision
+ */
+export function entryWrite(
+  source: Value,
+  { revision, unchangedSince }: { readonly revision: number; readonly unchangedSince: number },
+): Update {
+  const { id, isNull, isMarker, lock } = blockOf(source);
+  const attributes = withBlock(source.attributes, { id, isNull, isMarker, lock, revision });
+  const { size, etag, content, modifiedAtMs } = source;
+  // A delete marker is a tombstone only as a head. As an entry it must be live, or it would be collected.
+  const body = isMarker
+    ? { size: 0, etag: emptyEtag, content: { kind: "inline", bytes: new Uint8Array(0) } as const }
+    : { size, etag, content };
+  return {
+    kind: "update",
+    judge: (current, erased) => {
+      if (current?.kind === "live") return blockOf(current).revision <= revision ? "apply" : "outdated";
+      return Math.max(erased, current?.version.counter ?? 0) <= unchangedSince ? "apply" : "outdated";
+    },
+    make: (version) => ({ kind: "live", version, ...body, modifiedAtMs, attributes }),
+  };
+}
+
+/** Always writes a tombstone, even if there is no entry: a copy may still be on its way. */
+export function entryRemoval(nowMs: number): Update {
+  return { kind: "update", judge: () => "apply", make: (version) => tombstoneAt(version, nowMs) };
+}

@@ -1,0 +1,84 @@
+/** Merges a page of heads and a page of entries into one page of versions (PROTOCOL.md, "Versions"). */
+import { comparePaths } from "../file/path.js";
+import type { ListedFile } from "../listing/list-assembly.js";
+import type { Value } from "../register/value.js";
+import { blockOf } from "./block.js";
+import { parseEntryPath, visibleEntry } from "./entry.js";
+
+export interface ListedVersion {
+  readonly path: string;
+  readonly value: Value;
+  readonly isLatest: boolean;
+}
+
+/** A listing goes on with the versions of `path` whose ids are below `id`, then with later paths. */
+export interface VersionPosition {
+  /** A path or a common prefix. */
+  readonly path: string;
+  readonly id: number;
+}
+
+export interface VersionPage {
+  /** By path, and newest first. */
+  readonly versions: readonly ListedVersion[];
+  readonly commonPrefixes: readonly string[];
+  /** Undefined on the last page. */
+  readonly next: VersionPosition | undefined;
+}
+
+interface Page {
+  readonly files: readonly ListedFile[];
+  readonly commonPrefixes: readonly string[];
+  readonly nextAfter: string;
+}
+
+/**
+ * @param pages.heads with delete markers. They must have been read before the entries: a version that has stopped being
+ *   current since then is still found here, and one that had stopped before is in its entry.
+ * @param pages.entries from `after` on, rolled up like the heads
+ */
+export function mergeVersions(
+  { heads, entries }: { readonly heads: Page; readonly entries: Page },
+  { after, limit }: { readonly after: VersionPosition; readonly limit: number },
+): VersionPage {
+  const end = endOf(heads, entries);
+  const entriesByPath = new Map(heads.files.map(({ path }): [string, Value[]] => [path, []]));
+  for (const entry of entries.files) entriesByPath.get(parseEntryPath(entry.path).path)?.push(entry.value);
+  const items = [...heads.files, ...heads.commonPrefixes.map((path) => ({ path, value: undefined }))];
+  const versions: ListedVersion[] = [];
+  const commonPrefixes: string[] = [];
+  const isFull = (): boolean => versions.length + commonPrefixes.length === limit;
+  let last = after;
+  for (const { path, value: head } of items.sort((a, b) => comparePaths(a.path, b.path))) {
+    if (end && comparePaths(path, end.path) > 0) break;
+    if (!head) {
+      if (isFull()) return { versions, commonPrefixes, next: last };
+      commonPrefixes.push(path);
+      last = { path, id: 0 };
+      continue;
+    }
+    const block = blockOf(head);
+    const older = (entriesByPath.get(path) ?? []).flatMap((entry) => visibleEntry(block, entry) ?? []);
+    for (const value of [head, ...older]) {
+      const { id } = blockOf(value);
+      // A head has no version for a moment after its last one was purged.
+      if (id === 0 || (path === after.path && id >= after.id)) continue;
+      if (isFull()) return { versions, commonPrefixes, next: last };
+      versions.push({ path, value, isLatest: value === head });
+      last = { path, id };
+    }
+  }
+  // The entries may have ended at a copy that is newer than the listed head, or within a listed common prefix.
+  const isPastEnd =
+    end?.path === last.path ? last.id < end.id : commonPrefixes.at(-1) === last.path && end?.path.startsWith(last.path);
+  return { versions, commonPrefixes, next: isPastEnd ? last : end };
+}
+
+/** How far both pages reach; undefined: to the end. */
+function endOf(heads: Page, entries: Page): VersionPosition | undefined {
+  const ofHeads = heads.nextAfter === "" ? undefined : { path: heads.nextAfter, id: 0 };
+  if (entries.nextAfter === "") return ofHeads;
+  const isEntry = entries.nextAfter.includes("\0");
+  const ofEntries = isEntry ? parseEntryPath(entries.nextAfter) : { path: entries.nextAfter, id: 0 };
+  return ofHeads && comparePaths(ofHeads.path, ofEntries.path) < 0 ? ofHeads : ofEntries;
+}

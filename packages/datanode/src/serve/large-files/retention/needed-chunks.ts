@@ -1,0 +1,90 @@
+/** Finds the chunks that a file needs: those of its chosen version or, if it is versioned, of all its versions. */
+import {
+  blockOf,
+  type CancelSignal,
+  type ChunkRange,
+  type Clock,
+  hasBlock,
+  inlineBytesMax,
+  QuorumError,
+  type Value,
+} from "@quorumfs/core";
+import type { Coordinator } from "../../../vote/coordinator/coordinator.js";
+import type { FileRequest, Settled, SettleRequest } from "../../../vote/coordinator/operations.js";
+import type { VersionHistory } from "../../versions/history.js";
+import { type CurrentFiles, finished } from "../current-file.js";
+
+export interface FileChunks {
+  /** Its version orders the KEEP notices of the file. */
+  readonly value: Pick<Value, "version">;
+  readonly ranges: readonly ChunkRange[];
+}
+
+export interface NeededChunksOptions {
+  readonly coordinator: Pick<Coordinator, "settle">;
+  readonly history: VersionHistory;
+  readonly current: Pick<CurrentFiles, "open">;
+  readonly clock: Clock;
+}
+
+// For each read, since a history may be of any length.
+const timeoutMs = 10_000;
+
+export class NeededChunks {
+  readonly #options: NeededChunksOptions;
+
+  constructor(options: NeededChunksOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * By a linearizable read.
+   *
+   * @returns undefined if the file has no version
+   * @throws QuorumError `unavailable`, `quorum_unavailable`; `cancelled` by `signal`
+   */
+  async read(file: FileRequest, signal: CancelSignal): Promise<FileChunks | undefined> {
+    const head = (await this.#options.history.read(file, { withContent: true, signal }))?.value;
+    return head?.kind === "live" || (head && hasBlock(head)) ? await this.#of(file, head, signal) : undefined;
+  }
+
+  /**
+   * By an identity round.
+   *
+   * @param file.orTombstone writes a tombstone if the file never existed. Only that guarantees that no earlier proposal
+   * can still be chosen: a promise does not stop a later proposer from finding an old vote and completing it
+   * @returns undefined if the file never existed or no trace of it is left
+   * @throws QuorumError as {@link read}
+   */
+  async settle(file: SettleRequest, signal: CancelSignal): Promise<FileChunks | undefined> {
+    const { value } = await finished<Settled>((done) => this.#options.coordinator.settle(file, done), signal);
+    return value && (await this.#of(file, value, signal));
+  }
+
+  async #of(file: FileRequest, head: Value, signal: CancelSignal): Promise<FileChunks> {
+    const { history, current, clock } = this.#options;
+    const newest = await current.open(file, head, signal);
+    if (!hasBlock(head)) return newest;
+    const block = blockOf(head);
+    const deadlineMs = (): number => clock.nowMs() + timeoutMs;
+    const fresh = (): FileRequest => ({ ...file, deadlineMs: deadlineMs() });
+    // Versions that were made by appending or restoring share most of their ranges.
+    const ranges = new Map(newest.ranges.map((range) => [keyOf(range), range]));
+    for await (const listed of history.allOlder(file, block, { deadlineMs, signal })) {
+      if (listed.size <= inlineBytesMax) continue;
+      const entry = await history.entry(fresh(), blockOf(listed).id, { withContent: true, signal });
+      const older = entry && (await current.open(file, entry.value, signal));
+      for (const range of older?.ranges ?? []) ranges.set(keyOf(range), range);
+    }
+    // A version may have been restored and then purged, so that the scan has seen its chunks in neither place.
+    const after = await history.read(fresh(), { withContent: false, signal });
+    if (blockOf(after?.value).chunksRemovedAt !== block.chunksRemovedAt) {
+      throw new QuorumError({ code: "unavailable", message: "a version was removed while the history was being read" });
+    }
+    return { value: { version: { ...head.version, counter: block.revision } }, ranges: [...ranges.values()] };
+  }
+}
+
+function keyOf({ upload, first, count }: ChunkRange): string {
+  return `${Buffer.from(upload).toString("latin1")}${first}+${count}`;
+}

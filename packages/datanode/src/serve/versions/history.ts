@@ -1,0 +1,149 @@
+/** Reads the versions of files: heads from their bucket, and older versions from its twin (PROTOCOL.md, "Versions"). */
+import {
+  blockOf,
+  type CancelSignal,
+  commonPrefixOf,
+  entryPath,
+  entryPrefix,
+  type ListedFile,
+  type ListQuery,
+  mergeVersions,
+  QuorumError,
+  type Value,
+  type VersionBlock,
+  versionIdOf,
+  type VersionName,
+  type VersionPage,
+  visibleEntry,
+} from "@quorumfs/core";
+import { type BucketView, twinOf } from "../../cluster/cluster-view.js";
+import type { Coordinator } from "../../vote/coordinator/coordinator.js";
+import type { FileRequest, Found } from "../../vote/coordinator/operations.js";
+import { finished } from "../large-files/current-file.js";
+import type { Lister, ListPage, ListRequest } from "../listing/lister.js";
+
+export interface VersionQuery extends ListQuery {
+  /** The listing begins with the versions of `after` that are older than this one. */
+  readonly afterVersion: Exclude<VersionName, "current"> | undefined;
+}
+
+export interface ReadTerms {
+  readonly withContent: boolean;
+  readonly signal: CancelSignal;
+}
+
+export type FoundVersion = Found & { readonly isEntry: boolean };
+
+const noPage: ListPage = { files: [], commonPrefixes: [], nextAfter: "" };
+const entriesPerPage = 1000;
+
+export class VersionHistory {
+  readonly #coordinator: Pick<Coordinator, "read">;
+  readonly #lister: Pick<Lister, "list">;
+
+  constructor(options: { readonly coordinator: Pick<Coordinator, "read">; readonly lister: Pick<Lister, "list"> }) {
+    this.#coordinator = options.coordinator;
+    this.#lister = options.lister;
+  }
+
+  /** A linearizable read that also finds tombstones. @returns undefined if the register has no value */
+  async read(file: FileRequest, { withContent, signal }: ReadTerms): Promise<Found | undefined> {
+    const { bucket, path, deadlineMs, tracer } = file;
+    const terms = { withContent, withTombstone: true, consistency: "linearizable" } as const;
+    const request = { bucket, path, deadlineMs, tracer, ...terms };
+    try {
+      return await finished<Found>((done) => this.#coordinator.read(request, done), signal);
+    } catch (thrown) {
+      if (QuorumError.from(thrown).code === "not_found") return undefined;
+      throw thrown;
+    }
+  }
+
+  /** The entry of one version, whatever the head says about it. */
+  async entry(file: FileRequest, id: number, terms: ReadTerms): Promise<Found | undefined> {
+    const found = await this.read(entryOf(file, id), terms);
+    return found?.value.kind === "live" ? found : undefined;
+  }
+
+  /** An older version, as part of the history that `head` describes. */
+  async older(file: FileRequest, { head, id }: OlderVersion, terms: ReadTerms): Promise<Found | undefined> {
+    if (id === 0 || id >= head.id || !file.bucket.versioning) return undefined;
+    const found = await this.entry(file, id, terms);
+    const value = found && visibleEntry(head, found.value);
+    return value && { ...found, value };
+  }
+
+  /** A version or a delete marker, current or older. */
+  async version(file: FileRequest, name: VersionName, terms: ReadTerms): Promise<FoundVersion | undefined> {
+    const found = await this.read(file, terms);
+    const head = blockOf(found?.value);
+    const id = versionIdOf(name, head);
+    const isEntry = id === 0 || id !== head.id;
+    const version = isEntry ? await this.older(file, { head, id }, terms) : found;
+    return version && { ...version, isEntry };
+  }
+
+  /**
+   * The older versions of a file, newest first and without content.
+   *
+   * @param deadlineMs gives the deadline of each page
+   */
+  async *allOlder(
+    { bucket, path }: Omit<FileRequest, "deadlineMs">,
+    head: VersionBlock,
+    { deadlineMs, signal }: { readonly deadlineMs: () => number; readonly signal: CancelSignal },
+  ): AsyncGenerator<Value> {
+    if (head.id === 0) return;
+    // The first is often the only one that is wanted.
+    let query = { prefix: entryPrefix(path), delimiter: "", after: entryPath(path, head.id), limit: 8 };
+    while (query.after !== "") {
+      const page = await this.#page({ bucket: twinOf(bucket), query, deadlineMs: deadlineMs() }, signal);
+      for (const { value } of page.files) {
+        const version = visibleEntry(head, value);
+        if (version) yield version;
+      }
+      query = { ...query, after: page.nextAfter, limit: entriesPerPage };
+    }
+  }
+
+  /** @returns also the listed files whose heads have a pending change */
+  async list(
+    {
+      bucket,
+      query,
+      deadlineMs,
+    }: { readonly bucket: BucketView; readonly query: VersionQuery; readonly deadlineMs: number },
+    signal: CancelSignal,
+  ): Promise<VersionPage & { readonly unfinished: readonly string[] }> {
+    const { after: path, afterVersion, limit } = query;
+    const isWithinFile = afterVersion !== undefined && path.startsWith(query.prefix) && !commonPrefixOf(path, query);
+    const [resumed, later] = await Promise.all([
+      isWithinFile ? this.read({ bucket, path, deadlineMs }, { withContent: false, signal }) : undefined,
+      this.#page({ bucket, query, deadlineMs, withMarkers: true }, signal),
+    ]);
+    const head = resumed?.value;
+    const first: ListedFile[] = head ? [{ path, value: head }] : [];
+    const id = isWithinFile ? versionIdOf(afterVersion, blockOf(head)) || Number.MAX_SAFE_INTEGER : 0;
+    // No entry has the id 0, so its path comes after all of a file's entries.
+    const after = path === "" || commonPrefixOf(path, query) === path ? path : entryPath(path, id);
+    const entries = bucket.versioning
+      ? await this.#page({ bucket: twinOf(bucket), query: { ...query, after }, deadlineMs }, signal)
+      : noPage;
+    const heads = { ...later, files: [...first, ...later.files] };
+    const unfinished = heads.files.filter(({ value }) => blockOf(value).pending).map((file) => file.path);
+    return { ...mergeVersions({ heads, entries }, { after: { path, id }, limit }), unfinished };
+  }
+
+  #page(request: ListRequest, signal: CancelSignal): Promise<ListPage> {
+    return finished<ListPage>((done) => this.#lister.list(request, done), signal);
+  }
+}
+
+interface OlderVersion {
+  readonly head: VersionBlock;
+  readonly id: number;
+}
+
+export function entryOf({ bucket, path, deadlineMs, tracer }: FileRequest, id: number): FileRequest {
+  return { bucket: twinOf(bucket), path: entryPath(path, id), deadlineMs, tracer };
+}

@@ -1,0 +1,40 @@
+import { type CancelSignal, type Clock, hostOf, type NodeId, QuorumError } from "@quorumfs/core";
+import { MaintenanceServiceService } from "@quorumfs/proto";
+import type { ClusterStore } from "../../cluster/cluster-store.js";
+import type { Peers } from "../../cluster/peers.js";
+
+export interface SecondClockOptions {
+  readonly peers: Pick<Peers, "find">;
+  readonly store: Pick<ClusterStore, "view">;
+  readonly isLocal: (node: NodeId) => boolean;
+  readonly clock: Clock;
+}
+
+// Two, in case one has just died.
+const askedMax = 2;
+const timeoutMs = 2000;
+
+/**
+ * The wall-clock time on another machine of the cluster, or on this one if there is no other.
+ *
+ * @throws QuorumError `unavailable`
+ */
+export async function secondClockMs(
+  { peers, store, isLocal, clock }: SecondClockOptions,
+  signal: CancelSignal,
+): Promise<number> {
+  const nodes = [...store.view.nodes.values()];
+  const here = nodes.filter(({ id }) => isLocal(id)).map(hostOf);
+  const others = nodes.filter((node) => !here.includes(hostOf(node)));
+  if (others.length === 0) return clock.wallMs();
+  const asked = others.flatMap(({ id, state }) => (state === "down" ? [] : (peers.find(id) ?? []))).slice(0, askedMax);
+  try {
+    const answers = asked.map(({ bulk }) =>
+      bulk.unary(MaintenanceServiceService.describeProcess, {}, { timeoutMs, signal }),
+    );
+    return (await Promise.any(answers)).process?.wallMs ?? 0;
+  } catch (cause) {
+    const message = "no other machine could confirm that the retention has ended; try again";
+    throw new QuorumError({ code: "unavailable", message, cause });
+  }
+}

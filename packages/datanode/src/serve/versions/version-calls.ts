@@ -1,0 +1,261 @@
+/** ReadVersion, ChangeVersion and ListVersions: validates each request, runs it, and builds its answer. */
+import {
+  blockOf,
+  type CancelSignal,
+  CancelSource,
+  checkAttributes,
+  checkPath,
+  type Clock,
+  invalidArgument,
+  parseVersionId,
+  QuorumError,
+  type Random,
+  type Value,
+  type VersionChange,
+  versionIdText,
+  type VersionLock,
+  visibleEntry,
+} from "@quorumfs/core";
+import {
+  type AmendVersion,
+  type ChangeVersionRequest,
+  type ChangeVersionResponse,
+  FileInfo,
+  type ListVersionsRequest,
+  type ListVersionsResponse,
+  type ReadVersionRequest,
+  type ReadVersionResponse,
+  RetentionMode,
+} from "@quorumfs/proto";
+import { retentionFromWire } from "@quorumfs/rpc";
+import type { BucketView } from "../../cluster/cluster-view.js";
+import { checkQuota } from "../../cluster/quota.js";
+import type { CancelOperation, Done, FileRequest, Mutated } from "../../vote/coordinator/operations.js";
+import { markerFound } from "../../vote/coordinator/outcome-errors.js";
+import type { Subject } from "../files/admitted-calls.js";
+import { type Call, type FileOperationMessage, type FileResult, timeoutMsDefault } from "../files/call.js";
+import type { FileChanges } from "../files/file-changes.js";
+import { checkFile, listQuery, type MutationTerms, mutationTerms } from "../files/requests.js";
+import { fileInfo, named, voteOf } from "../files/responses.js";
+import { finished } from "../large-files/current-file.js";
+import type { VersionHistory } from "./history.js";
+import { type Changed, type VersionedChanges, versionNotFound } from "./versioned-changes.js";
+
+export interface VersionCallsOptions {
+  readonly history: VersionHistory;
+  readonly changes: VersionedChanges;
+  readonly files: Pick<FileChanges, "change">;
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+type VersionOperation = Extract<FileOperationMessage, { $case: "readVersion" | "changeVersion" | "listVersions" }>;
+
+/** An admitted call. */
+interface Scope {
+  readonly bucket: BucketView;
+  readonly call: Call;
+  readonly signal: CancelSignal;
+}
+
+const noBytes = new Uint8Array(0);
+// Of the pending changes that one listing meets. Each is normally completed by its own coordinator a moment later.
+const tidiedMax = 4;
+
+export class VersionCalls {
+  readonly #options: VersionCallsOptions;
+
+  constructor(options: VersionCallsOptions) {
+    this.#options = options;
+  }
+
+  start(operation: VersionOperation, scope: Omit<Scope, "signal">, done: Done<FileResult>): CancelOperation {
+    const signal = new CancelSource();
+    this.#run(operation, { ...scope, signal }).then(
+      (result) => done(undefined, result),
+      (thrown: unknown) => done(QuorumError.from(thrown), undefined),
+    );
+    return () => signal.abort(undefined);
+  }
+
+  async #run({ $case, value }: VersionOperation, scope: Scope): Promise<FileResult> {
+    switch ($case) {
+      case "readVersion":
+        return { $case, value: await this.#read(value, scope) };
+      case "changeVersion":
+        return { $case, value: await this.#change(value, scope) };
+      case "listVersions":
+        return { $case, value: await this.#list(value, scope) };
+    }
+  }
+
+  async #read({ path, versionId, withContent }: ReadVersionRequest, scope: Scope): Promise<ReadVersionResponse> {
+    const { bucket, signal } = scope;
+    const title = `${bucket.name}/${path}`;
+    const found = await this.#options.history.version(fileOf(path, scope), parseVersionId(versionId), {
+      withContent,
+      signal,
+    });
+    if (!found) throw versionNotFound(title, versionId);
+    const { value, holders, place } = found;
+    if (blockOf(value).isMarker) throw markerFound(title, blockOf(value));
+    const { content } = value;
+    return {
+      file: versionInfo(path, value, { isEntry: found.isEntry }),
+      content: content.kind === "inline" ? content.bytes : noBytes,
+      manifest: content.kind === "manifest" ? content.bytes : noBytes,
+      vote: voteOf(bucket, place, holders),
+    };
+  }
+
+  async #change(request: ChangeVersionRequest, scope: Scope): Promise<ChangeVersionResponse> {
+    const { bucket, call, signal } = scope;
+    const { changes, random } = this.#options;
+    const terms = mutationTerms(request.mutation, random);
+    call.requestId = terms.requestId;
+    const change = changeOf(request, bucket, changes.lockOfNewVersion(bucket));
+    if (change.kind === "restore") checkQuota(bucket);
+    const file = { ...fileOf(request.path, scope), ...terms };
+    try {
+      const changed = bucket.versioning
+        ? await changes.change({ ...file, change }, signal)
+        : await this.#changeUnversioned(file, change, signal);
+      const vote = voteOf(bucket, changed.place, changed.acknowledged);
+      const deleteMarker = blockOf(changed.target).isMarker ?? false;
+      return { file: changedInfo(request, { bucket, change, changed }), vote, deleteMarker, revision: changed.version };
+    } catch (thrown) {
+      throw named(QuorumError.from(thrown), terms.requestId);
+    }
+  }
+
+  /** Each file of such a bucket is a null version, so purging that is an ordinary delete. */
+  async #changeUnversioned(
+    file: FileRequest & MutationTerms,
+    change: NamedChange,
+    signal: CancelSignal,
+  ): Promise<Changed> {
+    const { bucket, path } = file;
+    if (change.kind !== "purge") throw notVersioned(bucket);
+    if (typeof change.version === "number") throw versionNotFound(`${bucket.name}/${path}`, change.version);
+    if (file.condition.kind === "absent") throw invalidArgument("if_absent cannot be used with a delete");
+    const condition = file.condition.kind === "none" ? ({ kind: "exists" } as const) : file.condition;
+    const request = { ...file, condition, intent: { kind: "delete" } } as const;
+    const deleted = await finished<Mutated>((done) => this.#options.files.change(request, done), signal);
+    return { ...deleted, target: deleted.replaced };
+  }
+
+  async #list(request: ListVersionsRequest, { bucket, call, signal }: Scope): Promise<ListVersionsResponse> {
+    const { history, changes, clock } = this.#options;
+    const { after, afterVersionId } = request;
+    const afterVersion = afterVersionId === "" ? undefined : parseVersionId(afterVersionId);
+    if (afterVersion !== undefined) checkPath(after);
+    const query = { ...listQuery(request), afterVersion };
+    const { versions, commonPrefixes, next, unfinished } = await history.list(
+      { bucket, query, deadlineMs: call.deadlineMs },
+      signal,
+    );
+    const deadlineMs = Math.min(call.deadlineMs, clock.nowMs() + timeoutMsDefault / 10);
+    await Promise.all(unfinished.slice(0, tidiedMax).map((path) => changes.tidy({ bucket, path, deadlineMs }, signal)));
+    return {
+      versions: versions.map(({ path, value, isLatest }) => {
+        const { id: sequence, isMarker: deleteMarker = false } = blockOf(value);
+        return { file: versionInfo(path, value, { isEntry: !isLatest }), latest: isLatest, deleteMarker, sequence };
+      }),
+      commonPrefixes: [...commonPrefixes],
+      nextAfter: next?.path ?? "",
+      nextAfterVersionId: next?.id ? String(next.id) : "",
+    };
+  }
+}
+
+/** Validates the names in a request, and says under which kind it is metered. @throws QuorumError `invalid_argument` */
+export function subjectOf({ $case, value }: VersionOperation): Subject {
+  const { bucket } = value;
+  if ($case === "listVersions") {
+    listQuery(value);
+    return { kind: "list", bucket };
+  }
+  checkFile(value);
+  if ($case === "readVersion") return { kind: value.withContent ? "get" : "stat", bucket, path: value.path };
+  const kind = value.change?.$case === "purge" ? "delete" : "put";
+  return { kind, bucket, path: value.path, mayHaveRun: value.mutation?.mayHaveRun };
+}
+
+/** The id of the version that a put, a delete or a restore has made with this counter. */
+export function newVersionId({ versioning }: BucketView, counter: number): string {
+  return versioning === "enabled" ? String(counter) : "null";
+}
+
+/** @throws QuorumError `invalid_argument` unless the bucket has Object Lock */
+export function checkLockable<Lock>(bucket: BucketView, lock: Lock): Lock {
+  if (bucket.objectLock) return lock;
+  throw invalidArgument(
+    `bucket ${bucket.name} has no Object Lock; turn it on with: quorumfs bucket set ${bucket.name} --lock on`,
+  );
+}
+
+type NamedChange = Extract<VersionChange, { version: unknown }>;
+
+function changeOf(
+  request: ChangeVersionRequest,
+  bucket: BucketView,
+  defaultLock: VersionLock | undefined,
+): NamedChange {
+  const { change, versionId, bypassGovernance: bypass } = request;
+  const version = versionId === "" ? "current" : parseVersionId(versionId);
+  switch (change?.$case) {
+    case "purge":
+      return { kind: "purge", version, bypass };
+    case "restore":
+      return { kind: "restore", version, lock: defaultLock };
+    case "amend":
+      return { kind: "amend", version, bypass, ...amendmentOf(change.value, bucket) };
+    case undefined:
+      throw invalidArgument("the change is missing or unknown");
+  }
+}
+
+function amendmentOf({ attributes, retention, legalHold }: AmendVersion, bucket: BucketView) {
+  if (retention || legalHold !== undefined) checkLockable(bucket, undefined);
+  else if (!attributes) throw invalidArgument("an amendment needs attributes, a retention or a legal hold");
+  if (attributes) checkAttributes(attributes.attributes);
+  const isRemoved = retention?.mode === RetentionMode.RETENTION_MODE_UNSPECIFIED;
+  return {
+    attributes: attributes?.attributes,
+    retention: isRemoved ? ("none" as const) : retention && retentionFromWire(retention),
+    legalHold,
+  };
+}
+
+function changedInfo(
+  { path, versionId }: ChangeVersionRequest,
+  { bucket, change, changed }: { readonly bucket: BucketView; readonly change: NamedChange; readonly changed: Changed },
+): FileInfo {
+  const { value: head, version, target } = changed;
+  const block = blockOf(head);
+  if (change.kind === "restore") {
+    if (block.id === version) return versionInfo(path, head, { isEntry: false });
+    return FileInfo.fromPartial({ path, version, versionId: newVersionId(bucket, version) });
+  }
+  if (!target) return FileInfo.fromPartial({ path, version, versionId });
+  if (change.kind === "purge") return versionInfo(path, target, { isEntry: true });
+  if (blockOf(target).id === block.id) return versionInfo(path, head, { isEntry: false });
+  return versionInfo(path, visibleEntry(block, target) ?? target, { isEntry: true });
+}
+
+/** An entry has a counter of its own, which means nothing to users: they see the one that created the version. */
+function versionInfo(path: string, value: Value, { isEntry }: { readonly isEntry: boolean }): FileInfo {
+  const block = blockOf(value);
+  const file = { ...fileInfo(path, value), versionId: versionIdText(block) };
+  return { ...file, ...(isEntry && { version: block.id }), ...(block.isMarker && { etag: noBytes }) };
+}
+
+function fileOf(path: string, { bucket, call }: Scope): FileRequest {
+  return { bucket, path, deadlineMs: call.deadlineMs, tracer: call.tracer };
+}
+
+function notVersioned({ name }: BucketView): QuorumError {
+  return invalidArgument(
+    `bucket ${name} is not versioned; turn that on with: quorumfs bucket set ${name} --versioning on`,
+  );
+}

@@ -1,0 +1,346 @@
+/**
+ * Runs the changes to versioned files (PROTOCOL.md, "Versions"). Core decides each one; this does the rounds:
+ *
+ *   read the head ─▶ complete its pending change ─▶ plan ─▶ copy the current version ─▶ vote on the head ─▶ complete
+ *        ▲                                                              │                      │
+ *        └─────────────────────── the head has changed meanwhile ───────┴──────────────────────┘
+ */
+import {
+  blockOf,
+  type CancelSignal,
+  CancelSource,
+  type ChangePlan,
+  type ChangeRefusal,
+  clearPending,
+  type Clock,
+  conditionHolds,
+  entryRemoval,
+  entryWrite,
+  KeyedQueue,
+  type Log,
+  noop,
+  pause,
+  planChange,
+  QuorumError,
+  type Random,
+  type Update,
+  type Value,
+  type VersionChange,
+  versionIdOf,
+  type VersionLock,
+  visibleEntry,
+} from "@quorumfs/core";
+import type { BucketView } from "../../cluster/cluster-view.js";
+import type { FileOwner } from "../../store/chunks/chunk-key.js";
+import { nameOf } from "../../store/records/file-name.js";
+import type { Coordinator } from "../../vote/coordinator/coordinator.js";
+import {
+  type CancelOperation,
+  type Done,
+  type FileRequest,
+  type Mutated,
+  type MutateRequest,
+  noRequestId,
+  type Settled,
+  type Updated,
+} from "../../vote/coordinator/operations.js";
+import { conditionError, errorOfOutcome, markerFound } from "../../vote/coordinator/outcome-errors.js";
+import { finished } from "../large-files/current-file.js";
+import { entryOf, type VersionHistory } from "./history.js";
+import { type SecondClockOptions, secondClockMs } from "./second-clock.js";
+
+export interface VersionedChangesOptions extends SecondClockOptions {
+  readonly coordinator: Pick<Coordinator, "update" | "settle" | "guess" | "lackOfRoom">;
+  readonly history: VersionHistory;
+  /** Called when a version that may have had chunks has been removed. */
+  readonly onChunksRemoved: (owner: FileOwner) => void;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Log;
+}
+
+export type ChangeRequest = Omit<MutateRequest, "intent" | "lock"> & { readonly change: VersionChange };
+
+export interface Changed extends Mutated {
+  /** The version that the change named, as it was before; undefined if an earlier attempt has removed it. */
+  readonly target: Value | undefined;
+}
+
+/** One change, across its attempts. */
+interface Run extends ChangeRequest {
+  readonly signal: CancelSignal;
+  /** Also set once a vote of this run has been left in doubt. */
+  mayHaveRun: boolean;
+}
+
+// The same limits as for the mutations of other files.
+const waitingPerFileMax = 64;
+const attemptsMax = 6;
+const backOffMs = 4;
+const dayMs = 86_400_000;
+
+// Swedish dates are written as in ISO 8601.
+const isoLike = { timeZone: "UTC", dateStyle: "short", timeStyle: "medium" } as const;
+
+const repeatable = {
+  condition: { kind: "none" },
+  requestId: noRequestId,
+  mayHaveRun: false,
+  mayBeRepeated: false,
+} as const;
+
+export class VersionedChanges {
+  readonly #options: VersionedChangesOptions;
+  /** Two changes to one file would only make each other start again. */
+  readonly #turns = new KeyedQueue(waitingPerFileMax);
+
+  constructor(options: VersionedChangesOptions) {
+    this.#options = options;
+  }
+
+  /** As {@link Coordinator.mutate}: a put makes a new version, and a delete a delete marker. */
+  mutate(request: MutateRequest, done: Done<Mutated>): CancelOperation {
+    const { intent, bucket, lock } = request;
+    const noRoom = this.#options.coordinator.lackOfRoom(request);
+    if (noRoom) {
+      done(noRoom, undefined);
+      return noop;
+    }
+    const change = intent.kind === "put" ? { ...intent, lock: this.lockOfNewVersion(bucket, lock) } : intent;
+    const caller = new CancelSource();
+    this.change({ ...request, change }, caller).then(
+      (changed) => done(undefined, changed),
+      (thrown: unknown) => done(QuorumError.from(thrown), undefined),
+    );
+    return () => caller.abort(undefined);
+  }
+
+  /** Adds the bucket's default retention, unless the writer has named one. */
+  lockOfNewVersion({ objectLock }: BucketView, wanted: VersionLock = {}): VersionLock | undefined {
+    const preset = objectLock?.defaultRetention;
+    if (wanted.retention || !preset) return wanted.retention || wanted.legalHold ? wanted : undefined;
+    const days = preset.days ?? 365 * (preset.years ?? 0);
+    const untilMs = Math.trunc(this.#options.clock.wallMs()) + days * dayMs;
+    return { ...wanted, retention: { mode: preset.mode, untilMs } };
+  }
+
+  /** @throws QuorumError as a put; `not_found`; `permission_denied` if the version is locked */
+  async change(request: ChangeRequest, signal: CancelSignal): Promise<Changed> {
+    const run: Run = { ...request, signal };
+    try {
+      return await this.#turns.run(nameOf(run.bucket.id, run.path), () => this.#change(run));
+    } catch (thrown) {
+      const error = QuorumError.from(thrown);
+      const isInDoubt = run.mayHaveRun && !request.mayHaveRun && !isFinal(error);
+      if (!isInDoubt) throw error;
+      throw errorOfOutcome({ kind: "unknown", reason: error.message }, titleOf(run));
+    }
+  }
+
+  /** Completes the pending change of a head, which a coordinator that crashed may have left. Never throws. */
+  async tidy(file: FileRequest, signal: CancelSignal): Promise<void> {
+    const { history } = this.#options;
+    await this.#bestEffort(file, () =>
+      this.#turns.run(nameOf(file.bucket.id, file.path), async () => {
+        const head = await history.read(file, { withContent: true, signal });
+        if (head) await this.#finish(file, head.value, signal);
+      }),
+    );
+  }
+
+  async #change(run: Run): Promise<Changed> {
+    const { coordinator, history, clock, random } = this.#options;
+    const { signal } = run;
+    if (clock.nowMs() >= run.deadlineMs) throw unavailable("timed out behind earlier changes to the file; try again");
+    let head = (coordinator.guess(run) ?? (await history.read(run, { withContent: true, signal })))?.value;
+    for (let attempt = 1; ; attempt += 1) {
+      const changed = await this.#attempt(run, head);
+      if (changed) return changed;
+      if (attempt === attemptsMax) throw errorOfOutcome({ kind: "contended" }, titleOf(run));
+      if (attempt > 1) await pause(clock, random.fraction() * backOffMs * 2 ** attempt, signal);
+      // Not a read, which might keep missing a half-written value that the vote keeps finding.
+      const { bucket, path, deadlineMs, tracer } = run;
+      const file = { bucket, path, deadlineMs, tracer };
+      head = (await harmless(finished<Settled>((done) => coordinator.settle(file, done), signal))).value;
+    }
+  }
+
+  /** @returns undefined if the file's head is no longer `head` */
+  async #attempt(run: Run, head: Value | undefined): Promise<Changed | undefined> {
+    const { coordinator, onChunksRemoved } = this.#options;
+    const { bucket, path, condition, signal } = run;
+    if (head && !(await this.#completePending(run, head, signal))) return undefined;
+    const { plan, target } = await this.#plan(run, head);
+    // If the condition fails at this revision, the vote will say so.
+    const needsCopy = head && plan.copiesHead && conditionHolds(condition, head);
+    if (needsCopy && !(await this.#writeEntry(run, { source: head, revision: blockOf(head).revision }, signal))) {
+      return undefined;
+    }
+    const outcome = await finished<Updated>(
+      (done) => coordinator.update({ ...run, intent: plan.update }, done),
+      signal,
+    );
+    if (outcome.kind === "outdated") {
+      run.mayHaveRun = outcome.mayHaveRun;
+      return undefined;
+    }
+    if (outcome.kind === "condition_failed") throw refusalError(run, plan.refusal, outcome);
+    const { value, version, replaced, acknowledged, place } = outcome;
+    await this.#bestEffort(run, () => this.#finish(run, value, signal));
+    // After an earlier attempt, the file may have changed again, or have lost its block with its last version.
+    const { id, chunksRemovedAt = 0 } = blockOf(value);
+    if (chunksRemovedAt >= version || (id === 0 && !replaced)) onChunksRemoved({ bucket: bucket.id, path });
+    return { value, version, replaced, acknowledged, place, target };
+  }
+
+  async #plan(run: Run, head: Value | undefined): Promise<{ plan: ChangePlan; target: Value | undefined }> {
+    const { history, clock } = this.#options;
+    const { change, bucket, signal } = run;
+    const block = blockOf(head);
+    const id = "version" in change ? versionIdOf(change.version, block) : 0;
+    const isCurrent = id !== 0 && id === block.id;
+    const withContent = change.kind === "restore";
+    const target = isCurrent ? head : (await history.older(run, { head: block, id }, { withContent, signal }))?.value;
+    const successor = isCurrent && change.kind === "purge" ? await this.#newestOlder(run, head) : undefined;
+    const nowMs = Math.trunc(run.modifiedAtMs ?? clock.wallMs());
+    // One clock that runs ahead must not end a retention.
+    const seemsOver = !withContent && (blockOf(target).lock?.retention?.untilMs ?? Infinity) <= nowMs;
+    const certainMs = seemsOver ? Math.min(nowMs, await secondClockMs(this.#options, signal)) : nowMs;
+    const isSuspended = bucket.versioning === "suspended";
+    return { plan: planChange(change, { head, target, successor, isSuspended, nowMs, certainMs }), target };
+  }
+
+  async #newestOlder(run: Run, head: Value | undefined): Promise<Value | undefined> {
+    const { history } = this.#options;
+    const { signal, deadlineMs } = run;
+    for await (const listed of history.allOlder(run, blockOf(head), { deadlineMs: () => deadlineMs, signal })) {
+      // If it has gone since it was listed, the head has changed, and the vote will notice.
+      return (await history.entry(run, blockOf(listed).id, { withContent: true, signal }))?.value;
+    }
+    return undefined;
+  }
+
+  async #finish(file: FileRequest, head: Value, signal: CancelSignal): Promise<void> {
+    if (!blockOf(head).pending || head.content.kind === "omitted") return;
+    if (await this.#completePending(file, head, signal)) await this.#update(file, clearPending(head), { signal });
+  }
+
+  /** @returns false if the head has changed meanwhile */
+  async #completePending(file: FileRequest, head: Value, signal: CancelSignal): Promise<boolean> {
+    const { history, clock } = this.#options;
+    const block = blockOf(head);
+    const { pending, revision } = block;
+    if (!pending) return true;
+    if (pending.kind === "remove") {
+      const removal = entryRemoval(Math.trunc(clock.wallMs()));
+      await this.#update(entryOf(file, pending.id), removal, { seenVersion: revision, signal });
+      return true;
+    }
+    const entry = await history.entry(file, pending.id, { withContent: true, signal });
+    const source = entry && visibleEntry(block, entry.value);
+    return source !== undefined && (await this.#writeEntry(file, { source, revision }, signal));
+  }
+
+  /** @returns false if the head no longer has this revision */
+  async #writeEntry(
+    file: FileRequest,
+    { source, revision }: { readonly source: Value; readonly revision: number },
+    signal: CancelSignal,
+  ): Promise<boolean> {
+    const entry = entryOf(file, blockOf(source).id);
+    for (let attempt = 1, unchangedSince = revision; attempt <= attemptsMax; attempt += 1) {
+      const write = entryWrite(source, { revision, unchangedSince });
+      const outcome = await this.#update(entry, write, { seenVersion: unchangedSince, signal });
+      if (outcome.kind !== "outdated") return true;
+      // The replicas cannot rule out a removal. If the head is still the same, any removal comes after their promise.
+      const head = await this.#options.history.read(file, { withContent: false, signal });
+      if (blockOf(head?.value).revision !== revision) return false;
+      unchangedSince = outcome.counter;
+    }
+    return false;
+  }
+
+  /** An update that may be applied any number of times. */
+  #update(
+    { bucket, path, deadlineMs, tracer }: FileRequest,
+    intent: Update,
+    { seenVersion = 0, signal }: { readonly seenVersion?: number; readonly signal: CancelSignal },
+  ): Promise<Updated> {
+    const request = { bucket, path, deadlineMs, tracer, intent, seenVersion, ...repeatable };
+    return harmless(finished<Updated>((done) => this.#options.coordinator.update(request, done), signal));
+  }
+
+  /** Readers apply a pending change themselves, and the file's next change or listing completes it. */
+  async #bestEffort({ bucket, path }: FileRequest, step: () => Promise<void>): Promise<void> {
+    try {
+      await step();
+    } catch (thrown) {
+      const reason = QuorumError.from(thrown).message;
+      this.#options.log.debug("version.left-pending", { bucket: bucket.id, path, reason });
+    }
+  }
+}
+
+/** For a round that does not change the history: if its outcome is unknown, the caller's change has still not begun. */
+async function harmless<Result>(round: Promise<Result>): Promise<Result> {
+  try {
+    return await round;
+  } catch (thrown) {
+    const error = QuorumError.from(thrown);
+    if (error.code !== "unknown_outcome") throw error;
+    throw unavailable("too few replicas answered while the change was being prepared; try again", error);
+  }
+}
+
+function refusalError(
+  run: Run,
+  refusal: ChangeRefusal | undefined,
+  { current, before }: Extract<Updated, { kind: "condition_failed" }>,
+): QuorumError {
+  const { change, condition } = run;
+  const file = titleOf(run);
+  if (!refusal || (!before && !conditionHolds(condition, current))) {
+    const present = current?.kind === "live" ? current.version.counter : 0;
+    const intent = change.kind === "delete" ? "delete" : "put";
+    return conditionError({ intent, condition, file, currentVersion: before ? undefined : present });
+  }
+  const named = "version" in change && change.version !== "current" ? change.version : undefined;
+  switch (refusal.kind) {
+    case "no_version":
+      return versionNotFound(file, named);
+    case "marker":
+      return markerFound(file, refusal.marker);
+    case "locked": {
+      const message = `${named === undefined ? "" : `version ${named} of `}${file} ${lockText(refusal.lock)}`;
+      return new QuorumError({ code: "permission_denied", message, details: { locked: true } });
+    }
+  }
+}
+
+export function versionNotFound(file: string, version: number | string | undefined): QuorumError {
+  const message = version === undefined ? `${file} does not exist` : `${file} has no version ${version}`;
+  return new QuorumError({ code: "not_found", message });
+}
+
+function lockText({ retention, legalHold }: VersionLock): string {
+  if (legalHold || !retention) return "is under a legal hold";
+  const until = `is retained until ${new Intl.DateTimeFormat("sv", isoLike).format(retention.untilMs)} UTC`;
+  return retention.mode === "compliance"
+    ? `${until} in compliance mode, which can only be extended`
+    : `${until} in governance mode; a key with the right bypass can override that`;
+}
+
+/** Whether the vote itself has given this answer, so that no attempt can take effect any more. */
+function isFinal({ code, details }: QuorumError): boolean {
+  return (
+    code === "precondition_failed" || code === "not_found" || code === "unknown_outcome" || details.locked === true
+  );
+}
+
+function titleOf({ bucket, path }: FileRequest): string {
+  return `${bucket.name}/${path}`;
+}
+
+function unavailable(message: string, cause?: unknown): QuorumError {
+  return new QuorumError({ code: "unavailable", message, cause });
+}
