@@ -374,6 +374,9 @@ importers:
       '@quorumfs/client':
         specifier: workspace:*
         version: link:../client
+      '@quorumfs/connectors':
+        specifier: workspace:*
+        version: link:../connectors
       '@quorumfs/console':
         specifier: workspace:*
         version: link:../console
@@ -568,6 +571,9 @@ importers:
       '@peculiar/x509':
         specifier: 3.1.0
         version: 3.1.0(@peculiar/asn1-schema@3.1.1(asn1js@4.1.0))(asn1js@4.1.0)
+      '@quorumfs/connectors':
+        specifier: workspace:*
+        version: link:../connectors
       '@quorumfs/console':
         specifier: workspace:*
         version: link:../console

@@ -228,6 +228,8 @@ interface SuperNodeConfig {
   readonly loadsEveryMs: number;
   /** How long deleting a bucket waits for the DataNodes to learn of it. */
   readonly deletionTimeoutMs: number;
+  /** The length of a day in lifecycle rules. Only tests shorten it. */
+  readonly lifecycleDayMs: number;
 }
 /** The first SuperNode, or a further one: `supernode-2`, `supernode-3`, and so on. */
 type SuperNodeParty = "supernode" | `supernode-${number}`;

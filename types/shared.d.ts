@@ -259,6 +259,14 @@ declare const eventKinds: {
     readonly severity: "info";
     readonly meaning: "A bucket is below its quota again.";
   };
+  readonly "lifecycle.applied": {
+    readonly severity: "info";
+    readonly meaning: "The lifecycle rules of a bucket have removed something.";
+  };
+  readonly "lifecycle.failed": {
+    readonly severity: "warning";
+    readonly meaning: "A lifecycle pass ended early, or could not remove all that was due.";
+  };
   readonly "bucket.audit-changed": {
     readonly severity: "warning";
     readonly meaning: "What the audit log records of a bucket was changed; the message says by whom.";
@@ -664,6 +672,52 @@ interface AccessKeySet {
   /** What requests without a key may do. */
   readonly anonymousRules: readonly AccessRule[];
 }
+/** A rule applies to what matches all of its filters, and needs at least one action. Days are whole numbers from 1. */
+interface LifecycleRule {
+  /** 1 to 255 characters, unique in the bucket. */
+  readonly id: string;
+  readonly disabled?: boolean;
+  readonly prefix?: string;
+  /** S3 object tags that the file must all have. */
+  readonly tags?: Readonly<Record<string, string>>;
+  /** Bytes, exclusive. */
+  readonly largerThan?: number;
+  /** Bytes, exclusive. */
+  readonly smallerThan?: number;
+  /** Deletes files this long after they were written. In a versioned bucket, that makes a delete marker. */
+  readonly expireDays?: number;
+  /** Deletes all files from this time on, which must be midnight UTC; ms since 1970. */
+  readonly expireAtMs?: number;
+  /** Removes delete markers that have no versions behind them. `expireDays` and `expireAtMs` do that too. */
+  readonly expireMarkers?: boolean;
+  /** Removes older versions this long after they were replaced. */
+  readonly expireOlderDays?: number;
+  /** Keeps this many older versions of each file whatever their age. Without `expireOlderDays`, the rest go at once. */
+  readonly keepOlder?: number;
+  /** Aborts unfinished uploads this long after they began. */
+  readonly abortUploadsDays?: number;
+  /** How an S3 client wrote the filter, so that it reads back the same: as a bare `Prefix`, or inside `And`. */
+  readonly s3Form?: "prefix" | "and";
+}
+/** The change feed shows only that a file was written or deleted, so every write is a `Put`, and every delete a `Delete`. */
+declare const changeTypes: {
+  readonly "s3:ObjectCreated:*": "put";
+  readonly "s3:ObjectCreated:Put": "put";
+  readonly "s3:ObjectRemoved:*": "delete";
+  readonly "s3:ObjectRemoved:Delete": "delete";
+};
+type NotificationEvent = keyof typeof changeTypes;
+interface NotificationRule {
+  /** 1 to 255 characters, unique in the bucket. It is the `configurationId` of the records. */
+  readonly id: string;
+  /** The name of a registered target. */
+  readonly target: string;
+  readonly events: readonly NotificationEvent[];
+  readonly prefix?: string;
+  readonly suffix?: string;
+  /** The region in the ARN that an S3 client gave. It has no effect, but reads back. */
+  readonly region?: string;
+}
 /** `suspended`: existing versions stay, but a write replaces the file's null version instead of adding one. */
 type BucketVersioning = "enabled" | "suspended";
 /** The retention of new versions that do not name their own. It has either `days` or `years`, up to 100 years. */
@@ -721,6 +775,10 @@ interface BucketSettings {
   readonly cors?: readonly CorsRule[];
   /** At most 50; keys have 1 to 128 characters, and values up to 256. */
   readonly tags?: Readonly<Record<string, string>>;
+  /** 1 to 1,000 rules, which the cluster applies about once an hour. */
+  readonly lifecycle?: readonly LifecycleRule[];
+  /** 1 to 100 rules. Setting them turns the bucket's change feed on. */
+  readonly notifications?: readonly NotificationRule[];
 }
 /** Each document that is named is replaced as a whole; `null` removes it. */
 type BucketSettingsChange = { readonly [Kind in keyof BucketSettings]?: BucketSettings[Kind] | null };
@@ -1859,67 +1917,71 @@ interface BucketSettingsInfo {
   /** Grows with every change; 0 if the bucket has never had settings. */
   readonly revision: number;
   readonly settings: BucketSettings;
+  /** For each notification target that has rules: a cursor of the change feed from when it got the first one. */
+  readonly notificationCursors?: Readonly<Record<string, string>>;
 }
-interface ClusterStatus {
-  readonly clusterId: string;
-  /** Version of the SuperNode's software. */
-  readonly version: string;
+/** What one pass over a bucket did, or in a dry run would do. */
+interface LifecyclePass {
   readonly startedAt: WallDate;
-  readonly ready: boolean;
-  /** One sentence for people: `ready`, or what is missing. */
-  readonly condition: string;
-  /** N: the number of replicas of each file. */
-  readonly replicas: number;
-  /** `off`: anyone who can reach a port has full access. `optional`: callers without TLS have full access. */
-  readonly tls: "off" | "optional" | "required";
-  /** Number of the layout; absent while the cluster is forming. */
-  readonly layout: number | undefined;
-  /** The layout change in progress, if any. */
-  readonly change: LayoutChange | undefined;
-  readonly nodes: readonly NodeInfo[];
-  readonly buckets: readonly BucketInfo[];
+  readonly endedAt: WallDate;
+  /** Files, versions, delete markers and uploads that it looked at. */
+  readonly examined: number;
+  /** Files that it deleted. */
+  readonly files: number;
+  /** Older versions that it removed. */
+  readonly versions: number;
+  /** Delete markers without versions that it removed. */
+  readonly markers: number;
+  /** Unfinished uploads that it aborted. */
+  readonly uploads: number;
+  /** The size of all these. A file that became an older version is included, although it still uses its space. */
+  readonly bytes: number;
+  /** Due, but protected by a lock. */
+  readonly locked: number;
+  /** Due, but changed by somebody after the pass had examined them. */
+  readonly changed: number;
+  /** Due, but the removal failed, or its outcome is unknown. */
+  readonly failed: number;
+  /** Why the pass ended early, or else the last failure. */
+  readonly error?: string;
 }
-/** What the DataNodes say about one file. */
-interface FileState {
+interface LifecycleStatus {
+  readonly rules: readonly LifecycleRule[];
+  /** The length of a day for these rules: 24 hours, unless the SuperNode has `--lifecycle-day`. */
+  readonly dayMs: number;
+  /** Absent until a pass has ended. Dry runs do not count. */
+  readonly lastPass?: LifecyclePass;
+}
+/** Something that was due, and what became of it. */
+interface LifecycleAction {
+  readonly kind: "file" | "version" | "marker" | "upload";
   /** `bucket/path`. */
   readonly name: string;
-  readonly bucket: string;
-  readonly path: string;
-  /** The newest version that any node holds. */
-  readonly version: number;
+  /** The id of the version, the delete marker or the upload. */
+  readonly id?: string;
   readonly size: number;
-  /** SHA-256 of the content in hexadecimal. */
-  readonly etag: string;
-  /** Nodes that hold the newest version. */
-  readonly holders: readonly number[];
-  /** Nodes that hold an older version, or a damaged record. */
-  readonly behind: readonly number[];
-  readonly modifiedAt: WallDate;
+  /** The id of the rule. */
+  readonly rule: string;
+  /** `due` in a dry run. For the others, see {@link LifecyclePass}. */
+  readonly outcome: "due" | "removed" | "locked" | "changed" | "failed";
+  readonly error?: QuorumError;
 }
-interface StateSummary {
-  readonly files: number;
-  readonly bytes: number;
-  /** Files with fewer up-to-date copies than the layout asks for. */
-  readonly underReplicated: number;
+/**
+ * The names to which buckets may send notifications. The cluster knows only the names: `quorumfs notify serve` has the
+ * URL of a target, and sends the requests.
+ */
+interface NotificationTargets {
+  /** Sorted. */
+  list(options?: OperationOptions): Promise<readonly string[]>;
   /**
-   * The number and total size of older versions, which `files` and `bytes` leave out and `underReplicated` includes.
-   * Absent if the query covers no versioned bucket, or has `limit` or `after`.
+   * Idempotent.
+   *
+   * @param name 1 to 64 letters, digits, `-` and `_`
+   * @throws QuorumError `invalid_argument`, `permission_denied` without the right `operate`
    */
-  readonly olderVersions?: number;
-  readonly olderBytes?: number;
-  /** Nodes that did not answer; what only they hold is missing. */
-  readonly unreachable: readonly number[];
-}
-/** A running state query. Iterate it once; the summary is available when the iteration ends. */
-interface StateQuery extends AsyncIterable<FileState> {
-  /** Covers the matching files or, with a limit, those returned. */
-  readonly summary: StateSummary | undefined;
-  /** Set at the end if the limit was reached: the last file. Pass it as `after` to get the next page. */
-  readonly next: string | undefined;
-  /** Files found so far, for progress displays. */
-  readonly filesSoFar: number;
-  /** Runs the query to its end without yielding files. Use it instead of iterating, ideally with `totalsOnly`. */
-  totals(): Promise<StateSummary>;
+  add(name: string, options?: OperationOptions): Promise<void>;
+  /** Idempotent. @throws QuorumError as `add`; `precondition_failed` while a bucket has a rule for it */
+  remove(name: string, options?: OperationOptions): Promise<void>;
 }
 interface Login {
   /** HOST:PORT of SuperNodes. */
@@ -2023,6 +2085,67 @@ interface WorkloadReports {
   save(report: string, options?: OperationOptions): Promise<void>;
   /** Newest first. */
   list(options?: OperationOptions): Promise<readonly string[]>;
+}
+interface ClusterStatus {
+  readonly clusterId: string;
+  /** Version of the SuperNode's software. */
+  readonly version: string;
+  readonly startedAt: WallDate;
+  readonly ready: boolean;
+  /** One sentence for people: `ready`, or what is missing. */
+  readonly condition: string;
+  /** N: the number of replicas of each file. */
+  readonly replicas: number;
+  /** `off`: anyone who can reach a port has full access. `optional`: callers without TLS have full access. */
+  readonly tls: "off" | "optional" | "required";
+  /** Number of the layout; absent while the cluster is forming. */
+  readonly layout: number | undefined;
+  /** The layout change in progress, if any. */
+  readonly change: LayoutChange | undefined;
+  readonly nodes: readonly NodeInfo[];
+  readonly buckets: readonly BucketInfo[];
+}
+/** What the DataNodes say about one file. */
+interface FileState {
+  /** `bucket/path`. */
+  readonly name: string;
+  readonly bucket: string;
+  readonly path: string;
+  /** The newest version that any node holds. */
+  readonly version: number;
+  readonly size: number;
+  /** SHA-256 of the content in hexadecimal. */
+  readonly etag: string;
+  /** Nodes that hold the newest version. */
+  readonly holders: readonly number[];
+  /** Nodes that hold an older version, or a damaged record. */
+  readonly behind: readonly number[];
+  readonly modifiedAt: WallDate;
+}
+interface StateSummary {
+  readonly files: number;
+  readonly bytes: number;
+  /** Files with fewer up-to-date copies than the layout asks for. */
+  readonly underReplicated: number;
+  /**
+   * The number and total size of older versions, which `files` and `bytes` leave out and `underReplicated` includes.
+   * Absent if the query covers no versioned bucket, or has `limit` or `after`.
+   */
+  readonly olderVersions?: number;
+  readonly olderBytes?: number;
+  /** Nodes that did not answer; what only they hold is missing. */
+  readonly unreachable: readonly number[];
+}
+/** A running state query. Iterate it once; the summary is available when the iteration ends. */
+interface StateQuery extends AsyncIterable<FileState> {
+  /** Covers the matching files or, with a limit, those returned. */
+  readonly summary: StateSummary | undefined;
+  /** Set at the end if the limit was reached: the last file. Pass it as `after` to get the next page. */
+  readonly next: string | undefined;
+  /** Files found so far, for progress displays. */
+  readonly filesSoFar: number;
+  /** Runs the query to its end without yielding files. Use it instead of iterating, ideally with `totalsOnly`. */
+  totals(): Promise<StateSummary>;
 }
 /** A noteworthy event in the cluster. */
 interface ClusterEvent {
@@ -2223,6 +2346,8 @@ interface UnfinishedUpload {
   readonly storedBytes: number;
   /** When it last got content or was renewed; for an S3 upload, when it began or last got a part. */
   readonly activeAt: WallDate;
+  /** When it began; known only for S3 uploads. */
+  readonly startedAt?: WallDate;
 }
 interface UnfinishedUploads {
   /** In order of name, then of id. */
@@ -2278,6 +2403,8 @@ type VersionEntry =
  */
 interface QuorumFs extends AsyncDisposable {
   readonly buckets: Buckets;
+  readonly lifecycle: Lifecycle;
+  readonly notificationTargets: NotificationTargets;
   readonly uploads: Uploads;
   readonly keys: AccessKeys;
   readonly security: Security;
@@ -2605,7 +2732,8 @@ interface Buckets {
    * Turns a bucket's change feed on and sets how long it keeps changes, or turns it off.
    *
    * @param keepMs 1 second to 365 days. 0 turns the feed off: all cursors expire, and a watch does not turn it on again.
-   * @throws QuorumError `invalid_argument`, `not_found`, `permission_denied` without the right `admin`
+   * @throws QuorumError `invalid_argument`, `not_found`, `permission_denied` without the right `admin`;
+   *   `precondition_failed` for 0 while the bucket has notification rules
    */
   setFeed(name: string, keepMs: number, options?: OperationOptions): Promise<BucketInfo>;
   /** @throws QuorumError `not_found` */
@@ -2629,7 +2757,7 @@ interface Buckets {
    *
    * @param options.ifRevision change them only if they still have this revision
    * @throws QuorumError `invalid_argument`, `not_found`, `unknown_outcome`; `permission_denied` without the right `admin`
-   *   (`all` for policy, ACL and public access block), or if the public access block forbids it; `precondition_failed` for
+   *   (`all` for public access, lifecycle and notifications), or if the public access block forbids it; `precondition_failed` for
    *   another revision, for a change that versioning or Object Lock rules out, or while a part of the cluster runs an earlier release
    */
   setSettings(
@@ -2644,6 +2772,28 @@ interface Buckets {
   areEncrypted(): boolean;
   /** @throws QuorumError `not_found`, `precondition_failed` unless it is empty and every DataNode is up */
   delete(name: string, options?: OperationOptions & Pick<CreateBucketOptions, "actsFor">): Promise<void>;
+}
+interface RunLifecycleOptions extends OperationOptions {
+  /** Changes nothing, and reports what is due. */
+  readonly dryRun?: boolean;
+  /** Applies only these of the bucket's rules. A dry run takes any rules, to try them before they are stored. */
+  readonly rules?: readonly LifecycleRule[];
+  /** Called for everything that is due. The pass waits for it. */
+  readonly onAction?: (action: LifecycleAction) => void | Promise<void>;
+}
+/** Rules are stored with `buckets.setSettings(name, { lifecycle })`, and the cluster applies them by itself. */
+interface Lifecycle {
+  /** @throws QuorumError as `buckets.settings` */
+  status(bucket: string, options?: OperationOptions): Promise<LifecycleStatus>;
+  /**
+   * Applies the bucket's rules now, with this client's rights, and records the result as the bucket's last pass. A rule
+   * that is removed or changed meanwhile stops applying. Removals that fail are counted, and the pass goes on.
+   * `timeoutMs` is per request.
+   *
+   * @throws QuorumError as `list`; `unavailable` without the SuperNode; `permission_denied` without the right `admin`,
+   *   unless it is a dry run
+   */
+  run(bucket: string, options?: RunLifecycleOptions): Promise<LifecyclePass>;
 }
 interface ConnectOptions {
   /** `host:port` of SuperNodes. One that answers is enough: the client learns of the others and follows the leader. */
@@ -2811,6 +2961,11 @@ export {
   type LayoutChangeState,
   type LayoutInfo,
   type LayoutPlan,
+  type Lifecycle,
+  type LifecycleAction,
+  type LifecyclePass,
+  type LifecycleRule,
+  type LifecycleStatus,
   type ListBucketsOptions,
   type ListEntry,
   type ListEventsOptions,
@@ -2834,6 +2989,9 @@ export {
   type NodeScrub,
   type NodeShare,
   type NodeTransfer,
+  type NotificationEvent,
+  type NotificationRule,
+  type NotificationTargets,
   type ObjectLockSettings,
   type OperationFigures,
   type OperationKind,
@@ -2863,6 +3021,7 @@ export {
   type RevocationResult,
   type Right,
   type RotateAccessKeyOptions,
+  type RunLifecycleOptions,
   type Scrub,
   type ScrubInfo,
   type Security,

@@ -32,6 +32,9 @@ const advice: Readonly<Record<EventKind, string>> = {
   "bucket.settings-changed": "If it has become public, check that this was intended: `quorumfs bucket settings NAME`.",
   "bucket.full": "Delete files, purge older versions, or raise the quota: `quorumfs bucket set NAME --quota SIZE`.",
   "bucket.has-room": "",
+  "lifecycle.applied": "",
+  "lifecycle.failed":
+    "Fix the cause in the message. The next pass tries again, or run `quorumfs lifecycle run BUCKET`.",
   "bucket.audit-changed": "Check that the owner of the key in the message was meant to do this.",
   "audit.gap-accepted": "Check that the owner of the key in the message was meant to do this.",
   "key.created": "",

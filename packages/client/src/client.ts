@@ -74,6 +74,8 @@ import { attributesOf, checkPageSize, lockOf, mutationOf } from "./files/mutatio
 import { hedgesPerRead, RetryBudget } from "./retry/retry-budget.js";
 import { SeenVersions } from "./retry/seen-versions.js";
 import { DataNodes } from "./routing/data-nodes.js";
+import { type Lifecycle, lifecycleOf } from "./lifecycle/lifecycle.js";
+import { type NotificationTargets, notificationTargetsOf } from "./admin/notification-targets.js";
 import { scrubOf } from "./admin/scrub.js";
 import { stateQuery } from "./admin/state-query.js";
 import { type SuperNodes, superNodesOf } from "./admin/super-nodes.js";
@@ -102,6 +104,8 @@ const underWayMax = 1024;
 /** Implements the SDK: validates arguments, starts operations and converts their results. */
 export class Client implements QuorumFs {
   readonly buckets: Buckets;
+  readonly lifecycle: Lifecycle;
+  readonly notificationTargets: NotificationTargets;
   readonly uploads: Uploads;
   readonly keys: AccessKeys;
   readonly security: Security;
@@ -159,7 +163,16 @@ export class Client implements QuorumFs {
     this.uploads = this.#transfers.uploads;
     this.layout = layoutOf({ control: this.#control, clock, random });
     const nodes = () => new Map([...dataNodes.targets].map(([id, { bulk }]) => [id, bulk]));
-    this.buckets = bucketsOf({ control: this.#control, view: () => this.#watch.view, nodes, clock, random });
+    this.buckets = bucketsOf({
+      control: this.#control,
+      view: () => this.#watch.view,
+      nodes,
+      feed: this,
+      clock,
+      random,
+    });
+    this.lifecycle = lifecycleOf({ fs: this, control: this.#control, clock });
+    this.notificationTargets = notificationTargetsOf(this.#control);
     this.scrub = scrubOf(() => {
       view();
       return nodes();

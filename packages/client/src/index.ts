@@ -14,6 +14,9 @@ export {
   type EventKind,
   type EventSeverity,
   type ObjectLockSettings,
+  type LifecycleRule,
+  type NotificationEvent,
+  type NotificationRule,
   type OperationTrace,
   type PublicAccessBlock,
   type PublicAcl,
@@ -44,6 +47,9 @@ export {
 } from "./model/activity.js";
 export type { NodeDisk, NodeProcess, ProcessInfo } from "./model/process.js";
 export type { BucketInfo, BucketSettingsInfo } from "./model/bucket.js";
+export type { Lifecycle, RunLifecycleOptions } from "./lifecycle/lifecycle.js";
+export type { LifecycleAction, LifecyclePass, LifecycleStatus } from "./model/lifecycle.js";
+export type { NotificationTargets } from "./admin/notification-targets.js";
 export type { ClusterStatus } from "./model/cluster.js";
 export type { DamageInfo, NodeScrub, ScrubInfo } from "./model/scrub.js";
 export type { FileState, StateQuery, StateSummary } from "./model/file-state.js";

@@ -1,5 +1,7 @@
 import type { BucketSettingsChange } from "@quorumfs/core";
 import type { Audit } from "./admin/audit.js";
+import type { NotificationTargets } from "./admin/notification-targets.js";
+import type { Lifecycle } from "./lifecycle/lifecycle.js";
 import type { Security } from "./admin/security.js";
 import type { SuperNodes } from "./admin/super-nodes.js";
 import type { WorkloadReports } from "./admin/workload-reports.js";
@@ -73,6 +75,8 @@ import type {
  */
 export interface QuorumFs extends AsyncDisposable {
   readonly buckets: Buckets;
+  readonly lifecycle: Lifecycle;
+  readonly notificationTargets: NotificationTargets;
   readonly uploads: Uploads;
   readonly keys: AccessKeys;
   readonly security: Security;
@@ -443,7 +447,8 @@ export interface Buckets {
    * Turns a bucket's change feed on and sets how long it keeps changes, or turns it off.
    *
    * @param keepMs 1 second to 365 days. 0 turns the feed off: all cursors expire, and a watch does not turn it on again.
-   * @throws QuorumError `invalid_argument`, `not_found`, `permission_denied` without the right `admin`
+   * @throws QuorumError `invalid_argument`, `not_found`, `permission_denied` without the right `admin`;
+   *   `precondition_failed` for 0 while the bucket has notification rules
    */
   setFeed(name: string, keepMs: number, options?: OperationOptions): Promise<BucketInfo>;
   /** @throws QuorumError `not_found` */
@@ -467,7 +472,7 @@ export interface Buckets {
    *
    * @param options.ifRevision change them only if they still have this revision
    * @throws QuorumError `invalid_argument`, `not_found`, `unknown_outcome`; `permission_denied` without the right `admin`
-   *   (`all` for policy, ACL and public access block), or if the public access block forbids it; `precondition_failed` for
+   *   (`all` for public access, lifecycle and notifications), or if the public access block forbids it; `precondition_failed` for
    *   another revision, for a change that versioning or Object Lock rules out, or while a part of the cluster runs an earlier release
    */
   setSettings(

@@ -12,5 +12,7 @@ export type { BucketPrefix } from "./replicate/cluster-bucket.js";
 export { Replication, type ReplicationOptions } from "./replicate/replication.js";
 export type { ReplicationStatus } from "./replicate/replicator.js";
 export type { Reporter } from "./reporter.js";
+export { runLifecycle } from "./run-lifecycle.js";
 export { s3CredentialsOf, type S3Store, s3StoreOf } from "./s3/s3-settings.js";
+export { Notifier, type NotifierProgress } from "./webhook/notifier.js";
 export { Webhook, type WebhookOptions } from "./webhook/webhook.js";

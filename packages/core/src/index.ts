@@ -23,6 +23,8 @@ export * from "./access/bucket-policy.js";
 export * from "./access/bucket-settings.js";
 export * from "./access/certificate-name.js";
 export * from "./access/principal.js";
+export * from "./bucket-rules/lifecycle.js";
+export * from "./bucket-rules/notifications.js";
 export * from "./content/chunk-partition.js";
 export { isContentHash, partsEtagPrefixBytes } from "./content/content-hash.js";
 export { combineCrc32c } from "./content/crc-combine.js";

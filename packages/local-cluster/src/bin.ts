@@ -52,6 +52,11 @@ await runBinary({
       describe:
         "Encrypt the DataNodes' data from now on, with a key in --data-dir; for trying applications that demand it",
     },
+    "lifecycle-day": {
+      type: "string",
+      describe: "The length of a day in lifecycle rules, like 10s; for trying rules out",
+      defaultDescription: "1d",
+    },
     "console-port": {
       type: "string",
       describe: "Port of the console, or the next free one; off: no console",
@@ -77,6 +82,7 @@ await runBinary({
       replicas: values.replicas,
       dataDir: values["data-dir"],
       logLevel: values["log-level"],
+      lifecycleDay: values["lifecycle-day"],
       consolePort: values["console-port"],
       s3Port: values["s3-port"],
     }),

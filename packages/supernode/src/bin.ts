@@ -7,7 +7,7 @@ import { Metrics } from "@quorumfs/service/metrics";
 import { processFacts, runBinary } from "@quorumfs/service/process";
 import { openLmdbDisk } from "@quorumfs/storage";
 import { grpcNetwork } from "@quorumfs/rpc";
-import { consoleCertificate, consoleHosts, openConsole } from "./adapters/open-console.js";
+import { consoleCertificate, consoleHosts, openConsole, reachable } from "./adapters/open-console.js";
 import { demandedTls, keepAdminLogin, nextSteps, openTls } from "./authority/adapters/open-tls.js";
 import { ControlStore } from "./cluster/control-store.js";
 import { binaryConfigOf, flags } from "./config.js";
@@ -81,6 +81,13 @@ await runBinary({
         open: (clusterId) => security.tls.open(clusterId),
         openKnown: () => security.tls.openKnown(),
         keepLogin: (login) => keepAdminLogin(login, config.dataDirectory),
+      },
+      runLifecycle: async ({ address, clusterId }, bucket, pass) => {
+        const { runLifecycle } = await import("@quorumfs/connectors");
+        const endpoints = [reachable(address)];
+        // The network presents this SuperNode's certificate, so the login needs no key.
+        const login = demanded ? { endpoints, clusterId, authority: demanded.tls.authority } : false;
+        return runLifecycle({ ...ports, endpoints, login }, bucket, pass);
       },
       hostName: hostname(),
       onLeft: () => leave(),

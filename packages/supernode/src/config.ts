@@ -1,5 +1,5 @@
 import { join as joinPath, resolve } from "node:path";
-import { checkQuorum, invalidArgument, parseDuration, parseEndpoint, partitionCount } from "@quorumfs/core";
+import { checkQuorum, dayMs, invalidArgument, parseDuration, parseEndpoint, partitionCount } from "@quorumfs/core";
 import { parseTlsNames } from "@quorumfs/security";
 import { type FlagValues, type LogConfig, logConfigOf, logFlags } from "@quorumfs/service/flags";
 import type { TlsSettings } from "./authority/adapters/open-tls.js";
@@ -37,6 +37,8 @@ export interface SuperNodeConfig {
   readonly loadsEveryMs: number;
   /** How long deleting a bucket waits for the DataNodes to learn of it. */
   readonly deletionTimeoutMs: number;
+  /** The length of a day in lifecycle rules. Only tests shorten it. */
+  readonly lifecycleDayMs: number;
 }
 
 /** More DataNodes than the design is meant for. It bounds the size of the cluster view that watchers get. */
@@ -66,6 +68,7 @@ export function superNodeConfig(given: Partial<SuperNodeConfig> = {}): SuperNode
     reseedFrom: [],
     loadsEveryMs: 1000,
     deletionTimeoutMs: 10_000,
+    lifecycleDayMs: dayMs,
     ...given,
   };
   requireWhole("port", config.port, { min: 0, max: 65_535 });
@@ -81,6 +84,7 @@ export function superNodeConfig(given: Partial<SuperNodeConfig> = {}): SuperNode
   }
   requireWhole("interval of loads in ms", config.loadsEveryMs, { min: 1, max: 60_000 });
   requireWhole("timeout of deletions in ms", config.deletionTimeoutMs, { min: 1, max: 600_000 });
+  requireWhole("length of a lifecycle day in ms", config.lifecycleDayMs, { min: 100, max: dayMs });
   if (config.replicas !== 0) checkQuorum({ replicas: config.replicas, read: config.replicas, write: config.replicas });
   if (config.initialNodes !== 0 && config.initialNodes < config.replicas) {
     throw invalidArgument(`${config.initialNodes} DataNodes cannot hold ${config.replicas} replicas of a file`);
@@ -138,6 +142,12 @@ export const flags = {
     type: "string",
     default: "15m",
     describe: "Replace a DataNode that has been down this long, if enough others are up; 0: never",
+  },
+  "lifecycle-day": {
+    type: "string",
+    default: "1d",
+    describe:
+      "Only for tests: the length of a day in lifecycle rules; with 10s, a rule of 30 days deletes after 5 minutes",
   },
   "reseed-from": {
     type: "string",
@@ -247,6 +257,7 @@ export function binaryConfigOf(
       replicas: values.replicas,
       initialNodes: values["initial-nodes"],
       deadAfterMs: values["dead-after"] === "0" ? 0 : parseDuration(values["dead-after"]),
+      lifecycleDayMs: parseDuration(values["lifecycle-day"]),
       reseedFrom: values["reseed-from"].flatMap((text) => String(text).split(",")).filter((address) => address !== ""),
     }),
     console: consoleOf(values),

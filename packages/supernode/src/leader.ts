@@ -9,6 +9,7 @@ import {
   type Route,
   Semaphore,
 } from "@quorumfs/core";
+import type { Bucket } from "@quorumfs/proto";
 import type { Metrics } from "@quorumfs/service/metrics";
 import type { ProcessFacts } from "@quorumfs/service/process";
 import { AccessKeys } from "./access/access-keys.js";
@@ -28,7 +29,8 @@ import { trustRoutes } from "./authority/trust-service.js";
 import { Buckets } from "./buckets/buckets.js";
 import { Deletion, recoverDeletions } from "./buckets/deletion.js";
 import { watchQuotas } from "./buckets/quotas.js";
-import { settingsRoutes } from "./buckets/settings.js";
+import { NotificationTargets } from "./buckets/notification-targets.js";
+import { parsedSettingsOf, settingsRoutes } from "./buckets/settings.js";
 import { clusterRoutes } from "./cluster-service.js";
 import { ClusterState, type TlsSetting } from "./cluster/cluster-state.js";
 import { conditionOf } from "./cluster/condition.js";
@@ -43,6 +45,8 @@ import type { Term } from "./group/term.js";
 import { LayoutChanges } from "./layout/layout-changes.js";
 import { LayoutDriver } from "./layout/layout-driver.js";
 import { layoutRoutes } from "./layout/layout-routes.js";
+import { LifecyclePasses } from "./lifecycle/passes.js";
+import { LifecycleSchedule, type LifecycleScheduleOptions } from "./lifecycle/schedule.js";
 import { CommitRecords } from "./membership/commit-records.js";
 import { Heartbeats } from "./membership/heartbeats.js";
 import { Joins } from "./membership/joins.js";
@@ -68,6 +72,8 @@ export interface LeaderOptions {
   readonly openAuthority: ((clusterId: string) => Promise<Authority>) | undefined;
   /** This SuperNode has removed itself from its group. */
   readonly onRemoved: () => Promise<void>;
+  /** Undefined: lifecycle rules are applied only on request. */
+  readonly runPass: LifecycleScheduleOptions["run"] | undefined;
   readonly version: string;
   readonly gauges: Pick<Metrics, "gauge">;
   readonly instruments: SuperNodeInstruments;
@@ -143,6 +149,12 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   const upgradeGate = { state, roster, gateways, network, hasTls };
   const buckets = new Buckets({ ...upgradeGate, changes, requests, initialNodes, notice, clock, log });
   const quotas = { state, changes, queries, stopping: stopping.signal, notice, clock, log };
+  const settingsOf = (bucket: Bucket) => parsedSettingsOf(bucket, { state, log });
+  const targets = new NotificationTargets({ state, changes, settingsOf, disk, log });
+  const lifecycle = { state, changes, settingsOf, dayMs: config.lifecycleDayMs, disk, instruments, notice, clock, log };
+  const passes = new LifecyclePasses(lifecycle);
+  const { runPass: run } = options;
+  const schedule = run && new LifecycleSchedule({ ...lifecycle, passes, run, stopping: stopping.signal });
   const routes = [
     ...clusterRoutes({
       state,
@@ -165,7 +177,9 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
       startedAtMs: clock.wallMs(),
       process: () => ({ wallMs: clock.wallMs(), ...(options.processFacts?.() ?? nothingKnown) }),
     }),
-    ...settingsRoutes({ ...upgradeGate, ...quotas, requests, timeoutMs: config.deletionTimeoutMs }),
+    ...settingsRoutes({ ...upgradeGate, ...quotas, requests, targets, timeoutMs: config.deletionTimeoutMs }),
+    ...passes.routes,
+    ...targets.routes,
     ...accessRoutes({ keys, gateways, clusterId, clock, stopping: stopping.signal }),
     ...auditRoutes({
       heads: new AuditHeads({ disk, clock, log }),
@@ -206,12 +220,14 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
       roster.start();
       driver.start();
       void watchQuotas(quotas);
+      schedule?.start();
       const { text: condition } = conditionOf(state, initialNodes);
       log.info(isTakeover ? "supernode.elected" : "supernode.started", { ...fields, cluster: clusterId, condition });
     },
     stop,
     close: async () => {
       stop();
+      await schedule?.ended();
       await changes.settled();
       await events.close();
       dataNodes.close();

@@ -22,6 +22,10 @@ export interface SuperNodeInstruments {
   /** By outcome: `done`, `failed`, `abandoned`. */
   readonly querySeconds: HistogramFamily<"outcome">;
   readonly queryFiles: { add(count: number): void };
+  /** `done`, `failed`. */
+  readonly lifecyclePasses: CounterFamily<"outcome">;
+  /** By the counters of a pass. */
+  readonly lifecycleActions: CounterFamily<"outcome">;
 }
 
 /** The sources of the metrics that are read at each scrape. */
@@ -79,6 +83,18 @@ export function superNodeInstruments(metrics: Metrics): SuperNodeInstruments {
         help: "Files returned by state queries.",
       })
       .of(),
+    lifecyclePasses: metrics.counter({
+      name: "quorumfs_supernode_lifecycle_passes_total",
+      help: "Lifecycle passes over a bucket, by outcome: done, or failed at least in part.",
+      labels: ["outcome"],
+      known: outcomes("done", "failed"),
+    }),
+    lifecycleActions: metrics.counter({
+      name: "quorumfs_supernode_lifecycle_actions_total",
+      help: "What lifecycle passes removed (files, versions, markers, uploads) or left although it was due (locked, changed, failed).",
+      labels: ["outcome"],
+      known: outcomes("files", "versions", "markers", "uploads", "locked", "changed", "failed"),
+    }),
   };
 }
 

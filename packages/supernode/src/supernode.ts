@@ -29,6 +29,7 @@ import { Voter } from "./group/voter.js";
 import { newMemberId, voterState } from "./group/voter-record.js";
 import { type Leader, openLeader } from "./leader.js";
 import { LeaderGauges } from "./leader-gauges.js";
+import type { ScheduledPass } from "./lifecycle/schedule.js";
 import { meteredDisk } from "./metered-disk.js";
 import { declareGroup, type SuperNodeInstruments, superNodeInstruments } from "./metrics.js";
 import { News } from "./news.js";
@@ -62,6 +63,16 @@ export interface SuperNodeOptions {
   readonly onFatal?: (error: QuorumError) => void;
   /** The SuperNode was removed from its cluster and serves nothing any more; close it. Called at most once. */
   readonly onLeft?: () => void;
+  /**
+   * Runs a lifecycle pass over a bucket, as a client of this SuperNode. Undefined: the rules are applied only on request.
+   *
+   * @param superNode its cluster, and the address on which it listens
+   */
+  readonly runLifecycle?: (
+    superNode: { readonly address: string; readonly clusterId: string },
+    bucket: string,
+    pass: ScheduledPass,
+  ) => Promise<void>;
   /** This machine's name, which other SuperNodes are given if this one listens on all addresses. */
   readonly hostName?: string;
 }
@@ -259,7 +270,8 @@ class Server {
   }
 
   async #openLeader(term: Term): Promise<Leader> {
-    const { security } = this.#options;
+    const { security, runLifecycle } = this.#options;
+    const here = () => ({ address: this.#listener?.address ?? "", clusterId: this.#voter.clusterId });
     return (this.#leader = await openLeader({
       ...this.#options,
       term,
@@ -267,6 +279,7 @@ class Server {
       tlsMode: security?.tlsMode ?? "off",
       openAuthority: security?.open,
       onRemoved: () => this.#voter.retire(removedReason),
+      runPass: runLifecycle && ((bucket, pass) => runLifecycle(here(), bucket, pass)),
       gauges: this.#gauges,
     }));
   }

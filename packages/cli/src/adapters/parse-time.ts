@@ -2,3 +2,8 @@
 export function parseTimeMs(text: string): number {
   return Date.parse(text);
 }
+
+/** `YYYY-MM-DD`, in UTC. */
+export function dayText(atMs: number): string {
+  return new Date(atMs).toISOString().split("T")[0] ?? "";
+}

@@ -109,12 +109,14 @@ function changedTags(
 ): Record<string, string> | null {
   const tags = new Map(Object.entries(before ?? {}));
   for (const key of untag) tags.delete(key);
-  for (const pair of tag) {
-    const equals = pair.indexOf("=");
-    if (equals < 1) throw invalidArgument(`write --tag as KEY=VALUE, got ${JSON.stringify(pair)}`);
-    tags.set(pair.slice(0, equals), pair.slice(equals + 1));
-  }
+  for (const pair of tag) tags.set(...parseTag(pair));
   return tags.size === 0 ? null : Object.fromEntries(tags);
+}
+
+export function parseTag(pair: string): [key: string, value: string] {
+  const equals = pair.indexOf("=");
+  if (equals < 1) throw invalidArgument(`write --tag as KEY=VALUE, got ${JSON.stringify(pair)}`);
+  return [pair.slice(0, equals), pair.slice(equals + 1)];
 }
 
 export const settings = command({
@@ -147,6 +149,8 @@ async function print(context: Context, name: string, info: BucketSettingsInfo): 
     ["CORS", cors?.map(({ methods, origins }) => `${methods.join(", ")} from ${origins.join(", ")}`) ?? []],
     ["tags", Object.entries(tags).map(([key, value]) => `${key}=${value}`)],
     ...protectionFacts(bucket).map(([what, is]): [string, string[]] => [what, [is]]),
+    ["lifecycle", info.settings.lifecycle ? [`see \`quorumfs lifecycle list ${name}\``] : []],
+    ["notifications", info.settings.notifications ? [`see \`quorumfs notify list ${name}\``] : []],
   ];
   const lines = facts.flatMap(([what, all]) =>
     (all.length > 0 ? all : ["none"]).map((is, index) => `  ${(index === 0 ? what : "").padEnd(13)} ${printable(is)}`),

@@ -16,10 +16,12 @@ import { find } from "./find.js";
 import { get } from "./get.js";
 import { key } from "./key.js";
 import { layout } from "./layout.js";
+import { lifecycle } from "./lifecycle.js";
 import { login, logout } from "./login.js";
 import { ls } from "./ls.js";
 import { mv } from "./mv.js";
 import { node } from "./node.js";
+import { notify } from "./notify.js";
 import { put } from "./put.js";
 import { replicate } from "./replicate.js";
 import { rm } from "./rm.js";
@@ -57,7 +59,9 @@ export const commands: readonly Command[] = [
   uploads,
   watch,
   feed,
+  notify,
   bucket,
+  lifecycle,
   key,
   context,
   login,

@@ -3,7 +3,7 @@ import type { Webhook, WebhookOptions } from "@quorumfs/connectors";
 import { formatBytes, type QuorumError } from "@quorumfs/core";
 import { localError, privateFile, smallFileBytesMax } from "@quorumfs/platform";
 import { readSecret } from "../adapters/read-text.js";
-import { command } from "../command.js";
+import { command, type Input } from "../command.js";
 import type { Context } from "../context.js";
 import { Printer } from "../output/printer.js";
 import { reporterOf } from "../output/reporter.js";
@@ -12,6 +12,21 @@ import { splitRemote } from "../transfer/remote-files.js";
 
 // Shorter outages, such as a failover, are not reported.
 const outageNoticeMs = 5000;
+
+export const webhookOptions = {
+  "webhook-secret-file": {
+    type: "string",
+    describe: "Sign requests with the secret in this file",
+    implies: "webhook",
+    requiresArg: true,
+  },
+  "webhook-batch": {
+    type: "number",
+    describe: "Records per request at most; default: 1, like S3",
+    implies: "webhook",
+    requiresArg: true,
+  },
+} as const;
 
 export const watch = command({
   names: ["watch"],
@@ -34,18 +49,7 @@ export const watch = command({
       describe: "Also POST the changes to this URL, as S3 event notifications",
       requiresArg: true,
     },
-    "webhook-secret-file": {
-      type: "string",
-      describe: "Sign requests with the secret in this file",
-      implies: "webhook",
-      requiresArg: true,
-    },
-    "webhook-batch": {
-      type: "number",
-      describe: "Records per request at most; default: 1, like S3",
-      implies: "webhook",
-      requiresArg: true,
-    },
+    ...webhookOptions,
   },
   endsWithReader: true,
   examples: [
@@ -54,12 +58,11 @@ export const watch = command({
     ["$0 watch files --cursor-file hook.cursor --webhook https://example.com/hook", "Notify a service"],
   ],
   async run({ operands: [remote = ""], values }, context) {
-    const { once, webhook: url, "webhook-secret-file": secretFile, "webhook-batch": recordsMax = 1 } = values;
+    const { once, webhook: url } = values;
     const { config, terminal, stopping: signal } = context;
     const { bucket, rest: prefix } = splitRemote(remote);
-    const secret = secretFile === undefined ? undefined : await readSecret(secretFile, terminal);
     const retryForMs = once ? config.timeoutMs : Infinity;
-    const webhook = url === undefined ? undefined : await openWebhook(context, { url, secret, recordsMax, retryForMs });
+    const webhook = url === undefined ? undefined : await openWebhook(context, { ...values, url, retryForMs });
     const file = values["cursor-file"] === undefined ? undefined : cursorFile(values["cursor-file"]);
     const since = values.since ?? (await file?.read());
     // A JSON array would never be closed.
@@ -91,14 +94,16 @@ export const watch = command({
   },
 });
 
-async function openWebhook(
-  { config: { timeoutMs }, version, clock, printer, stopping: signal }: Context,
-  options: Pick<WebhookOptions, "url" | "secret" | "recordsMax" | "retryForMs">,
+export async function openWebhook(
+  { config: { timeoutMs }, version, terminal, clock, printer, stopping: signal }: Context,
+  options: Pick<WebhookOptions, "url" | "retryForMs"> & Input<typeof webhookOptions>["values"],
 ): Promise<Webhook> {
+  const { url, retryForMs, "webhook-secret-file": secretFile, "webhook-batch": recordsMax = 1 } = options;
+  const secret = secretFile === undefined ? undefined : await readSecret(secretFile, terminal);
   // Loaded on demand, so that its libraries do not slow down the start of other commands.
   const { Webhook } = await import("@quorumfs/connectors");
-  const userAgent = `quorumfs/${version}`;
-  return new Webhook({ ...options, timeoutMs, userAgent, clock, reporter: reporterOf(printer), signal });
+  const [userAgent, reporter] = [`quorumfs/${version}`, reporterOf(printer)];
+  return new Webhook({ url, secret, recordsMax, retryForMs, timeoutMs, userAgent, clock, reporter, signal });
 }
 
 function lineOf(change: FileChange): string {
@@ -106,7 +111,7 @@ function lineOf(change: FileChange): string {
   return `${timeText(change.modifiedAt)}  ${change.type.padEnd(6)}  ${size.padStart(10)}  ${printable(change.name)}  (version ${change.version})`;
 }
 
-function cursorFile(path: string) {
+export function cursorFile(path: string) {
   const file = privateFile(path, { bytesMax: smallFileBytesMax });
   const failTo = (verb: string) => (error: unknown) => Promise.reject(localError(`cannot ${verb} ${path}`, error));
   return {

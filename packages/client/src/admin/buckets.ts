@@ -1,6 +1,8 @@
 import {
+  type BucketSettingsChange,
   checkBucketName,
   checkFeedKeepMs,
+  checkSettingsChange,
   type Clock,
   invalidArgument,
   isInternalBucket,
@@ -23,7 +25,7 @@ import { fromAuditSetting } from "../model/audit.js";
 import { type BucketInfo, byName, toBucketInfo, toBucketSettingsInfo } from "../model/bucket.js";
 import { callWith } from "../operation/call-options.js";
 import type { OperationOptions } from "../options.js";
-import type { Buckets } from "../quorumfs.js";
+import type { Buckets, QuorumFs } from "../quorumfs.js";
 import { fromDurability } from "../model/durability.js";
 import { required } from "../model/required.js";
 
@@ -32,6 +34,7 @@ interface BucketsParts {
   /** Returns the latest view, or undefined before the first. */
   readonly view: () => ClusterView | undefined;
   readonly nodes: MaintainedNodes;
+  readonly feed: Pick<QuorumFs, "watchCursor">;
   readonly clock: Clock;
   readonly random: Random;
 }
@@ -98,7 +101,8 @@ export function bucketsOf(parts: BucketsParts): Buckets {
     async setSettings(name, change, options = {}) {
       checkBucketName(name);
       const { ifRevision, actsFor } = options;
-      const request = { name, documents: JSON.stringify(change), ifRevision, actsFor };
+      const feedCursor = change.notifications ? await feedCursorFor(parts, { name, change }, options) : undefined;
+      const request = { name, documents: JSON.stringify(change), ifRevision, feedCursor, actsFor };
       const call = { title: `bucket set ${name}`, ...callWith(options) };
       const { settings } = await control
         .commandWithId(AdminServiceService.setBucketSettings, request, call)
@@ -120,6 +124,19 @@ export function bucketsOf(parts: BucketsParts): Buckets {
   };
 }
 
+/** Taking a cursor turns the feed on, so it is left out for rules that the SuperNode is going to refuse. */
+async function feedCursorFor(
+  { control, feed }: BucketsParts,
+  { name, change }: { readonly name: string; readonly change: BucketSettingsChange },
+  options: OperationOptions,
+): Promise<string | undefined> {
+  checkSettingsChange(change, name);
+  await requireSettingsSupport(control, options);
+  const { names } = await control.ask(AdminServiceService.listNotificationTargets, {}, callWith(options));
+  const areKnown = change.notifications?.every(({ target }) => names.includes(target));
+  return areKnown ? feed.watchCursor(name, options) : undefined;
+}
+
 /** A SuperNode that does not know a call answers `internal`, which for a change would count as an unknown outcome. */
 async function explainEarlierRelease(
   control: ControlPlane,
@@ -133,7 +150,7 @@ async function explainEarlierRelease(
   throw cause;
 }
 
-async function requireSettingsSupport(control: ControlPlane, options: OperationOptions): Promise<void> {
+export async function requireSettingsSupport(control: ControlPlane, options: OperationOptions): Promise<void> {
   const leader = await control.ask(ControlServiceService.findLeader, {}, callWith(options)).catch((thrown: unknown) => {
     // Release 0.1.0 does not know this call.
     if (QuorumError.from(thrown).code !== "internal") throw thrown;

@@ -40,10 +40,14 @@ export interface BucketSettingsInfo {
   /** Grows with every change; 0 if the bucket has never had settings. */
   readonly revision: number;
   readonly settings: BucketSettings;
+  /** For each notification target that has rules: a cursor of the change feed from when it got the first one. */
+  readonly notificationCursors?: Readonly<Record<string, string>>;
 }
 
-export function toBucketSettingsInfo({ bucketId, revision, documents }: StoredBucketSettings): BucketSettingsInfo {
-  return { id: bucketId, revision, settings: JSON.parse(documents) as BucketSettings };
+export function toBucketSettingsInfo(stored: StoredBucketSettings): BucketSettingsInfo {
+  const { bucketId, revision, documents, notificationCursors: cursors } = stored;
+  const info = { id: bucketId, revision, settings: JSON.parse(documents) as BucketSettings };
+  return cursors.size === 0 ? info : { ...info, notificationCursors: Object.fromEntries(cursors) };
 }
 
 export function toBucketInfo(bucket: Bucket, replicas: number): BucketInfo {

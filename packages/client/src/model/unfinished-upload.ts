@@ -13,6 +13,8 @@ export interface UnfinishedUpload {
   readonly storedBytes: number;
   /** When it last got content or was renewed; for an S3 upload, when it began or last got a part. */
   readonly activeAt: WallDate;
+  /** When it began; known only for S3 uploads. */
+  readonly startedAt?: WallDate;
 }
 
 export interface UnfinishedUploads {

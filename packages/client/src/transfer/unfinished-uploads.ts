@@ -60,7 +60,7 @@ export async function listUploads(
     }
     const name = `${bucket}/${key}`;
     const storedBytes = found.get(uploadId + name)?.storedBytes ?? 0;
-    found.set(uploadId + name, { name, uploadId, isS3: true, storedBytes, activeAt });
+    found.set(uploadId + name, { name, uploadId, isS3: true, storedBytes, activeAt, startedAt: record.modifiedAt });
   }
   const uploads = [...found.values()].sort(
     (a, b) => comparePaths(a.name, b.name) || comparePaths(a.uploadId, b.uploadId),

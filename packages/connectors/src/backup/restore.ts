@@ -18,6 +18,7 @@ import { explainDenial, openKeys, restoreKeys } from "./access-keys.js";
 import { readContents } from "./content.js";
 import { type BucketSettings, type Entry, type Page, type Snapshot, totalOf } from "./format.js";
 import { damage, onlyDamage, Repository } from "./repository.js";
+import { restoreRules } from "./restore-rules.js";
 import { type BackupRun, countSkipped, Cursor } from "./run.js";
 
 export interface RestoreOptions {
@@ -92,8 +93,11 @@ export async function restoreSnapshot(
     const bucket = part?.to ?? name;
     const restorer = new BucketRestorer({ run, cluster, repository, options, result, bucket });
     const isNew = await restorer.restoreSettings(settings, { replicas, isRebuild });
-    await restorer.restoreDocuments(documents, { from: name, mayApply: isNew || isRebuild });
+    const { lifecycle, notifications, ...others } = documents;
+    await restorer.restoreDocuments(others, { from: name, mayApply: isNew || isRebuild });
     await restorer.restoreFiles(pages, { isAbsent: isNew && dryRun });
+    const target = { from: name, bucket, mayApply: isNew || isRebuild };
+    if (!dryRun) await restoreRules(run, cluster, { ...target, lifecycle, notifications });
   }
   if (path !== "" && options.files && run.progress.files === 0) {
     throw notFound(`snapshot ${id} has no file or directory ${part?.bucket}/${path}; choose another with --snapshot`);
@@ -178,7 +182,8 @@ class BucketRestorer {
     const block = { ...(others.publicAccessBlock ?? publicAccessBlock(false)), ignorePublicAcls: true };
     const wanted = from === bucket ? saved : { ...others, publicAccessBlock: block };
     const { revision, settings } = await cluster.buckets.settings(bucket, call);
-    if (isDeepStrictEqual(settings, wanted)) return;
+    const { lifecycle: _lifecycle, notifications: _notifications, ...present } = settings;
+    if (isDeepStrictEqual(present, wanted)) return;
     if (!mayApply || revision !== 0) {
       return reporter.note(`${bucket} keeps its settings; the backup has its own ${Object.keys(saved).join(", ")}`);
     }

@@ -21,6 +21,9 @@ export interface WebhookOptions {
   readonly signal: AbortSignal;
 }
 
+/** `configurationId` is the id of the bucket's rule that asks for the change, if there is one. */
+type Notification = FileChange & { readonly configurationId?: string };
+
 const recordsLimit = 1000;
 
 export class Webhook {
@@ -41,7 +44,7 @@ export class Webhook {
   }
 
   /** Resolves when the receiver has accepted them all. @throws QuorumError `unavailable` */
-  async deliver(changes: readonly FileChange[]): Promise<void> {
+  async deliver(changes: readonly Notification[]): Promise<void> {
     const { recordsMax } = this.#options;
     for (let start = 0; start < changes.length; start += recordsMax) {
       await this.#send(JSON.stringify({ Records: changes.slice(start, start + recordsMax).map(s3EventRecord) }));
@@ -85,7 +88,7 @@ export class Webhook {
 /**
  * Converts a change to an S3 event notification record. The feed does not record the caller, so those fields are empty.
  */
-function s3EventRecord(change: FileChange): object {
+function s3EventRecord(change: Notification): object {
   const nobody = { principalId: "" };
   return {
     eventVersion: "2.1",
@@ -98,7 +101,7 @@ function s3EventRecord(change: FileChange): object {
     responseElements: { "x-amz-request-id": "", "x-amz-id-2": "" },
     s3: {
       s3SchemaVersion: "1.0",
-      configurationId: "quorumfs",
+      configurationId: change.configurationId ?? "quorumfs",
       bucket: { name: change.bucket, ownerIdentity: nobody, arn: `arn:aws:s3:::${change.bucket}` },
       object: {
         // S3 encodes keys like form values, but leaves the slashes.

@@ -2,8 +2,9 @@
  * A bucket's settings: independent documents, which the SuperNode stores and S3 gateways enforce. A new kind of document
  * needs a field in {@link BucketSettings} and a check in `checks`.
  */
+import { checkLifecycleRules, type LifecycleRule } from "../bucket-rules/lifecycle.js";
+import { checkNotificationRules, type NotificationRule } from "../bucket-rules/notifications.js";
 import { QuorumError } from "../errors.js";
-import { invalidArgument } from "../errors/invalid-argument.js";
 import {
   type BucketVersioning,
   checkObjectLock,
@@ -12,6 +13,7 @@ import {
 } from "../versions/bucket-versioning.js";
 import { type AccessRule, isAllowed, type Right, rights } from "./access-rule.js";
 import { everyPath, type Grant, isPublicGrant, parsePolicy, type PolicyAction } from "./bucket-policy.js";
+import { checkTags, demand, hasOnly, isListOf } from "./document-checks.js";
 
 /** The canned ACLs that grant something. Without one, a bucket or an object is `private`. */
 export const publicAcls = ["public-read", "public-read-write", "authenticated-read"] as const;
@@ -60,6 +62,10 @@ export interface BucketSettings {
   readonly cors?: readonly CorsRule[];
   /** At most 50; keys have 1 to 128 characters, and values up to 256. */
   readonly tags?: Readonly<Record<string, string>>;
+  /** 1 to 1,000 rules, which the cluster applies about once an hour. */
+  readonly lifecycle?: readonly LifecycleRule[];
+  /** 1 to 100 rules. Setting them turns the bucket's change feed on. */
+  readonly notifications?: readonly NotificationRule[];
 }
 
 /** Each document that is named is replaced as a whole; `null` removes it. */
@@ -92,13 +98,9 @@ const checks: Readonly<Record<keyof BucketSettings, (document: unknown, bucket: 
     demand(Array.isArray(rules) && rules.length > 0 && rules.length <= 100, "CORS needs 1 to 100 rules");
     rules.forEach(checkCorsRule);
   },
-  tags: (tags) => {
-    demand(isRecord(tags) && Object.keys(tags).length <= 50, "a bucket can have at most 50 tags");
-    for (const [key, value] of Object.entries(tags)) {
-      const fits = key.length > 0 && key.length <= 128 && typeof value === "string" && value.length <= 256;
-      demand(fits, "a tag needs a key of 1 to 128 characters, and a value of at most 256");
-    }
-  },
+  tags: (tags) => checkTags(tags, { countMax: 50, owner: "a bucket" }),
+  lifecycle: checkLifecycleRules,
+  notifications: checkNotificationRules,
 };
 
 function checkCorsRule(rule: unknown): void {
@@ -144,9 +146,13 @@ export function changeSettings(before: BucketSettings, change: BucketSettingsCha
   return after;
 }
 
-/** A caller that can open a bucket to others can open it to itself, so it must have every right there already. */
-export function rightsToChange({ policy, acl, publicAccessBlock: block }: BucketSettingsChange): readonly Right[] {
-  return [policy, acl, block].some((document) => document !== undefined) ? rights : ["admin"];
+/**
+ * A caller that can open a bucket to others can open it to itself, so it must have every right there already. So must
+ * one that makes the cluster delete the bucket's files, or send their names elsewhere.
+ */
+export function rightsToChange(change: BucketSettingsChange): readonly Right[] {
+  const { policy, acl, publicAccessBlock: block, lifecycle, notifications } = change;
+  return [policy, acl, block, lifecycle, notifications].some((document) => document !== undefined) ? rights : ["admin"];
 }
 
 /** Settings name keys and prefixes, so they are for keys that administer the bucket or list all of it, as backups do. */
@@ -180,20 +186,4 @@ export function grantsOf(
     grants.push(...actions.map((action): Grant => ({ to, action, paths: everyPath })));
   }
   return { grants, honorsAcls: areHonored };
-}
-
-function demand(condition: boolean, message: string): asserts condition {
-  if (!condition) throw invalidArgument(message);
-}
-
-function isRecord(value: unknown): value is Record<string, unknown> {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
-}
-
-function hasOnly(value: unknown, names: readonly string[]): value is Record<string, unknown> {
-  return isRecord(value) && Object.keys(value).every((name) => names.includes(name));
-}
-
-function isListOf(value: unknown, isValid: (text: string) => boolean): value is string[] {
-  return Array.isArray(value) && value.every((item) => typeof item === "string" && isValid(item));
 }

@@ -4,6 +4,9 @@
  */
 export const s3FactsAttribute = "s3:content";
 
+/** The attribute with an object's S3 tags, in the format of the header `x-amz-tagging`. */
+export const s3TagsAttribute = "s3:tags";
+
 /** Digits of the hash that identify the content. They come from its end, because all multipart etags begin alike. */
 export const s3FactsBoundDigits = 16;
 

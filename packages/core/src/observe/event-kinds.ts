@@ -65,6 +65,11 @@ export const eventKinds = {
   },
   "bucket.full": { severity: "warning", meaning: "A bucket has reached its quota, and accepts no new content." },
   "bucket.has-room": { severity: "info", meaning: "A bucket is below its quota again." },
+  "lifecycle.applied": { severity: "info", meaning: "The lifecycle rules of a bucket have removed something." },
+  "lifecycle.failed": {
+    severity: "warning",
+    meaning: "A lifecycle pass ended early, or could not remove all that was due.",
+  },
   "bucket.audit-changed": {
     severity: "warning",
     meaning: "What the audit log records of a bucket was changed; the message says by whom.",

@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import { runLifecycle } from "@quorumfs/connectors";
 import { startConsole } from "@quorumfs/console";
 import { invalidArgument, type Log, replicasMax, silentLog, type Tracer } from "@quorumfs/core";
 import { systemClock, systemRandom, installedVersion } from "@quorumfs/platform";
@@ -181,6 +182,10 @@ function superNodeMember(options: {
         processFacts,
         version,
         metrics: newMetrics(),
+        runLifecycle: ({ address }, bucket, pass) => {
+          const { network, clock, random, log } = ports;
+          return runLifecycle({ endpoints: [address], login: false, network, clock, random, log }, bucket, pass);
+        },
         config: superNodeConfig({ ...settings, host, port, replicas, initialNodes }),
       }),
   });

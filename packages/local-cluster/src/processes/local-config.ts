@@ -15,6 +15,7 @@ export interface LocalConfig {
   /** Data goes into a new directory below `dataDir`, removed at the end. */
   readonly ephemeral: boolean;
   readonly encrypt?: true;
+  readonly lifecycleDay?: string;
   readonly logLevel: LogLevel;
   /** The next free port is used if this one is taken. Undefined disables the console. */
   readonly consolePort: number | undefined;
@@ -33,6 +34,7 @@ export interface LocalSettings {
   readonly zones: string;
   readonly ephemeral: boolean;
   readonly encrypt?: boolean;
+  readonly lifecycleDay?: string | undefined;
   readonly logLevel: LogLevel;
   /** A number, or `off`. If undefined, it is derived from the SuperNode's port. */
   readonly consolePort: string | undefined;
@@ -76,6 +78,7 @@ export function checkLocalSettings(settings: LocalSettings): LocalConfig {
     zones: named,
     ephemeral,
     ...(settings.encrypt === true && { encrypt: true }),
+    ...(settings.lifecycleDay !== undefined && { lifecycleDay: settings.lifecycleDay }),
     logLevel,
   };
 }

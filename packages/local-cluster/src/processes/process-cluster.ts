@@ -30,6 +30,8 @@ export interface ProcessClusterOptions {
   readonly dataNodeArgs?: readonly string[];
   /** The DataNodes encrypt with a key in `dataDir`, at later starts too. Default: no. */
   readonly encrypt?: boolean;
+  /** The SuperNodes' `--lifecycle-day`, such as `10s`. */
+  readonly lifecycleDay?: string;
   readonly logLevel?: "error" | "warn" | "info" | "debug";
   /** The next free port is used if this one is taken. Default: no console. */
   readonly consolePort?: number | undefined;
@@ -251,7 +253,7 @@ export class ProcessCluster implements AsyncDisposable {
   /** @param index the port offset from the first SuperNode */
   #member(party: number | SuperNodeParty, index: number): ProcessMember {
     const { host, port, dataDir, nodes, replicas, zones = [], dataNodeArgs = [], logLevel = "info" } = this.#options;
-    const { consolePort = "off" } = this.#options;
+    const { consolePort = "off", lifecycleDay } = this.#options;
     const metricsArgs = this.#options.metrics === true ? [] : ["--metrics-port", "off"];
     const consoleArgs = ["--console-host", consoleHost, "--console-port", String(consolePort)];
     const isSuperNode = typeof party === "string";
@@ -261,6 +263,7 @@ export class ProcessCluster implements AsyncDisposable {
     const directory = join(dataDir, name);
     const logDir = join(dataDir, "logs");
     const args = ["--host", host, "--port", String(port + index), "--data-dir", directory, "--log-dir", logDir];
+    if (isSuperNode && lifecycleDay !== undefined) args.push("--lifecycle-day", lifecycleDay);
     const zone = zones[(index - 1) % zones.length];
     const zoneArgs = zone === undefined ? [] : ["--zone", zone];
     const own = isSuperNode

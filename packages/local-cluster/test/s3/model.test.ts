@@ -48,6 +48,7 @@ const supported: Record<string, object> = {
   DeleteObjectTagging: {},
   GetBucketAcl: {},
   GetBucketLocation: {},
+  GetBucketNotificationConfiguration: {},
   GetBucketRequestPayment: {},
   GetBucketVersioning: {},
   GetObject: {},
@@ -67,6 +68,11 @@ const supported: Record<string, object> = {
     Bucket: "configured",
     CORSConfiguration: { CORSRules: [{ AllowedOrigins: ["*"], AllowedMethods: ["GET"] }] },
   },
+  PutBucketLifecycleConfiguration: {
+    Bucket: "configured",
+    LifecycleConfiguration: { Rules: [{ Status: "Enabled", Filter: {}, Expiration: { Days: 1 } }] },
+  },
+  PutBucketNotificationConfiguration: { Bucket: "configured", NotificationConfiguration: {} },
   PutBucketPolicy: {
     Bucket: "configured",
     Policy: JSON.stringify({
@@ -184,6 +190,8 @@ const effects: Record<string, Effect> = {
   StorageClass: fails("GLACIER", "InvalidStorageClass"),
   ConfirmRemoveSelfBucketAccess: holds(true),
   ObjectLockEnabledForBucket: fails(true, "BucketAlreadyOwnedByYou"),
+  SkipDestinationValidation: holds(true),
+  TransitionDefaultMinimumObjectSize: holds("all_storage_classes_128K"),
   RequestPayer: holds("requester"),
   BypassGovernanceRetention: holds(true),
 };

@@ -184,6 +184,7 @@ describe("every route of every service", () => {
       "supernode AdminService/GetStatus",
       "supernode AdminService/ListBuckets",
       "supernode AdminService/ListNodes",
+      "supernode AdminService/ListNotificationTargets",
       "supernode ClusterService/WatchLayout",
       "supernode ControlService/FindLeader",
       "supernode SuperNodeService/ListSuperNodes",

@@ -8,10 +8,21 @@
  */
 import { crc32 } from "node:zlib";
 import type { BucketInfo, BucketSettingsInfo, QuorumFs } from "@quorumfs/client";
-import { type BucketSettingsChange, type Clock, grantsOf, type Log, noop, pause, QuorumError } from "@quorumfs/core";
+import {
+  type BucketSettingsChange,
+  type Clock,
+  grantsOf,
+  LifecyclePolicy,
+  type Log,
+  noop,
+  pause,
+  QuorumError,
+} from "@quorumfs/core";
 import type { PrivateFile } from "@quorumfs/platform";
 
-export interface CachedSettings extends BucketSettingsInfo, ReturnType<typeof grantsOf> {}
+export interface CachedSettings extends BucketSettingsInfo, ReturnType<typeof grantsOf> {
+  readonly lifecycle: LifecyclePolicy;
+}
 
 export interface SettingsCacheOptions {
   readonly fs: Pick<QuorumFs, "buckets">;
@@ -76,6 +87,11 @@ export class SettingsCache {
     }
   }
 
+  /** What the cache has now, which may be a second old. */
+  peek(bucket: BucketInfo | undefined): CachedSettings {
+    return (bucket && this.#cached.size > 0 && this.#cached.get(identityOf(bucket))) || this.#none;
+  }
+
   /** The settings on which to grant access. @throws QuorumError `unavailable` */
   async confirmed(bucket: BucketInfo): Promise<CachedSettings> {
     const { fs, clock } = this.#options;
@@ -123,7 +139,8 @@ export class SettingsCache {
   }
 
   #compile(bucket: string, info: BucketSettingsInfo): CachedSettings {
-    return { ...info, ...grantsOf(info.settings, { bucket, honorsAcls: this.#options.honorsAcls }) };
+    const lifecycle = new LifecyclePolicy(info.settings.lifecycle ?? []);
+    return { ...info, lifecycle, ...grantsOf(info.settings, { bucket, honorsAcls: this.#options.honorsAcls }) };
   }
 
   /** Fetches settings before a request needs them, because the SuperNode may be down by then. */

@@ -31,7 +31,7 @@ interface Translation<Document> {
 }
 
 /** The operations that get, put and delete one kind of document. */
-function operationsFor<Kind extends keyof BucketSettings>(
+export function operationsFor<Kind extends keyof BucketSettings>(
   kind: Kind,
   { parse, answer, invalid, missing, putStatus }: Translation<NonNullable<BucketSettings[Kind]>>,
 ) {
@@ -89,7 +89,7 @@ const refusals: Partial<Record<QuorumError["code"], S3ErrorCode>> = {
 /** The cluster trusts gateways, so this is the only check of the caller's rights. @throws S3Error `AccessDenied` */
 export function checkMayChange({ identity, bucket }: Call, change: BucketSettingsChange): void {
   if (rightsToChange(change).every((right) => isAllowed(identity.rules, { right, bucket }))) return;
-  throw new S3Error("AccessDenied", `Only a key with the rule all:${bucket} can change who has access to the bucket.`);
+  throw new S3Error("AccessDenied", `Only a key with the rule all:${bucket} can change this setting.`);
 }
 
 export function sentence(thrown: unknown): string {
@@ -194,6 +194,6 @@ export function withOnly(parent: XmlElement, names: readonly string[]): XmlEleme
   return parent;
 }
 
-function xmlAnswer(root: string, content: readonly string[]): Answer {
+export function xmlAnswer(root: string, content: readonly string[]): Answer {
   return { status: 200, body: xmlDocument(root, ...content) };
 }

@@ -1,4 +1,5 @@
 import type { FileInfo } from "@quorumfs/client";
+import { httpDateOf } from "../http/adapters/http-date.js";
 import type { AnswerHeaders } from "../http/answer.js";
 import type { Call } from "../operations/call.js";
 import { type Checksum, type ContentFacts, factsOf } from "./content-facts.js";
@@ -12,11 +13,21 @@ export function objectHeaders(call: Call, file: FileInfo, facts: ContentFacts = 
   return {
     ...headersOfAttributes(file),
     ...optionHeaders(call, file),
+    ...expirationHeader(call, file),
     ETag: `"${facts.etag}"`,
     "Last-Modified": file.modifiedAt.toUTCString(),
     "Accept-Ranges": "bytes",
     ...(tags > 0 && { "x-amz-tagging-count": tags }),
   };
+}
+
+/** When a lifecycle rule will delete this current version, if one will. */
+export function expirationHeader({ context, bucket }: Call, file: FileInfo): AnswerHeaders | undefined {
+  const expiry = context.settings.peek(context.buckets.find(bucket)).lifecycle.current(file, file.modifiedAt.getTime());
+  if (!expiry) return undefined;
+  // An id may contain any character, and a header may not.
+  const id = expiry.rule.id.replace(/[^ !#-~]+/g, (odd) => encodeURIComponent(Buffer.from(odd).toString()));
+  return { "x-amz-expiration": `expiry-date="${httpDateOf(expiry.atMs)}", rule-id="${id}"` };
 }
 
 export function checksumHeaders(checksum: Checksum | undefined): AnswerHeaders {

@@ -1,5 +1,6 @@
 /** Stores an uploaded object, whichever way the client sends it. */
 import { crc32 } from "node:zlib";
+import type { FileInfo } from "@quorumfs/client";
 import { inlineBytesMax } from "@quorumfs/core";
 import type { ChecksumAlgorithm } from "../body/checksum-algorithm.js";
 import { algorithmOf } from "../body/claimed-digests.js";
@@ -23,7 +24,10 @@ export interface ObjectToStore {
 }
 
 /** @throws S3Error `PreconditionFailed`, `BadDigest` and the like: nothing was stored then */
-export async function storeObject(call: Call, object: ObjectToStore): Promise<ContentFacts> {
+export async function storeObject(
+  call: Call,
+  object: ObjectToStore,
+): Promise<ContentFacts & { readonly file: FileInfo }> {
   const { key, headers, openBody } = object;
   const attributes = await attributesOfRequest(call, object);
   const name = `${call.bucket}/${key}`;
@@ -34,7 +38,7 @@ export async function storeObject(call: Call, object: ObjectToStore): Promise<Co
   // For chunked content, the cluster itself rejects different chunks under the same id.
   const mutation = call.mutation(key, whole ? crc32(whole) : size);
   let facts: ContentFacts | undefined;
-  await runConditional(call, {
+  const { file } = await runConditional(call, {
     name,
     ifMatch: headers["if-match"],
     ifNoneMatch: headers["if-none-match"],
@@ -52,7 +56,7 @@ export async function storeObject(call: Call, object: ObjectToStore): Promise<Co
         },
       }),
   });
-  return facts ?? factsOfBody(body.check());
+  return { ...(facts ?? factsOfBody(body.check())), file };
 }
 
 /** Metadata, tags and options. @throws S3Error `MetadataTooLarge`, `InvalidTag`, and as {@link optionAttributes} */

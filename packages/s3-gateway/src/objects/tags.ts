@@ -1,13 +1,12 @@
 /** Object tags: up to ten pairs, stored in one attribute in the header format. */
 import type { FileInfo } from "@quorumfs/client";
+import { s3TagsAttribute as attribute } from "@quorumfs/core";
 import { element, text, xmlDocument } from "../http/xml.js";
 import { malformed, parseXml } from "../http/xml-request.js";
 import { S3Error } from "../s3-error.js";
-import { ownPrefix } from "./content-facts.js";
 
 export type Tags = readonly (readonly [key: string, value: string])[];
 
-const attribute = `${ownPrefix}tags`;
 const tagsMax = 10;
 const keyLengthMax = 128;
 const valueLengthMax = 256;

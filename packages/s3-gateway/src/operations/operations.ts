@@ -9,6 +9,8 @@ import {
   headBucket,
   listBuckets,
 } from "../buckets/bucket-operations.js";
+import { bucketLifecycle } from "../buckets/lifecycle-operations.js";
+import { getBucketNotification, putBucketNotification } from "../buckets/notification-operations.js";
 import {
   bucketCors,
   bucketPolicy,
@@ -85,7 +87,7 @@ function setting(parameter: string, name: string, run: Record<"get" | "put" | "d
 
 const bucketConfigurations = [
   ...["abac", "accelerate", "analytics", "default-storage-class", "encryption", "intelligent-tiering"],
-  ...["inventory", "lifecycle", "logging", "metadataConfiguration", "metadataTable", "metrics", "notification"],
+  ...["inventory", "logging", "metadataConfiguration", "metadataTable", "metrics", "notification"],
   ...["object-lock", "ownershipControls", "replication", "requestPayment", "versioning", "website"],
 ];
 
@@ -109,17 +111,16 @@ const tables: Readonly<Record<Level, readonly Row[]>> = {
     ...setting("publicAccessBlock", "PublicAccessBlock", bucketPublicAccessBlock),
     ...setting("cors", "BucketCors", bucketCors),
     ...setting("tagging", "BucketTagging", bucketTagging),
+    ["GET", { parameter: "lifecycle" }, "GetBucketLifecycleConfiguration", "visible", bucketLifecycle.get],
+    ["PUT", { parameter: "lifecycle" }, "PutBucketLifecycleConfiguration", "admin", bucketLifecycle.put],
+    ["DELETE", { parameter: "lifecycle" }, "DeleteBucketLifecycle", "admin", bucketLifecycle.delete],
+    ["GET", { parameter: "notification" }, "GetBucketNotificationConfiguration", "visible", getBucketNotification],
+    ["PUT", { parameter: "notification" }, "PutBucketNotificationConfiguration", "admin", putBucketNotification],
     lacking(
       "website",
       "GetBucketWebsite",
       "NoSuchWebsiteConfiguration",
       "The specified bucket has no website configuration",
-    ),
-    lacking(
-      "lifecycle",
-      "GetBucketLifecycleConfiguration",
-      "NoSuchLifecycleConfiguration",
-      "The lifecycle configuration does not exist",
     ),
     lacking(
       "encryption",
@@ -141,7 +142,6 @@ const tables: Readonly<Record<Level, readonly Row[]>> = {
     ),
     ...Object.entries({
       encryption: "DeleteBucketEncryption",
-      lifecycle: "DeleteBucketLifecycle",
       ownershipControls: "DeleteBucketOwnershipControls",
       replication: "DeleteBucketReplication",
       website: "DeleteBucketWebsite",

@@ -6,6 +6,7 @@
 import { isPublicAcl } from "@quorumfs/core";
 import { checksumAlgorithms } from "../body/checksum-algorithm.js";
 import { checksumHeaderOf } from "../body/claimed-digests.js";
+import { transitionMinimum, transitionMinimumHeader } from "../buckets/lifecycle-operations.js";
 import type { RequestHead } from "../http/request-head.js";
 import { encryptionHeader, storageClasses } from "../objects/object-options.js";
 import { owner } from "../objects/owner.js";
@@ -83,6 +84,9 @@ const rules: ReadonlyMap<string, Rule> = new Map<string, Rule>([
   ],
   // No policy can lock a key out.
   ["x-amz-confirm-remove-self-bucket-access", onlyIn("PutBucketPolicy")],
+  // The target must be registered in any case, and no test event is ever sent to it.
+  ["x-amz-skip-destination-validation", onlyIn("PutBucketNotificationConfiguration")],
+  [transitionMinimumHeader, oneOf([transitionMinimum])],
   ["x-amz-bucket-namespace", oneOf(["global"])],
   [
     "x-amz-bucket-object-lock-enabled",

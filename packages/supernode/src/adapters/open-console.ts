@@ -64,7 +64,7 @@ export async function openConsole(settings: ConsoleSettings, ports: ConsolePorts
 }
 
 /** A wildcard address can be reached on loopback. */
-function reachable(address: string): string {
+export function reachable(address: string): string {
   return address.replace(/^(0\.0\.0\.0|\[::\]|::)(?=:\d+$)/, "127.0.0.1");
 }
 

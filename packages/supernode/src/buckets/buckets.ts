@@ -96,6 +96,10 @@ export class Buckets {
       const keepMs = checkFeedKeepMs(wantedMs ?? bucket.feed?.keepMs ?? feedKeepMsDefault);
       if (keepMs === bucket.feed?.keepMs) return bucket;
       if (keepMs > 0) requireSupport(state, "change log");
+      if (keepMs === 0 && state.settingsOf(bucket.id)?.notificationCursors.size) {
+        const message = `the notifications of bucket ${name} need its change feed; remove their rules first`;
+        throw new QuorumError({ code: "precondition_failed", message });
+      }
       const before = bucket.feed ?? { epoch: 0, keepMs: 0 };
       const changed = { ...bucket, feed: { epoch: before.epoch + (before.keepMs === 0 ? 1 : 0), keepMs } };
       await state.apply({ buckets: [changed] });
@@ -168,7 +172,8 @@ export function parseSettings(text: string, bucket: string): BucketSettingsChang
 function firstSettings(text: string, bucket: string): BucketSettings {
   const change = parseSettings(text, bucket);
   // Creating a bucket needs only the right `admin`.
-  if (rightsToChange(change).length > 1) throw invalidArgument("set public access after creating the bucket");
+  if (rightsToChange(change).length > 1)
+    throw invalidArgument("set public access, lifecycle and notifications after creating the bucket");
   if (change.objectLock && change.versioning === "suspended") throw invalidArgument("Object Lock needs versioning on");
   return changeSettings({}, { ...(change.objectLock && { versioning: "enabled" }), ...change }, bucket);
 }

@@ -26,7 +26,8 @@ export function withSettings(
     quotaBytes,
     full: quotaBytes === undefined ? undefined : before.full,
   };
-  return { buckets: [bucket], settings: { bucketId: bucket.id, revision, documents: JSON.stringify(documents) } };
+  const stored = { bucketId: bucket.id, revision, documents: JSON.stringify(documents) };
+  return { buckets: [bucket], settings: { ...stored, notificationCursors: new Map() } };
 }
 
 export function publishedSettings({ versioning, objectLock, quotaBytes }: Bucket): BucketSettings {

@@ -28,12 +28,14 @@ import {
 import { checkCallersCluster, describeCaller } from "../caller.js";
 import type { RequestLog } from "../cluster/request-log.js";
 import { parseSettings, requireChangeable } from "./buckets.js";
+import type { NotificationTargets } from "./notification-targets.js";
 import { publishedSettings, withSettings } from "./published-settings.js";
 import { applyQuota, type QuotasOptions } from "./quotas.js";
 import { prepareUpgradeCheck, type UpgradeGateOptions } from "./upgrade-gate.js";
 
 export interface SettingsOptions extends UpgradeGateOptions, QuotasOptions {
   readonly requests: RequestLog;
+  readonly targets: NotificationTargets;
   /** How long to wait for the DataNodes to confirm a change. */
   readonly timeoutMs: number;
 }
@@ -42,11 +44,8 @@ export function settingsRoutes(options: SettingsOptions): readonly Route[] {
   const { state, changes } = options;
   return [
     unaryRoute(AdminServiceService.getBucketSettings, async ({ name }, call) => {
-      const { principal } = call;
       checkCallersCluster(call, state.clusterId);
-      if (principal?.kind === "anonymous" || (principal?.kind === "key" && !mayReadSettings(principal.rules, name))) {
-        throw notAllowed(principal, `to read the settings of bucket ${name}`);
-      }
+      requireMayReadSettings(call.principal, name);
       // Under the lock, because the store may already show a commit that is not durable yet.
       return changes.run(async () => ({ settings: settingsOf(state.requireBucket(name), options) }));
     }),
@@ -57,18 +56,28 @@ export function settingsRoutes(options: SettingsOptions): readonly Route[] {
   ];
 }
 
-function settingsOf(bucket: Bucket, options: SettingsOptions): StoredBucketSettings {
+export function requireMayReadSettings(principal: Principal | undefined, bucket: string): void {
+  if (principal?.kind === "anonymous" || (principal?.kind === "key" && !mayReadSettings(principal.rules, bucket))) {
+    throw notAllowed(principal, `to read the settings of bucket ${bucket}`);
+  }
+}
+
+type SettingsSource = Pick<SettingsOptions, "state" | "log">;
+
+/** Call it under the lock. */
+export function parsedSettingsOf(bucket: Bucket, source: SettingsSource): BucketSettings {
+  return JSON.parse(settingsOf(bucket, source).documents) as BucketSettings;
+}
+
+function settingsOf(bucket: Bucket, options: SettingsSource): StoredBucketSettings {
   const stored = documentsOf(bucket, options);
   const documents = { ...(JSON.parse(stored.documents) as BucketSettings), ...publishedSettings(bucket) };
   return { ...stored, documents: JSON.stringify(documents) };
 }
 
 /** A rebuilt, restored or damaged store may lack the bucket's latest settings. It then blocks public access until they are set again. */
-function documentsOf(
-  { id, name, settingsRevision = 0 }: Bucket,
-  { state, log }: SettingsOptions,
-): StoredBucketSettings {
-  const empty = { bucketId: id, revision: settingsRevision, documents: "{}" };
+function documentsOf({ id, name, settingsRevision = 0 }: Bucket, { state, log }: SettingsSource): StoredBucketSettings {
+  const empty = { bucketId: id, revision: settingsRevision, documents: "{}", notificationCursors: new Map() };
   if (settingsRevision === 0) return empty;
   try {
     const stored = state.settingsOf(id);
@@ -81,11 +90,11 @@ function documentsOf(
 }
 
 async function set(
-  { name, documents, ifRevision, actsFor, requestId }: SetBucketSettingsRequest,
+  { name, documents, ifRevision, feedCursor, actsFor, requestId }: SetBucketSettingsRequest,
   principal: Principal | undefined,
   options: SettingsOptions,
 ): Promise<StoredBucketSettings> {
-  const { state, changes, requests, clock } = options;
+  const { state, changes, requests, targets, clock } = options;
   const change = parseSettings(documents, name);
   const rights = rightsToChange(change);
   if (!rights.every((right) => mayAccess(principal, { right, bucket: name }))) {
@@ -104,7 +113,10 @@ async function set(
     const after = changeSettings(before, change, name);
     if (isDeepStrictEqual(before, after)) return stored;
     requireUpgraded();
-    await requests.apply(withSettings(bucket, after, clock.wallMs()), requestId);
+    const cursors = { before: stored.notificationCursors, now: feedCursor };
+    const notificationCursors = targets.cursorsFor(after.notifications ?? [], cursors);
+    const next = withSettings(bucket, after, clock.wallMs());
+    await requests.apply({ ...next, settings: { ...next.settings, notificationCursors } }, requestId);
     report({ bucket: name, change, by: describeCaller(principal, actsFor) }, options);
     return settingsOf(state.requireBucket(name), options);
   });

@@ -79,7 +79,7 @@ test("a store with outdated settings blocks public access instead of using them"
 test("a row of store format 4 can be read", async () => {
   await fixture.disk.commit([table().write(rowKey, Buffer.from('\x08\x01\x10\x07\x1a\x15{"acl":"public-read"}'))]);
   const store = ControlStore.peek(fixture.disk, ControlStore.identityOn(fixture.disk));
-  expect(store.settingsOf(1)).toEqual({ bucketId: 1, revision: 7, documents: '{"acl":"public-read"}' });
+  expect(store.settingsOf(1)).toMatchObject({ bucketId: 1, revision: 7, documents: '{"acl":"public-read"}' });
 });
 
 function create(name: string, settings: object, more = {}) {

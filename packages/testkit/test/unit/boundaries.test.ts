@@ -2,8 +2,8 @@ import { readdirSync, readFileSync } from "node:fs";
 import { describe, expect, test } from "@jest/globals";
 
 // The dependencies that each package may have. DataNode, SuperNode and client do not depend on each other; they share
-// only protos/. The console is an ordinary client, and only the SuperNode's binary knows that it runs in the same
-// process.
+// only protos/. The console and the lifecycle pass are ordinary clients, and only the SuperNode's binary knows that they
+// run in the same process.
 const allowed: Readonly<Record<string, readonly string[]>> = {
   proto: [],
   core: [],
@@ -21,8 +21,19 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   catalog: ["client", "core", "platform", "service"],
   "s3-gateway": ["client", "core", "platform", "rpc", "security", "service"],
   console: ["client", "core", "diagnostics", "platform", "service"],
-  supernode: ["console", "core", "platform", "proto", "rpc", "security", "service", "storage"],
-  "local-cluster": ["client", "console", "core", "datanode", "platform", "rpc", "service", "storage", "supernode"],
+  supernode: ["connectors", "console", "core", "platform", "proto", "rpc", "security", "service", "storage"],
+  "local-cluster": [
+    "client",
+    "connectors",
+    "console",
+    "core",
+    "datanode",
+    "platform",
+    "rpc",
+    "service",
+    "storage",
+    "supernode",
+  ],
   testkit: [
     "client",
     "core",

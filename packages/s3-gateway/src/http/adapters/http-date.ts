@@ -23,3 +23,11 @@ export function isoSecondsOf(time: Date): string {
   last = { day, date, second, text: `${date}${clock.join(":")}.000Z` };
   return last.text;
 }
+
+export function isoTimeOf(atMs: number): string {
+  return new Date(atMs).toISOString();
+}
+
+export function httpDateOf(atMs: number): string {
+  return new Date(atMs).toUTCString();
+}

@@ -123,6 +123,13 @@ export interface StoredBucketSettings {
   revision: number;
   /** A JSON object with a member for each document, as in the SDK's BucketSettings. */
   documents: string;
+  /** For each notification target that has rules: the cursor of the bucket's change feed from when it got the first one. */
+  notificationCursors: Map<string, string>;
+}
+
+export interface StoredBucketSettings_NotificationCursorsEntry {
+  key: string;
+  value: string;
 }
 
 export interface GetBucketSettingsRequest {
@@ -141,6 +148,10 @@ export interface SetBucketSettingsRequest {
   ifRevision?:
     | number
     | undefined;
+  /** A current cursor of the bucket's change feed. Needed for the first notification rule of a target. */
+  feedCursor?:
+    | string
+    | undefined;
   /** As in CreateBucketRequest. */
   actsFor?:
     | string
@@ -151,6 +162,68 @@ export interface SetBucketSettingsRequest {
 
 export interface SetBucketSettingsResponse {
   settings: StoredBucketSettings | undefined;
+}
+
+export interface GetLifecycleRequest {
+  name: string;
+  /** The caller is going to apply the rules, so fail unless it may report the result. */
+  toRun: boolean;
+}
+
+export interface GetLifecycleResponse {
+  bucketId: number;
+  /** A JSON array of the SDK's LifecycleRule. */
+  rules: string;
+  /** The length of a day in these rules; tests shorten it. */
+  dayMs: number;
+  /** The SuperNode's wall clock. */
+  nowMs: number;
+  /** Absent: no pass has been reported. */
+  lastPass: LifecyclePass | undefined;
+}
+
+/** The fields are those of the SDK's LifecyclePass. */
+export interface LifecyclePass {
+  startedAtMs: number;
+  endedAtMs: number;
+  examined: number;
+  files: number;
+  versions: number;
+  markers: number;
+  uploads: number;
+  bytes: number;
+  locked: number;
+  changed: number;
+  failed: number;
+  /** Empty: nothing failed. */
+  error: string;
+}
+
+export interface ReportLifecyclePassRequest {
+  name: string;
+  /** A report about an earlier bucket of this name is dropped. */
+  bucketId: number;
+  pass: LifecyclePass | undefined;
+}
+
+export interface ReportLifecyclePassResponse {
+}
+
+export interface ListNotificationTargetsRequest {
+}
+
+export interface ListNotificationTargetsResponse {
+  /** Sorted. */
+  names: string[];
+}
+
+export interface SetNotificationTargetRequest {
+  name: string;
+  /** False removes it. */
+  exists: boolean;
+}
+
+export interface SetNotificationTargetResponse {
 }
 
 export interface ListNodesRequest {
@@ -1074,7 +1147,7 @@ export const SetBucketAuditResponse: MessageFns<SetBucketAuditResponse> = {
 };
 
 function createBaseStoredBucketSettings(): StoredBucketSettings {
-  return { bucketId: 0, revision: 0, documents: "" };
+  return { bucketId: 0, revision: 0, documents: "", notificationCursors: new Map() };
 }
 
 export const StoredBucketSettings: MessageFns<StoredBucketSettings> = {
@@ -1088,6 +1161,9 @@ export const StoredBucketSettings: MessageFns<StoredBucketSettings> = {
     if (message.documents !== "") {
       writer.uint32(26).string(message.documents);
     }
+    message.notificationCursors.forEach((value, key) => {
+      StoredBucketSettings_NotificationCursorsEntry.encode({ key: key as any, value }, writer.uint32(34).fork()).join();
+    });
     return writer;
   },
 
@@ -1128,6 +1204,17 @@ export const StoredBucketSettings: MessageFns<StoredBucketSettings> = {
             message.documents = reader.string();
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            const entry4 = StoredBucketSettings_NotificationCursorsEntry.decode(reader, reader.uint32());
+            if (entry4.value !== undefined) {
+              message.notificationCursors.set(entry4.key, entry4.value);
+            }
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1148,9 +1235,93 @@ export const StoredBucketSettings: MessageFns<StoredBucketSettings> = {
     message.bucketId = object.bucketId ?? 0;
     message.revision = object.revision ?? 0;
     message.documents = object.documents ?? "";
+    message.notificationCursors = (() => {
+      const m = new Map();
+      (object.notificationCursors as Map<string, string> ?? new Map()).forEach((value, key) => {
+        if (value !== undefined) {
+          m.set(key, globalThis.String(value));
+        }
+      });
+      return m;
+    })();
     return message;
   },
 };
+
+function createBaseStoredBucketSettings_NotificationCursorsEntry(): StoredBucketSettings_NotificationCursorsEntry {
+  return { key: "", value: "" };
+}
+
+export const StoredBucketSettings_NotificationCursorsEntry: MessageFns<StoredBucketSettings_NotificationCursorsEntry> =
+  {
+    encode(
+      message: StoredBucketSettings_NotificationCursorsEntry,
+      writer: BinaryWriter = BinaryWriter.take(),
+    ): BinaryWriter {
+      if (message.key !== "") {
+        writer.uint32(10).string(message.key);
+      }
+      if (message.value !== "") {
+        writer.uint32(18).string(message.value);
+      }
+      return writer;
+    },
+
+    decode(input: BinaryReader | Uint8Array, length?: number): StoredBucketSettings_NotificationCursorsEntry {
+      const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+      const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+      if (previousRecursionDepth >= 100) {
+        throw new globalThis.Error("protobuf decode recursion limit exceeded");
+      }
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+      try {
+        const end = length === undefined ? reader.len : reader.pos + length;
+        const message = createBaseStoredBucketSettings_NotificationCursorsEntry();
+        while (reader.pos < end) {
+          const tag = reader.uint32();
+          switch (tag >>> 3) {
+            case 1: {
+              if (tag !== 10) {
+                break;
+              }
+
+              message.key = reader.string();
+              continue;
+            }
+            case 2: {
+              if (tag !== 18) {
+                break;
+              }
+
+              message.value = reader.string();
+              continue;
+            }
+          }
+          if ((tag & 7) === 4 || tag === 0) {
+            break;
+          }
+          reader.skip(tag & 7);
+        }
+        return message;
+      } finally {
+        (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+      }
+    },
+
+    create<I extends Exact<DeepPartial<StoredBucketSettings_NotificationCursorsEntry>, I>>(
+      base?: I,
+    ): StoredBucketSettings_NotificationCursorsEntry {
+      return StoredBucketSettings_NotificationCursorsEntry.fromPartial(base ?? ({} as any));
+    },
+    fromPartial<I extends Exact<DeepPartial<StoredBucketSettings_NotificationCursorsEntry>, I>>(
+      object: I,
+    ): StoredBucketSettings_NotificationCursorsEntry {
+      const message = createBaseStoredBucketSettings_NotificationCursorsEntry();
+      message.key = object.key ?? "";
+      message.value = object.value ?? "";
+      return message;
+    },
+  };
 
 function createBaseGetBucketSettingsRequest(): GetBucketSettingsRequest {
   return { name: "" };
@@ -1265,7 +1436,14 @@ export const GetBucketSettingsResponse: MessageFns<GetBucketSettingsResponse> = 
 };
 
 function createBaseSetBucketSettingsRequest(): SetBucketSettingsRequest {
-  return { name: "", documents: "", ifRevision: undefined, actsFor: undefined, requestId: undefined };
+  return {
+    name: "",
+    documents: "",
+    ifRevision: undefined,
+    feedCursor: undefined,
+    actsFor: undefined,
+    requestId: undefined,
+  };
 }
 
 export const SetBucketSettingsRequest: MessageFns<SetBucketSettingsRequest> = {
@@ -1278,6 +1456,9 @@ export const SetBucketSettingsRequest: MessageFns<SetBucketSettingsRequest> = {
     }
     if (message.ifRevision !== undefined) {
       writer.uint32(24).uint64(message.ifRevision);
+    }
+    if (message.feedCursor !== undefined) {
+      writer.uint32(34).string(message.feedCursor);
     }
     if (message.actsFor !== undefined) {
       writer.uint32(114).string(message.actsFor);
@@ -1325,6 +1506,14 @@ export const SetBucketSettingsRequest: MessageFns<SetBucketSettingsRequest> = {
             message.ifRevision = reader.safeUint64();
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.feedCursor = reader.string();
+            continue;
+          }
           case 14: {
             if (tag !== 114) {
               break;
@@ -1361,6 +1550,7 @@ export const SetBucketSettingsRequest: MessageFns<SetBucketSettingsRequest> = {
     message.name = object.name ?? "";
     message.documents = object.documents ?? "";
     message.ifRevision = object.ifRevision ?? undefined;
+    message.feedCursor = object.feedCursor ?? undefined;
     message.actsFor = object.actsFor ?? undefined;
     message.requestId = object.requestId ?? undefined;
     return message;
@@ -1420,6 +1610,712 @@ export const SetBucketSettingsResponse: MessageFns<SetBucketSettingsResponse> = 
     message.settings = (object.settings !== undefined && object.settings !== null)
       ? StoredBucketSettings.fromPartial(object.settings)
       : undefined;
+    return message;
+  },
+};
+
+function createBaseGetLifecycleRequest(): GetLifecycleRequest {
+  return { name: "", toRun: false };
+}
+
+export const GetLifecycleRequest: MessageFns<GetLifecycleRequest> = {
+  encode(message: GetLifecycleRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.toRun !== false) {
+      writer.uint32(16).bool(message.toRun);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetLifecycleRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetLifecycleRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.toRun = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<GetLifecycleRequest>, I>>(base?: I): GetLifecycleRequest {
+    return GetLifecycleRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<GetLifecycleRequest>, I>>(object: I): GetLifecycleRequest {
+    const message = createBaseGetLifecycleRequest();
+    message.name = object.name ?? "";
+    message.toRun = object.toRun ?? false;
+    return message;
+  },
+};
+
+function createBaseGetLifecycleResponse(): GetLifecycleResponse {
+  return { bucketId: 0, rules: "", dayMs: 0, nowMs: 0, lastPass: undefined };
+}
+
+export const GetLifecycleResponse: MessageFns<GetLifecycleResponse> = {
+  encode(message: GetLifecycleResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.bucketId !== 0) {
+      writer.uint32(8).uint32(message.bucketId);
+    }
+    if (message.rules !== "") {
+      writer.uint32(18).string(message.rules);
+    }
+    if (message.dayMs !== 0) {
+      writer.uint32(24).uint64(message.dayMs);
+    }
+    if (message.nowMs !== 0) {
+      writer.uint32(32).uint64(message.nowMs);
+    }
+    if (message.lastPass !== undefined) {
+      LifecyclePass.encode(message.lastPass, writer.uint32(42).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetLifecycleResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetLifecycleResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.bucketId = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.rules = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.dayMs = reader.safeUint64();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.nowMs = reader.safeUint64();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.lastPass = LifecyclePass.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<GetLifecycleResponse>, I>>(base?: I): GetLifecycleResponse {
+    return GetLifecycleResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<GetLifecycleResponse>, I>>(object: I): GetLifecycleResponse {
+    const message = createBaseGetLifecycleResponse();
+    message.bucketId = object.bucketId ?? 0;
+    message.rules = object.rules ?? "";
+    message.dayMs = object.dayMs ?? 0;
+    message.nowMs = object.nowMs ?? 0;
+    message.lastPass = (object.lastPass !== undefined && object.lastPass !== null)
+      ? LifecyclePass.fromPartial(object.lastPass)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseLifecyclePass(): LifecyclePass {
+  return {
+    startedAtMs: 0,
+    endedAtMs: 0,
+    examined: 0,
+    files: 0,
+    versions: 0,
+    markers: 0,
+    uploads: 0,
+    bytes: 0,
+    locked: 0,
+    changed: 0,
+    failed: 0,
+    error: "",
+  };
+}
+
+export const LifecyclePass: MessageFns<LifecyclePass> = {
+  encode(message: LifecyclePass, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.startedAtMs !== 0) {
+      writer.uint32(8).uint64(message.startedAtMs);
+    }
+    if (message.endedAtMs !== 0) {
+      writer.uint32(16).uint64(message.endedAtMs);
+    }
+    if (message.examined !== 0) {
+      writer.uint32(24).uint64(message.examined);
+    }
+    if (message.files !== 0) {
+      writer.uint32(32).uint64(message.files);
+    }
+    if (message.versions !== 0) {
+      writer.uint32(40).uint64(message.versions);
+    }
+    if (message.markers !== 0) {
+      writer.uint32(48).uint64(message.markers);
+    }
+    if (message.uploads !== 0) {
+      writer.uint32(56).uint64(message.uploads);
+    }
+    if (message.bytes !== 0) {
+      writer.uint32(64).uint64(message.bytes);
+    }
+    if (message.locked !== 0) {
+      writer.uint32(72).uint64(message.locked);
+    }
+    if (message.changed !== 0) {
+      writer.uint32(80).uint64(message.changed);
+    }
+    if (message.failed !== 0) {
+      writer.uint32(88).uint64(message.failed);
+    }
+    if (message.error !== "") {
+      writer.uint32(98).string(message.error);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): LifecyclePass {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseLifecyclePass();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.startedAtMs = reader.safeUint64();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.endedAtMs = reader.safeUint64();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.examined = reader.safeUint64();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.files = reader.safeUint64();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.versions = reader.safeUint64();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.markers = reader.safeUint64();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.uploads = reader.safeUint64();
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.bytes = reader.safeUint64();
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.locked = reader.safeUint64();
+            continue;
+          }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.changed = reader.safeUint64();
+            continue;
+          }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.failed = reader.safeUint64();
+            continue;
+          }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.error = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<LifecyclePass>, I>>(base?: I): LifecyclePass {
+    return LifecyclePass.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<LifecyclePass>, I>>(object: I): LifecyclePass {
+    const message = createBaseLifecyclePass();
+    message.startedAtMs = object.startedAtMs ?? 0;
+    message.endedAtMs = object.endedAtMs ?? 0;
+    message.examined = object.examined ?? 0;
+    message.files = object.files ?? 0;
+    message.versions = object.versions ?? 0;
+    message.markers = object.markers ?? 0;
+    message.uploads = object.uploads ?? 0;
+    message.bytes = object.bytes ?? 0;
+    message.locked = object.locked ?? 0;
+    message.changed = object.changed ?? 0;
+    message.failed = object.failed ?? 0;
+    message.error = object.error ?? "";
+    return message;
+  },
+};
+
+function createBaseReportLifecyclePassRequest(): ReportLifecyclePassRequest {
+  return { name: "", bucketId: 0, pass: undefined };
+}
+
+export const ReportLifecyclePassRequest: MessageFns<ReportLifecyclePassRequest> = {
+  encode(message: ReportLifecyclePassRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.bucketId !== 0) {
+      writer.uint32(16).uint32(message.bucketId);
+    }
+    if (message.pass !== undefined) {
+      LifecyclePass.encode(message.pass, writer.uint32(26).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReportLifecyclePassRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReportLifecyclePassRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.bucketId = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.pass = LifecyclePass.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ReportLifecyclePassRequest>, I>>(base?: I): ReportLifecyclePassRequest {
+    return ReportLifecyclePassRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ReportLifecyclePassRequest>, I>>(object: I): ReportLifecyclePassRequest {
+    const message = createBaseReportLifecyclePassRequest();
+    message.name = object.name ?? "";
+    message.bucketId = object.bucketId ?? 0;
+    message.pass = (object.pass !== undefined && object.pass !== null)
+      ? LifecyclePass.fromPartial(object.pass)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseReportLifecyclePassResponse(): ReportLifecyclePassResponse {
+  return {};
+}
+
+export const ReportLifecyclePassResponse: MessageFns<ReportLifecyclePassResponse> = {
+  encode(_: ReportLifecyclePassResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReportLifecyclePassResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReportLifecyclePassResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ReportLifecyclePassResponse>, I>>(base?: I): ReportLifecyclePassResponse {
+    return ReportLifecyclePassResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ReportLifecyclePassResponse>, I>>(_: I): ReportLifecyclePassResponse {
+    const message = createBaseReportLifecyclePassResponse();
+    return message;
+  },
+};
+
+function createBaseListNotificationTargetsRequest(): ListNotificationTargetsRequest {
+  return {};
+}
+
+export const ListNotificationTargetsRequest: MessageFns<ListNotificationTargetsRequest> = {
+  encode(_: ListNotificationTargetsRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListNotificationTargetsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListNotificationTargetsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ListNotificationTargetsRequest>, I>>(base?: I): ListNotificationTargetsRequest {
+    return ListNotificationTargetsRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListNotificationTargetsRequest>, I>>(_: I): ListNotificationTargetsRequest {
+    const message = createBaseListNotificationTargetsRequest();
+    return message;
+  },
+};
+
+function createBaseListNotificationTargetsResponse(): ListNotificationTargetsResponse {
+  return { names: [] };
+}
+
+export const ListNotificationTargetsResponse: MessageFns<ListNotificationTargetsResponse> = {
+  encode(message: ListNotificationTargetsResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    for (const v of message.names) {
+      writer.uint32(10).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListNotificationTargetsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListNotificationTargetsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.names.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ListNotificationTargetsResponse>, I>>(base?: I): ListNotificationTargetsResponse {
+    return ListNotificationTargetsResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListNotificationTargetsResponse>, I>>(
+    object: I,
+  ): ListNotificationTargetsResponse {
+    const message = createBaseListNotificationTargetsResponse();
+    message.names = object.names?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseSetNotificationTargetRequest(): SetNotificationTargetRequest {
+  return { name: "", exists: false };
+}
+
+export const SetNotificationTargetRequest: MessageFns<SetNotificationTargetRequest> = {
+  encode(message: SetNotificationTargetRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.exists !== false) {
+      writer.uint32(16).bool(message.exists);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SetNotificationTargetRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSetNotificationTargetRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.exists = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<SetNotificationTargetRequest>, I>>(base?: I): SetNotificationTargetRequest {
+    return SetNotificationTargetRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SetNotificationTargetRequest>, I>>(object: I): SetNotificationTargetRequest {
+    const message = createBaseSetNotificationTargetRequest();
+    message.name = object.name ?? "";
+    message.exists = object.exists ?? false;
+    return message;
+  },
+};
+
+function createBaseSetNotificationTargetResponse(): SetNotificationTargetResponse {
+  return {};
+}
+
+export const SetNotificationTargetResponse: MessageFns<SetNotificationTargetResponse> = {
+  encode(_: SetNotificationTargetResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SetNotificationTargetResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSetNotificationTargetResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<SetNotificationTargetResponse>, I>>(base?: I): SetNotificationTargetResponse {
+    return SetNotificationTargetResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SetNotificationTargetResponse>, I>>(_: I): SetNotificationTargetResponse {
+    const message = createBaseSetNotificationTargetResponse();
     return message;
   },
 };
@@ -4067,6 +4963,53 @@ export const AdminServiceService = {
       asBuffer(SetBucketSettingsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): SetBucketSettingsResponse => SetBucketSettingsResponse.decode(value),
   },
+  /** A lifecycle pass asks for this when it begins, and before each batch of removals. */
+  getLifecycle: {
+    path: "/quorumfs.v1.AdminService/GetLifecycle" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: GetLifecycleRequest): Buffer => asBuffer(GetLifecycleRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): GetLifecycleRequest => GetLifecycleRequest.decode(value),
+    responseSerialize: (value: GetLifecycleResponse): Buffer =>
+      asBuffer(GetLifecycleResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): GetLifecycleResponse => GetLifecycleResponse.decode(value),
+  },
+  /** Idempotent. */
+  reportLifecyclePass: {
+    path: "/quorumfs.v1.AdminService/ReportLifecyclePass" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ReportLifecyclePassRequest): Buffer =>
+      asBuffer(ReportLifecyclePassRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ReportLifecyclePassRequest => ReportLifecyclePassRequest.decode(value),
+    responseSerialize: (value: ReportLifecyclePassResponse): Buffer =>
+      asBuffer(ReportLifecyclePassResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ReportLifecyclePassResponse => ReportLifecyclePassResponse.decode(value),
+  },
+  listNotificationTargets: {
+    path: "/quorumfs.v1.AdminService/ListNotificationTargets" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ListNotificationTargetsRequest): Buffer =>
+      asBuffer(ListNotificationTargetsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListNotificationTargetsRequest => ListNotificationTargetsRequest.decode(value),
+    responseSerialize: (value: ListNotificationTargetsResponse): Buffer =>
+      asBuffer(ListNotificationTargetsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListNotificationTargetsResponse =>
+      ListNotificationTargetsResponse.decode(value),
+  },
+  /** Idempotent. A target cannot be removed while a bucket has a rule for it. */
+  setNotificationTarget: {
+    path: "/quorumfs.v1.AdminService/SetNotificationTarget" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: SetNotificationTargetRequest): Buffer =>
+      asBuffer(SetNotificationTargetRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): SetNotificationTargetRequest => SetNotificationTargetRequest.decode(value),
+    responseSerialize: (value: SetNotificationTargetResponse): Buffer =>
+      asBuffer(SetNotificationTargetResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): SetNotificationTargetResponse => SetNotificationTargetResponse.decode(value),
+  },
   listNodes: {
     path: "/quorumfs.v1.AdminService/ListNodes" as const,
     requestStream: false as const,
@@ -4218,6 +5161,13 @@ export interface AdminServiceServer extends UntypedServiceImplementation {
   getBucketSettings: handleUnaryCall<GetBucketSettingsRequest, GetBucketSettingsResponse>;
   /** Fails with `precondition_failed` until all SuperNodes, DataNodes and connected gateways know bucket settings. */
   setBucketSettings: handleUnaryCall<SetBucketSettingsRequest, SetBucketSettingsResponse>;
+  /** A lifecycle pass asks for this when it begins, and before each batch of removals. */
+  getLifecycle: handleUnaryCall<GetLifecycleRequest, GetLifecycleResponse>;
+  /** Idempotent. */
+  reportLifecyclePass: handleUnaryCall<ReportLifecyclePassRequest, ReportLifecyclePassResponse>;
+  listNotificationTargets: handleUnaryCall<ListNotificationTargetsRequest, ListNotificationTargetsResponse>;
+  /** Idempotent. A target cannot be removed while a bucket has a rule for it. */
+  setNotificationTarget: handleUnaryCall<SetNotificationTargetRequest, SetNotificationTargetResponse>;
   listNodes: handleUnaryCall<ListNodesRequest, ListNodesResponse>;
   getStatus: handleUnaryCall<GetStatusRequest, GetStatusResponse>;
   /** The share of each node, and the change that is under way. */
@@ -4353,6 +5303,69 @@ export interface AdminServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: SetBucketSettingsResponse) => void,
+  ): ClientUnaryCall;
+  /** A lifecycle pass asks for this when it begins, and before each batch of removals. */
+  getLifecycle(
+    request: GetLifecycleRequest,
+    callback: (error: ServiceError | null, response: GetLifecycleResponse) => void,
+  ): ClientUnaryCall;
+  getLifecycle(
+    request: GetLifecycleRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: GetLifecycleResponse) => void,
+  ): ClientUnaryCall;
+  getLifecycle(
+    request: GetLifecycleRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: GetLifecycleResponse) => void,
+  ): ClientUnaryCall;
+  /** Idempotent. */
+  reportLifecyclePass(
+    request: ReportLifecyclePassRequest,
+    callback: (error: ServiceError | null, response: ReportLifecyclePassResponse) => void,
+  ): ClientUnaryCall;
+  reportLifecyclePass(
+    request: ReportLifecyclePassRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ReportLifecyclePassResponse) => void,
+  ): ClientUnaryCall;
+  reportLifecyclePass(
+    request: ReportLifecyclePassRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ReportLifecyclePassResponse) => void,
+  ): ClientUnaryCall;
+  listNotificationTargets(
+    request: ListNotificationTargetsRequest,
+    callback: (error: ServiceError | null, response: ListNotificationTargetsResponse) => void,
+  ): ClientUnaryCall;
+  listNotificationTargets(
+    request: ListNotificationTargetsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ListNotificationTargetsResponse) => void,
+  ): ClientUnaryCall;
+  listNotificationTargets(
+    request: ListNotificationTargetsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ListNotificationTargetsResponse) => void,
+  ): ClientUnaryCall;
+  /** Idempotent. A target cannot be removed while a bucket has a rule for it. */
+  setNotificationTarget(
+    request: SetNotificationTargetRequest,
+    callback: (error: ServiceError | null, response: SetNotificationTargetResponse) => void,
+  ): ClientUnaryCall;
+  setNotificationTarget(
+    request: SetNotificationTargetRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: SetNotificationTargetResponse) => void,
+  ): ClientUnaryCall;
+  setNotificationTarget(
+    request: SetNotificationTargetRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: SetNotificationTargetResponse) => void,
   ): ClientUnaryCall;
   listNodes(
     request: ListNodesRequest,

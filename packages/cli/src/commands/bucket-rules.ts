@@ -1,0 +1,56 @@
+/** What `lifecycle` and `notify` share: both edit a list of rules with ids in a bucket's settings. */
+import type { BucketSettings } from "@quorumfs/client";
+import { invalidArgument, QuorumError } from "@quorumfs/core";
+import { type Command, command } from "../command.js";
+import { type Context, operationOptions } from "../context.js";
+
+type Kind = "lifecycle" | "notifications";
+type Rule<Of extends Kind> = NonNullable<BucketSettings[Of]>[number];
+
+/** Fails instead of overwriting a change that somebody else makes meanwhile. */
+export async function changeRules<Of extends Kind>(
+  context: Context,
+  { bucket, kind }: { readonly bucket: string; readonly kind: Of },
+  change: (rules: readonly Rule<Of>[]) => readonly Rule<Of>[],
+): Promise<void> {
+  const { buckets } = await context.cluster();
+  const { revision: ifRevision, settings } = await buckets.settings(bucket, operationOptions(context));
+  const rules = change(settings[kind] ?? []);
+  const options = { ...operationOptions(context), ifRevision };
+  await buckets.setSettings(bucket, { [kind]: rules.length > 0 ? rules : null }, options);
+}
+
+export function unusedId(rules: readonly { readonly id: string }[]): string {
+  let number = rules.length + 1;
+  while (rules.some(({ id }) => id === `rule-${number}`)) number += 1;
+  return `rule-${number}`;
+}
+
+export function removeRules(options: {
+  readonly kind: Kind;
+  /** The group's name. */
+  readonly command: string;
+  readonly show: (context: Context, bucket: string) => Promise<void>;
+}): Command {
+  const { kind, show } = options;
+  return command({
+    names: ["remove", "rm"],
+    completes: ["bucket", "text"],
+    operands: "<bucket> [ids..]",
+    shape: "BUCKET [ID...]",
+    describe: "Remove rules from a bucket",
+    options: { all: { type: "boolean", default: false, describe: "Remove all of them" } },
+    canBeSilent: true,
+    examples: [[`$0 ${options.command} remove files rule-1`, "One rule"]],
+    async run({ operands: [bucket = "", ...ids], values: { all } }, context) {
+      if (all === ids.length > 0) throw invalidArgument("give either the ids of rules, or --all");
+      await changeRules(context, { bucket, kind }, (rules) => {
+        const unknown = ids.find((id) => !rules.some((rule) => rule.id === id));
+        if (unknown === undefined) return all ? [] : rules.filter(({ id }) => !ids.includes(id));
+        const message = `bucket ${bucket} has no rule ${JSON.stringify(unknown)}`;
+        throw new QuorumError({ code: "not_found", message });
+      });
+      await show(context, bucket);
+    },
+  });
+}

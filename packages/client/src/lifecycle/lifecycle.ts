@@ -1,0 +1,158 @@
+/**
+ * A lifecycle pass: lists a bucket and removes what its rules say. It uses only the calls that every client has, so the
+ * DataNodes apply their usual checks to it, locks included, and need no code for it. The leading SuperNode runs this same
+ * pass on a schedule.
+ *
+ * Passes may overlap, or stop anywhere, because each removal is conditional on what the listing showed.
+ */
+import { isDeepStrictEqual } from "node:util";
+import {
+  checkBucketName,
+  checkLifecycleRules,
+  type Clock,
+  LifecyclePolicy,
+  type LifecycleRule,
+  noop,
+  QuorumError,
+} from "@quorumfs/core";
+import { AdminServiceService, LifecyclePass as WirePass } from "@quorumfs/proto";
+import { requireSettingsSupport } from "../admin/buckets.js";
+import type { ControlPlane } from "../cluster/control-plane.js";
+import { type LifecycleAction, type LifecyclePass, type LifecycleStatus, toLifecyclePass } from "../model/lifecycle.js";
+import { callWith } from "../operation/call-options.js";
+import type { OperationOptions } from "../options.js";
+import type { QuorumFs } from "../quorumfs.js";
+import { dueRemovals, type Removal } from "./due-removals.js";
+
+export interface RunLifecycleOptions extends OperationOptions {
+  /** Changes nothing, and reports what is due. */
+  readonly dryRun?: boolean;
+  /** Applies only these of the bucket's rules. A dry run takes any rules, to try them before they are stored. */
+  readonly rules?: readonly LifecycleRule[];
+  /** Called for everything that is due. The pass waits for it. */
+  readonly onAction?: (action: LifecycleAction) => void | Promise<void>;
+}
+
+/** Rules are stored with `buckets.setSettings(name, { lifecycle })`, and the cluster applies them by itself. */
+export interface Lifecycle {
+  /** @throws QuorumError as `buckets.settings` */
+  status(bucket: string, options?: OperationOptions): Promise<LifecycleStatus>;
+
+  /**
+   * Applies the bucket's rules now, with this client's rights, and records the result as the bucket's last pass. A rule
+   * that is removed or changed meanwhile stops applying. Removals that fail are counted, and the pass goes on.
+   * `timeoutMs` is per request.
+   *
+   * @throws QuorumError as `list`; `unavailable` without the SuperNode; `permission_denied` without the right `admin`,
+   *   unless it is a dry run
+   */
+  run(bucket: string, options?: RunLifecycleOptions): Promise<LifecyclePass>;
+}
+
+interface LifecycleParts {
+  readonly fs: QuorumFs;
+  readonly control: ControlPlane;
+  readonly clock: Clock;
+}
+
+/** How many removals are under way at once, and so the most that a rule can still remove after it was withdrawn. */
+const batchMax = 64;
+/** For calls that the pass can do without. */
+const briefMs = 3000;
+
+export function lifecycleOf(parts: LifecycleParts): Lifecycle {
+  return {
+    async status(bucket, options = {}) {
+      const { rules, dayMs, lastPass } = await fetchRules(parts, { name: bucket, toRun: false }, options);
+      return { rules, dayMs, ...(lastPass && { lastPass: toLifecyclePass(lastPass) }) };
+    },
+    run: (bucket, options = {}) => run(parts, bucket, options),
+  };
+}
+
+async function fetchRules(
+  { control }: LifecycleParts,
+  request: { readonly name: string; readonly toRun: boolean },
+  options: OperationOptions,
+) {
+  checkBucketName(request.name);
+  const response = await control
+    .ask(AdminServiceService.getLifecycle, request, callWith(options))
+    .catch(async (thrown: unknown) => {
+      if (QuorumError.from(thrown).code === "internal") await requireSettingsSupport(control, options);
+      throw thrown;
+    });
+  return { ...response, rules: JSON.parse(response.rules) as readonly LifecycleRule[] };
+}
+
+async function run(parts: LifecycleParts, name: string, options: RunLifecycleOptions): Promise<LifecyclePass> {
+  const { fs, control, clock } = parts;
+  const { dryRun = false, rules: chosen, onAction, ...call } = options;
+  if (chosen) checkLifecycleRules(chosen);
+  const request = { name, toRun: !dryRun };
+  const { bucketId, rules, dayMs, nowMs } = await fetchRules(parts, request, call);
+  const pass = WirePass.create({ startedAtMs: nowMs });
+  const beganMs = clock.nowMs();
+  const ended = () => ({ ...pass, endedAtMs: nowMs + Math.round(clock.nowMs() - beganMs) });
+  const report = (how: OperationOptions) =>
+    control.ask(AdminServiceService.reportLifecyclePass, { name, bucketId, pass: ended() }, callWith(how));
+
+  let policy = new LifecyclePolicy(chosen ?? rules, dayMs);
+  const apply = async (batch: readonly Removal[]): Promise<void> => {
+    if (!dryRun) {
+      const latest = await fetchRules(parts, request, call);
+      const isStored = (rule: LifecycleRule) => latest.rules.some((other) => isDeepStrictEqual(rule, other));
+      policy = new LifecyclePolicy(latest.bucketId === bucketId ? policy.rules.filter(isStored) : [], dayMs);
+    }
+    const confirmed = batch.filter(({ rule }) => policy.rules.includes(rule));
+    const actions = await Promise.all(confirmed.map((removal) => perform(removal, dryRun)));
+    for (const action of actions) count(pass, action);
+    for (const action of actions) await onAction?.(action);
+  };
+
+  try {
+    const scan = { fs, bucket: name, call, policy: () => policy, nowMs: await cautiousTime(parts, nowMs) };
+    const batch: Removal[] = [];
+    for await (const removal of dueRemovals({ ...scan, onExamined: () => (pass.examined += 1) })) {
+      if (batch.push(removal) === batchMax) await apply(batch.splice(0));
+    }
+    if (batch.length > 0) await apply(batch);
+  } catch (thrown) {
+    pass.error = QuorumError.from(thrown).message;
+    if (!dryRun) await report({ timeoutMs: briefMs }).catch(noop);
+    throw thrown;
+  }
+  if (!dryRun) await report(call);
+  return toLifecyclePass(ended());
+}
+
+/**
+ * The SuperNode's time, or that of most DataNodes if it is earlier, so that one clock that jumps ahead cannot empty a
+ * bucket. DataNodes tell their time only to callers with the right `observe`.
+ */
+async function cautiousTime({ fs, clock }: LifecycleParts, superNodeMs: number): Promise<number> {
+  const answers = await fs.checkup.processes({ timeoutMs: briefMs });
+  const aheadMs = answers.flatMap(({ process }) => process?.clockAheadMs ?? []).sort((a, b) => a - b);
+  return Math.min(superNodeMs, clock.wallMs() + (aheadMs[(aheadMs.length - 1) >> 1] ?? Infinity));
+}
+
+async function perform({ remove, rule, ...subject }: Removal, dryRun: boolean): Promise<LifecycleAction> {
+  const action = { ...subject, rule: rule.id };
+  if (dryRun) return { ...action, outcome: "due" };
+  try {
+    await remove();
+    return { ...action, outcome: "removed" };
+  } catch (thrown) {
+    const error = QuorumError.from(thrown);
+    if (error.code === "precondition_failed" || error.code === "not_found") return { ...action, outcome: "changed" };
+    return { ...action, outcome: "failed", error };
+  }
+}
+
+function count(pass: WirePass, { kind, size, outcome, error }: LifecycleAction): void {
+  if (outcome === "due" || outcome === "removed") {
+    pass[`${kind}s`] += 1;
+    pass.bytes += size;
+  } else pass[outcome] += 1;
+  if (error) pass.error = error.message;
+}

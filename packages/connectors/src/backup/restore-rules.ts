@@ -1,0 +1,35 @@
+import { isDeepStrictEqual } from "node:util";
+import type { BucketSettings, QuorumFs } from "@quorumfs/client";
+import type { BackupRun } from "./run.js";
+
+interface SavedRules {
+  readonly lifecycle: BucketSettings["lifecycle"];
+  readonly notifications: BucketSettings["notifications"];
+  /** The bucket's name in the backup, and in the cluster. */
+  readonly from: string;
+  readonly bucket: string;
+  readonly mayApply: boolean;
+}
+
+/**
+ * Restores lifecycle and notification rules. Call it after the files are written, so that restoring them notifies nobody.
+ * A copy under another name gets no rules: it should neither expire nor report as the original.
+ */
+export async function restoreRules({ call, reporter }: BackupRun, cluster: QuorumFs, saved: SavedRules): Promise<void> {
+  const { from, bucket, mayApply } = saved;
+  for (const kind of ["lifecycle", "notifications"] as const) {
+    if (!saved[kind]) continue;
+    const { revision, settings } = await cluster.buckets.settings(bucket, call);
+    if (isDeepStrictEqual(settings[kind], saved[kind])) continue;
+    if (!mayApply || from !== bucket || settings[kind]) {
+      reporter.note(`${bucket} does not get the rules for ${kind} that ${from} has in the backup`);
+      continue;
+    }
+    if (kind === "notifications") {
+      const missing = new Set(saved.notifications?.map(({ target }) => target));
+      for (const name of await cluster.notificationTargets.list(call)) missing.delete(name);
+      for (const name of missing) await cluster.notificationTargets.add(name, call);
+    }
+    await cluster.buckets.setSettings(bucket, { [kind]: saved[kind] }, { ...call, ifRevision: revision });
+  }
+}

@@ -1,0 +1,18 @@
+import { connect, type ConnectOptions, type RunLifecycleOptions } from "@quorumfs/client";
+
+/**
+ * Runs one lifecycle pass on a connection of its own. The SuperNode does not depend on the SDK, so its process hands this
+ * to it. Between passes, no connection stays open.
+ */
+export async function runLifecycle(
+  cluster: ConnectOptions,
+  bucket: string,
+  options: RunLifecycleOptions,
+): Promise<void> {
+  const fs = await connect({ ...cluster, pinWrites: false });
+  try {
+    await fs.lifecycle.run(bucket, options);
+  } finally {
+    await fs.close();
+  }
+}

@@ -1,0 +1,139 @@
+/**
+ * Serves one notification target: follows the change feed of every bucket that has rules for it, and posts the changes
+ * that the rules ask for. A bucket's feed is read from the moment when it got its first rule for the target, so nothing is
+ * missed while this process starts, or is down.
+ */
+import {
+  type BucketInfo,
+  type BucketSettingsInfo,
+  type FileChange,
+  isCursorExpired,
+  type QuorumFs,
+} from "@quorumfs/client";
+import { type Clock, pause, QuorumError, ruleForChange } from "@quorumfs/core";
+import type { Reporter } from "../reporter.js";
+import type { Webhook } from "./webhook.js";
+
+/** How far each bucket has been delivered, by its id. */
+export type NotifierProgress = Readonly<Record<string, { readonly start: string; readonly cursor: string }>>;
+
+export interface NotifierOptions {
+  readonly cluster: QuorumFs;
+  readonly target: string;
+  readonly webhook: Pick<Webhook, "deliver">;
+  readonly progress: NotifierProgress;
+  /** Stores the progress durably; one call at a time. */
+  readonly save: (progress: NotifierProgress) => Promise<void>;
+  readonly clock: Clock;
+  readonly reporter: Reporter;
+  readonly signal: AbortSignal;
+}
+
+const lookEveryMs = 250;
+const retryAfterMs = 10_000;
+
+export class Notifier {
+  readonly #options: NotifierOptions;
+  /** Both by bucket id. */
+  readonly #settings = new Map<number, BucketSettingsInfo>();
+  readonly #following = new Map<number, Promise<void>>();
+  #progress: NotifierProgress;
+  #saved: NotifierProgress;
+
+  constructor(options: NotifierOptions) {
+    this.#options = options;
+    this.#saved = this.#progress = options.progress;
+  }
+
+  /** Runs until the signal is aborted. @throws what `save` throws; abort the signal then */
+  async run(): Promise<void> {
+    const { cluster, clock, signal } = this.#options;
+    while (!signal.aborted) {
+      for (const bucket of cluster.buckets.known()) {
+        const { id, settingsRevision = 0 } = bucket;
+        const known = this.#settings.get(id);
+        const mayHaveRules = settingsRevision > (known?.revision ?? 0) || this.#startOf(known) !== undefined;
+        if (!mayHaveRules || this.#following.has(id)) continue;
+        const following = this.#followOrWait(bucket).finally(() => this.#following.delete(id));
+        this.#following.set(id, following);
+      }
+      await pause(clock, lookEveryMs, signal);
+      await this.#save();
+    }
+    await Promise.all(this.#following.values());
+    await this.#save();
+  }
+
+  async #save(): Promise<void> {
+    if (this.#saved === this.#progress) return;
+    await this.#options.save((this.#saved = this.#progress));
+  }
+
+  #startOf(info: BucketSettingsInfo | undefined): string | undefined {
+    const { target } = this.#options;
+    const cursors = info?.notificationCursors ?? {};
+    return Object.hasOwn(cursors, target) ? cursors[target] : undefined;
+  }
+
+  async #followOrWait(bucket: BucketInfo): Promise<void> {
+    const { clock, reporter, signal } = this.#options;
+    try {
+      await this.#follow(bucket);
+    } catch (thrown) {
+      if (signal.aborted) return;
+      const { code, message } = QuorumError.from(thrown);
+      if (code !== "not_found") {
+        reporter.problem(new QuorumError({ code, message: `bucket ${bucket.name} is not served: ${message}` }));
+      }
+      await pause(clock, code === "permission_denied" ? 30 * retryAfterMs : retryAfterMs, signal);
+    }
+  }
+
+  /** Returns when the bucket has no rules for the target any more, or they were removed and added again. */
+  async #follow(bucket: BucketInfo): Promise<void> {
+    const { cluster, reporter, signal } = this.#options;
+    const { id, name } = bucket;
+    const start = this.#startOf(await this.#latestSettings(bucket));
+    if (start === undefined) return;
+    const reach = (cursor: string): void => {
+      if (this.#progress[id]?.cursor !== cursor) this.#progress = { ...this.#progress, [id]: { start, cursor } };
+    };
+    const since = this.#progress[id]?.start === start ? this.#progress[id].cursor : start;
+    reporter.note(`serving bucket ${name}`);
+    try {
+      for await (const { changes, cursor } of cluster.watch(name, { since, signal }).batches()) {
+        const info = await this.#latestSettings(bucket);
+        if (this.#startOf(info) !== start) return;
+        await this.#deliver(changes, info);
+        reach(cursor);
+      }
+    } catch (thrown) {
+      if (!isCursorExpired(thrown)) throw thrown;
+      reach(await cluster.watchCursor(name, { signal }));
+      const message = `notifications of bucket ${name} were lost: ${QuorumError.from(thrown).message}; going on from now`;
+      reporter.problem(new QuorumError({ code: "precondition_failed", message }));
+    }
+  }
+
+  async #deliver(changes: readonly FileChange[], { settings }: BucketSettingsInfo): Promise<void> {
+    const { target, webhook, reporter } = this.#options;
+    const rules = settings.notifications?.filter((rule) => rule.target === target) ?? [];
+    const wanted = changes.flatMap((change) => {
+      const rule = ruleForChange(rules, change);
+      return rule ? { ...change, configurationId: rule.id } : [];
+    });
+    await webhook.deliver(wanted);
+    for (const { type, name } of wanted) reporter.detail(`${type} ${name}`);
+  }
+
+  /** Asks the SuperNode only if the cluster view has a newer revision, so deliveries go on while it is down. */
+  async #latestSettings({ id, name }: BucketInfo): Promise<BucketSettingsInfo> {
+    const { cluster, signal } = this.#options;
+    const revision = cluster.buckets.known().find((bucket) => bucket.id === id)?.settingsRevision ?? Infinity;
+    const known = this.#settings.get(id);
+    const info = known && known.revision >= revision ? known : await cluster.buckets.settings(name, { signal });
+    if (info.id !== id) throw new QuorumError({ code: "not_found", message: `bucket ${name} was deleted` });
+    this.#settings.set(id, info);
+    return info;
+  }
+}

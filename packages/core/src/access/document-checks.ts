@@ -1,0 +1,48 @@
+/** Checks for the JSON documents in a bucket's settings. */
+import { invalidArgument } from "../errors/invalid-argument.js";
+
+export function demand(condition: boolean, message: string): asserts condition {
+  if (!condition) throw invalidArgument(message);
+}
+
+export function isRecord(value: unknown): value is Record<string, unknown> {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+export function hasOnly(value: unknown, names: readonly string[]): value is Record<string, unknown> {
+  return isRecord(value) && Object.keys(value).every((name) => names.includes(name));
+}
+
+export function isListOf(value: unknown, isValid: (text: string) => boolean): value is string[] {
+  return Array.isArray(value) && value.every((item) => typeof item === "string" && isValid(item));
+}
+
+export function checkTags(tags: unknown, { countMax, owner }: { countMax: number; owner: string }): void {
+  demand(isRecord(tags) && Object.keys(tags).length <= countMax, `${owner} can have at most ${countMax} tags`);
+  for (const [key, value] of Object.entries(tags)) {
+    const fits = key.length > 0 && key.length <= 128 && typeof value === "string" && value.length <= 256;
+    demand(fits, "a tag needs a key of 1 to 128 characters, and a value of at most 256");
+  }
+}
+
+/** Checks a list of rules with unique ids, and hands each rule to `check`. @param fields those that a rule may have */
+export function checkRules(
+  rules: unknown,
+  { kind, countMax, fields }: { kind: string; countMax: number; fields: readonly string[] },
+  check: (rule: Record<string, unknown>, name: string) => void,
+): void {
+  const fits = Array.isArray(rules) && rules.length > 0 && rules.length <= countMax;
+  demand(fits, `there must be 1 to ${countMax} ${kind} rules`);
+  const ids = new Set<string>();
+  for (const rule of rules) {
+    demand(hasOnly(rule, fields), `a ${kind} rule can have only ${fields.join(", ")}`);
+    const { id } = rule;
+    demand(
+      typeof id === "string" && id !== "" && id.length <= 255,
+      `a ${kind} rule needs an id of 1 to 255 characters`,
+    );
+    demand(!ids.has(id), `two ${kind} rules have the id ${JSON.stringify(id)}`);
+    ids.add(id);
+    check(rule, `${kind} rule ${JSON.stringify(id)}`);
+  }
+}

@@ -1,0 +1,161 @@
+/** Lifecycle rules, and what they decide about a file's versions and about unfinished uploads. The semantics are S3's. */
+import { checkRules, checkTags, demand } from "../access/document-checks.js";
+import { s3TagsAttribute } from "../content/s3-facts.js";
+import { checkPrefix } from "../file/path.js";
+
+/** A rule applies to what matches all of its filters, and needs at least one action. Days are whole numbers from 1. */
+export interface LifecycleRule {
+  /** 1 to 255 characters, unique in the bucket. */
+  readonly id: string;
+  readonly disabled?: boolean;
+
+  readonly prefix?: string;
+  /** S3 object tags that the file must all have. */
+  readonly tags?: Readonly<Record<string, string>>;
+  /** Bytes, exclusive. */
+  readonly largerThan?: number;
+  /** Bytes, exclusive. */
+  readonly smallerThan?: number;
+
+  /** Deletes files this long after they were written. In a versioned bucket, that makes a delete marker. */
+  readonly expireDays?: number;
+  /** Deletes all files from this time on, which must be midnight UTC; ms since 1970. */
+  readonly expireAtMs?: number;
+  /** Removes delete markers that have no versions behind them. `expireDays` and `expireAtMs` do that too. */
+  readonly expireMarkers?: boolean;
+  /** Removes older versions this long after they were replaced. */
+  readonly expireOlderDays?: number;
+  /** Keeps this many older versions of each file whatever their age. Without `expireOlderDays`, the rest go at once. */
+  readonly keepOlder?: number;
+  /** Aborts unfinished uploads this long after they began. */
+  readonly abortUploadsDays?: number;
+
+  /** How an S3 client wrote the filter, so that it reads back the same: as a bare `Prefix`, or inside `And`. */
+  readonly s3Form?: "prefix" | "and";
+}
+
+export const dayMs = 86_400_000;
+
+/** 100,000 years, so that every expiry is still a valid date. */
+const daysMax = 36_500_000;
+const actions = ["expireDays", "expireAtMs", "expireMarkers", "expireOlderDays", "keepOlder", "abortUploadsDays"];
+const fields = ["id", "disabled", "prefix", "tags", "largerThan", "smallerThan", ...actions, "s3Form"];
+
+/** @throws QuorumError `invalid_argument` */
+export function checkLifecycleRules(rules: unknown): void {
+  checkRules(rules, { kind: "lifecycle", countMax: 1000, fields }, (rule, name) => {
+    const { disabled = false, prefix = "", tags, largerThan, smallerThan, expireAtMs, expireMarkers = false } = rule;
+    const need = (condition: boolean, what: string) => demand(condition, `${name}: ${what}`);
+    const isFlag = (value: unknown) => typeof value === "boolean";
+    need(isFlag(disabled) && isFlag(expireMarkers), "disabled and expireMarkers must be true or false");
+    demand(typeof prefix === "string", `${name}: the prefix must be a string`);
+    checkPrefix(prefix);
+    if (tags !== undefined) checkTags(tags, { countMax: 10, owner: name });
+    need(isWhole(largerThan, 0) && isWhole(smallerThan, 1), "sizes must be whole numbers of bytes");
+    need(Number(largerThan ?? -1) < Number(smallerThan ?? Infinity), "the lower size must be below the upper one");
+    const days = [rule["expireDays"], rule["expireOlderDays"], rule["abortUploadsDays"]];
+    need(
+      days.every((count) => isWhole(count, 1, daysMax)),
+      `days must be a whole number from 1 to ${daysMax}`,
+    );
+    need(isWhole(rule["keepOlder"], 1), "the number of versions to keep must be a whole number from 1");
+    const isMidnight = isWhole(expireAtMs, dayMs, daysMax * dayMs) && Number(expireAtMs ?? 0) % dayMs === 0;
+    need(isMidnight, "the date must be at midnight UTC");
+    const has = (field: string) => rule[field] !== undefined && rule[field] !== false;
+    need(actions.some(has), "it needs at least one action");
+    const expiries = ["expireDays", "expireAtMs", "expireMarkers"].filter(has);
+    need(expiries.length <= 1, "choose one of expiry by age, expiry by date, and expiry of delete markers only");
+    const needsContent = ["tags", "largerThan", "smallerThan"].some(has);
+    need(
+      !needsContent || !["expireMarkers", "abortUploadsDays"].some(has),
+      "delete markers and unfinished uploads have no tags and no size to filter by",
+    );
+    const { s3Form = "and" } = rule;
+    need(s3Form === "and" || (s3Form === "prefix" && !needsContent), "s3Form does not fit the filter");
+  });
+}
+
+function isWhole(value: unknown, min: number, max = Number.MAX_SAFE_INTEGER): boolean {
+  return value === undefined || (Number.isInteger(value) && Number(value) >= min && Number(value) <= max);
+}
+
+/** A file, one of its versions, or a delete marker. */
+export interface LifecycleSubject {
+  readonly path: string;
+  readonly size: number;
+  readonly attributes: Readonly<Record<string, string>>;
+  readonly isDeleteMarker?: boolean;
+}
+
+export interface Expiry {
+  readonly rule: LifecycleRule;
+  readonly atMs: number;
+}
+
+/** Tells when the enabled rules remove something. Where several apply, the earliest wins. */
+export class LifecyclePolicy {
+  readonly rules: readonly LifecycleRule[];
+  readonly #dayMs: number;
+
+  /** @param dayLengthMs tests shorten it */
+  constructor(rules: readonly LifecycleRule[], dayLengthMs = dayMs) {
+    this.rules = rules.filter(({ disabled }) => !disabled);
+    this.#dayMs = dayLengthMs;
+  }
+
+  /** For a current version, or a delete marker that has no versions behind it. */
+  current(file: LifecycleSubject, createdAtMs: number): Expiry | undefined {
+    return this.#earliest(file, ({ expireDays, expireAtMs, expireMarkers }) => {
+      if (expireMarkers) return file.isDeleteMarker ? 0 : undefined;
+      return expireAtMs ?? this.#after(createdAtMs, expireDays);
+    });
+  }
+
+  /** @param older.newer how many older versions of the file are newer than this one */
+  older(version: LifecycleSubject, older: { readonly sinceMs: number; readonly newer: number }): Expiry | undefined {
+    return this.#earliest(version, ({ expireOlderDays, keepOlder }) => {
+      if (older.newer < (keepOlder ?? 0)) return undefined;
+      return this.#after(older.sinceMs, expireOlderDays) ?? (keepOlder === undefined ? undefined : 0);
+    });
+  }
+
+  upload(path: string, startedAtMs: number): Expiry | undefined {
+    const subject = { path, size: 0, attributes: {} };
+    return this.#earliest(subject, ({ abortUploadsDays }) => this.#after(startedAtMs, abortUploadsDays));
+  }
+
+  #earliest(subject: LifecycleSubject, timeOf: (rule: LifecycleRule) => number | undefined): Expiry | undefined {
+    let earliest: Expiry | undefined;
+    for (const rule of this.rules) {
+      const atMs = matches(rule, subject) ? timeOf(rule) : undefined;
+      if (atMs !== undefined && atMs < (earliest?.atMs ?? Infinity)) earliest = { rule, atMs };
+    }
+    return earliest;
+  }
+
+  /** S3 rounds up to midnight UTC. A shortened day has no midnight. */
+  #after(startMs: number, days: number | undefined): number | undefined {
+    if (days === undefined) return undefined;
+    const atMs = startMs + days * this.#dayMs;
+    return this.#dayMs === dayMs ? Math.ceil(atMs / dayMs) * dayMs : atMs;
+  }
+}
+
+function matches({ prefix = "", tags, largerThan, smallerThan }: LifecycleRule, subject: LifecycleSubject): boolean {
+  const { path, size, attributes, isDeleteMarker } = subject;
+  if (!path.startsWith(prefix)) return false;
+  if (isDeleteMarker) return [tags, largerThan, smallerThan].every((filter) => filter === undefined);
+  if (size <= (largerThan ?? -1) || size >= (smallerThan ?? Infinity)) return false;
+  if (!tags) return true;
+  const own = (attributes[s3TagsAttribute] ?? "").split("&").map((pair) => pair.split("=").map(formDecoded));
+  return Object.entries(tags).every(([key, value]) => own.some((tag) => tag[0] === key && (tag[1] ?? "") === value));
+}
+
+/** Any client can write the attribute, so it may be malformed. */
+function formDecoded(text: string): string {
+  try {
+    return decodeURIComponent(text.replaceAll("+", " "));
+  } catch {
+    return text;
+  }
+}

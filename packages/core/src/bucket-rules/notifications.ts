@@ -1,0 +1,73 @@
+/** Notification rules: which changes of a bucket go to which target. `quorumfs notify serve` sends them. */
+import { checkRules, demand, isListOf } from "../access/document-checks.js";
+
+/** The change feed shows only that a file was written or deleted, so every write is a `Put`, and every delete a `Delete`. */
+const changeTypes = {
+  "s3:ObjectCreated:*": "put",
+  "s3:ObjectCreated:Put": "put",
+  "s3:ObjectRemoved:*": "delete",
+  "s3:ObjectRemoved:Delete": "delete",
+} as const;
+
+export type NotificationEvent = keyof typeof changeTypes;
+
+export interface NotificationRule {
+  /** 1 to 255 characters, unique in the bucket. It is the `configurationId` of the records. */
+  readonly id: string;
+  /** The name of a registered target. */
+  readonly target: string;
+  readonly events: readonly NotificationEvent[];
+  readonly prefix?: string;
+  readonly suffix?: string;
+  /** The region in the ARN that an S3 client gave. It has no effect, but reads back. */
+  readonly region?: string;
+}
+
+const fields = ["id", "target", "events", "prefix", "suffix", "region"];
+
+/** @throws QuorumError `invalid_argument` */
+export function checkNotificationRules(rules: unknown): void {
+  checkRules(rules, { kind: "notification", countMax: 100, fields }, (rule, name) => {
+    const { target, events, prefix = "", suffix = "", region = "" } = rule;
+    checkTargetName(target);
+    demand(isListOf(events, () => true) && events.length > 0, `${name} needs events`);
+    const unknown = events.find((event) => !Object.hasOwn(changeTypes, event));
+    const known = Object.keys(changeTypes).join(", ");
+    demand(
+      unknown === undefined,
+      `${name}: ${unknown} is never sent, because the change feed shows only that a file was written or deleted; use ${known}`,
+    );
+    const areTexts = isListOf([prefix, suffix, region], (text) => text.length <= 1024);
+    demand(areTexts, `${name}: prefix, suffix and region must be strings of at most 1024 characters`);
+  });
+}
+
+/** @throws QuorumError `invalid_argument` */
+export function checkTargetName(name: unknown): void {
+  const isValid = typeof name === "string" && /^[\w-]{1,64}$/.test(name);
+  demand(
+    isValid,
+    `the name of a notification target has 1 to 64 letters, digits, - and _; got ${JSON.stringify(name)}`,
+  );
+}
+
+/** The first rule that asks for a change. */
+export function ruleForChange(
+  rules: readonly NotificationRule[],
+  { type, path }: { readonly type: "put" | "delete"; readonly path: string },
+): NotificationRule | undefined {
+  return rules.find(
+    ({ events, prefix = "", suffix = "" }) =>
+      path.startsWith(prefix) && path.endsWith(suffix) && events.some((event) => changeTypes[event] === type),
+  );
+}
+
+/** As MinIO's clients write it. */
+export function targetArn({ target, region = "" }: Pick<NotificationRule, "target" | "region">): string {
+  return `arn:minio:sqs:${region}:${target}:webhook`;
+}
+
+export function parseTargetArn(arn: string): Pick<NotificationRule, "target" | "region"> | undefined {
+  const [, region, target] = /^arn:minio:sqs:([^:]*):([^:]+):webhook$/.exec(arn) ?? [];
+  return target === undefined ? undefined : { target, ...(region && { region }) };
+}

@@ -1,0 +1,267 @@
+/** Lifecycle and notification rules, through the SDK, the command line and a gateway, all in this process. */
+import { once } from "node:events";
+import { createServer } from "node:http";
+import { json } from "node:stream/consumers";
+import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
+import { S3Client } from "@aws-sdk/client-s3";
+import { connect } from "@quorumfs/client";
+import { createSnapshot, directoryPlace, restoreSnapshot } from "@quorumfs/connectors";
+import { AccessKeys, dayMs, noop, silentLog } from "@quorumfs/core";
+import { systemClock, systemRandom } from "@quorumfs/platform";
+import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
+import { CliBench } from "../../../cli/test/fakes/cli.js";
+import { startCluster } from "../../src/index.js";
+import { send } from "../s3/sdk-model.js";
+
+const ports = { clock: systemClock(), random: systemRandom(), log: silentLog };
+const closers = [];
+let cluster, fs, s3, bench;
+
+/** A cluster with a gateway. Its key `admin` has all rights, and `creator` only the right admin. */
+async function start(superNode = {}) {
+  const started = await startCluster({ nodes: 1, superNode: { partitions: 8, ...superNode } });
+  const client = await started.client();
+  const pairs = [
+    await client.keys.create("admin", { allow: ["all:*"] }),
+    await client.keys.create("creator", { allow: ["admin:*"] }),
+  ];
+  const credentials = new AccessKeys();
+  for await (const keys of client.keys.watch()) {
+    credentials.install(keys);
+    break;
+  }
+  const gateway = await startS3Gateway({ config: s3GatewayConfig({}), fs: client, credentials, ...ports });
+  const where = { endpoint: `http://${gateway.address}`, region: "us-east-1", forcePathStyle: true, maxAttempts: 1 };
+  const [admin, creator] = pairs.map(
+    ({ accessKey, secretKey }) =>
+      new S3Client({ ...where, credentials: { accessKeyId: accessKey, secretAccessKey: secretKey } }),
+  );
+  closers.push(async () => {
+    for (const one of [admin, creator]) one.destroy();
+    await gateway.close();
+    await started.close();
+  });
+  const sendAs = (operation, input, key = "admin") => send({ admin, creator }[key], operation, input);
+  return { cluster: started, fs: client, s3: sendAs };
+}
+
+beforeAll(async () => {
+  ({ cluster, fs, s3 } = await start());
+  bench = new CliBench(fs);
+});
+
+afterAll(async () => {
+  bench.close();
+  for (const close of closers) await close();
+});
+
+function cli(line, options = {}) {
+  const connectTo = () => connect({ endpoints: cluster.endpoints });
+  return bench.run(line.split(" "), { connectTo, clock: ports.clock, ...options });
+}
+
+let buckets = 0;
+
+async function newBucket(paths: string[] = [], through = { fs, s3 }) {
+  const Bucket = `bucket-${(buckets += 1)}`;
+  await through.s3("CreateBucket", { Bucket });
+  await Promise.all(paths.map((path) => through.fs.put(`${Bucket}/${path}`, path)));
+  return Bucket;
+}
+
+async function pathsOf(bucket, client = fs) {
+  const paths = [];
+  for await (const { path } of client.list(bucket)) paths.push(path);
+  return paths;
+}
+
+const numbered = (count) => Array.from({ length: count }, (_, index) => `a/${String(index).padStart(3, "0")}`);
+const expired = { id: "old", expireAtMs: dayMs };
+
+describe("a lifecycle pass", () => {
+  test("removes what a dry run has shown, and reports it", async () => {
+    const bucket = await newBucket(["logs/a", "logs/large", "other"]);
+    const add = `lifecycle add ${bucket}/logs/ --expire 2020-01-01 --smaller-than 7`;
+    expect((await cli(`${add} --dry-run`)).out).toMatch(/^due .*logs\/a .*\n.*would remove 1 file \(6 B\)/);
+    expect((await cli(`lifecycle list ${bucket}`)).out).toContain("no lifecycle rules");
+    expect((await cli(add)).out).toMatch(/rule-1 .* below 7 B +expire from 2020-01-01/);
+    expect((await cli(`lifecycle run ${bucket} --dry-run`)).out).toContain("would remove 1 file");
+    expect(await pathsOf(bucket)).toHaveLength(3);
+
+    expect(await cli(`lifecycle run ${bucket}`)).toMatchObject({ code: 0 });
+    expect(await pathsOf(bucket)).toEqual(["logs/large", "other"]);
+    expect((await cli(`lifecycle list ${bucket}`)).out).toMatch(/last pass .*examined 2; removed 1 file/);
+    expect((await fs.events()).events[0]).toMatchObject({ kind: "lifecycle.applied", fields: { bucket, files: "1" } });
+    expect(await cli(`lifecycle remove ${bucket} rule-2`)).toMatchObject({ err: expect.stringContaining("no rule") });
+    expect((await cli(`lifecycle remove ${bucket} rule-1`)).out).toContain("no lifecycle rules");
+  });
+
+  test("leaves a file that was written after it was listed", async () => {
+    const bucket = await newBucket(numbered(70));
+    await fs.buckets.setSettings(bucket, { lifecycle: [expired] });
+    const onAction = async ({ name }) => void (name.endsWith("/000") && (await fs.put(`${bucket}/a/069`, "new")));
+    expect(await fs.lifecycle.run(bucket, { onAction })).toMatchObject({ files: 69, changed: 1, failed: 0 });
+    expect(await pathsOf(bucket)).toEqual(["a/069"]);
+  });
+
+  test("stops applying a rule that is removed meanwhile", async () => {
+    const bucket = await newBucket([...numbered(70), "b"]);
+    const other = { ...expired, id: "b", prefix: "b" };
+    await fs.buckets.setSettings(bucket, { lifecycle: [{ ...expired, prefix: "a" }, other] });
+    const onAction = async ({ name }) => {
+      if (name.endsWith("/000")) await fs.buckets.setSettings(bucket, { lifecycle: [other] });
+    };
+    await fs.lifecycle.run(bucket, { onAction });
+    expect(await pathsOf(bucket)).toEqual(numbered(70).slice(64));
+  });
+
+  test("goes by the cluster's time, not by its caller's", async () => {
+    const bucket = await newBucket(["a"]);
+    await fs.buckets.setSettings(bucket, { lifecycle: [{ id: "a", expireDays: 1 }] });
+    const clock = { ...systemClock(), wallMs: () => Date.now() + 9 * dayMs };
+    await using ahead = await connect({ endpoints: cluster.endpoints, clock });
+    expect(await ahead.lifecycle.run(bucket)).toMatchObject({ examined: 1, files: 0 });
+  });
+});
+
+test("the cluster applies lifecycle rules by itself, also after a restart of the SuperNode", async () => {
+  const fast = await start({ lifecycleDayMs: 1200 });
+  const Bucket = await newBucket(["tmp/a", "kept"], fast);
+  for (const Key of ["tmp/upload", "upload"]) await fast.s3("CreateMultipartUpload", { Bucket, Key });
+  const lifecycle = [{ id: "tmp", prefix: "tmp/", expireDays: 1, abortUploadsDays: 1 }];
+  await fast.fs.buckets.setSettings(Bucket, { lifecycle });
+  await fast.cluster.kill("supernode");
+  await fast.cluster.restart("supernode");
+  const left = async () => [
+    ...(await pathsOf(Bucket, fast.fs)),
+    ...(await fast.s3("ListMultipartUploads", { Bucket })).Uploads.map(({ Key }) => Key),
+  ];
+  await fast.cluster.waitUntil("the file and the upload are gone", async () => (await left()).length === 2, 60_000);
+  expect(await left()).toEqual(["kept", "upload"]);
+  await closers.pop()();
+});
+
+describe("S3's lifecycle configuration", () => {
+  const put = (Bucket, Rules, key) =>
+    s3("PutBucketLifecycleConfiguration", { Bucket, LifecycleConfiguration: { Rules } }, key);
+  const rule = { ID: "a", Status: "Enabled", Filter: {}, Expiration: { Days: 1 } };
+
+  test("reads back as it was written", async () => {
+    const Bucket = await newBucket();
+    const Rules = [
+      rule,
+      { ID: "b", Status: "Disabled", Prefix: "", Expiration: { Date: new Date("2030-01-01") } },
+      { ...rule, ID: "c", Filter: { And: { Prefix: "p", Tags: [{ Key: "k", Value: "<v>" }], ObjectSizeLessThan: 9 } } },
+      {
+        ...{ ID: "d", Status: "Enabled", Filter: { Prefix: "" }, Expiration: { ExpiredObjectDeleteMarker: true } },
+        NoncurrentVersionExpiration: { NoncurrentDays: 2, NewerNoncurrentVersions: 3 },
+        AbortIncompleteMultipartUpload: { DaysAfterInitiation: 4 },
+      },
+    ];
+    await expect(put(Bucket, Rules, "creator")).rejects.toMatchObject({ name: "AccessDenied" });
+    await put(Bucket, Rules);
+    const read = await s3("GetBucketLifecycleConfiguration", { Bucket });
+    expect(read.Rules).toEqual(Rules);
+    expect(read.TransitionDefaultMinimumObjectSize).toBe("all_storage_classes_128K");
+    await s3("DeleteBucketLifecycle", { Bucket });
+    expect((await fs.lifecycle.status(Bucket)).rules).toEqual([]);
+  });
+
+  test.each([
+    ["MalformedXML", { Status: "enabled" }],
+    ["MalformedXML", { Expiration: { Days: 1, ExpiredObjectDeleteMarker: true } }],
+    ["InvalidArgument", { Expiration: { Days: 0 } }],
+    ["InvalidArgument", { Expiration: { Date: new Date("2030-01-01T12:00Z") } }],
+    ["InvalidRequest", { Expiration: undefined }],
+    ["InvalidStorageClass", { Transitions: [{ Days: 1, StorageClass: "GLACIER" }] }],
+  ])("is refused with %s for %j", async (name, change) => {
+    await expect(put("files", [{ ...rule, ...change }])).rejects.toMatchObject({ name });
+  });
+
+  test("shows in the x-amz-expiration of the objects that it covers", async () => {
+    const Bucket = await newBucket(["untagged"]);
+    const Expiration = { Date: new Date("2030-01-01") };
+    await put(Bucket, [{ ...rule, ID: 'ä"', Filter: { Tag: { Key: "a b", Value: "c" } }, Expiration }]);
+    const header = { Expiration: 'expiry-date="Tue, 01 Jan 2030 00:00:00 GMT", rule-id="%C3%A4%22"' };
+    expect(await s3("PutObject", { Bucket, Key: "a", Body: "a", Tagging: "a%20b=c" })).toMatchObject(header);
+    expect(await s3("HeadObject", { Bucket, Key: "a" })).toMatchObject(header);
+    expect((await s3("HeadObject", { Bucket, Key: "untagged" })).Expiration).toBeUndefined();
+  });
+});
+
+describe("notifications", () => {
+  const put = (Bucket, ...QueueConfigurations) =>
+    s3("PutBucketNotificationConfiguration", { Bucket, NotificationConfiguration: { QueueConfigurations } });
+  const queue = {
+    ...{ Id: "photos", QueueArn: "arn:minio:sqs:us-east-1:hook:webhook", Events: ["s3:ObjectCreated:*"] },
+    Filter: { Key: { FilterRules: [{ Name: "suffix", Value: ".jpg" }] } },
+  };
+
+  test("are sent from the moment of the rule, also for changes while nobody served the target", async () => {
+    const received = [];
+    const receive = async (request, response) => {
+      for (const { eventName, s3: about } of (await json(request)).Records) {
+        received.push(`${about.configurationId} ${eventName} ${about.object.key}`);
+      }
+      response.end();
+    };
+    const server = createServer((request, response) => void receive(request, response));
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    closers.push(() => server.close());
+    const serveUntil = async (what, condition) => {
+      const stop = new AbortController();
+      const flags = `--webhook http://127.0.0.1:${server.address().port} --cursor-file ${bench.path("hook")}`;
+      const serving = cli(`notify serve hook ${flags}`, { stopping: stop.signal });
+      await cluster.waitUntil(what, condition, 60_000).finally(() => stop.abort());
+      await serving;
+    };
+    const Bucket = await newBucket(["before.jpg"]);
+    await expect(put(Bucket, queue)).rejects.toMatchObject({
+      name: "InvalidArgument",
+      message: expect.stringContaining("no notification target"),
+    });
+    expect((await fs.buckets.info(Bucket)).feedKeepMs).toBeUndefined();
+    await serveUntil("the target is registered", async () => (await fs.notificationTargets.list()).length > 0);
+
+    await put(Bucket, queue);
+    expect((await s3("GetBucketNotificationConfiguration", { Bucket })).QueueConfigurations).toEqual([queue]);
+    for (const path of ["a.txt", "a.jpg"]) await fs.put(`${Bucket}/${path}`, "");
+    await cli(`notify add ${Bucket}/before hook --event delete --id gone`);
+    await fs.delete(`${Bucket}/before.jpg`);
+    await serveUntil("both changes have arrived", () => received.length >= 2);
+    expect(new Set(received)).toEqual(
+      new Set(["photos ObjectCreated:Put a.jpg", "gone ObjectRemoved:Delete before.jpg"]),
+    );
+
+    await expect(fs.buckets.setFeed(Bucket, 0)).rejects.toMatchObject({ code: "precondition_failed" });
+    expect((await cli("notify unregister hook")).err).toContain(`bucket ${Bucket} has a rule`);
+    await put(Bucket);
+    expect(await cli("notify unregister hook")).toMatchObject({ code: 0 });
+  });
+
+  test.each([
+    [{ Events: ["s3:ObjectAccessed:*"] }, "is never sent"],
+    [{ QueueArn: "arn:minio:sqs::hook:kafka" }, "arn:minio:sqs::NAME:webhook"],
+  ])("are refused for %j", async (change, reason) => {
+    const refusal = { name: "InvalidArgument", message: expect.stringContaining(reason) };
+    await expect(put("files", { ...queue, ...change })).rejects.toMatchObject(refusal);
+  });
+});
+
+test("a backup restores rules and their targets, but not for a copy under another name", async () => {
+  const bucket = await newBucket();
+  await fs.notificationTargets.add("saved");
+  const notifications = [{ id: "a", target: "saved", events: ["s3:ObjectRemoved:*"] }];
+  const { settings } = await fs.buckets.setSettings(bucket, { lifecycle: [expired], notifications });
+  const run = {
+    ...{ ...ports, place: directoryPlace(bench.path("backup")), progress: { files: 0, bytes: 0, skippedBytes: 0 } },
+    ...{ reporter: { note: noop, detail: noop, problem: noop }, parallel: 1 },
+    call: { timeoutMs: 30_000, signal: new AbortController().signal },
+  };
+  await createSnapshot(run, fs, { buckets: [bucket] });
+  await fs.buckets.delete(bucket);
+  await fs.notificationTargets.remove("saved");
+  for (const to of [bucket, "renamed"]) await restoreSnapshot(run, fs, { part: { bucket, path: "", to }, files: true });
+  expect((await fs.buckets.settings(bucket)).settings).toEqual(settings);
+  expect((await fs.lifecycle.status("renamed")).rules).toEqual([]);
+});

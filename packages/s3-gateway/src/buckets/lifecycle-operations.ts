@@ -1,0 +1,163 @@
+/** A bucket's lifecycle rules, translated between S3's document and the cluster's. The SuperNode applies them. */
+import { hash } from "node:crypto";
+import type { LifecycleRule } from "@quorumfs/core";
+import { isoTimeOf, secondsOfDate } from "../http/adapters/http-date.js";
+import type { Answer } from "../http/answer.js";
+import { element, text } from "../http/xml.js";
+import { malformed, parseXml, type XmlElement } from "../http/xml-request.js";
+import type { Call } from "../operations/call.js";
+import { S3Error } from "../s3-error.js";
+import { operationsFor, withOnly, xmlAnswer } from "./settings-operations.js";
+
+/** It concerns only transitions, but Terraform waits until it reads back. */
+export const transitionMinimumHeader = "x-amz-transition-default-minimum-object-size";
+export const transitionMinimum = "all_storage_classes_128K";
+const headers = { [transitionMinimumHeader]: transitionMinimum };
+
+const operations = operationsFor("lifecycle", {
+  parse: (body) => {
+    const rules = withOnly(parseXml(body, "LifecycleConfiguration"), ["Rule"]).all("Rule");
+    if (rules.length === 0) throw malformed();
+    return rules.map(ruleOf);
+  },
+  answer: (rules) => ({ ...xmlAnswer("LifecycleConfiguration", rules.map(ruleXml)), headers }),
+  invalid: "InvalidArgument",
+  missing: ["NoSuchLifecycleConfiguration", "The lifecycle configuration does not exist"],
+  putStatus: 200,
+});
+
+export const bucketLifecycle = {
+  ...operations,
+  put: async (call: Call): Promise<Answer> => ({ ...(await operations.put(call)), headers }),
+};
+
+const actionElements = ["Expiration", "NoncurrentVersionExpiration", "AbortIncompleteMultipartUpload"];
+const filterElements = ["Prefix", "Tag", "ObjectSizeGreaterThan", "ObjectSizeLessThan"];
+
+function ruleOf(rule: XmlElement, index: number): LifecycleRule {
+  if (rule.filledNames.some((name) => name.endsWith("Transition"))) {
+    throw new S3Error("InvalidStorageClass", "Transitions are not supported: all objects are stored in the same way.");
+  }
+  withOnly(rule, ["ID", "Status", "Prefix", "Filter", ...actionElements]);
+  const status = single(rule, "Status")?.value;
+  if (status !== "Enabled" && status !== "Disabled") throw malformed();
+  const content = withoutUndefined({
+    ...filterOf(rule),
+    ...actionsOf(rule),
+    disabled: status === "Disabled" || undefined,
+  });
+  return { id: single(rule, "ID")?.value || generatedId(content, index), ...content };
+}
+
+/** The same document gets the same ids, so that storing it again changes nothing. */
+export function generatedId(rule: object, index: number): string {
+  return hash("sha256", JSON.stringify([index, rule])).slice(0, 16);
+}
+
+function actionsOf(rule: XmlElement) {
+  const part = (name: string, children: readonly string[]) => {
+    const found = single(rule, name);
+    return found && withOnly(found, children);
+  };
+  if (!actionElements.some((name) => rule.filledNames.includes(name))) {
+    throw new S3Error("InvalidRequest", "At least one action needs to be specified in a rule.");
+  }
+  const expiration = part("Expiration", ["Days", "Date", "ExpiredObjectDeleteMarker"]);
+  const older = part("NoncurrentVersionExpiration", ["NoncurrentDays", "NewerNoncurrentVersions"]);
+  const uploads = part("AbortIncompleteMultipartUpload", ["DaysAfterInitiation"]);
+  const [date, markers] = ["Date", "ExpiredObjectDeleteMarker"].map((name) => single(expiration, name)?.value.trim());
+  const expireDays = numberIn(expiration, "Days");
+  if (![undefined, "true", "false"].includes(markers)) throw malformed();
+  if ([expireDays !== undefined, date !== undefined, markers === "true"].filter(Boolean).length > 1) throw malformed();
+  if (date !== undefined && !/^\d{4}-\d\d-\d\d(T.*(Z|[+-]\d\d:\d\d))?$/.test(date)) throw malformed();
+  return {
+    expireDays,
+    expireAtMs: date === undefined ? undefined : (secondsOfDate(date) ?? NaN) * 1000,
+    expireMarkers: markers === undefined ? undefined : markers === "true",
+    expireOlderDays: numberIn(older, "NoncurrentDays"),
+    keepOlder: numberIn(older, "NewerNoncurrentVersions"),
+    abortUploadsDays: numberIn(uploads, "DaysAfterInitiation"),
+  };
+}
+
+/** Like Ceph, this also takes several conditions without `And`, and requires all of them. */
+function filterOf(rule: XmlElement) {
+  const [bare, filter] = [single(rule, "Prefix"), single(rule, "Filter")];
+  if (bare?.value && filter) throw malformed();
+  if (!filter) return { prefix: bare?.value ?? "", s3Form: "prefix" as const };
+  const and = single(withOnly(filter, [...filterElements, "And"]), "And");
+  const groups = and ? [filter, withOnly(and, filterElements)] : [filter];
+  const all = (name: string) => groups.flatMap((group) => group.all(name));
+  const prefixes = all("Prefix").map(({ value }) => value);
+  const prefix = prefixes.find((longest) => prefixes.every((other) => longest.startsWith(other)));
+  if (prefix === undefined && prefixes.length > 0) throw malformed();
+  const tags = all("Tag").map((tag) => [tag.text("Key") ?? "", tag.text("Value") ?? ""] as const);
+  if (new Set(tags.map(([key]) => key)).size < tags.length) {
+    throw new S3Error("InvalidRequest", "Duplicate Tag Keys are not allowed.");
+  }
+  const size = (name: string) => {
+    if (all(name).length > 1) throw malformed();
+    return numberIn(and, name) ?? numberIn(filter, name);
+  };
+  return {
+    prefix,
+    tags: tags.length > 0 ? Object.fromEntries(tags) : undefined,
+    largerThan: size("ObjectSizeGreaterThan"),
+    smallerThan: size("ObjectSizeLessThan"),
+    s3Form: and && ("and" as const),
+  };
+}
+
+function single(parent: XmlElement | undefined, name: string): XmlElement | undefined {
+  const [first, second] = parent?.all(name) ?? [];
+  if (second) throw malformed();
+  return first;
+}
+
+function numberIn(parent: XmlElement | undefined, name: string): number | undefined {
+  const digits = single(parent, name)?.value.trim();
+  if (digits !== undefined && !/^-?\d+$/.test(digits)) throw malformed();
+  return digits === undefined ? undefined : Number(digits);
+}
+
+function withoutUndefined<Fields extends object>(fields: Fields) {
+  const defined = Object.entries(fields).filter(([, value]) => value !== undefined);
+  return Object.fromEntries(defined) as { [Name in keyof Fields]?: Exclude<Fields[Name], undefined> };
+}
+
+function ruleXml(rule: LifecycleRule): string {
+  const { expireAtMs } = rule;
+  const unlessEmpty = (name: string, ...content: string[]) => (content.join("") ? element(name, ...content) : "");
+  return element(
+    "Rule",
+    text("ID", rule.id),
+    filterXml(rule),
+    text("Status", rule.disabled ? "Disabled" : "Enabled"),
+    unlessEmpty(
+      "Expiration",
+      text("Date", expireAtMs === undefined ? undefined : isoTimeOf(expireAtMs)),
+      text("Days", rule.expireDays),
+      text("ExpiredObjectDeleteMarker", rule.expireMarkers),
+    ),
+    unlessEmpty(
+      "NoncurrentVersionExpiration",
+      text("NoncurrentDays", rule.expireOlderDays),
+      text("NewerNoncurrentVersions", rule.keepOlder),
+    ),
+    unlessEmpty("AbortIncompleteMultipartUpload", text("DaysAfterInitiation", rule.abortUploadsDays)),
+  );
+}
+
+function filterXml({ prefix, tags = {}, largerThan, smallerThan, s3Form }: LifecycleRule): string {
+  if (s3Form === "prefix") return text("Prefix", prefix ?? "");
+  const conditions = [
+    text("Prefix", prefix),
+    ...Object.entries(tags).map(([key, value]) => element("Tag", text("Key", key), text("Value", value))),
+    text("ObjectSizeGreaterThan", largerThan),
+    text("ObjectSizeLessThan", smallerThan),
+  ].filter((condition) => condition !== "");
+  return element(
+    "Filter",
+    ...(s3Form === "and" || conditions.length > 1 ? [element("And", ...conditions)] : conditions),
+  );
+}

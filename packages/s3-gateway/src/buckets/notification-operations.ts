@@ -1,0 +1,68 @@
+/** A bucket's notification rules, translated between S3's document and the cluster's. `quorumfs notify serve` sends them. */
+import { mayReadSettings, type NotificationRule, parseTargetArn, targetArn } from "@quorumfs/core";
+import { accessDenied } from "../auth/authorize.js";
+import type { Answer } from "../http/answer.js";
+import { element, text } from "../http/xml.js";
+import { malformed, parseXml, type XmlElement } from "../http/xml-request.js";
+import type { Call } from "../operations/call.js";
+import { S3Error } from "../s3-error.js";
+import { generatedId } from "./lifecycle-operations.js";
+import { changeSettings, documentBytesMax, settingsOf, withOnly, xmlAnswer } from "./settings-operations.js";
+
+export async function getBucketNotification(call: Call): Promise<Answer> {
+  const { identity, bucket } = call;
+  const { notifications = [] } = await settingsOf(call);
+  const mayRead = identity.accessKey !== undefined && mayReadSettings(identity.rules, bucket);
+  if (notifications.length > 0 && !mayRead) throw accessDenied();
+  return xmlAnswer("NotificationConfiguration", notifications.map(ruleXml));
+}
+
+/** An empty configuration removes the rules. */
+export async function putBucketNotification(call: Call): Promise<Answer> {
+  await call.bucketInfo();
+  const root = parseXml(await call.readDocument({ bytesMax: documentBytesMax }), "NotificationConfiguration");
+  const others = ["TopicConfiguration", "CloudFunctionConfiguration", "EventBridgeConfiguration"];
+  if (others.some((name) => root.first(name))) throw unknownTarget("Only a QueueConfiguration is supported");
+  const rules = withOnly(root, ["QueueConfiguration"]).all("QueueConfiguration").map(ruleOf);
+  await changeSettings(call, { notifications: rules.length > 0 ? rules : null });
+  return { status: 200 };
+}
+
+function ruleOf(queue: XmlElement, index: number): NotificationRule {
+  withOnly(queue, ["Id", "Queue", "Event", "Filter"]);
+  const arn = queue.text("Queue")?.trim() ?? "";
+  const target = parseTargetArn(arn);
+  if (!target) throw unknownTarget(`The ARN ${arn} is not supported`);
+  const filter = queue.first("Filter");
+  const key = filter && withOnly(filter, ["S3Key"]).first("S3Key");
+  const filters: { prefix?: string; suffix?: string } = {};
+  for (const entry of key ? withOnly(key, ["FilterRule"]).all("FilterRule") : []) {
+    const [name, value] = [entry.text("Name")?.toLowerCase(), entry.text("Value")];
+    if (value === undefined) throw malformed();
+    if ((name !== "prefix" && name !== "suffix") || name in filters) {
+      throw new S3Error("InvalidArgument", "A filter can have one rule named prefix, and one named suffix.");
+    }
+    filters[name] = value;
+  }
+  // The cluster checks the names.
+  const events = queue.all("Event").map(({ value }) => value.trim()) as NotificationRule["events"];
+  const content = { ...target, events, ...filters };
+  return { id: queue.text("Id") || generatedId(content, index), ...content };
+}
+
+function unknownTarget(reason: string): S3Error {
+  return new S3Error("InvalidArgument", `${reason}; name a webhook target as ${targetArn({ target: "NAME" })}.`);
+}
+
+function ruleXml(rule: NotificationRule): string {
+  const filters = (["prefix", "suffix"] as const)
+    .filter((name) => rule[name] !== undefined)
+    .map((name) => element("FilterRule", text("Name", name), text("Value", rule[name])));
+  return element(
+    "QueueConfiguration",
+    text("Id", rule.id),
+    text("Queue", targetArn(rule)),
+    ...rule.events.map((event) => text("Event", event)),
+    filters.length > 0 ? element("Filter", element("S3Key", ...filters)) : "",
+  );
+}

@@ -1,0 +1,95 @@
+/** The names to which buckets may send notifications. The SuperNode never learns their URLs, and never calls them. */
+import {
+  type BucketSettings,
+  checkTargetName,
+  describePrincipal,
+  type Disk,
+  invalidArgument,
+  type Log,
+  type NotificationRule,
+  QuorumError,
+  type Route,
+  type Semaphore,
+  unaryRoute,
+} from "@quorumfs/core";
+import { AdminServiceService, type Bucket, type SetNotificationTargetRequest } from "@quorumfs/proto";
+import { SealedTable } from "@quorumfs/storage";
+import type { ClusterState } from "../cluster/cluster-state.js";
+
+export interface NotificationTargetsOptions {
+  readonly state: ClusterState;
+  /** The lock that serializes all changes to the cluster. */
+  readonly changes: Semaphore;
+  /** Call it under the lock. */
+  readonly settingsOf: (bucket: Bucket) => BucketSettings;
+  readonly disk: Disk;
+  readonly log: Log;
+}
+
+const targetsMax = 100;
+
+export class NotificationTargets {
+  readonly #options: NotificationTargetsOptions;
+  /** Key and value are both the name. */
+  readonly #table: SealedTable;
+
+  constructor(options: NotificationTargetsOptions) {
+    this.#options = options;
+    this.#table = new SealedTable(options.disk.table("notification-targets"));
+  }
+
+  get routes(): readonly Route[] {
+    const { changes } = this.#options;
+    return [
+      unaryRoute(AdminServiceService.listNotificationTargets, () => changes.run(async () => ({ names: this.#names }))),
+      unaryRoute(AdminServiceService.setNotificationTarget, async (request, { principal }) => {
+        await changes.run(() => this.#set(request, describePrincipal(principal)));
+        return {};
+      }),
+    ];
+  }
+
+  /**
+   * Where in the bucket's feed the notifications of each target begin. A target that already had rules keeps its cursor.
+   *
+   * @param now a cursor from just before the change
+   * @throws QuorumError `invalid_argument` for a target that is not registered
+   */
+  cursorsFor(
+    rules: readonly NotificationRule[],
+    { before, now }: { readonly before: ReadonlyMap<string, string>; readonly now: string | undefined },
+  ): Map<string, string> {
+    const cursorOf = (target: string): string => {
+      if (!this.#names.includes(target)) {
+        const advice = `\`quorumfs notify serve ${target}\` registers it`;
+        throw invalidArgument(`there is no notification target ${target}; ${advice}`);
+      }
+      const cursor = before.get(target) ?? now;
+      if (!cursor) throw invalidArgument("notifications need a cursor of the bucket's change feed");
+      return cursor;
+    };
+    return new Map(rules.map(({ target }) => [target, cursorOf(target)]));
+  }
+
+  get #names(): string[] {
+    return this.#table.entries().map(({ value }) => Buffer.from(value).toString());
+  }
+
+  async #set({ name, exists }: SetNotificationTargetRequest, by: string): Promise<void> {
+    const { state, settingsOf, disk, log } = this.#options;
+    checkTargetName(name);
+    const names = this.#names;
+    if (names.includes(name) === exists) return;
+    if (exists && names.length >= targetsMax) throw invalidArgument(`there can be at most ${targetsMax} targets`);
+    const user = state.buckets.find((bucket) =>
+      settingsOf(bucket).notifications?.some(({ target }) => target === name),
+    );
+    if (user && !exists) {
+      const message = `bucket ${user.name} has a rule for target ${name}; remove that first`;
+      throw new QuorumError({ code: "precondition_failed", message });
+    }
+    const key = Buffer.from(name);
+    await disk.commit([this.#table.write(key, exists ? key : undefined)]);
+    log.info(exists ? "notify.target-added" : "notify.target-removed", { target: name, by });
+  }
+}

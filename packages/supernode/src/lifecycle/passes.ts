@@ -1,0 +1,122 @@
+/** Tells a lifecycle pass its rules and the time, and records what it did: in the store, the log, metrics and events. */
+import {
+  type BucketSettings,
+  type CallContext,
+  type Clock,
+  type Disk,
+  formatBytes,
+  invalidArgument,
+  type Log,
+  QuorumError,
+  requireAccess,
+  type Route,
+  type Semaphore,
+  unaryRoute,
+} from "@quorumfs/core";
+import { AdminServiceService, type Bucket, LifecyclePass, type ReportLifecyclePassRequest } from "@quorumfs/proto";
+import { SealedTable } from "@quorumfs/storage";
+import { requireMayReadSettings } from "../buckets/settings.js";
+import { checkCallersCluster, describeCaller } from "../caller.js";
+import type { ClusterState } from "../cluster/cluster-state.js";
+import type { Notice } from "../events/event-log.js";
+import type { SuperNodeInstruments } from "../metrics.js";
+
+export interface LifecyclePassesOptions {
+  readonly state: ClusterState;
+  /** The lock that serializes all changes to the cluster. */
+  readonly changes: Semaphore;
+  /** Call it under the lock. */
+  readonly settingsOf: (bucket: Bucket) => BucketSettings;
+  readonly dayMs: number;
+  readonly disk: Disk;
+  readonly instruments: SuperNodeInstruments;
+  readonly notice: Notice;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+const tableName = "lifecycle-passes";
+const errorCharsMax = 500;
+const removedKinds = ["files", "versions", "markers", "uploads"] as const;
+const skippedKinds = ["locked", "changed", "failed"] as const;
+
+export class LifecyclePasses {
+  readonly #options: LifecyclePassesOptions;
+  /** The last pass of each bucket, by its id in decimal. */
+  readonly #table: SealedTable;
+
+  constructor(options: LifecyclePassesOptions) {
+    this.#options = options;
+    this.#table = new SealedTable(options.disk.table(tableName));
+  }
+
+  get routes(): readonly Route[] {
+    const { state, changes, settingsOf, dayMs, clock } = this.#options;
+    return [
+      unaryRoute(AdminServiceService.getLifecycle, ({ name, toRun }, call) => {
+        checkCallersCluster(call, state.clusterId);
+        requireMayReadSettings(call.principal, name);
+        if (toRun) requireAccess(call.principal, { right: "admin", bucket: name });
+        return changes.run(async () => {
+          const bucket = state.requireBucket(name);
+          const rules = JSON.stringify(settingsOf(bucket).lifecycle ?? []);
+          return { bucketId: bucket.id, rules, dayMs, nowMs: clock.wallMs(), lastPass: this.lastOf(bucket.id) };
+        });
+      }),
+      unaryRoute(AdminServiceService.reportLifecyclePass, async (request, call) => {
+        checkCallersCluster(call, state.clusterId);
+        await changes.run(() => this.#record(request, call));
+        return {};
+      }),
+    ];
+  }
+
+  /** A damaged row counts as absent: the next pass replaces it. */
+  lastOf(bucketId: number): LifecyclePass | undefined {
+    try {
+      const row = this.#table.get(Buffer.from(String(bucketId)));
+      return row && LifecyclePass.decode(row);
+    } catch (thrown) {
+      if (QuorumError.from(thrown).code === "corrupt") return undefined;
+      throw thrown;
+    }
+  }
+
+  async #record({ name, bucketId, pass: given }: ReportLifecyclePassRequest, call: CallContext): Promise<void> {
+    const { state, disk } = this.#options;
+    if (!given) throw invalidArgument("the report has no pass");
+    const last = this.lastOf(bucketId);
+    const isRepeated = last?.startedAtMs === given.startedAtMs && last.endedAtMs === given.endedAtMs;
+    if (isRepeated || state.requireBucket(name).id !== bucketId) return;
+    const pass = { ...given, error: given.error.slice(0, errorCharsMax) };
+    const ids = new Set(state.buckets.map(({ id }) => String(id)));
+    const keys = Array.from(disk.table(tableName).range({ start: new Uint8Array(1) }), ({ key }) => Buffer.from(key));
+    await disk.commit([
+      ...keys.filter((key) => !ids.has(key.toString())).map((key) => this.#table.write(key, undefined)),
+      this.#table.write(Buffer.from(String(bucketId)), LifecyclePass.encode(pass).finish()),
+    ]);
+    const by = call.principal?.kind === "key" ? describeCaller(call.principal, undefined) : undefined;
+    this.announce(name, pass, by);
+  }
+
+  /** A pass that found nothing to do makes no event, because hourly events would push out all others. */
+  announce(bucket: string, pass: LifecyclePass, by?: string): void {
+    const { instruments, notice, log } = this.#options;
+    const { startedAtMs, endedAtMs, error, ...counts } = pass;
+    const fields = { bucket, ...counts, elapsedMs: endedAtMs - startedAtMs, ...(by && { by }) };
+    const outcomes = [...removedKinds, ...skippedKinds];
+    instruments.lifecyclePasses.of({ outcome: error ? "failed" : "done" }).add(1);
+    for (const outcome of outcomes) instruments.lifecycleActions.of({ outcome }).add(pass[outcome]);
+    const done = outcomes.flatMap((outcome) => (pass[outcome] > 0 ? `${outcome}: ${pass[outcome]}` : [])).join(", ");
+    if (error) {
+      log.warn("lifecycle.failed", { ...fields, reason: error });
+      notice("lifecycle.failed", `the lifecycle rules of bucket ${bucket} were not fully applied: ${error}`, {
+        fields,
+      });
+      return;
+    }
+    log.info("lifecycle.applied", fields);
+    const message = `the lifecycle rules of bucket ${bucket} removed ${formatBytes(pass.bytes)} (${done})`;
+    if (removedKinds.some((kind) => pass[kind] > 0)) notice("lifecycle.applied", message, { fields });
+  }
+}

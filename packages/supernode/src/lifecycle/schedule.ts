@@ -1,0 +1,114 @@
+/** Starts the lifecycle passes of buckets that have rules. Only the leader has a schedule, so each bucket has one runner. */
+import { dayMs, type LifecycleRule, noop, pause, QuorumError, Semaphore } from "@quorumfs/core";
+import { type Bucket, LifecyclePass } from "@quorumfs/proto";
+import type { LifecyclePasses, LifecyclePassesOptions } from "./passes.js";
+
+export interface ScheduledPass {
+  readonly rules: readonly LifecycleRule[];
+  readonly signal: AbortSignal;
+}
+
+export interface LifecycleScheduleOptions extends LifecyclePassesOptions {
+  readonly passes: LifecyclePasses;
+  /** Runs a pass, which reports its own result. */
+  readonly run: (bucket: string, pass: ScheduledPass) => Promise<void>;
+  readonly stopping: AbortSignal;
+}
+
+/** So that a large bucket does not hold up the others. */
+const runningMax = 2;
+/** A large bucket is scanned for at most a tenth of the time, but still once a day. */
+const restPerWork = 9;
+const lookEveryMsMax = 60_000;
+
+interface Known {
+  readonly revision: number;
+  /** The enabled rules as JSON, each with the time from which it applies. */
+  readonly rules: ReadonlyMap<string, number>;
+}
+
+export class LifecycleSchedule {
+  readonly #options: LifecycleScheduleOptions;
+  readonly #hourMs: number;
+  readonly #turns = new Semaphore({ unitsMax: runningMax });
+  /** Both by bucket id. A bucket stays busy for an hour after a pass that failed. */
+  #known = new Map<number, Known>();
+  readonly #busy = new Map<number, Promise<void>>();
+  #following: Promise<void> | undefined;
+
+  constructor(options: LifecycleScheduleOptions) {
+    this.#options = options;
+    this.#hourMs = options.dayMs / 24;
+  }
+
+  start(): void {
+    const { dayMs: day, log } = this.#options;
+    if (day !== dayMs)
+      log.warn("lifecycle.day-shortened", { dayMs: day, reason: "files expire early; only for tests" });
+    this.#following = this.#follow();
+  }
+
+  /** Resolves once `stopping` is aborted and all passes have ended. */
+  async ended(): Promise<void> {
+    await this.#following;
+  }
+
+  async #follow(): Promise<void> {
+    const { changes, clock, stopping } = this.#options;
+    for (;;) {
+      await pause(clock, Math.min(this.#hourMs, lookEveryMsMax), stopping);
+      if (stopping.aborted) break;
+      // If the lock refuses, the next look makes up for it.
+      await changes.run(async () => this.#startDue()).catch(noop);
+    }
+    await Promise.all(this.#busy.values());
+  }
+
+  #startDue(): void {
+    const { state, clock } = this.#options;
+    const before = this.#known;
+    this.#known = new Map();
+    for (const bucket of state.buckets) {
+      const { id, name, settingsRevision, deleting } = bucket;
+      if (settingsRevision === undefined || deleting) continue;
+      const known = this.#refreshed(bucket, before.get(id));
+      this.#known.set(id, known);
+      const ready = [...known.rules].filter(([, fromMs]) => fromMs <= clock.wallMs());
+      if (ready.length === 0 || this.#busy.has(id) || this.#isResting(id)) continue;
+      const rules = ready.map(([rule]) => JSON.parse(rule) as LifecycleRule);
+      const running = this.#run({ id, name }, rules).finally(() => this.#busy.delete(id));
+      this.#busy.set(id, running);
+    }
+  }
+
+  /** A new or changed rule waits for an hour, so that there is time for a dry run. A revision is the time of its change. */
+  #refreshed(bucket: Bucket, known: Known | undefined): Known {
+    const { settingsOf, clock } = this.#options;
+    const { settingsRevision: revision = 0 } = bucket;
+    if (known?.revision === revision) return known;
+    const fromMs = Math.min(revision, clock.wallMs()) + this.#hourMs;
+    const rules = (settingsOf(bucket).lifecycle ?? []).flatMap((rule) => (rule.disabled ? [] : JSON.stringify(rule)));
+    return { revision, rules: new Map(rules.map((rule) => [rule, known?.rules.get(rule) ?? fromMs])) };
+  }
+
+  #isResting(bucketId: number): boolean {
+    const { passes, clock } = this.#options;
+    const { startedAtMs = 0, endedAtMs = 0 } = passes.lastOf(bucketId) ?? {};
+    const restMs = Math.max(this.#hourMs, Math.min(this.#options.dayMs, restPerWork * (endedAtMs - startedAtMs)));
+    // The clock may have been set back.
+    return Math.abs(clock.wallMs() - endedAtMs) < restMs;
+  }
+
+  async #run({ id, name }: Pick<Bucket, "id" | "name">, rules: readonly LifecycleRule[]): Promise<void> {
+    const { run, passes, clock, stopping: signal } = this.#options;
+    const startedAtMs = clock.wallMs();
+    try {
+      await this.#turns.run(async () => (signal.aborted ? undefined : run(name, { rules, signal })));
+    } catch (thrown) {
+      const hasReported = (passes.lastOf(id)?.startedAtMs ?? 0) >= startedAtMs;
+      const failure = { startedAtMs, endedAtMs: clock.wallMs(), error: QuorumError.from(thrown).message };
+      if (!signal.aborted && !hasReported) passes.announce(name, LifecyclePass.create(failure));
+      await pause(clock, this.#hourMs, signal);
+    }
+  }
+}
