@@ -3,12 +3,12 @@ import { createHash } from "node:crypto";
 import type { Config } from "jest";
 
 const shared = {
-  // Jest names its caches after this. All projects share them, so that each source is read and compiled once.
+  // Jest names its caches after this. All projects share them, so that the files are indexed once.
   id: createHash("sha256").update(__dirname).digest("hex").slice(0, 32),
   testEnvironment: "<rootDir>/scripts/test-environment.mjs",
-  extensionsToTreatAsEsm: [".ts"],
-  transform: { "\\.ts$": "<rootDir>/scripts/test-transformer.mjs" },
-  resolver: "<rootDir>/scripts/test-resolver.cjs",
+  runtime: "<rootDir>/scripts/test-runtime.cjs",
+  // scripts/test-loader.mjs compiles the sources.
+  transform: {},
 } satisfies Config;
 
 /** A test file belongs to the first project that has a pattern for its path. scripts/test.mjs says which command runs which. */

@@ -117,10 +117,9 @@ async function runScript(step) {
 
 async function runJest(project, step) {
   const report = join(temporary, `${project}.json`);
-  const node = ["--experimental-vm-modules", "--disable-warning=ExperimentalWarning", "node_modules/jest/bin/jest.js"];
   const tests = ["--selectProjects", project, ...(step.files ? [`--testPathPatterns=${step.files}`] : [])];
   const workers = [`--maxWorkers=${step.workers}`, ...(step.flags ?? [])];
-  const args = [...node, ...tests, ...workers, "--json", `--outputFile=${report}`];
+  const args = ["node_modules/jest/bin/jest.js", ...tests, ...workers, "--json", `--outputFile=${report}`];
   const succeeded = await run(process.execPath, args, step);
   try {
     const { numPassedTests, numFailedTests, numRuntimeErrorTestSuites } = JSON.parse(readFileSync(report, "utf8"));
