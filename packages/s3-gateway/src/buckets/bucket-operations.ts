@@ -94,13 +94,13 @@ export async function headBucket(call: Call): Promise<Answer> {
 }
 
 export async function deleteBucket(call: Call): Promise<Answer> {
-  await call.bucketInfo();
+  const { versioning } = await call.bucketInfo();
   try {
     await call.fs.buckets.delete(call.bucket, { actsFor: call.identity.name });
   } catch (thrown) {
     const error = QuorumError.from(thrown);
     if (error.code !== "precondition_failed") throw thrown;
-    for await (const _file of call.fs.list(call.bucket, { pageSize: 1 })) {
+    for await (const _file of call.fs[versioning ? "versions" : "list"](call.bucket, { pageSize: 1 })) {
       throw new S3Error("BucketNotEmpty", "The bucket you tried to delete is not empty", { cause: thrown });
     }
     // A DataNode that is down may still have files.

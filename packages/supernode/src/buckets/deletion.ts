@@ -2,6 +2,8 @@
  * Deletes an empty bucket. The hard part is to rule out concurrent writes. First the bucket is published as being
  * deleted. Each DataNode then refuses writes to it, and confirms this by its heartbeat. From then on its contents
  * cannot change, so the DataNodes' records can be scanned. On any doubt, the bucket is restored.
+ *
+ * A bucket with any version or delete marker is not empty, and there is no way to force it. Locked versions rely on that.
  */
 import { type Clock, type Log, type NodeFailure, QuorumError, type Semaphore } from "@quorumfs/core";
 import type { Bucket, DeleteBucketRequest } from "@quorumfs/proto";
@@ -120,9 +122,12 @@ export class Deletion {
     const before = state.layout?.number;
     const { unreachable, example } = await queries.firstFile(bucket, signal);
     if (example !== undefined) {
+      const advice = bucket.versioning
+        ? `purge its versions and delete markers first: quorumfs rm -r ${bucket.name} --all-versions`
+        : "delete its files first";
       throw new QuorumError({
         code: "precondition_failed",
-        message: `bucket ${bucket.name} is not empty (it has ${example}, for example); delete its files first`,
+        message: `bucket ${bucket.name} is not empty (it has ${example}, for example); ${advice}`,
       });
     }
     if (unreachable.length > 0) {

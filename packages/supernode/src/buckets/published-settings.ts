@@ -1,6 +1,7 @@
 /** Versioning, Object Lock and the quota are fields of `Bucket`, because DataNodes need them. The rest are documents. */
-import { type BucketSettings, type DefaultRetention, invalidArgument } from "@quorumfs/core";
+import { type BucketSettings, invalidArgument } from "@quorumfs/core";
 import { type Bucket, Durability, RetentionMode, type StoredBucketSettings, Versioning } from "@quorumfs/proto";
+import { versioningFromWire } from "@quorumfs/rpc";
 
 /**
  * The change that stores a bucket with these settings.
@@ -30,17 +31,9 @@ export function withSettings(
   return { buckets: [bucket], settings: { ...stored, notificationCursors: new Map() } };
 }
 
-export function publishedSettings({ versioning, objectLock, quotaBytes }: Bucket): BucketSettings {
-  const retention = objectLock?.defaultRetention;
-  const defaultRetention: DefaultRetention | undefined = retention && {
-    mode: retention.mode === modeToWire.governance ? "governance" : "compliance",
-    ...(retention.years === undefined ? { days: retention.days ?? 0 } : { years: retention.years }),
-  };
-  return {
-    ...(versioning && { versioning: versioning === versioningToWire.enabled ? "enabled" : "suspended" }),
-    ...(objectLock && { objectLock: defaultRetention ? { defaultRetention } : {} }),
-    ...(quotaBytes !== undefined && { quotaBytes }),
-  };
+export function publishedSettings(bucket: Bucket): BucketSettings {
+  const { quotaBytes } = bucket;
+  return { ...versioningFromWire(bucket), ...(quotaBytes !== undefined && { quotaBytes }) };
 }
 
 const versioningToWire = { enabled: Versioning.VERSIONING_ENABLED, suspended: Versioning.VERSIONING_SUSPENDED };

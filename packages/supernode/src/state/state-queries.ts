@@ -128,13 +128,17 @@ export class StateQueries {
     return summaryOf(run);
   }
 
-  /** Finds a file in the bucket, if there is one, and the nodes that did not answer. */
+  /**
+   * Finds a file in the bucket, if there is one, and the nodes that did not answer. A delete marker counts, and every file
+   * with older versions has either a current one or a marker, so the twin need not be asked.
+   */
   async firstFile(
     bucket: Bucket,
     signal: CancelSignal,
   ): Promise<{ readonly example: string | undefined; readonly unreachable: readonly NodeId[] }> {
     const run = this.#begin(anyFile, signal);
-    for await (const window of this.#windows(run, bucket)) {
+    const withMarkers = bucket.versioning !== undefined;
+    for await (const window of new Windows({ ...this.#windowsOptions(run, bucket), withMarkers })) {
       for (const { files } of pagesOf(window, this.#pageOptions(run, bucket)).pages) {
         const [first] = files ? rowsOf(files) : [];
         if (first) return { example: first.path, unreachable: [...run.unreachable] };

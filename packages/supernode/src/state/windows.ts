@@ -8,6 +8,7 @@ import {
   type CancelSignal,
   type Clock,
   comparePaths,
+  hasBlock,
   type Layout,
   type NodeId,
   partitionOf,
@@ -71,6 +72,8 @@ export interface WindowsOptions {
   readonly turn: number;
   /** Only files of these partitions; undefined: all. */
   readonly only?: ReadonlySet<number> | undefined;
+  /** Delete markers count as files. Digests leave them out, so all copies are compared, which is slower. */
+  readonly withMarkers?: boolean;
 }
 
 interface Answer {
@@ -145,7 +148,7 @@ export class Windows {
     const cut = firstCut(followers, until);
     if (cut !== undefined) return this.#cut(cut);
     const told = answers.map(({ node, response: { tallies, rows } }) => ({ node, tallies, rows }));
-    const differing = differingPartitions(plan, told);
+    const differing = this.#options.withMarkers ? new Set(plan.views.keys()) : differingPartitions(plan, told);
     const found = await this.#compare(plan, { after: part.after, until }, differing);
     if (found === undefined) return { kind: "void" };
     if (typeof found === "string") return this.#cut(found);
@@ -201,7 +204,7 @@ export class Windows {
     if (cut !== undefined) return cut;
     const byPath = new Map<string, Copy[]>();
     for (const { node, response } of answers) {
-      for (const entry of response.copies) addTo(byPath, node, entry);
+      for (const entry of response.copies) addTo(byPath, node, this.#options.withMarkers ? markerAsFile(entry) : entry);
     }
     return byPath;
   }
@@ -299,6 +302,11 @@ function firstCut(answers: readonly Answer[], until: string): string | undefined
     if (cut === undefined || comparePaths(lastPath, cut) < 0) cut = lastPath;
   }
   return cut;
+}
+
+function markerAsFile(entry: RangeEntry): RangeEntry {
+  const { value } = entry;
+  return value && hasBlock(value) ? { ...entry, value: { ...value, tombstone: false } } : entry;
 }
 
 function addTo(byPath: Map<string, Copy[]>, node: NodeId, entry: RangeEntry): void {

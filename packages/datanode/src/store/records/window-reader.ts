@@ -7,7 +7,16 @@
  * so that votes can continue.
  */
 import { Buffer } from "node:buffer";
-import { type Clock, fileHashOf, partitionOfUtf8, type RangeEntry, type Table, zeroBallot } from "@quorumfs/core";
+import {
+  type Clock,
+  fileHashOf,
+  isDeleteMarker,
+  partitionOfUtf8,
+  type RangeEntry,
+  type Table,
+  withBlock,
+  zeroBallot,
+} from "@quorumfs/core";
 import { ScanPart } from "@quorumfs/proto";
 import { asBuffer } from "./as-buffer.js";
 import type { DamagedFile } from "./file-table.js";
@@ -27,6 +36,8 @@ const windowBytesMax = 1024 * 1024;
 const copyBytes = 112;
 
 const pathStart = 4;
+
+const markerAttributes = withBlock([], { id: 0, revision: 0, isMarker: true });
 
 const noAttributes: ReadonlyMap<string, string> = new Map();
 
@@ -131,7 +142,8 @@ function isFull({ request, looked, rows, copiesBytes }: Draft): boolean {
 
 function copyOf(path: string, record: StoredRecord | undefined): RangeEntry {
   if (!record) return { kind: "corrupt", path };
-  // Comparing replicas does not need the attributes, and they may be long.
-  const value = { ...record.listedValue(), attributes: noAttributes };
+  // Comparing replicas does not need the attributes, and they may be long. They do tell a delete marker from a tombstone.
+  const listed = record.listedValue();
+  const value = { ...listed, attributes: isDeleteMarker(listed) ? markerAttributes : noAttributes };
   return { kind: "record", path, accepted: record.accepted, value, committed: zeroBallot };
 }

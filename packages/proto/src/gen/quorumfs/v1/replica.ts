@@ -249,7 +249,7 @@ export interface ScanWindowResponse {
   rows:
     | FileColumns
     | undefined;
-  /** In byte order of path, without attributes and requests. */
+  /** In byte order of path, without attributes and requests. A delete marker has a version block that says only that. */
   copies: RangeEntry[];
 }
 
