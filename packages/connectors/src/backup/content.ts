@@ -11,6 +11,7 @@ import { type BackupRun, inParallel } from "./run.js";
 const sharedBytesMax = packBytesMax / 4;
 /** Bounds the memory of a run, whatever `parallel` is. */
 export const packsAtOnce = 4;
+const recentPacksMax = 2;
 
 export class PackWriter {
   /** Bytes that this run has added to the backup. */
@@ -94,17 +95,21 @@ export interface PackReading {
   readonly act: (entry: Entry, content: AsyncIterable<Buffer>) => Promise<void>;
   /** Called for each pack that was read. @param bytes undefined if it is missing */
   readonly onPack?: (id: string, bytes: Buffer | undefined) => void;
+  /** Keeps the packs that were read last, for calls that follow each other and need the same ones. */
+  readonly recent?: Map<string, Buffer>;
 }
 
 /** Reads the content of entries, each shared pack once. The intact files of a damaged pack are still delivered. */
 export async function readContents(
   run: BackupRun,
   entries: readonly Entry[],
-  { act, onPack }: PackReading,
+  { act, onPack, recent }: PackReading,
 ): Promise<void> {
   const load = async (id: string): Promise<Buffer | undefined> => {
     run.call.signal.throwIfAborted();
-    const bytes = await run.place.read(packName(id));
+    const bytes = recent?.get(id) ?? (await run.place.read(packName(id)));
+    if (bytes) recent?.set(id, bytes);
+    if (recent && recent.size > recentPacksMax) recent.delete(recent.keys().next().value ?? id);
     onPack?.(id, bytes);
     return bytes;
   };

@@ -3,16 +3,25 @@
  * and reads only the files whose etag has changed. After an interruption, the checkpoint serves as the previous
  * snapshot.
  */
-import type { FileInfo, QuorumFs } from "@quorumfs/client";
+import type { BucketInfo, QuorumFs } from "@quorumfs/client";
 import { comparePaths, invalidArgument, QuorumError, Semaphore } from "@quorumfs/core";
 import { consuming, crc32 } from "@quorumfs/platform";
 import { unlessMissing } from "../unless-missing.js";
 import { explainDenial, saveKeys, type Secrets } from "./access-keys.js";
 import { isoTime } from "./adapters/host.js";
 import { packsAtOnce, PackWriter } from "./content.js";
-import { type Entry, packBytesMax, type Page, type SavedBucket, type Snapshot } from "./format.js";
+import {
+  type Entry,
+  historiesOf,
+  packBytesMax,
+  type Page,
+  type SavedBucket,
+  type Snapshot,
+  versionsFeature,
+} from "./format.js";
+import { type Listed, listHistories } from "./listing.js";
 import { type Lock, withLock } from "./lock.js";
-import { onlyDamage, Repository, type SnapshotSummary, summaryOf } from "./repository.js";
+import { onlyDamage, Repository, sha256, type SnapshotSummary, summaryOf } from "./repository.js";
 import { type BackupRun, countSkipped, Cursor, inParallel } from "./run.js";
 
 // A page ends at a path whose hash is a multiple of this, so a new file changes one page and does not shift the others.
@@ -38,10 +47,14 @@ export interface CreateResult extends SnapshotSummary {
   readonly addedBytes: number;
 }
 
+type Stored = Pick<Entry, "sha256" | "content">;
+
+const noContent: Stored = { sha256: sha256(Buffer.alloc(0)), content: [] };
+
 interface Candidate {
-  readonly file: FileInfo;
+  readonly file: Listed;
   /** An earlier entry with the same content, all of whose packs exist. */
-  readonly stored: Entry | undefined;
+  readonly stored: Stored | undefined;
 }
 
 /** A file that the cluster cannot deliver is reported and counted in `unreadable`. Any other failure leaves no snapshot. */
@@ -65,14 +78,15 @@ export async function createSnapshot(run: BackupRun, cluster: QuorumFs, options:
     const packs = options.full ? new Map<string, number>() : await repository.packs();
     const copier = new Copier({ run, cluster, repository, lock, packs, indexes });
     const buckets: SavedBucket[] = [];
-    for (const { name, id: _id, createdAt: _createdAt, settingsRevision, ...settings } of infos) {
+    for (const info of infos) {
+      const { name, id: _id, createdAt: _createdAt, full: _full, settingsRevision, ...settings } = info;
       const documents =
         settingsRevision === undefined ? undefined : (await cluster.buckets.settings(name, call)).settings;
-      buckets.push({ name, settings, ...(documents && { documents }), pages: await copier.copyBucket(name) });
+      buckets.push({ name, settings, ...(documents && { documents }), pages: await copier.copyBucket(info) });
     }
     const { unreadable, copied, writer } = copier;
     const snapshot: Snapshot = {
-      requires: [],
+      requires: infos.some(({ versioning }) => versioning) ? [versionsFeature] : [],
       startedAt,
       clusterId,
       selection,
@@ -142,11 +156,12 @@ class Copier {
     this.writer = new PackWriter(parts.run, parts.packs);
   }
 
-  async copyBucket(bucket: string): Promise<Page[]> {
+  async copyBucket(info: BucketInfo): Promise<Page[]> {
+    const bucket = info.name;
     const { run, repository, lock, indexes } = this.#parts;
     const earlier = indexes.get(bucket) ?? [];
     const pages: Page[] = [];
-    for await (const batch of this.#batches(bucket, earlier)) {
+    for await (const batch of this.#batches(info, earlier)) {
       lock.check();
       const copiedBefore = this.copied;
       const entries = await this.#store(batch);
@@ -163,22 +178,23 @@ class Copier {
     return pages;
   }
 
-  async *#batches(bucket: string, earlier: readonly Page[]): AsyncGenerator<readonly Candidate[]> {
+  async *#batches(bucket: BucketInfo, earlier: readonly Page[]): AsyncGenerator<readonly Candidate[]> {
     const { run, cluster, packs } = this.#parts;
-    const cursor = new Cursor(this.#entriesOf(earlier));
+    const cursor = new Cursor(historiesOf(this.#entriesOf(earlier)));
     let [batch, textBytes, copyBytes]: [Candidate[], number, number] = [[], 0, 0];
-    for await (const file of cluster.list(bucket, run.call)) {
-      if (file.kind !== "file") continue;
-      const entry = await cursor.find(file.path);
-      const isStored =
-        entry?.etag === file.etag &&
-        entry.error === undefined &&
-        entry.content.every(({ pack, offset, length }) => offset + length <= (packs.get(pack) ?? 0));
-      batch.push({ file, stored: isStored ? entry : undefined });
-      const extents = Math.ceil(file.size / packBytesMax);
-      textBytes += entryTextBytes + file.path.length + JSON.stringify(file.attributes).length + 100 * extents;
-      copyBytes += isStored ? 0 : file.size;
-      const isBoundary = crc32(Buffer.from(file.path)) % pageFilesMean === 0;
+    const isIntact = ({ error, content }: Entry): boolean =>
+      error === undefined && content.every(({ pack, offset, length }) => offset + length <= (packs.get(pack) ?? 0));
+    for await (const { path, versions } of listHistories(cluster, bucket, run.call)) {
+      const entries = (await cursor.find(path))?.versions.filter(isIntact);
+      const byEtag = new Map(entries?.map((entry) => [entry.etag, entry]));
+      for (const file of versions) {
+        const stored = file.isDeleteMarker ? noContent : byEtag.get(file.etag);
+        batch.push({ file, stored });
+        const extents = Math.ceil(file.size / packBytesMax);
+        textBytes += entryTextBytes + path.length + JSON.stringify(file.attributes).length + 100 * extents;
+        copyBytes += stored ? 0 : file.size;
+      }
+      const isBoundary = crc32(Buffer.from(path)) % pageFilesMean === 0;
       if (!isBoundary && textBytes < pageTextMax && copyBytes < pageCopyBytesMax) continue;
       yield batch;
       [batch, textBytes, copyBytes] = [[], 0, 0];
@@ -215,11 +231,11 @@ class Copier {
   }
 
   /** @returns undefined if the file was deleted meanwhile */
-  async #copy(listed: FileInfo, stored: Entry | undefined): Promise<Entry | undefined> {
+  async #copy(listed: Listed, stored: Stored | undefined): Promise<Entry | undefined> {
     const { run, cluster } = this.#parts;
     const release = await this.#memory.acquire(Math.min(listed.size, packBytesMax));
     try {
-      const source = await unlessMissing(cluster.read(listed.name, run.call));
+      const source = await unlessMissing(cluster.read(listed.name, { ...run.call, versionId: listed.versionId }));
       if (!source) return undefined;
       const { file, content } = source;
       const added = await (content
@@ -241,7 +257,16 @@ class Copier {
   }
 }
 
-function entryOf(file: FileInfo, { sha256, content }: Pick<Entry, "sha256" | "content">): Entry {
-  const { path, size, etag, version, modifiedAt, attributes } = file;
-  return { path, size, etag, version, modifiedAt: modifiedAt.toISOString(), attributes, sha256, content };
+function entryOf(file: Listed, stored: Stored): Entry {
+  const { path, size, etag, version, modifiedAt, attributes, versionId, isDeleteMarker, lock } = file;
+  const retention = lock?.retention && { mode: lock.retention.mode, until: lock.retention.until.toISOString() };
+  return {
+    ...{ path, size, etag, version, modifiedAt: modifiedAt.toISOString(), attributes },
+    sha256: stored.sha256,
+    content: stored.content,
+    ...(versionId !== undefined && { versionId }),
+    ...(isDeleteMarker && { deleteMarker: true }),
+    ...(retention && { retention }),
+    ...(lock?.legalHold && { legalHold: true }),
+  };
 }

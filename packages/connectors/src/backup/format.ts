@@ -19,7 +19,10 @@ export interface Extent {
   readonly length: number;
 }
 
-/** One line of a page. */
+/** In a snapshot's `requires`: pages can have several entries for one path. */
+export const versionsFeature = "versions";
+
+/** One line of a page. The versions of a file are all in one page, oldest first. */
 export interface Entry {
   readonly path: string;
   readonly size: number;
@@ -32,6 +35,11 @@ export interface Entry {
   readonly content: readonly Extent[];
   /** Why the cluster could not deliver the file. The entry then has no content. */
   readonly error?: string;
+  /** In a versioned bucket. */
+  readonly versionId?: string;
+  readonly deleteMarker?: true;
+  readonly retention?: { readonly mode: "governance" | "compliance"; readonly until: string };
+  readonly legalHold?: true;
 }
 
 /** The entries from `first` to `last`, in byte order of path. */
@@ -48,7 +56,7 @@ export interface BucketIndex {
   readonly pages: readonly Page[];
 }
 
-export type BucketSettings = Omit<BucketInfo, "name" | "id" | "createdAt" | "settingsRevision">;
+export type BucketSettings = Omit<BucketInfo, "name" | "id" | "createdAt" | "settingsRevision" | "full">;
 
 export interface SavedBucket extends BucketIndex {
   readonly settings: BucketSettings;
@@ -61,7 +69,7 @@ export type SavedKeys =
   | { readonly secrets: "encrypted"; readonly jwe: string };
 
 export interface Snapshot {
-  /** Features that a reader must know to use it. None is defined yet. */
+  /** Features that a reader must know to use it. */
   readonly requires: readonly string[];
   readonly startedAt: string;
   readonly clusterId: string;
@@ -71,6 +79,25 @@ export interface Snapshot {
   readonly unreadable: number;
   readonly keys?: SavedKeys;
   readonly buckets: readonly SavedBucket[];
+}
+
+/** The versions of one file. */
+export interface History<Version = Entry> {
+  readonly path: string;
+  readonly versions: readonly Version[];
+}
+
+/** Groups neighbors that have the same path, and keeps their order. */
+export async function* historiesOf<Version extends { readonly path: string }>(
+  all: AsyncIterable<Version> | Iterable<Version>,
+): AsyncGenerator<History<Version>> {
+  let history: { path: string; versions: Version[] } | undefined;
+  for await (const version of all) {
+    if (history && history.path !== version.path) yield history;
+    if (history?.path !== version.path) history = { path: version.path, versions: [] };
+    history.versions.push(version);
+  }
+  if (history) yield history;
 }
 
 export function totalOf(pages: readonly Page[], what: "files" | "bytes"): number {

@@ -1,7 +1,15 @@
 import { createHash } from "node:crypto";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { invalidArgument, QuorumError } from "@quorumfs/core";
-import { type BucketIndex, type Entry, formatVersion, type Page, type Snapshot, totalOf } from "./format.js";
+import {
+  type BucketIndex,
+  type Entry,
+  formatVersion,
+  type Page,
+  type Snapshot,
+  totalOf,
+  versionsFeature,
+} from "./format.js";
 import type { Place } from "./place.js";
 
 const markerName = "quorumfs-backup.json";
@@ -92,8 +100,9 @@ export class Repository {
   /** @throws QuorumError also `invalid_argument` if it needs a newer release */
   async readSnapshot({ id, name }: SnapshotName): Promise<Snapshot> {
     const snapshot = JSON.parse((await this.#read(name, id)).toString()) as Snapshot;
-    if (snapshot.requires.length === 0) return snapshot;
-    throw invalidArgument(`snapshot ${id} has ${snapshot.requires.join(", ")}; use a newer quorumfs`);
+    const unknown = snapshot.requires.filter((feature) => feature !== versionsFeature);
+    if (unknown.length === 0) return snapshot;
+    throw invalidArgument(`snapshot ${id} has ${unknown.join(", ")}; use a newer quorumfs`);
   }
 
   /** @returns its id */

@@ -3,7 +3,7 @@
  * somebody writes meanwhile is lost. Files that are equal are skipped, which is also how an interrupted restore continues.
  */
 import { isDeepStrictEqual } from "node:util";
-import type { BucketSettings as SettingsDocuments, FileInfo, ListEntry, QuorumFs } from "@quorumfs/client";
+import type { BucketSettings as SettingsDocuments, BucketInfo, QuorumFs } from "@quorumfs/client";
 import {
   checkAttributes,
   comparePaths,
@@ -16,9 +16,11 @@ import {
 import { unlessMissing } from "../unless-missing.js";
 import { explainDenial, openKeys, restoreKeys } from "./access-keys.js";
 import { readContents } from "./content.js";
-import { type BucketSettings, type Entry, type Page, type Snapshot, totalOf } from "./format.js";
+import { type BucketSettings, type Entry, historiesOf, type Page, type Snapshot, totalOf } from "./format.js";
+import { type Listed, listHistories } from "./listing.js";
 import { damage, onlyDamage, Repository } from "./repository.js";
 import { restoreRules } from "./restore-rules.js";
+import { isPartlyRestored, lockOf, restoreProtection, whileRestoring } from "./restore-versions.js";
 import { type BackupRun, countSkipped, Cursor } from "./run.js";
 
 export interface RestoreOptions {
@@ -92,12 +94,15 @@ export async function restoreSnapshot(
   for (const { name, settings, documents = {}, pages } of buckets) {
     const bucket = part?.to ?? name;
     const restorer = new BucketRestorer({ run, cluster, repository, options, result, bucket });
-    const isNew = await restorer.restoreSettings(settings, { replicas, isRebuild });
-    const { lifecycle, notifications, ...others } = documents;
-    await restorer.restoreDocuments(others, { from: name, mayApply: isNew || isRebuild });
-    await restorer.restoreFiles(pages, { isAbsent: isNew && dryRun });
-    const target = { from: name, bucket, mayApply: isNew || isRebuild };
-    if (!dryRun) await restoreRules(run, cluster, { ...target, lifecycle, notifications });
+    const before = await unlessMissing(cluster.buckets.info(bucket, run.call));
+    const mayApply = !before || isRebuild;
+    const target = await restorer.restoreSettings(settings, { present: before, replicas, isRebuild });
+    await restorer.restoreDocuments(documents, { from: name, mayApply });
+    await restorer.restoreFiles(pages, { target, isAbsent: !before && dryRun });
+    if (dryRun) continue;
+    await restoreProtection(run, cluster, { bucket, saved: settings, before, mayApply });
+    const { lifecycle, notifications } = documents;
+    await restoreRules(run, cluster, { from: name, bucket, mayApply, lifecycle, notifications });
   }
   if (path !== "" && options.files && run.progress.files === 0) {
     throw notFound(`snapshot ${id} has no file or directory ${part?.bucket}/${path}; choose another with --snapshot`);
@@ -116,6 +121,15 @@ async function chooseSnapshot(
   }
   if (!part) throw notFound("the backup has no snapshot yet");
   throw notFound(`${id === undefined ? "the backup" : `snapshot ${id}`} has no bucket ${part.bucket}`);
+}
+
+type Target = Pick<BucketInfo, "versioning" | "objectLock">;
+
+/** The versions of one file that are to be written, oldest first. */
+interface FileWrites {
+  entries: readonly Entry[];
+  /** The version that the next write replaces; undefined: the file is absent. */
+  version: number | undefined;
 }
 
 interface RestorerParts {
@@ -140,23 +154,31 @@ class BucketRestorer {
    *
    * @param isRebuild everything is being restored into another cluster. That cluster already has a bucket `files`, so
    *   settings that are still unset there are applied.
-   * @returns whether the bucket is new
+   * @returns what the bucket can hold from now on
    */
   async restoreSettings(
     saved: BucketSettings,
-    { replicas, isRebuild }: { replicas: number; isRebuild: boolean },
-  ): Promise<boolean> {
+    { present, replicas, isRebuild }: { present: BucketInfo | undefined; replicas: number; isRebuild: boolean },
+  ): Promise<Target> {
     const { run, cluster, options, result, bucket } = this.#parts;
     const { call, reporter } = run;
     const { readQuorum, writeQuorum, durability, audit, feedKeepMs } = saved;
     const quorums = replicas === saved.replicas ? { readQuorum, writeQuorum } : undefined;
-    const present = await unlessMissing(cluster.buckets.info(bucket, call));
+    const protection = whileRestoring(saved);
+    const getsProtection = !present || (isRebuild && !present.versioning && present.durability === durability);
+    const target = getsProtection ? protection : present;
+    if (saved.versioning && target.versioning !== "enabled") {
+      reporter.note(`${bucket} gets only current versions, because its versioning is not on`);
+    }
+    if (saved.objectLock && !target.objectLock) reporter.note(`${bucket} gets no locks, because it has no Object Lock`);
     if (!present) {
       if (!quorums) reporter.note(`${bucket} gets the default quorums: N was ${saved.replicas} and is ${replicas}`);
       result.buckets.push(bucket);
     }
-    if (options.dryRun) return !present;
-    let info = present ?? (await cluster.buckets.create(bucket, { ...call, ...quorums, durability, audit }));
+    if (options.dryRun) return target;
+    if (present && getsProtection && saved.versioning) await cluster.buckets.setSettings(bucket, protection, call);
+    let info =
+      present ?? (await cluster.buckets.create(bucket, { ...call, ...quorums, ...protection, durability, audit }));
     if (isRebuild && info.audit === "off" && audit !== "off")
       info = await cluster.buckets.setAudit(bucket, audit, call);
     if ((isRebuild || !present) && info.feedKeepMs === undefined && feedKeepMs !== undefined) {
@@ -167,24 +189,25 @@ class BucketRestorer {
       .filter(([name, value]) => value !== undefined && values.get(name) !== value)
       .map(([name, value]) => `${name} ${value}`);
     if (differing.length > 0) reporter.note(`${bucket} keeps its settings; the backup has ${differing.join(", ")}`);
-    return !present;
+    return target;
   }
 
   /** Runs before the files are written, so that a public access block protects them. A copy under another name stays private. */
   async restoreDocuments(
-    saved: SettingsDocuments,
+    documents: SettingsDocuments,
     { from, mayApply }: { readonly from: string; readonly mayApply: boolean },
   ): Promise<void> {
     const { run, cluster, options, bucket } = this.#parts;
     const { call, reporter } = run;
+    const saved = gatewaySettings(documents);
     if (Object.keys(saved).length === 0 || options.dryRun) return;
     const { policy, acl, ...others } = saved;
     const block = { ...(others.publicAccessBlock ?? publicAccessBlock(false)), ignorePublicAcls: true };
     const wanted = from === bucket ? saved : { ...others, publicAccessBlock: block };
     const { revision, settings } = await cluster.buckets.settings(bucket, call);
-    const { lifecycle: _lifecycle, notifications: _notifications, ...present } = settings;
+    const present = gatewaySettings(settings);
     if (isDeepStrictEqual(present, wanted)) return;
-    if (!mayApply || revision !== 0) {
+    if (!mayApply || Object.keys(present).length > 0) {
       return reporter.note(`${bucket} keeps its settings; the backup has its own ${Object.keys(saved).join(", ")}`);
     }
     if (from !== bucket && (policy ?? acl)) reporter.note(`${bucket} does not get the policy and ACL of ${from}`);
@@ -197,16 +220,21 @@ class BucketRestorer {
     await cluster.buckets.setSettings(
       bucket,
       { ...wanted, publicAccessBlock: unblocked ?? null },
-      { ...call, ifRevision: 0 },
+      { ...call, ifRevision: revision },
     );
     await cluster.buckets.setSettings(bucket, { publicAccessBlock: wanted.publicAccessBlock ?? null }, call);
   }
 
-  async restoreFiles(pages: readonly Page[], { isAbsent }: { readonly isAbsent: boolean }): Promise<void> {
+  async restoreFiles(
+    pages: readonly Page[],
+    { target, isAbsent }: { readonly target: Target; readonly isAbsent: boolean },
+  ): Promise<void> {
     const { run, cluster, repository, options, result, bucket } = this.#parts;
     const prefix = options.part?.path ?? "";
     const directory = prefix === "" || prefix.endsWith("/") ? prefix : `${prefix}/`;
-    const listing = isAbsent ? undefined : new Cursor(cluster.list(bucket, { ...run.call, prefix }));
+    const listing = isAbsent
+      ? undefined
+      : new Cursor(listHistories(cluster, { ...target, name: bucket }, { ...run.call, prefix }));
     try {
       for (const page of pages) {
         const entries = await repository.readPage(page).catch(onlyDamage);
@@ -216,24 +244,53 @@ class BucketRestorer {
           countSkipped(run, page.bytes, page.files);
           continue;
         }
-        // The version to replace; undefined: the file is absent.
-        const writes = new Map<Entry, number | undefined>();
-        for (const entry of entries.filter(({ path }) => path === prefix || path.startsWith(directory))) {
-          const present = fileOf(await listing?.find(entry.path));
-          if (this.#plan(entry, present)) writes.set(entry, present?.version);
-          else countSkipped(run, entry.size);
+        const files: FileWrites[] = [];
+        const wanted = entries.filter(({ path }) => path === prefix || path.startsWith(directory));
+        for await (const { path, versions: saved } of historiesOf(wanted)) {
+          const file = this.#planHistory({ saved, present: (await listing?.find(path))?.versions ?? [] }, target);
+          if (file.entries.length > 0) files.push(file);
         }
-        await readContents(run, [...writes.keys()], {
-          act: (entry, content) => this.#write(entry, content, writes.get(entry)),
-        });
+        await this.#writeInOrder(files, target);
       }
     } finally {
       await listing?.close();
     }
   }
 
+  /** A file that has a history of its own gets at most the current version, since versions cannot be inserted. */
+  #planHistory(history: { saved: readonly Entry[]; present: readonly Listed[] }, target: Target): FileWrites {
+    const { saved, present } = history;
+    const current = present.at(-1)?.isDeleteMarker ? undefined : present.at(-1);
+    const getsHistory = target.versioning === "enabled" && isPartlyRestored(history, isSame);
+    const entries = saved.filter((entry, index) => {
+      const isCurrent = index === saved.length - 1 && !entry.deleteMarker;
+      const isWritten = getsHistory ? this.#plan(entry, present[index]) : isCurrent && this.#plan(entry, current);
+      if (!isWritten) countSkipped(this.#parts.run, entry.size);
+      return isWritten;
+    });
+    return { entries, version: current?.version };
+  }
+
+  /** Writes the first version of all files in parallel, then the second, and so on. */
+  async #writeInOrder(files: readonly FileWrites[], target: Target): Promise<void> {
+    const reading = files.some(({ entries }) => entries.length > 1) ? { recent: new Map<string, Buffer>() } : {};
+    for (let round = 0, left = files; left.length > 0; round += 1) {
+      const due = new Map(
+        left.flatMap((file) => file.entries.slice(round, round + 1).map((entry) => [entry, file] as const)),
+      );
+      await readContents(this.#parts.run, [...due.keys()], {
+        ...reading,
+        act: async (entry, content) => {
+          const file = due.get(entry);
+          if (file) await this.#write(entry, content, { file, target });
+        },
+      });
+      left = left.filter(({ entries }) => entries.length > round + 1);
+    }
+  }
+
   /** @returns whether the file is to be written; if not, it has been counted */
-  #plan(entry: Entry, present: FileInfo | undefined): boolean {
+  #plan(entry: Entry, present: Listed | undefined): boolean {
     const { options, result } = this.#parts;
     if (present && isSame(entry, present)) result.unchanged += 1;
     else if (entry.error !== undefined)
@@ -245,17 +302,35 @@ class BucketRestorer {
     return false;
   }
 
-  async #write(entry: Entry, content: AsyncIterable<Buffer>, version: number | undefined): Promise<void> {
+  async #write(
+    entry: Entry,
+    content: AsyncIterable<Buffer>,
+    { file, target }: { readonly file: FileWrites; readonly target: Target },
+  ): Promise<void> {
+    const { version } = file;
     const { run, cluster, bucket } = this.#parts;
-    const condition = version === undefined ? { ifAbsent: true } : { ifVersion: version };
-    const terms = { ...run.call, ...condition, size: entry.size, attributes: attributesOf(entry) };
+    // A delete cannot be conditional on the file being absent.
+    const condition = version === undefined ? { ifAbsent: !entry.deleteMarker } : { ifVersion: version };
+    const lock = target.objectLock && lockOf(entry, run);
+    const name = `${bucket}/${entry.path}`;
+    const terms = { ...run.call, ...condition };
     try {
-      await cluster.put(`${bucket}/${entry.path}`, content, terms);
+      const written = entry.deleteMarker
+        ? await cluster.delete(name, { ...terms, evenIfAbsent: true })
+        : await cluster.put(name, content, {
+            ...terms,
+            ...(lock && { lock }),
+            size: entry.size,
+            attributes: attributesOf(entry),
+          });
       this.#count(entry, "restored");
+      file.version = "file" in written ? written.file.version : undefined;
     } catch (thrown) {
       const { code, cause } = QuorumError.from(thrown);
-      if (code === "precondition_failed") this.#fail(entry, conflict("it was written during the restore"));
-      else this.#fail(entry, onlyDamage(cause instanceof QuorumError && code === "corrupt" ? cause : thrown));
+      if (code === "precondition_failed") {
+        this.#fail(entry, conflict("it was written during the restore"));
+        file.entries = [];
+      } else this.#fail(entry, onlyDamage(cause instanceof QuorumError && code === "corrupt" ? cause : thrown));
     }
   }
 
@@ -290,15 +365,23 @@ function attributesOf(entry: Entry): Entry["attributes"] {
   }
 }
 
-function isSame(entry: Entry, file: FileInfo): boolean {
+/** The settings that are restored before the files. */
+function gatewaySettings({ policy, acl, publicAccessBlock: block, cors, tags }: SettingsDocuments): SettingsDocuments {
+  return {
+    ...(policy && { policy }),
+    ...(acl && { acl }),
+    ...(block && { publicAccessBlock: block }),
+    ...(cors && { cors }),
+    ...(tags && { tags }),
+  };
+}
+
+function isSame(entry: Entry, file: Listed): boolean {
+  if (entry.deleteMarker || file.isDeleteMarker) return entry.deleteMarker === file.isDeleteMarker;
   if (file.etag !== entry.etag && file.etag !== entry.sha256) return false;
   const wanted = Object.entries(file.etag === entry.etag ? entry.attributes : attributesOf(entry));
   const present = new Map(Object.entries(file.attributes));
   return wanted.length === present.size && wanted.every(([name, value]) => present.get(name) === value);
-}
-
-function fileOf(entry: ListEntry | undefined): FileInfo | undefined {
-  return entry?.kind === "file" ? entry : undefined;
 }
 
 function conflict(message: string): QuorumError {

@@ -62,11 +62,12 @@ export async function verifySnapshots(run: BackupRun, options: VerifyOptions): P
         if (bytes && sha256(bytes) === id) intact.add(id);
         else packs.add(`${packName(id)} is ${bytes ? "damaged" : "missing"}`);
       },
-      async act({ path }, content) {
+      async act({ path, versionId }, content) {
         try {
           for await (const _ of content);
         } catch (thrown) {
-          files.push({ name: `${bucket}/${path}`, message: onlyDamage(thrown).message });
+          const which = versionId === undefined ? "" : `version ${versionId}: `;
+          files.push({ name: `${bucket}/${path}`, message: which + onlyDamage(thrown).message });
         }
       },
     });

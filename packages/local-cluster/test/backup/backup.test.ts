@@ -185,11 +185,11 @@ describe("create and restore", () => {
     await bench.write({ "backup/quorumfs-backup.json": '{"version":2}' });
     expect(await create()).toMatchObject({ code: 2, err: expect.stringContaining("newer quorumfs") });
 
-    const snapshot = '{"requires":["versions"]}';
+    const snapshot = '{"requires":["teleports"]}';
     const name = `backup/snapshots/2030-01-01T00-00-00.000Z-${sha256(snapshot).slice(0, 12)}.json`;
     await bench.write({ "backup/quorumfs-backup.json": '{"version":1}', [name]: snapshot });
     for (const command of ["restore", "verify", "prune"]) {
-      expect(await backup(command)).toMatchObject({ code: 2, err: expect.stringContaining("has versions") });
+      expect(await backup(command)).toMatchObject({ code: 2, err: expect.stringContaining("has teleports") });
     }
   });
 });

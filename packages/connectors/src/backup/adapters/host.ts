@@ -32,3 +32,7 @@ export function hasEnded({ pid, namespace }: ProcessName): boolean {
 export function isoTime(wallMs: number): string {
   return new Date(wallMs).toISOString();
 }
+
+export function dateOf(time: string): Date {
+  return new Date(time);
+}

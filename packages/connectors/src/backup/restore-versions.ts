@@ -1,0 +1,64 @@
+/**
+ * Restores what versioned buckets have besides their current files. The cluster assigns ids and times, so a history is
+ * restored by writing its versions again, oldest first.
+ */
+import { isDeepStrictEqual } from "node:util";
+import type { BucketInfo, BucketSettings, FileLock, QuorumFs } from "@quorumfs/client";
+import { dateOf } from "./adapters/host.js";
+import type { Entry } from "./format.js";
+import type { Listed } from "./listing.js";
+import type { BackupRun } from "./run.js";
+
+type Protection = Pick<BucketSettings, "versioning" | "objectLock" | "quotaBytes">;
+
+/** What a bucket needs while its files are written. A default retention would lock versions that had no lock. */
+export function whileRestoring({ versioning, objectLock }: Protection): Protection {
+  return { ...(versioning && { versioning: "enabled" }), ...(objectLock && { objectLock: {} }) };
+}
+
+/**
+ * Call this after the files are written. It sets nothing that the bucket has already.
+ *
+ * @param options.before the bucket as it was before the restore; undefined if it is new
+ */
+export async function restoreProtection(
+  { call, reporter }: BackupRun,
+  cluster: QuorumFs,
+  options: { bucket: string; saved: Protection; before: BucketInfo | undefined; mayApply: boolean },
+): Promise<void> {
+  const { bucket, saved, before, mayApply } = options;
+  const present = await cluster.buckets.info(bucket, call);
+  const isUnset = {
+    versioning: !before?.versioning,
+    objectLock: present.objectLock !== undefined && !present.objectLock.defaultRetention,
+    quotaBytes: present.quotaBytes === undefined,
+  };
+  for (const kind of ["versioning", "objectLock", "quotaBytes"] as const) {
+    if (saved[kind] === undefined || isDeepStrictEqual(saved[kind], present[kind])) continue;
+    if (mayApply && isUnset[kind]) await cluster.buckets.setSettings(bucket, { [kind]: saved[kind] }, call);
+    else reporter.note(`${bucket} keeps its settings; the backup has ${kind} ${JSON.stringify(saved[kind])}`);
+  }
+}
+
+/**
+ * Whether the cluster has no version of the file, or only the first ones that an earlier restore has written. The
+ * original versions differ from those by their times.
+ */
+export function isPartlyRestored(
+  { saved, present }: { readonly saved: readonly Entry[]; readonly present: readonly Listed[] },
+  isSame: (entry: Entry, file: Listed) => boolean,
+): boolean {
+  return present.every((version, index) => {
+    const entry = saved[index];
+    return entry !== undefined && isSame(entry, version) && entry.modifiedAt !== version.modifiedAt.toISOString();
+  });
+}
+
+/** Leaves out a retention that has ended, or is about to: the cluster accepts only future ones. */
+export function lockOf({ retention, legalHold }: Entry, { clock, call }: BackupRun): Partial<FileLock> | undefined {
+  const kept = retention && { mode: retention.mode, until: dateOf(retention.until) };
+  const isRetained = kept !== undefined && kept.until.getTime() > clock.wallMs() + call.timeoutMs;
+  return isRetained || legalHold
+    ? { ...(isRetained && { retention: kept }), ...(legalHold && { legalHold }) }
+    : undefined;
+}
