@@ -27,6 +27,8 @@ export interface Context {
   connect(address: ClusterAddress): Promise<QuorumFs>;
   /** Whether to print a trace of each operation. */
   readonly explain?: boolean;
+  /** The version that reads ask for. Default: the current one. */
+  readonly versionId?: string | undefined;
   /** Cached after the first call. */
   clusterId(): Promise<string>;
 }
@@ -41,5 +43,5 @@ export function operationOptions(context: Context): {
 }
 
 export function readOptions(context: Context) {
-  return { ...operationOptions(context), consistency: context.config.consistency };
+  return { ...operationOptions(context), consistency: context.config.consistency, versionId: context.versionId };
 }

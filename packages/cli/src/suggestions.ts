@@ -10,6 +10,9 @@ const suggestionsMax = 3;
 const synonyms: Readonly<Record<string, readonly string[]>> = {
   rm: ["del", "remove", "erase", "unlink", "deletefile"],
   "rm -r": ["rmdir", "purge"],
+  restore: ["undo", "revert", "rollback"],
+  lock: ["retention", "legalhold"],
+  "ls --versions": ["versions"],
   "bucket create": ["mb", "mkdir", "mkbucket"],
   "bucket delete": ["rb", "rmbucket"],
   "bucket list": ["buckets", "lsd"],

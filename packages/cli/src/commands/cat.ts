@@ -1,8 +1,10 @@
 import { QuorumError } from "@quorumfs/core";
 import { command } from "../command.js";
 import { literalOption } from "../options/shared-options.js";
+import { versionChoiceOf, versionOptions } from "../options/version-options.js";
 import { downloadToOutput } from "../transfer/download.js";
-import { findEach } from "../transfer/remote-files.js";
+import { findEach, type Selection } from "../transfer/remote-files.js";
+import { findChosen } from "../transfer/remote-versions.js";
 import { forEachFile } from "../transfer/for-each-file.js";
 
 // The content goes to standard output, so no progress is shown.
@@ -13,19 +15,21 @@ export const cat = command({
   operands: "<remote..>",
   shape: "BUCKET/PATH...",
   describe: "Write files to standard output, one after another",
-  options: literalOption,
+  options: { ...versionOptions, ...literalOption },
   examples: [
     ["$0 cat files/notes.txt", "Show a file"],
     ["$0 cat 'files/logs/*.log' | grep ERROR", "Search several files"],
     ["$0 cat files/site.tar | tar x", "Unpack without storing a copy"],
   ],
-  async run({ operands, values: { literal } }, context) {
+  async run({ operands, values }, context) {
+    const choice = versionChoiceOf(context, values);
+    const find = (_: unknown, selection: Selection) => findChosen(context, selection, choice);
     // One after another, in the order that was asked for.
     const inTurn = { ...context, config: { ...context.config, parallel: 1 } };
-    await forEachFile(inTurn, findEach(context, operands, { recursive: false, literal }), {
+    await forEachFile(inTurn, findEach(context, operands, { recursive: false, literal: values.literal, find }), {
       act: async (file) => {
         if (file instanceof QuorumError) throw file;
-        await downloadToOutput(context, { name: file.name, meter: unwatched });
+        await downloadToOutput({ ...context, versionId: file.versionId }, { name: file.name, meter: unwatched });
       },
     });
   },

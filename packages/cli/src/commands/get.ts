@@ -9,13 +9,15 @@ import { type Context, readOptions } from "../context.js";
 import { explainOption, literalOption } from "../options/shared-options.js";
 import { type ByteRange, locateRange, parseByteRange } from "../options/byte-range.js";
 import { filterOf, filterOptions } from "../options/filter-options.js";
+import { versionChoiceOf, versionOptions } from "../options/version-options.js";
 import { printable } from "../output/wording.js";
 import { download, downloadResumably, downloadToOutput, makeMarkedDirectory } from "../transfer/download.js";
 import { dryRunOption } from "../transfer/dry-run.js";
 import { preserveOption } from "../transfer/file-metadata.js";
 import { forEachFile } from "../transfer/for-each-file.js";
 import { checkDirectoryMarker, isDirectoryMarker, placeBelow } from "../transfer/local-place.js";
-import { findRemote, type RemoteFile, type Selection, selectRemote, splitRemote } from "../transfer/remote-files.js";
+import { type RemoteFile, type Selection, selectRemote, splitRemote } from "../transfer/remote-files.js";
+import { findChosen } from "../transfer/remote-versions.js";
 
 export const get = command({
   names: ["get", "download"],
@@ -35,6 +37,7 @@ export const get = command({
       describe:
         "Keep the downloaded part if interrupted (.NAME.ETAG.part), and continue from there if the file has not changed",
     },
+    ...versionOptions,
     ...filterOptions,
     ...preserveOption,
     ...dryRunOption,
@@ -46,6 +49,7 @@ export const get = command({
     ["$0 get files/notes.txt", "Download to ./notes.txt"],
     ["$0 get files/notes.txt copy.txt", "Download under another name"],
     ["$0 get -r files/www site", "Download a directory"],
+    ["$0 get -r docs/site site --as-of 2h", "Download it as it was two hours ago, from a versioned bucket"],
     ["$0 get 'files/logs/*.log' logs", "Download files that match a pattern"],
     ["$0 get files/disk.img --resume", "Download a large file, continuing after interruptions"],
     ["$0 get files/disk.img - --range 0-511", "Show the first 512 bytes"],
@@ -58,6 +62,7 @@ export const get = command({
       literal,
       filter: await filterOf(context, values),
     });
+    const files = findChosen(context, selection, versionChoiceOf(context, values));
     const many = selection.isMany;
     const range = rangeText === undefined ? undefined : parseByteRange(rangeText);
     if (range && many) throw invalidArgument("--range works with a single file only");
@@ -65,21 +70,21 @@ export const get = command({
       throw invalidArgument("--resume cannot be used with --range or standard output");
     if (local === "-" && many) throw invalidArgument("cannot write several files to standard output; use quorumfs cat");
     const isTrial = values["dry-run"];
-    if (local === "-" && !isTrial) return toOutput(context, selection, range);
+    if (local === "-" && !isTrial) return toOutput(context, files, range);
     const targetOf = local === "-" ? () => "-" : await localTargets(selection, local);
-    if (isTrial) return printDownloads(context, { selection, targetOf, range });
+    if (isTrial) return printDownloads(context, { selection, files, targetOf, range });
     const rows = context.printer.rows({ line: lineOf });
     const guard = new NameGuard();
     try {
-      await forEachFile(context, findRemote(context, selection), {
+      await forEachFile(context, files, {
         bytesOf: ({ size }) => size,
         act: async (file, meter) => {
           const path = targetOf(file);
+          const own = { ...context, versionId: file.versionId };
           const fetch = (): Promise<FileInfo> => {
-            if (many && isDirectoryMarker(file.relative))
-              return makeMarkedDirectory(context, { name: file.name, path });
+            if (many && isDirectoryMarker(file.relative)) return makeMarkedDirectory(own, { name: file.name, path });
             const how = resume ? downloadResumably : download;
-            return how(context, { name: file.name, path, meter, preserve, ...(range ? { range } : {}) });
+            return how(own, { name: file.name, path, meter, preserve, ...(range ? { range } : {}) });
           };
           const info = await (many ? guard.write(path, fetch) : fetch());
           await rows.add({ ...info, local: path });
@@ -94,9 +99,14 @@ export const get = command({
 /** Prints what would be downloaded, and where to. */
 async function printDownloads(
   context: Context,
-  options: { selection: Selection; targetOf: (file: RemoteFile) => string; range: ByteRange | undefined },
+  options: {
+    selection: Selection;
+    files: AsyncIterable<RemoteFile>;
+    targetOf: (file: RemoteFile) => string;
+    range: ByteRange | undefined;
+  },
 ): Promise<void> {
-  const { selection, targetOf, range } = options;
+  const { selection, files, targetOf, range } = options;
   const rows = context.printer.rows<
     FileInfo & { readonly local: string; readonly bytes: number; readonly dryRun: true }
   >({
@@ -104,10 +114,12 @@ async function printDownloads(
       `would download  ${printable(name)} -> ${printable(local)}  ${formatBytes(bytes)}`,
   });
   try {
-    await forEachFile(context, findRemote(context, selection), {
+    await forEachFile(context, files, {
       act: async (found) => {
         const local = targetOf(found);
-        const { file } = await (await context.cluster()).stat(found.name, readOptions(context));
+        const { file } = await (
+          await context.cluster()
+        ).stat(found.name, readOptions({ ...context, versionId: found.versionId }));
         const bytes = range ? locateRange(range, file.size).length : file.size;
         if (selection.isMany && isDirectoryMarker(found.relative)) checkDirectoryMarker(file);
         else if (local !== "-" && (await isDirectory(local))) throw directoryInTheWay(local);
@@ -119,10 +131,15 @@ async function printDownloads(
   }
 }
 
-async function toOutput(context: Context, selection: Selection, range: ByteRange | undefined): Promise<void> {
-  await forEachFile(context, findRemote(context, selection), {
+async function toOutput(
+  context: Context,
+  files: AsyncIterable<RemoteFile>,
+  range: ByteRange | undefined,
+): Promise<void> {
+  await forEachFile(context, files, {
     bytesOf: ({ size }) => size,
-    act: ({ name }, meter) => downloadToOutput(context, { name, meter, ...(range ? { range } : {}) }),
+    act: ({ name, versionId }, meter) =>
+      downloadToOutput({ ...context, versionId }, { name, meter, ...(range ? { range } : {}) }),
   });
 }
 

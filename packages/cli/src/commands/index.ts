@@ -17,6 +17,7 @@ import { get } from "./get.js";
 import { key } from "./key.js";
 import { layout } from "./layout.js";
 import { lifecycle } from "./lifecycle.js";
+import { lock } from "./lock.js";
 import { login, logout } from "./login.js";
 import { ls } from "./ls.js";
 import { mv } from "./mv.js";
@@ -24,6 +25,7 @@ import { node } from "./node.js";
 import { notify } from "./notify.js";
 import { put } from "./put.js";
 import { replicate } from "./replicate.js";
+import { restore, undelete } from "./restore.js";
 import { rm } from "./rm.js";
 import { scrub } from "./scrub.js";
 import { cert, token } from "./security.js";
@@ -56,6 +58,9 @@ export const commands: readonly Command[] = [
   stat,
   explain,
   rm,
+  undelete,
+  restore,
+  lock,
   uploads,
   watch,
   feed,

@@ -1,9 +1,9 @@
-import type { ListEntry } from "@quorumfs/client";
+import type { ListEntry, VersionEntry } from "@quorumfs/client";
 import { command } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
 import { allOption, literalOption } from "../options/shared-options.js";
 import { filterOf, filterOptions } from "../options/filter-options.js";
-import { listingLine, printable } from "../output/wording.js";
+import { listingLine, printable, versionLine } from "../output/wording.js";
 import type { PathFilter } from "../transfer/path-filter.js";
 import {
   directoryOf,
@@ -14,6 +14,7 @@ import {
   splitRemote,
 } from "../transfer/remote-files.js";
 import type { RemoteGlob } from "../transfer/remote-glob.js";
+import { versionsOf, versionsUnder } from "../transfer/remote-versions.js";
 import { fileNamed } from "../transfer/search-remote.js";
 import { listBuckets } from "./bucket.js";
 
@@ -24,6 +25,7 @@ export const ls = command({
   describe: "List files; without a path, buckets",
   options: {
     recursive: { alias: "r", type: "boolean", default: false, describe: "List directories and everything in them" },
+    versions: { type: "boolean", default: false, describe: "Also list older versions and deleted files, newest first" },
     ...filterOptions,
     ...literalOption,
     ...allOption,
@@ -33,17 +35,19 @@ export const ls = command({
     ["$0 ls", "List the buckets"],
     ["$0 ls files", "List a bucket"],
     ["$0 ls -r files/www", "List everything under a path"],
+    ["$0 ls docs/a.txt --versions", "List the history of a file"],
     ["$0 ls 'files/logs/*.log'", "List files that match a pattern"],
     ["$0 ls -r files -o jsonl | jq -r .name", "Names only, in a script"],
   ],
   async run({ operands, values }, context) {
-    const { recursive, literal, all } = values;
+    const { recursive, literal, all, versions } = values;
     if (operands.length === 0) return listBuckets(context, { internal: all });
     const filter = await filterOf(context, values);
-    const rows = context.printer.rows<ListEntry>({ line: lineOf });
+    const rows = context.printer.rows<Entry>({ line: lineOf });
     try {
       for (const operand of operands) {
-        for await (const entry of entriesOf({ context, operand, recursive, literal, filter })) await rows.add(entry);
+        for await (const entry of entriesOf({ context, operand, recursive, literal, filter, versions }))
+          await rows.add(entry);
       }
     } finally {
       await rows.end();
@@ -51,13 +55,16 @@ export const ls = command({
   },
 });
 
+type Entry = ListEntry | VersionEntry;
+
 interface Query extends SelectOptions {
   readonly context: Context;
   readonly operand: string;
   readonly filter: PathFilter;
+  readonly versions: boolean;
 }
 
-async function* entriesOf(query: Query): AsyncGenerator<ListEntry> {
+async function* entriesOf(query: Query): AsyncGenerator<Entry> {
   const { name, glob } = await selectRemote(query.context, query.operand, query);
   const { bucket, rest } = splitRemote(name);
   const base = glob?.base ?? directoryOf(rest);
@@ -71,26 +78,38 @@ async function* entriesOf(query: Query): AsyncGenerator<ListEntry> {
   if (!found) throw nothingThere(query.operand, glob !== undefined);
 }
 
-async function* matching({ context }: Query, bucket: string, glob: RemoteGlob): AsyncGenerator<ListEntry> {
+async function* matching({ context, versions }: Query, bucket: string, glob: RemoteGlob): AsyncGenerator<Entry> {
+  if (versions) {
+    for await (const entry of versionsUnder(context, bucket, { prefix: glob.prefix })) {
+      if (glob.matches(entry.path)) yield entry;
+    }
+    return;
+  }
   for await (const file of filesUnder(context, bucket, glob.prefix)) {
     if (glob.matches(file.path)) yield { kind: "file", ...file };
   }
 }
 
 /** A path can be both a file and a directory, since directories are only common prefixes. */
-async function* within(query: Query, bucket: string, path: string): AsyncGenerator<ListEntry> {
+async function* within(query: Query, bucket: string, path: string): AsyncGenerator<Entry> {
   const { context, recursive } = query;
   const cluster = await context.cluster();
   const options = operationOptions(context);
-  if (path !== "" && !path.endsWith("/")) {
+  const mayBeFile = path !== "" && !path.endsWith("/");
+  const below = { prefix: directoryOf(path), ...(!recursive && { delimiter: "/" }) };
+  if (query.versions) {
+    if (mayBeFile) yield* versionsOf(context, `${bucket}/${path}`);
+    yield* versionsUnder(context, bucket, below);
+    return;
+  }
+  if (mayBeFile) {
     const file = await fileNamed(context, bucket, path);
     if (file) yield { kind: "file", ...file };
   }
-  const delimiter = recursive ? {} : { delimiter: "/" };
-  yield* cluster.list(bucket, { ...options, ...delimiter, prefix: directoryOf(path) });
+  yield* cluster.list(bucket, { ...options, ...below });
 }
 
-function lineOf(entry: ListEntry): string {
+function lineOf(entry: Entry): string {
   if (entry.kind === "prefix") return `${"".padStart(54)}${printable(entry.name)}`;
-  return listingLine(entry);
+  return entry.kind === "version" ? versionLine(entry) : listingLine(entry);
 }

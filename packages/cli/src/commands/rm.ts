@@ -1,15 +1,17 @@
-import { QuorumError } from "@quorumfs/core";
+import { invalidArgument, QuorumError } from "@quorumfs/core";
 import { command } from "../command.js";
 import { operationOptions } from "../context.js";
 import { explainOption, literalOption } from "../options/shared-options.js";
 import { conditionOptions, conditionsOf, requireOneFile } from "../options/condition-options.js";
 import { filterOf, filterOptions } from "../options/filter-options.js";
+import { bypassOption, versionIdOption } from "../options/version-options.js";
 import { printable } from "../output/wording.js";
 import { commonSettings } from "../settings.js";
 import { confirmBuckets, confirmMany, manyFiles } from "../transfer/confirm-deletion.js";
 import { checkTarget, dryRunOption } from "../transfer/dry-run.js";
 import { forEachFile } from "../transfer/for-each-file.js";
 import { findEach, mayLackPath, selectRemote } from "../transfer/remote-files.js";
+import { findAllVersions, versionsOf } from "../transfer/remote-versions.js";
 
 // Deletions hold neither content nor open files, and spend most of their time waiting for round trips and disks. With more than
 // this from one client, DataNodes begin to refuse some, and it is no faster.
@@ -20,6 +22,7 @@ export const rm = command({
   operands: "<remote..>",
   shape: "BUCKET/PATH...",
   describe: "Delete files",
+  details: "In a versioned bucket, undelete brings them back. --version-id and --all-versions are final.",
   options: {
     recursive: { alias: "r", type: "boolean", default: false, describe: "Delete everything under the path" },
     force: { alias: "f", type: "boolean", default: false, describe: "Succeed if the file does not exist" },
@@ -29,6 +32,9 @@ export const rm = command({
       default: false,
       describe: `Do not ask for confirmation before deleting a whole bucket, or ${manyFiles} files or more`,
     },
+    "version-id": { ...versionIdOption["version-id"], describe: "Purge this version or delete marker for good" },
+    "all-versions": { type: "boolean", default: false, describe: "Purge all versions and delete markers for good" },
+    ...bypassOption,
     parallel: { ...commonSettings.parallel, default: deletionsMax },
     ...filterOptions,
     ...dryRunOption,
@@ -42,6 +48,7 @@ export const rm = command({
     ["$0 rm -r files/www", "Delete a directory"],
     ["$0 rm 'files/logs/*.log'", "Delete files that match a pattern"],
     ["$0 rm files/lock --if-version 7", "Delete the file only if it is at version 7"],
+    ["$0 rm docs/a.txt --version-id 41", "Purge one version"],
   ],
   async run({ operands, values }, given) {
     const { recursive, force, explain, literal } = values;
@@ -54,16 +61,25 @@ export const rm = command({
     const only = others.length === 0 ? await selectRemote(context, first, select) : undefined;
     const many = only?.isMany ?? true;
     requireOneFile({ conditions, isMany: many });
+    const { "version-id": chosenId, "all-versions": isAll, "bypass-governance": bypassGovernance } = values;
+    if (chosenId !== undefined && (many || isAll)) {
+      throw invalidArgument("--version-id works with a single file only, and without --all-versions");
+    }
+    if (isAll && Object.keys(conditions).length > 0) throw invalidArgument("--all-versions takes no condition");
+    if (bypassGovernance && chosenId === undefined && !isAll) {
+      throw invalidArgument("--bypass-governance needs --version-id or --all-versions");
+    }
     const buckets = recursive ? operands.filter((operand) => !operand.includes("/") || mayLackPath(operand)) : [];
     const isFiltered = (values.include ?? values.exclude ?? values["ignore-file"]) !== undefined;
     if (!isAgreed) await confirmBuckets(context, buckets, { isFiltered });
-    const found = findEach(context, only ? [only] : operands, select);
-    const rows = context.printer.rows({
-      line: (row: { name: string; version?: number; dryRun?: true }) =>
-        row.version === undefined
-          ? `would delete  ${printable(row.name)}`
-          : `${printable(row.name)} deleted, version ${row.version}`,
-    });
+    const found = findEach(context, only ? [only] : operands, { ...select, ...(isAll && { find: findAllVersions }) });
+    const rows = context.printer.rows({ line: lineOf });
+    const exists = async (name: string, versionId: string | undefined): Promise<boolean> => {
+      const current = await checkTarget(context, name, conditions);
+      if (versionId === undefined) return current !== undefined;
+      for await (const version of versionsOf(context, name)) if (version.versionId === versionId) return true;
+      return false;
+    };
     try {
       await forEachFile(context, isAgreed || buckets.length > 0 ? found : confirmMany(context, found), {
         act: async (file) => {
@@ -71,19 +87,24 @@ export const rm = command({
             if (force && isNotFound(file)) return;
             throw file;
           }
-          const { name } = file;
+          const { name, versionId = chosenId } = file;
+          const purged = versionId === undefined ? {} : { purged: versionId };
           try {
             if (isTrial) {
               // A file that came from a listing is known to exist.
-              const isThere = file.size !== undefined || (await checkTarget(context, name, conditions)) !== undefined;
+              const isThere = file.size !== undefined || (await exists(name, versionId));
               if (!isThere) throw new QuorumError({ code: "not_found", message: `${name} does not exist` });
-              return await rows.add({ name, dryRun: true });
+              return await rows.add({ name, ...purged, dryRun: true });
             }
             const result = await (
               await context.cluster()
-            ).delete(name, { ...operationOptions(context), ...conditions });
+            ).delete(name, {
+              ...operationOptions(context),
+              ...conditions,
+              ...(versionId !== undefined && { versionId, bypassGovernance }),
+            });
             context.printer.trace(result.trace);
-            await rows.add({ name, ...result });
+            await rows.add({ name, ...purged, ...result });
           } catch (thrown) {
             // Another client may have deleted the file since it was listed.
             if (!(isNotFound(thrown) && (force || many))) throw thrown;
@@ -96,6 +117,12 @@ export const rm = command({
     }
   },
 });
+
+function lineOf({ name, version, purged }: { name: string; version?: number; purged?: string; dryRun?: true }): string {
+  const shown = printable(name);
+  if (version === undefined) return purged ? `would purge  ${shown}  version ${purged}` : `would delete  ${shown}`;
+  return purged ? `${shown}: version ${purged} purged` : `${shown} deleted, version ${version}`;
+}
 
 function isNotFound(thrown: unknown): boolean {
   return thrown instanceof QuorumError && thrown.code === "not_found";

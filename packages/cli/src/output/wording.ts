@@ -1,5 +1,5 @@
 /** Formats values for tables. Programs get exact values with `-o json`. */
-import type { FileInfo, VoteInfo } from "@quorumfs/client";
+import type { FileInfo, FileLock, VersionInfo, VoteInfo } from "@quorumfs/client";
 import { formatBytes, isContentHash } from "@quorumfs/core";
 
 /** `2026-11-20 13:05:59Z`: in UTC, so that it means the same on every machine. */
@@ -19,6 +19,8 @@ export function sizeText(bytes: number): string {
 export function fileBlock(file: FileInfo & VoteInfo): string {
   const facts: [string, string][] = [
     ["version", String(file.version)],
+    ...(file.versionId === undefined ? [] : [["version id", file.versionId] satisfies [string, string]]),
+    ...(file.lock ? [["lock", lockText(file.lock)] satisfies [string, string]] : []),
     ["size", sizeText(file.size)],
     ["etag", isContentHash(file.etag) ? file.etag : `${file.etag} (of parts; no SHA-256)`],
     ["modified", timeText(file.modifiedAt)],
@@ -39,6 +41,26 @@ export function fileLine(file: FileInfo & VoteInfo): string {
 /** A file as `ls` shows it. */
 export function listingLine({ size, modifiedAt, version, name }: FileInfo): string {
   return `${formatBytes(size).padStart(10)}  ${timeText(modifiedAt)}  ${`version ${version}`.padEnd(18)}  ${printable(name)}`;
+}
+
+/** A version as `ls --versions` shows it. */
+export function versionLine({
+  size,
+  modifiedAt,
+  versionId,
+  name,
+  isLatest,
+  isDeleteMarker,
+  lock,
+}: VersionInfo): string {
+  const id = `${isLatest ? "current" : "version"} ${versionId}`.padEnd(18);
+  const line = `${(isDeleteMarker ? "deleted" : formatBytes(size)).padStart(10)}  ${timeText(modifiedAt)}  ${id}  ${printable(name)}`;
+  return lock ? `${line}  (${lockText(lock)})` : line;
+}
+
+export function lockText({ retention, legalHold }: FileLock = { legalHold: false }): string {
+  const parts = [retention && `${retention.mode} until ${timeText(retention.until)}`, legalHold && "legal hold"];
+  return parts.filter(Boolean).join(", ") || "not locked";
 }
 
 // Control characters, on which terminals act, and invisible marks that reorder or hide what is next to them.

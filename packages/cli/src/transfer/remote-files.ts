@@ -11,6 +11,8 @@ export interface RemoteFile {
   readonly relative: string;
   /** Undefined if the file was named rather than listed. */
   readonly size: number | undefined;
+  /** Undefined: its current version. */
+  readonly versionId?: string | undefined;
 }
 
 /** `bucket` or `bucket/anything`, split at the first slash; nothing is checked but the bucket's name. */
@@ -115,12 +117,13 @@ export async function* findRemote(
 export async function* findEach(
   context: Context,
   args: readonly (string | Selection)[],
-  options: SelectOptions,
+  options: SelectOptions & { readonly find?: typeof findRemote },
 ): AsyncGenerator<RemoteFile | QuorumError> {
+  const { find = findRemote } = options;
   for (const argument of args) {
     try {
       const selection = typeof argument === "string" ? await selectRemote(context, argument, options) : argument;
-      yield* findRemote(context, selection);
+      yield* find(context, selection);
     } catch (thrown) {
       yield QuorumError.from(thrown);
     }

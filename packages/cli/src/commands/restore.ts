@@ -1,0 +1,150 @@
+/** `restore` and `undelete`. Both only add versions, so they can be undone, and repeating them changes nothing. */
+import { isDeepStrictEqual } from "node:util";
+import type { VersionInfo } from "@quorumfs/client";
+import { countText, invalidArgument, QuorumError } from "@quorumfs/core";
+import { command } from "../command.js";
+import { type Context, operationOptions } from "../context.js";
+import { filterOf, filterOptions } from "../options/filter-options.js";
+import { literalOption } from "../options/shared-options.js";
+import { versionChoiceOf, versionOptions } from "../options/version-options.js";
+import { printable, timeText } from "../output/wording.js";
+import { dryRunOption } from "../transfer/dry-run.js";
+import { forEachFile } from "../transfer/for-each-file.js";
+import { type Selection, selectRemote, splitRemote } from "../transfer/remote-files.js";
+import { createdBy, findHistories, nothingThen } from "../transfer/remote-versions.js";
+
+const sharedOptions = {
+  recursive: { alias: "r", type: "boolean", default: false, describe: "Everything under the path" },
+  ...filterOptions,
+  ...dryRunOption,
+  ...literalOption,
+} as const;
+
+interface Step {
+  readonly latest: VersionInfo;
+  /** The version to bring back. Undefined: the file is to be deleted. */
+  readonly source: VersionInfo | undefined;
+}
+
+export const restore = command({
+  names: ["restore"],
+  operands: "<remote>",
+  shape: "BUCKET/PATH --version-id ID | --as-of TIME",
+  describe: "Make an older version of a file, or of many, the current one",
+  details: "It adds a new version with the same content and attributes. Files that have not changed are left alone.",
+  options: {
+    ...versionOptions,
+    delete: { type: "boolean", default: false, describe: "With --as-of: delete the files that did not exist then" },
+    ...sharedOptions,
+  },
+  canBeSilent: true,
+  examples: [
+    ["$0 restore docs/a.txt --version-id 41", "Go back to one version"],
+    ["$0 restore -r docs/site --as-of 2h --delete --dry-run", "Show what it takes to undo the last two hours"],
+  ],
+  async run({ operands: [remote = ""], values }, context) {
+    const { versionId, asOfMs } = versionChoiceOf(context, values);
+    if (versionId === undefined && asOfMs === undefined) throw invalidArgument("give --version-id or --as-of");
+    const selection = await selectRemote(context, remote, { ...values, filter: await filterOf(context, values) });
+    if (versionId !== undefined && (selection.isMany || values.delete)) {
+      throw invalidArgument("--version-id works with a single file only, and without --delete");
+    }
+    await requireVersioning(context, selection, { mustBeOn: values.delete });
+    const isWanted = asOfMs === undefined ? (one: VersionInfo) => one.versionId === versionId : createdBy(asOfMs);
+    let [existed, newer] = [0, 0];
+    async function* steps(): AsyncGenerator<Step> {
+      for await (const { latest, wanted } of findHistories(context, selection, isWanted)) {
+        const source = wanted?.isDeleteMarker ? undefined : wanted;
+        if (source) existed += 1;
+        if (source ? isSame(source, latest) : latest.isDeleteMarker) continue;
+        if (source || values.delete) yield { latest, source };
+        else newer += 1;
+      }
+      if (existed > 0 || values.delete) return;
+      if (versionId === undefined) throw nothingThen(selection);
+      throw new QuorumError({ code: "not_found", message: `${remote} has no version ${versionId} with content` });
+    }
+    await apply(context, steps(), { dryRun: values["dry-run"] });
+    if (newer > 0)
+      context.printer.note(`quorumfs: ${countText(newer, "file")} did not exist then; --delete deletes them`);
+  },
+});
+
+export const undelete = command({
+  names: ["undelete"],
+  operands: "<remote>",
+  shape: "BUCKET/PATH",
+  describe: "Bring back the last version of deleted files, in a versioned bucket",
+  options: sharedOptions,
+  canBeSilent: true,
+  examples: [
+    ["$0 undelete docs/a.txt", "Undo rm"],
+    ["$0 undelete -r docs/site", "Every file that was ever deleted there; for a point in time, see restore"],
+  ],
+  async run({ operands: [remote = ""], values }, context) {
+    const selection = await selectRemote(context, remote, { ...values, filter: await filterOf(context, values) });
+    await requireVersioning(context, selection, { mustBeOn: false });
+    async function* steps(): AsyncGenerator<Step> {
+      for await (const { latest, wanted } of findHistories(context, selection, (one) => !one.isDeleteMarker)) {
+        if (latest.isDeleteMarker && wanted) yield { latest, source: wanted };
+        else if (selection.isMany) continue;
+        else if (wanted) throw new QuorumError({ code: "precondition_failed", message: `${remote} is not deleted` });
+        else throw new QuorumError({ code: "not_found", message: `${remote} has no version to bring back` });
+      }
+    }
+    await apply(context, steps(), { dryRun: values["dry-run"] });
+  },
+});
+
+/** @param options.mustBeOn files will be deleted, which can be final while versioning is suspended */
+async function requireVersioning(context: Context, selection: Selection, options: { mustBeOn: boolean }) {
+  const { bucket } = splitRemote(selection.name);
+  const { versioning } = await (await context.cluster()).buckets.info(bucket, operationOptions(context));
+  if (options.mustBeOn ? versioning === "enabled" : versioning) return;
+  const message = `versioning is ${versioning ?? "off"} in bucket ${bucket}; to keep versions from now on: quorumfs bucket set ${bucket} --versioning on`;
+  throw new QuorumError({ code: "precondition_failed", message });
+}
+
+function isSame(source: VersionInfo, latest: VersionInfo): boolean {
+  return source.etag === latest.etag && isDeepStrictEqual(source.attributes, latest.attributes);
+}
+
+interface Row {
+  readonly name: string;
+  readonly action: "restore" | "delete";
+  readonly from: Pick<VersionInfo, "versionId" | "modifiedAt"> | undefined;
+  /** Of the new version or delete marker. */
+  readonly versionId?: string | undefined;
+  readonly dryRun?: true;
+}
+
+async function apply(context: Context, steps: AsyncIterable<Step>, { dryRun }: { dryRun: boolean }): Promise<void> {
+  const cluster = await context.cluster();
+  const rows = context.printer.rows({ line: lineOf });
+  try {
+    const done = await forEachFile(context, steps, {
+      act: async ({ latest: { name, version, isDeleteMarker }, source }) => {
+        const from = source && { versionId: source.versionId, modifiedAt: source.modifiedAt };
+        const row: Row = { name, action: source ? "restore" : "delete", from };
+        if (dryRun) return rows.add({ ...row, dryRun });
+        // A file that was written since it was listed fails, and stays as it is.
+        const options = {
+          ...operationOptions(context),
+          ...(isDeleteMarker ? { ifAbsent: true } : { ifVersion: version }),
+        };
+        const { versionId } = source
+          ? (await cluster.restore(name, { ...options, versionId: source.versionId })).file
+          : await cluster.delete(name, options);
+        await rows.add({ ...row, versionId });
+      },
+    });
+    if (done === 0 && !context.config.quiet) context.printer.note("quorumfs: nothing to restore");
+  } finally {
+    await rows.end();
+  }
+}
+
+function lineOf({ name, action, from, dryRun }: Row): string {
+  const origin = from ? `  from version ${from.versionId} of ${timeText(from.modifiedAt)}` : "";
+  return `${dryRun ? `would ${action}` : `${action}d`}  ${printable(name)}${origin}`;
+}

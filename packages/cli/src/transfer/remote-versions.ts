@@ -1,0 +1,112 @@
+/** Finds the versions that an argument refers to. Unlike `remote-files.ts`, this also finds deleted files. */
+import type { VersionEntry, VersionInfo } from "@quorumfs/client";
+import { invalidArgument, parseFileName, QuorumError } from "@quorumfs/core";
+import { type Context, operationOptions } from "../context.js";
+import type { VersionChoice } from "../options/version-options.js";
+import { directoryOf, findRemote, nothingThere, type RemoteFile, type Selection, splitRemote } from "./remote-files.js";
+
+type FoundVersion = VersionInfo & Pick<RemoteFile, "relative">;
+
+export async function* versionsUnder(
+  context: Context,
+  bucket: string,
+  options: { readonly prefix: string; readonly delimiter?: string },
+): AsyncGenerator<VersionEntry> {
+  yield* (await context.cluster()).versions(bucket, { ...operationOptions(context), ...options });
+}
+
+/** The versions of one file, newest first. */
+export async function* versionsOf(context: Context, name: string): AsyncGenerator<VersionEntry & VersionInfo> {
+  const { bucket, path } = parseFileName(name);
+  for await (const entry of versionsUnder(context, bucket, { prefix: path })) {
+    if (entry.kind !== "version" || entry.path !== path) return;
+    yield entry;
+  }
+}
+
+/** All versions and delete markers, by path and newest first. @throws QuorumError `not_found` if there are none */
+export async function* findVersions(context: Context, selection: Selection): AsyncGenerator<FoundVersion> {
+  const { argument, name, glob, isMany, filter } = selection;
+  const { bucket, rest } = splitRemote(name);
+  const base = glob?.base ?? (isMany ? directoryOf(rest) : rest.slice(0, rest.lastIndexOf("/") + 1));
+  const entries = isMany ? versionsUnder(context, bucket, { prefix: glob?.prefix ?? base }) : versionsOf(context, name);
+  let found = false;
+  for await (const entry of entries) {
+    if (entry.kind !== "version" || (glob && !glob.matches(entry.path))) continue;
+    found = true;
+    const relative = entry.path.slice(base.length);
+    if (!filter || filter.accepts(relative)) yield { ...entry, relative };
+  }
+  if (found) return;
+  throw isMany ? nothingThere(argument, glob !== undefined) : notFound(`${argument} has no versions`);
+}
+
+export interface FileHistory {
+  readonly latest: FoundVersion;
+  /** The newest version or delete marker that was asked for, if any. */
+  readonly wanted: FoundVersion | undefined;
+}
+
+export async function* findHistories(
+  context: Context,
+  selection: Selection,
+  isWanted: (version: VersionInfo) => boolean,
+): AsyncGenerator<FileHistory> {
+  let latest: FoundVersion | undefined;
+  let wanted: FoundVersion | undefined;
+  for await (const version of findVersions(context, selection)) {
+    if (version.path !== latest?.path) {
+      if (latest) yield { latest, wanted };
+      [latest, wanted] = [version, undefined];
+    }
+    if (!wanted && isWanted(version)) wanted = version;
+    if (wanted && !selection.isMany) break;
+  }
+  if (latest) yield { latest, wanted };
+}
+
+export function createdBy(timeMs: number): (version: VersionInfo) => boolean {
+  return ({ modifiedAt }) => modifiedAt.getTime() <= timeMs;
+}
+
+/** Like {@link findRemote}, for the chosen version of each file. */
+export async function* findChosen(
+  context: Context,
+  selection: Selection,
+  { versionId, asOfMs }: VersionChoice,
+): AsyncGenerator<RemoteFile> {
+  if (asOfMs === undefined) {
+    if (versionId !== undefined && selection.isMany)
+      throw invalidArgument("--version-id works with a single file only");
+    for await (const file of findRemote(context, selection)) yield { ...file, versionId };
+    return;
+  }
+  let found = false;
+  for await (const { wanted } of findHistories(context, selection, createdBy(asOfMs))) {
+    if (!wanted || wanted.isDeleteMarker) continue;
+    found = true;
+    yield wanted;
+  }
+  if (!found) throw nothingThen(selection);
+}
+
+/** Every version of each file. The current one comes last, so that purging them does not bring older ones back. */
+export async function* findAllVersions(context: Context, selection: Selection): AsyncGenerator<RemoteFile> {
+  let latest: FoundVersion | undefined;
+  for await (const version of findVersions(context, selection)) {
+    if (version.path === latest?.path) yield version;
+    else {
+      if (latest) yield latest;
+      latest = version;
+    }
+  }
+  if (latest) yield latest;
+}
+
+export function nothingThen({ argument }: Selection): QuorumError {
+  return notFound(`${argument} has no version that was current at that time`);
+}
+
+function notFound(message: string): QuorumError {
+  return new QuorumError({ code: "not_found", message });
+}
