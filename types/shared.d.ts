@@ -773,6 +773,8 @@ interface BucketSettings {
   readonly publicAccessBlock?: PublicAccessBlock;
   /** 1 to 100 rules, of which the first match applies. Absent: the gateway's `--cors-origin` decides. */
   readonly cors?: readonly CorsRule[];
+  /** Every write through a gateway counts as asking for encryption, and so fails unless all DataNodes encrypt. */
+  readonly encryption?: "AES256";
   /** At most 50; keys have 1 to 128 characters, and values up to 256. */
   readonly tags?: Readonly<Record<string, string>>;
   /** 1 to 1,000 rules, which the cluster applies about once an hour. */

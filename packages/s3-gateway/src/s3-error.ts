@@ -42,6 +42,7 @@ const statusOf = {
   NoSuchBucketPolicy: 404,
   NoSuchCORSConfiguration: 404,
   NoSuchKey: 404,
+  NoSuchObjectLockConfiguration: 404,
   NoSuchPublicAccessBlockConfiguration: 404,
   NoSuchLifecycleConfiguration: 404,
   NoSuchTagSet: 404,
@@ -101,7 +102,9 @@ export class S3Error extends Error {
     for (let cause = thrown; cause instanceof Error; cause = cause.cause) if (cause instanceof S3Error) return cause;
     const error = QuorumError.from(thrown);
     const code = codeOf(error);
-    return new S3Error(code, publicMessages[code] ?? withoutRecordNames(error.message), { cause: error });
+    const { deleteMarker } = error.details;
+    const headers = deleteMarker ? { "x-amz-delete-marker": "true", "x-amz-version-id": deleteMarker } : {};
+    return new S3Error(code, publicMessages[code] ?? withoutRecordNames(error.message), { cause: error, headers });
   }
 }
 

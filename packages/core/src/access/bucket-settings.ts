@@ -60,6 +60,8 @@ export interface BucketSettings {
   readonly publicAccessBlock?: PublicAccessBlock;
   /** 1 to 100 rules, of which the first match applies. Absent: the gateway's `--cors-origin` decides. */
   readonly cors?: readonly CorsRule[];
+  /** Every write through a gateway counts as asking for encryption, and so fails unless all DataNodes encrypt. */
+  readonly encryption?: "AES256";
   /** At most 50; keys have 1 to 128 characters, and values up to 256. */
   readonly tags?: Readonly<Record<string, string>>;
   /** 1 to 1,000 rules, which the cluster applies about once an hour. */
@@ -98,6 +100,7 @@ const checks: Readonly<Record<keyof BucketSettings, (document: unknown, bucket: 
     demand(Array.isArray(rules) && rules.length > 0 && rules.length <= 100, "CORS needs 1 to 100 rules");
     rules.forEach(checkCorsRule);
   },
+  encryption: (algorithm) => demand(algorithm === "AES256", "the default encryption must be AES256"),
   tags: (tags) => checkTags(tags, { countMax: 50, owner: "a bucket" }),
   lifecycle: checkLifecycleRules,
   notifications: checkNotificationRules,

@@ -181,7 +181,7 @@ describe("a canned ACL", () => {
     });
 
     await s3("PutPublicAccessBlock", { Bucket, PublicAccessBlockConfiguration: { IgnorePublicAcls: false } });
-    const others = [`GET /${Bucket}/secret`, `GET /${Bucket}/absent`, `PUT /${Bucket}/b`, `GET /${Bucket}/open/a?acl`];
+    const others = [`GET /${Bucket}/secret`, `PUT /${Bucket}/b`, `GET /${Bucket}/open/a?acl`];
     expect(await admitted(...opened, ...others)).toEqual(opened);
     await s3("PutObjectAcl", { Bucket, Key: "secret", AccessControlPolicy: { Grants } });
     await s3("PutObjectAcl", { Bucket, Key: "open/a", ACL: "authenticated-read" });
@@ -203,6 +203,20 @@ describe("a canned ACL", () => {
     expect(await admitted(...reads)).toEqual([reads[0]]);
     await s3("PutObject", { Bucket, Key: "open/a", Body: "private" });
     expect(await admitted(...reads)).toEqual([]);
+  });
+
+  test("public-read-write lets everybody upload with an ACL, and shows which objects are missing", async () => {
+    const { s3, anonymous } = honoring;
+    const Bucket = await newBucket(honoring);
+    await s3("PutBucketAcl", { Bucket, ACL: "public-read-write" });
+    const headers = { "x-amz-acl": "public-read" };
+    const answers = [
+      await anonymous(`PUT /${Bucket}/new`, { headers, body: "x" }),
+      await anonymous(`PUT /${Bucket}/secret?acl`, { headers }),
+      await anonymous(`PUT /${Bucket}/new`, { headers: { ...headers, "x-amz-copy-source": `${Bucket}/secret` } }),
+      ...(await Promise.all(["new", "secret", "absent"].map((path) => anonymous(`GET /${Bucket}/${path}`)))),
+    ];
+    expect(answers.map(({ status }) => status)).toEqual([200, 403, 403, 200, 403, 404]);
   });
 
   test("does not open a private version that replaces the public one during the request", async () => {
@@ -266,6 +280,8 @@ test("a cheaper storage class reads back, and encryption is refused where a Data
   await s3("PutObject", { ...object, Body: "a", StorageClass });
   expect(await s3("HeadObject", object)).toMatchObject({ StorageClass, Metadata: {} });
   expect(await s3("ListObjectsV2", { ...object, Prefix: "a" })).toMatchObject({ Contents: [{ StorageClass }] });
+  await s3("CreateMultipartUpload", { ...object, StorageClass });
+  expect(await s3("ListMultipartUploads", object)).toMatchObject({ Uploads: [{ StorageClass }] });
   await s3("CopyObject", { ...object, CopySource: `${object.Bucket}/a`, StorageClass: "STANDARD" });
   expect(await s3("HeadObject", object)).not.toHaveProperty("StorageClass");
   await expect(s3("PutObject", { ...object, Body: "a", ServerSideEncryption: "AES256" })).rejects.toThrow("--encrypt");

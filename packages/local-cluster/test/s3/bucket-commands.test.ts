@@ -63,6 +63,21 @@ test("bucket set refuses a prefix without public access", async () => {
   expect(await bucket("set", "--prefix", "a/")).toMatchObject({ code: 2, stderr: expect.stringContaining("--public") });
 });
 
+test("with --encrypt, a bucket's default encryption applies to uploads and copies", async () => {
+  const ServerSideEncryptionConfiguration = {
+    Rules: [{ ApplyServerSideEncryptionByDefault: { SSEAlgorithm: "AES256" } }],
+  };
+  const encrypted = { ServerSideEncryption: "AES256" };
+  await send(s3, "PutBucketEncryption", { Bucket, ServerSideEncryptionConfiguration });
+  expect(await send(s3, "GetBucketEncryption", { Bucket })).toMatchObject({ ServerSideEncryptionConfiguration });
+  expect(await send(s3, "PutObject", { Bucket, Key: "default", Body: "x" })).toMatchObject(encrypted);
+  expect(await send(s3, "CopyObject", { Bucket, Key: "copy", CopySource: `${Bucket}/default` })).toMatchObject(
+    encrypted,
+  );
+  await send(s3, "DeleteBucketEncryption", { Bucket });
+  expect(await send(s3, "HeadObject", { Bucket, Key: "copy" })).toMatchObject(encrypted);
+});
+
 test("with --encrypt, an upload may demand server-side encryption", async () => {
   const object = { Bucket, Key: "state" };
   await send(s3, "PutObject", { ...object, Body: "x", ServerSideEncryption: "AES256" });

@@ -94,6 +94,17 @@ const supported: Record<string, object> = {
 const absentConfiguration =
   /^(Get|Delete)(Bucket(Cors|Encryption|Lifecycle(Configuration)?|OwnershipControls|Policy(Status)?|Replication|Tagging|Website)|PublicAccessBlock|ObjectLockConfiguration)$/;
 
+/** These need Object Lock or encrypting DataNodes, and are tested where there are such. */
+const unavailable: Record<string, object> = {
+  GetObjectLegalHold: {},
+  GetObjectRetention: {},
+  PutObjectLegalHold: {},
+  PutObjectRetention: {},
+  PutBucketEncryption: {
+    ServerSideEncryptionConfiguration: { Rules: [{ ApplyServerSideEncryptionByDefault: { SSEAlgorithm: "AES256" } }] },
+  },
+};
+
 /** A value and its expected effect: an error name, or parts of the response and of the resulting object. */
 interface Effect {
   readonly value: unknown;
@@ -192,11 +203,16 @@ const effects: Record<string, Effect> = {
   ObjectLockEnabledForBucket: fails(true, "BucketAlreadyOwnedByYou"),
   SkipDestinationValidation: holds(true),
   TransitionDefaultMinimumObjectSize: holds("all_storage_classes_128K"),
+  ObjectLockMode: fails("GOVERNANCE", "InvalidRequest"),
+  ObjectLockRetainUntilDate: fails(future, "InvalidRequest"),
+  ObjectLockLegalHoldStatus: fails("ON", "InvalidRequest"),
+  ExpectedBucketOwner: fails("other", "403"),
+  ExpectedSourceBucketOwner: fails("other", "403"),
   RequestPayer: holds("requester"),
   BypassGovernanceRetention: holds(true),
 };
 
-/** These are honored with this value, and refused with others. */
+/** These are honored with this value, and fail with others. */
 const onlyValues: Record<string, unknown> = {
   ACL: "private",
   AnnotationDirective: "EXCLUDE",
@@ -307,10 +323,15 @@ describe("all other operations", () => {
       .filter(({ isRequired }) => isRequired)
       .map((member) => [member.name, member.sample] as const);
     const input = { ...Object.fromEntries(required), ...(await prepare(name)) };
+    if (name in unavailable) {
+      return expect(await outcome(name, { ...input, ...unavailable[name] })).toMatchObject({
+        error: "400 InvalidRequest",
+      });
+    }
     if (!absentConfiguration.test(name)) return expectRefused(name, input);
     const error = name.startsWith("Get") ? expect.stringMatching(/^404 (NoSuch(?!Bucket$|Key)|.*NotFound)/) : "";
     expect(await outcome(name, input)).toMatchObject({ error });
-    for (const member of members.filter(({ wire }) => wire !== undefined)) {
+    for (const member of members.filter(({ wire }) => wire !== undefined && wire !== "x-amz-expected-bucket-owner")) {
       await expectRefused(name, { ...input, [member.name]: member.sample });
     }
   });

@@ -3,12 +3,19 @@
  * bucket's policy or ACL may allow it, and last, for a read, the object's own ACL.
  */
 import type { FileInfo } from "@quorumfs/client";
-import { isAllowed, isBucketVisible, isGranted, type PolicyAction, policyActions } from "@quorumfs/core";
+import {
+  type AccessRequest,
+  isAllowed,
+  isBucketVisible,
+  isGranted,
+  type PolicyAction,
+  policyActions,
+} from "@quorumfs/core";
 import type { Address } from "../http/address.js";
 import { parameterOf, type RequestHead } from "../http/request-head.js";
 import { aclOf } from "../objects/object-options.js";
 import { currentFile } from "../objects/write-condition.js";
-import type { GatewayContext } from "../operations/call.js";
+import type { Call, GatewayContext } from "../operations/call.js";
 import { FailureLog } from "../operations/failure-log.js";
 import type { Operation } from "../operations/operations.js";
 import { S3Error } from "../s3-error.js";
@@ -74,6 +81,11 @@ function pathOf({ operation: { permission }, address, head }: Request): string |
   return permission === "list" ? (parameterOf(head, "prefix") ?? "") : address.key;
 }
 
+/** For what no policy or ACL can allow, nor the key `anonymous`. @throws S3Error `AccessDenied` */
+export function requireKeyRight(call: Call, access: AccessRequest, identity = call.identity): void {
+  if (identity.accessKey === undefined || !isAllowed(identity.rules, access)) throw call.refuse(access, identity);
+}
+
 /** For access that only an object's ACL has allowed. @throws S3Error `AccessDenied` */
 export function checkAcl(file: FileInfo, identity: Identity): void {
   if (!isOpenTo(file, identity)) throw accessDenied();
@@ -105,10 +117,10 @@ export class Authorizer {
 
   /**
    * For a request that the caller's key does not allow. The refusal is the same whether or not the bucket and the object
-   * exist.
+   * exist, unless the bucket's policy or ACL lets the caller list the object.
    *
    * @returns what allows it
-   * @throws S3Error `AccessDenied`
+   * @throws S3Error `AccessDenied`, `NoSuchKey`
    */
   async admit(request: Request, requestId: string): Promise<"bucket" | "object"> {
     const { fs, buckets, settings } = this.#context;
@@ -119,10 +131,13 @@ export class Authorizer {
     const path = pathOf(request);
     if (await this.#isGranted({ identity, action, bucket: bucket.name, path })) return "bucket";
     const known = await settings.of(bucket);
-    if (openedByAcl.has(operation.name) && known.honorsAcls && (await settings.confirmed(bucket)).honorsAcls) {
-      const stat = () => currentFile(fs, `${bucket.name}/${path}`);
+    if (openedByAcl.has(operation.name)) {
+      const honorsAcls = known.honorsAcls && (await settings.confirmed(bucket)).honorsAcls;
+      const mayList = await this.#isGranted({ identity, action: "ListBucket", bucket: bucket.name, path });
+      const stat = () => (honorsAcls || mayList ? currentFile(fs, `${bucket.name}/${path}`) : undefined);
       const file = await (buckets.areAudited ? actingFor(identity.name, stat) : stat());
-      if (file && isOpenTo(file, identity)) return "object";
+      if (honorsAcls && file && isOpenTo(file, identity)) return "object";
+      if (mayList && !file) throw new S3Error("NoSuchKey", "The specified key does not exist.");
     }
     if (identity.accessKey === undefined && (action === "GetObject" || action === "ListBucket")) {
       const policy = known.settings.publicAccessBlock?.restrictPublicBuckets

@@ -3,9 +3,9 @@ import { isPublicAcl, type PublicAcl, publicAcls } from "@quorumfs/core";
 import type { Answer } from "../http/answer.js";
 import { element, text, xmlDocument } from "../http/xml.js";
 import { parseXml } from "../http/xml-request.js";
-import { changeAttributes } from "../objects/change-attributes.js";
-import { checkVersionId } from "../objects/delete-object.js";
+import { amendAttributes } from "../objects/change-attributes.js";
 import { aclOf, checkMayPublish, withAcl } from "../objects/object-options.js";
+import { requestedVersion, statVersion, versionHeaders } from "../objects/object-version.js";
 import { owner, ownerXml } from "../objects/owner.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
@@ -35,12 +35,14 @@ export async function putBucketAcl(call: Call): Promise<Answer> {
 }
 
 export async function getObjectAcl(call: Call): Promise<Answer> {
-  return aclAnswer(await objectAcl(call));
+  const file = await statVersion(call, await requestedVersion(call, "read"));
+  return { ...aclAnswer(aclOf(file)), headers: versionHeaders(file) };
 }
 
 export async function putObjectAcl(call: Call): Promise<Answer> {
   const { identity, bucket, key: path } = call;
-  const present = await objectAcl(call);
+  const version = await requestedVersion(call, "write");
+  let file = await statVersion(call, version);
   const acl = await wantedAcl(call);
   if (acl !== undefined) {
     await checkMayPublish(call, call);
@@ -49,14 +51,8 @@ export async function putObjectAcl(call: Call): Promise<Answer> {
       throw call.refuse({ right: "read", bucket, path }, identity);
     }
   }
-  if (acl !== present) await changeAttributes(call, ({ attributes }) => withAcl(attributes, acl));
-  return { status: 200 };
-}
-
-async function objectAcl(call: Call): Promise<PublicAcl | undefined> {
-  await call.bucketInfo();
-  checkVersionId(call.parameter("versionId"));
-  return aclOf((await call.fs.stat(call.name, { signal: call.signal })).file);
+  if (acl !== aclOf(file)) file = await amendAttributes(call, version, ({ attributes }) => withAcl(attributes, acl));
+  return { status: 200, headers: versionHeaders(file) };
 }
 
 /** @returns undefined for `private` */

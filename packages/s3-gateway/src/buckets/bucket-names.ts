@@ -14,6 +14,7 @@ export class BucketNames {
   #known: readonly BucketInfo[] = [];
   #byName: ReadonlyMap<string, BucketInfo> = new Map();
   #areAudited = false;
+  readonly #asking = new Map<string, Promise<BucketInfo | undefined>>();
 
   constructor(fs: Pick<QuorumFs, "buckets">, clock: Clock) {
     this.#fs = fs;
@@ -30,6 +31,26 @@ export class BucketNames {
     const found = this.find(name) ?? (await this.#findNew(name));
     if (found) return found;
     throw new S3Error("NoSuchBucket", "The specified bucket does not exist", { elements: { BucketName: name } });
+  }
+
+  /**
+   * Asks DataNodes, for a change that this gateway may not have heard of. Concurrent callers share the answer. Falls
+   * back on the cached view, because DataNodes of earlier releases do not answer.
+   */
+  latest(name: string): Promise<BucketInfo | undefined> {
+    const asking =
+      this.#asking.get(name) ??
+      this.#fs.buckets
+        .infoFromDataNodes(name, { timeoutMs: spreadWithinMs })
+        .catch(() => this.find(name))
+        .finally(() => this.#asking.delete(name));
+    this.#asking.set(name, asking);
+    return asking;
+  }
+
+  /** Whether versioning was ever enabled. Only the answer "no" takes a round trip. */
+  async isVersioned(name: string): Promise<boolean> {
+    return (this.find(name)?.versioning ?? (await this.latest(name))?.versioning) !== undefined;
   }
 
   /** Whether any bucket is audited: tracking the caller adds a small cost to every request. */

@@ -1,4 +1,4 @@
-/** A bucket's policy, public access block, CORS rules and tags, translated between S3's documents and the cluster's. */
+/** A bucket's policy, public access block, CORS rules, tags and encryption, translated between S3's documents and the cluster's. */
 import {
   type BucketSettings,
   type BucketSettingsChange,
@@ -15,6 +15,7 @@ import { accessDenied } from "../auth/authorize.js";
 import { type Answer, noContent } from "../http/answer.js";
 import { element, text, xmlDocument } from "../http/xml.js";
 import { malformed, parseXml, type XmlElement } from "../http/xml-request.js";
+import { requireEncryption } from "../objects/object-options.js";
 import { tagsOfXml, tagsToXml } from "../objects/tags.js";
 import type { Call } from "../operations/call.js";
 import { S3Error, type S3ErrorCode } from "../s3-error.js";
@@ -22,7 +23,7 @@ import { S3Error, type S3ErrorCode } from "../s3-error.js";
 export const documentBytesMax = 64 * 1024;
 
 interface Translation<Document> {
-  readonly parse: (body: Uint8Array) => Document;
+  readonly parse: (body: Uint8Array, call: Call) => Document;
   readonly answer: (document: Document, bucket: string) => Answer;
   /** The error for a document that the cluster does not accept. */
   readonly invalid: S3ErrorCode;
@@ -45,7 +46,7 @@ export function operationsFor<Kind extends keyof BucketSettings>(
     },
     put: async (call: Call): Promise<Answer> => {
       await call.bucketInfo();
-      const change = { [kind]: parse(await call.readDocument({ bytesMax: documentBytesMax })) };
+      const change = { [kind]: parse(await call.readDocument({ bytesMax: documentBytesMax }), call) };
       try {
         checkSettingsChange(change, call.bucket);
       } catch (thrown) {
@@ -117,6 +118,28 @@ export const bucketTagging = operationsFor("tags", {
   invalid: "InvalidTag",
   missing: ["NoSuchTagSet", "The TagSet does not exist"],
   putStatus: 204,
+});
+
+export const bucketEncryption = operationsFor("encryption", {
+  parse: (body, call) => {
+    const [rule, second] = withOnly(parseXml(body, "ServerSideEncryptionConfiguration"), ["Rule"]).all("Rule");
+    const byDefault = rule?.first("ApplyServerSideEncryptionByDefault");
+    if (!rule || !byDefault || second) throw malformed();
+    // Bucket keys concern only KMS.
+    withOnly(rule, ["ApplyServerSideEncryptionByDefault", "BucketKeyEnabled"]);
+    if (withOnly(byDefault, ["SSEAlgorithm"]).text("SSEAlgorithm")?.trim() !== "AES256") {
+      throw new S3Error("NotImplemented", "The only supported SSEAlgorithm is AES256.");
+    }
+    requireEncryption(call);
+    return "AES256";
+  },
+  answer: (algorithm) =>
+    xmlAnswer("ServerSideEncryptionConfiguration", [
+      element("Rule", element("ApplyServerSideEncryptionByDefault", text("SSEAlgorithm", algorithm))),
+    ]),
+  invalid: "MalformedXML",
+  missing: ["ServerSideEncryptionConfigurationNotFoundError", "The server side encryption configuration was not found"],
+  putStatus: 200,
 });
 
 const blockElements = {

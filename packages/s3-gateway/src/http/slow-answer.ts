@@ -6,19 +6,30 @@
 import type { CancelTimer, Clock } from "@quorumfs/core";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
-import { type Answer, errorDocument } from "./answer.js";
+import { type Answer, type AnswerHeaders, errorDocument } from "./answer.js";
 
 const silentMs = 5_000;
+/** The version id is a header, which a response that has started cannot have. Backup programs fail without it. */
+const silentIfVersionedMs = 45_000;
 const spaceEveryMs = 10_000;
 const declaration = '<?xml version="1.0" encoding="UTF-8"?>\n';
 
-export async function slowAnswer(call: Call, work: () => Promise<string>): Promise<Answer> {
-  const { clock } = call.context;
+interface Result {
+  /** Sent only if the work ends before the response starts. */
+  readonly headers?: AnswerHeaders;
+  readonly body: string;
+}
+
+export async function slowAnswer(call: Call, work: () => Promise<Result>): Promise<Answer> {
+  const { clock, buckets } = call.context;
   const working = work();
-  const early = await within(clock, silentMs, working);
-  if (early !== undefined) return { status: 200, body: early };
+  const early = await within(clock, buckets.find(call.bucket)?.versioning ? silentIfVersionedMs : silentMs, working);
+  if (early !== undefined) return { status: 200, ...early };
   // Catch here, because nothing awaits this promise if the client disconnects.
-  const written = working.catch((thrown: unknown) => errorText(call, thrown));
+  const written = working.then(
+    ({ body }) => body,
+    (thrown: unknown) => errorText(call, thrown),
+  );
   async function* answer(): AsyncGenerator<Uint8Array, void, undefined> {
     yield Buffer.from(declaration);
     for (;;) {
@@ -31,13 +42,13 @@ export async function slowAnswer(call: Call, work: () => Promise<string>): Promi
 }
 
 /** @returns undefined on timeout */
-async function within(clock: Clock, ms: number, text: Promise<string>): Promise<string | undefined> {
+async function within<Value>(clock: Clock, ms: number, value: Promise<Value>): Promise<Value | undefined> {
   let cancel: CancelTimer = () => undefined;
   const late = new Promise<undefined>((resolve) => {
     cancel = clock.after(ms, () => resolve(undefined));
   });
   try {
-    return await Promise.race([text, late]);
+    return await Promise.race([value, late]);
   } finally {
     cancel();
   }

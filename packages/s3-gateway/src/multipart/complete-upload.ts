@@ -1,5 +1,6 @@
 /** CompleteMultipartUpload: a single vote commits a version that references the parts. */
 import { createHash } from "node:crypto";
+import type { FileInfo } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
 import { checksumAlgorithms } from "../body/checksum-algorithm.js";
 import { checksumHeaderOf } from "../body/claimed-digests.js";
@@ -11,8 +12,10 @@ import { text, xmlDocument } from "../http/xml.js";
 import { malformed, parseXml, type XmlElement } from "../http/xml-request.js";
 import { attributeOfFacts, type Checksum, type ContentFacts, factsOf } from "../objects/content-facts.js";
 import { checksumXml } from "../objects/copy-object.js";
+import { optionHeaders } from "../objects/object-options.js";
 import { partRunsOf, partSumsOf } from "../objects/object-parts.js";
-import { currentFile, hasTakenEffect, runConditional } from "../objects/write-condition.js";
+import { newVersionHeaders } from "../objects/object-version.js";
+import { currentFile, earlierEffect, runConditional } from "../objects/write-condition.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
 import { type OpenUpload, type StoredPart, uploadIdOf } from "./upload-records.js";
@@ -36,17 +39,18 @@ export async function completeMultipartUpload(call: Call): Promise<Answer> {
     const parts = await chosenParts(call, named, uploadId);
     completion = { upload, parts, facts: await factsOfParts(call, upload, parts) };
   } catch (refusal) {
-    const facts = refusal instanceof S3Error && (await completedBefore(call, { uploadId, named, refusal }));
-    if (facts) return { status: 200, body: resultXml(call, facts) };
+    const before = refusal instanceof S3Error && (await completedBefore(call, { uploadId, named, refusal }));
+    if (before) return { status: 200, headers: newVersionHeaders(before.file), body: resultXml(call, before.facts) };
     throw refusal;
   }
   return slowAnswer(call, async () => {
-    await vote(call, completion);
+    const file = await vote(call, completion);
     // The object exists now, even if this fails. Upkeep removes any leftover records.
     await uploads.close(target, uploadId).catch((thrown: unknown) => {
       log.warn("s3.upload-not-forgotten", { uploadId, error: QuorumError.from(thrown) });
     });
-    return resultXml(call, completion.facts);
+    const headers = { ...newVersionHeaders(file), ...optionHeaders(call, completion.upload) };
+    return { headers, body: resultXml(call, completion.facts) };
   });
 }
 
@@ -64,14 +68,15 @@ async function completedBefore(
     named,
     refusal,
   }: { readonly uploadId: string; readonly named: readonly XmlElement[]; readonly refusal: S3Error },
-): Promise<ContentFacts | undefined> {
+): Promise<{ readonly file: Pick<FileInfo, "versionId">; readonly facts: ContentFacts } | undefined> {
   const file = await currentFile(fs, name);
   const facts = file && factsOf(file);
-  if (facts?.upload === uploadId) return facts;
-  // The upload may have completed, and its object been overwritten since. `hasTakenEffect` detects that, but would
+  if (file && facts?.upload === uploadId) return { file, facts };
+  // The upload may have completed, and its object been overwritten since. `earlierEffect` detects that, but would
   // block a later completion, so call it only if the upload is already gone.
-  const isReplaced = refusal.code === "NoSuchUpload" && (await hasTakenEffect(fs, name, uploadId));
-  return isReplaced ? { etag: etagOfParts(lastOfEach(named).map(([, element]) => md5Of(element))) } : undefined;
+  const replaced = refusal.code === "NoSuchUpload" ? await earlierEffect(fs, name, uploadId) : undefined;
+  if (!replaced) return undefined;
+  return { file: replaced, facts: { etag: etagOfParts(lastOfEach(named).map(([, element]) => md5Of(element))) } };
 }
 
 async function chosenParts(call: Call, named: readonly XmlElement[], uploadId: string): Promise<readonly StoredPart[]> {
@@ -195,10 +200,10 @@ async function checksumOfParts(
   return { algorithm, type, value: combineChecksums(algorithm, type, sums) };
 }
 
-async function vote(call: Call, { upload, parts, facts }: Completion): Promise<void> {
+async function vote(call: Call, { upload, parts, facts }: Completion): Promise<FileInfo> {
   const { name, headers, fs } = call;
-  const { uploadId } = upload;
-  await runConditional(call, {
+  const { uploadId, lock } = upload;
+  const { file } = await runConditional(call, {
     name,
     ifMatch: headers["if-match"],
     ifNoneMatch: headers["if-none-match"],
@@ -208,12 +213,14 @@ async function vote(call: Call, { upload, parts, facts }: Completion): Promise<v
     run: (terms) =>
       fs.uploads.complete(name, {
         ...terms,
+        ...(lock && { lock }),
         uploadId,
         mayHaveRun: true,
         parts: parts.map(({ content }) => content),
         attributes: ({ etag }) => ({ ...upload.attributes, ...attributeOfFacts(etag, facts) }),
       }),
   });
+  return file;
 }
 
 function resultXml(call: Call, { etag, checksum }: ContentFacts): string {

@@ -2,7 +2,8 @@ import type { Answer } from "../http/answer.js";
 import { text, xmlDocument } from "../http/xml.js";
 import { type ChecksumAlgorithm, checksumAlgorithms } from "../body/checksum-algorithm.js";
 import type { Checksum } from "../objects/content-facts.js";
-import { encryptionEcho } from "../objects/object-options.js";
+import { lockOfRequest } from "../objects/object-lock.js";
+import { optionHeaders } from "../objects/object-options.js";
 import { attributesOfRequest } from "../objects/store-object.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
@@ -13,12 +14,14 @@ export async function createMultipartUpload(call: Call): Promise<Answer> {
   const checksum = checksumOf(headers["x-amz-checksum-algorithm"], headers["x-amz-checksum-type"]);
   // A new id for each attempt, as in S3: parts of two uploads must never mix, and an empty upload costs nothing.
   const uploadId = call.requestId;
+  const attributes = await attributesOfRequest(call);
   await context.uploads.open(
     { bucketId, key },
     {
       key,
       uploadId,
-      attributes: await attributesOfRequest(call),
+      attributes,
+      ...(await lockOfRequest(call)),
       checksum,
       initiatedAtMs: context.clock.wallMs(),
     },
@@ -28,7 +31,7 @@ export async function createMultipartUpload(call: Call): Promise<Answer> {
     headers: {
       "x-amz-checksum-algorithm": checksum?.algorithm,
       "x-amz-checksum-type": checksum?.type,
-      ...encryptionEcho(headers),
+      ...optionHeaders(call, { attributes }),
     },
     body: xmlDocument(
       "InitiateMultipartUploadResult",

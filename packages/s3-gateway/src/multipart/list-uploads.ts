@@ -26,7 +26,7 @@ export async function listMultipartUploads(call: Call): Promise<Answer> {
   let isTruncated = false;
   // Without an upload id, the marker skips all uploads of its key.
   const after = keyMarker === "" ? undefined : { key: keyMarker, uploadId: idMarker === "" ? "\u{10ffff}" : idMarker };
-  for await (const { key, uploadId, initiatedAt } of call.context.uploads.list(bucketId, {
+  for await (const { key, uploadId, initiatedAt, storageClass } of call.context.uploads.list(bucketId, {
     prefix,
     ...(after && { after }),
   })) {
@@ -44,7 +44,7 @@ export async function listMultipartUploads(call: Call): Promise<Answer> {
           text("UploadId", uploadId),
           initiatorXml,
           ownerXml,
-          text("StorageClass", "STANDARD"),
+          text("StorageClass", storageClass),
           text("Initiated", initiatedAt.toISOString()),
         ),
       );

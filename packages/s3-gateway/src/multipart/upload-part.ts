@@ -4,7 +4,7 @@ import { slowAnswer } from "../http/slow-answer.js";
 import { text, xmlDocument } from "../http/xml.js";
 import { contentHashes } from "../body/content-hashes.js";
 import { checkReadConditions } from "../objects/conditions.js";
-import { copySourceOf } from "../objects/copy-source.js";
+import { copySourceOf, readSource, sourceHeaders } from "../objects/copy-source.js";
 import { checksumXml } from "../objects/copy-object.js";
 import { partNumberOf } from "../objects/object-parts.js";
 import { checksumHeaders } from "../objects/object-headers.js";
@@ -57,7 +57,7 @@ export async function uploadPartCopy(call: Call): Promise<Answer> {
   const range = copyRange(call.header("x-amz-copy-source-range"));
   const { name, signal, fs, context, headers } = call;
   return slowAnswer(call, async () => {
-    const { file, body, length } = await fs.read(source, { ...range, signal });
+    const { file, body, length } = await readSource(call, source, range);
     try {
       checkReadConditions(file, headers, { prefix: "x-amz-copy-source-" });
       if (range && length < range.length) {
@@ -69,12 +69,13 @@ export async function uploadPartCopy(call: Call): Promise<Answer> {
       const content = await fs.uploads.part(name, { uploadId, number, content: passed, size: length, signal });
       const { md5, checksum } = hashes.digest(content.etag);
       const modifiedAt = await context.uploads.putPart(uploadId, { number, size: length, md5, checksum, content });
-      return xmlDocument(
+      const result = xmlDocument(
         "CopyPartResult",
         text("LastModified", modifiedAt.toISOString()),
         text("ETag", `"${md5}"`),
         checksumXml(checksum && { ...checksum, type: "FULL_OBJECT" }),
       );
+      return { headers: sourceHeaders(file), body: result };
     } catch (thrown) {
       await body.cancel().catch(() => undefined);
       throw thrown;

@@ -5,7 +5,10 @@
 import { QuorumError, s3UploadRecords, type S3UploadTarget } from "@quorumfs/core";
 import type { FileInfo, ListEntry, QuorumFs, UploadedPart } from "@quorumfs/client";
 import type { ChecksumAlgorithm } from "../body/checksum-algorithm.js";
+import { isoDateOf } from "../http/adapters/http-date.js";
 import type { Checksum } from "../objects/content-facts.js";
+import type { Lock } from "../objects/object-lock.js";
+import { classAttributeOf, storageClassOf } from "../objects/object-options.js";
 import { S3Error } from "../s3-error.js";
 
 const { bucket: uploadsBucket, uploadsFolder, partsFolder, pathOf } = s3UploadRecords;
@@ -15,6 +18,7 @@ const partAttribute = "part";
 export interface ListedUpload extends S3UploadTarget {
   readonly uploadId: string;
   readonly initiatedAt: FileInfo["modifiedAt"];
+  readonly storageClass: string;
 }
 
 export interface OpenUpload {
@@ -23,6 +27,7 @@ export interface OpenUpload {
   /** The object's metadata and tags. */
   readonly attributes: Readonly<Record<string, string>>;
   readonly checksum: { readonly algorithm: ChecksumAlgorithm; readonly type: Checksum["type"] } | undefined;
+  readonly lock?: Lock;
   readonly initiatedAtMs: number;
 }
 
@@ -48,7 +53,8 @@ export class UploadRecords {
   async open(target: S3UploadTarget, upload: OpenUpload): Promise<void> {
     await this.#requireBucket();
     const { key, ...record } = upload;
-    const attributes = s3UploadRecords.attributesOf(key);
+    // A listing has only the attributes of the record.
+    const attributes = { ...s3UploadRecords.attributesOf(key), ...classAttributeOf(storageClassOf(upload)) };
     await this.#fs.put(nameOf(target, upload.uploadId), JSON.stringify(record), { attributes });
   }
 
@@ -56,7 +62,12 @@ export class UploadRecords {
   async find(target: S3UploadTarget, uploadId: string): Promise<OpenUpload> {
     const found = await this.#read(nameOf(target, uploadId));
     if (found === undefined) throw noSuchUpload(uploadId);
-    return { ...(JSON.parse(found) as Omit<OpenUpload, "key">), key: target.key };
+    const record = JSON.parse(found) as Omit<OpenUpload, "key">;
+    const { lock } = record;
+    // JSON has turned the date into text.
+    const until = lock?.retention && isoDateOf(String(lock.retention.until));
+    const retained = until && lock.retention && { lock: { ...lock, retention: { ...lock.retention, until } } };
+    return { ...record, ...retained, key: target.key };
   }
 
   async #read(name: string): Promise<string | undefined> {
@@ -102,7 +113,7 @@ export class UploadRecords {
 
   async *#uploads(options: { readonly prefix: string; readonly after?: string }): AsyncGenerator<ListedUpload> {
     for await (const record of this.#entries(options)) {
-      yield { ...s3UploadRecords.parse(record), initiatedAt: record.modifiedAt };
+      yield { ...s3UploadRecords.parse(record), initiatedAt: record.modifiedAt, storageClass: storageClassOf(record) };
     }
   }
 

@@ -6,11 +6,14 @@ import { crc32 } from "node:zlib";
 import { inlineBytesMax } from "@quorumfs/core";
 import type { FileInfo, PutResult } from "@quorumfs/client";
 import type { RequestBody } from "../body/request-body.js";
-import type { Answer } from "../http/answer.js";
+import type { Answer, AnswerHeaders } from "../http/answer.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
 import { checksumHeaders } from "./object-headers.js";
 import { attributeOfFacts, factsOf } from "./content-facts.js";
+import { lockOfRequest } from "./object-lock.js";
+import { encryptionAttribute } from "./object-options.js";
+import { newVersionHeaders } from "./object-version.js";
 import { attributesOfRequest, factsOfBody, wantedChecksum } from "./store-object.js";
 import { currentFile, isLost, onlyIfDone, runConditional, type WriteTerms } from "./write-condition.js";
 
@@ -22,6 +25,9 @@ export async function appendObject(call: Call, offsetText: string): Promise<Answ
   const offset = Number(offsetText);
   const { name, fs, headers, signal } = call;
   const attributes = await attributesOfRequest(call);
+  if ((await lockOfRequest(call)).lock) {
+    throw new S3Error("NotImplemented", "An append cannot set a retention or a legal hold; set them afterwards.");
+  }
   const body = call.openBody({ isRequired: true, checksum: wantedChecksum(headers) });
   const whole = (body.size ?? Infinity) <= inlineBytesMax ? await body.readAll(inlineBytesMax) : undefined;
   if (whole) body.check();
@@ -65,13 +71,14 @@ async function* checked(body: RequestBody): AsyncGenerator<Uint8Array, void, und
   body.check();
 }
 
-/** An append keeps the attributes of the object. SDKs send a Content-Type of their own with every body. */
+/**
+ * An append keeps the attributes of the object. SDKs send a Content-Type of their own with every body, and the
+ * bucket may have got its default encryption after the object was created.
+ */
 function checkUnchanged(wanted: Readonly<Record<string, string>>, { attributes }: FileInfo): void {
-  if (Object.entries(wanted).every(([name, value]) => name === "content-type" || attributes[name] === value)) return;
-  throw new S3Error(
-    "InvalidRequest",
-    "An append cannot change the metadata, tags, ACL, storage class or encryption of an object.",
-  );
+  const ignored = ["content-type", encryptionAttribute];
+  if (Object.entries(wanted).every(([name, value]) => ignored.includes(name) || attributes[name] === value)) return;
+  throw new S3Error("InvalidRequest", "An append cannot change the metadata, tags, ACL or storage class of an object.");
 }
 
 /** The first attempt's ETag can only be read from the object, and only until it changes again. */
@@ -80,6 +87,6 @@ async function repeatedAnswer({ fs, name }: Call, version: number): Promise<Answ
   return { status: 200, headers: file?.version === version ? describe(file) : {} };
 }
 
-function describe(file: FileInfo): Record<string, string | number> {
-  return { ETag: `"${factsOf(file).etag}"`, "x-amz-object-size": file.size };
+function describe(file: FileInfo): AnswerHeaders {
+  return { ETag: `"${factsOf(file).etag}"`, "x-amz-object-size": file.size, ...newVersionHeaders(file) };
 }

@@ -11,12 +11,14 @@ import { slowAnswer } from "../http/slow-answer.js";
 import { text, xmlDocument } from "../http/xml.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
-import { changeAttributes } from "./change-attributes.js";
+import { replaceAttributes } from "./change-attributes.js";
 import { checkReadConditions } from "./conditions.js";
 import { attributeOfFacts, type Checksum, type ContentFacts, factsOf } from "./content-facts.js";
-import { copySourceOf } from "./copy-source.js";
+import { copySourceOf, readSource, sourceHeaders } from "./copy-source.js";
 import { attributesOfHeaders } from "./metadata.js";
-import { encryptionHeader, optionAttributes } from "./object-options.js";
+import { type Lock, lockOfRequest } from "./object-lock.js";
+import { encryptionHeader, optionAttributes, optionHeaders } from "./object-options.js";
+import { newVersionHeaders, type ObjectVersion } from "./object-version.js";
 import { wantedChecksum } from "./store-object.js";
 import { tagsAttribute, tagsOf, tagsOfHeader } from "./tags.js";
 import { checkWriteConditions, runConditional } from "./write-condition.js";
@@ -34,7 +36,10 @@ export async function copyObject(call: Call): Promise<Answer> {
   // As in S3, a copy does not inherit these.
   const options = await optionAttributes(call, call);
   const hasOption = (call.header("x-amz-storage-class") ?? call.header(encryptionHeader)) !== undefined;
-  if (source === call.name && !replaces && !replacesTags && !algorithm && !hasOption) {
+  const lock = await lockOfRequest(call);
+  // Copying a version onto its own object restores it.
+  const isInPlace = source.name === call.name && source.versionId === undefined && !lock.lock;
+  if (isInPlace && !replaces && !replacesTags && !algorithm && !hasOption) {
     throw new S3Error(
       "InvalidRequest",
       "This copy request is illegal because it is trying to copy an object to itself without changing the object's " +
@@ -46,16 +51,28 @@ export async function copyObject(call: Call): Promise<Answer> {
     ...tagsAttribute(replacesTags ? tagsOfHeader(call.header("x-amz-tagging")) : tagsOf(file)),
     ...options,
   });
+  let copied: Pick<FileInfo, "versionId"> = {};
   const change = (file: FileInfo): Record<string, string> => {
     checkReadConditions(file, call.headers, sourceConditions);
-    checkWriteConditions(file, { ifMatch: call.header("if-match"), ifNoneMatch: call.header("if-none-match") });
+    if (isInPlace) {
+      checkWriteConditions(file, { ifMatch: call.header("if-match"), ifNoneMatch: call.header("if-none-match") });
+    }
+    copied = file;
     return attributesFrom(file);
   };
-  const copy = () =>
-    source === call.name
-      ? changeAttributes(call, change, (file) => factsInPlace(call, file, algorithm))
-      : stream(call, { source, algorithm }, attributesFrom);
-  return slowAnswer(call, async () => xmlDocument("CopyObjectResult", copyResult(await copy())));
+  return slowAnswer(call, async () => {
+    const copy = await (isInPlace
+      ? replaceAttributes(call, change, (file) => factsInPlace(call, file, algorithm))
+      : stream(call, { source, algorithm, ...lock }, change));
+    return {
+      headers: {
+        ...newVersionHeaders(copy),
+        ...sourceHeaders(copied),
+        ...optionHeaders(call, { attributes: options }),
+      },
+      body: xmlDocument("CopyObjectResult", copyResult(copy)),
+    };
+  });
 }
 
 function copyResult(file: Pick<FileInfo, "etag" | "attributes" | "modifiedAt">): string {
@@ -91,12 +108,19 @@ async function factsInPlace(
     await hashes.load();
     for await (const bytes of (await fs.read(name, { signal })).body) hashes.update(bytes);
   }
-  return withChecksum(factsOf(file), hashes);
+  return withChecksum({ ...factsOf(file), upload: undefined }, hashes);
 }
 
+interface StreamedCopy {
+  readonly source: ObjectVersion;
+  readonly algorithm: ChecksumAlgorithm | undefined;
+  readonly lock?: Lock;
+}
+
+/** @param attributesFrom may refuse the source by throwing */
 async function stream(
   call: Call,
-  { source, algorithm }: { readonly source: string; readonly algorithm: ChecksumAlgorithm | undefined },
+  { source, algorithm, lock }: StreamedCopy,
   attributesFrom: (file: FileInfo) => Record<string, string>,
 ): Promise<FileInfo> {
   const { name, fs, signal, headers } = call;
@@ -108,22 +132,22 @@ async function stream(
     mutation,
     isRepeatable: true,
     run: async (terms) => {
-      const { file, body, length } = await fs.read(source, { signal });
+      const { file, body, length } = await readSource(call, source);
       try {
-        checkReadConditions(file, headers, sourceConditions);
+        const attributes = attributesFrom(file);
         if (file.size > copyBytesMax) {
           const message =
             "The specified copy source is larger than the maximum allowable size for a copy source: 5368709120";
           throw new S3Error("InvalidRequest", message);
         }
-        const attributes = attributesFrom(file);
         // The content is identical, so its S3 facts carry over even if the cluster's hash of the copy differs.
         const hashes = missingChecksum(file, algorithm);
         const facts = () => withChecksum({ ...factsOf(file), upload: undefined }, hashes);
         // If the source changed since an earlier attempt, this is a different copy, and their chunks must not mix.
-        const { requestId } = call.mutation(source, file.version);
+        const { requestId } = call.mutation(source.name, source.versionId, file.version);
         const result = await fs.put(name, hashes?.through(body) ?? body, {
           ...terms,
+          ...(lock && { lock }),
           requestId,
           size: length,
           keepOnFailure: false,

@@ -1,9 +1,11 @@
-/** `x-amz-copy-source: /bucket/key?versionId=null`: the object that a copy reads. */
+/** `x-amz-copy-source: /bucket/key?versionId=41`: the object that a copy reads. */
+import type { FileInfo, ReadResult } from "@quorumfs/client";
 import type { PolicyAction } from "@quorumfs/core";
+import type { AnswerHeaders } from "../http/answer.js";
 import { decodePercent } from "../http/request-head.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
-import { checkVersionId } from "./delete-object.js";
+import { namedVersion, type ObjectVersion, onVersion } from "./object-version.js";
 import { currentFile } from "./write-condition.js";
 
 interface Source {
@@ -15,9 +17,9 @@ interface Source {
  * S3 reads a bare `+` as a space, and s5cmd relies on that. Other clients forget to encode a real plus sign, so the literal name
  * counts if there is no object with the spaces.
  *
- * @returns the object's name in the cluster. @throws S3Error
+ * @throws S3Error
  */
-export async function copySourceOf(call: Call): Promise<string> {
+export async function copySourceOf(call: Call): Promise<ObjectVersion> {
   const header = Buffer.from(call.header("x-amz-copy-source") ?? "", "latin1").toString("utf8");
   const [encoded = "", version] = header.split("?versionId=");
   const spaced = sourceOf(encoded.replaceAll("+", " "));
@@ -27,10 +29,28 @@ export async function copySourceOf(call: Call): Promise<string> {
   // An access key that can neither read nor move an object must not learn whether it exists.
   const source = (await may("GetObject", spaced)) || (await may("DeleteObject", spaced)) ? spaced : literal;
   if (!(await may("GetObject", source))) throw call.refuse({ right: "read", ...source }, call.identity);
-  checkVersionId(version);
   await call.context.buckets.require(source.bucket);
   const hasFallback = source.path !== literal.path && (await may("GetObject", literal));
-  return nameOf(hasFallback && !(await currentFile(call.fs, nameOf(source))) ? literal : source);
+  const chosen = hasFallback && !(await currentFile(call.fs, nameOf(source))) ? literal : source;
+  return namedVersion(call, version, { right: "read", ...chosen });
+}
+
+/** @throws S3Error `NoSuchKey`, `NoSuchVersion`; `InvalidRequest` if it names a delete marker */
+export async function readSource(
+  { fs, signal }: Call,
+  source: ObjectVersion,
+  range?: { readonly offset: number; readonly length: number },
+): Promise<ReadResult> {
+  try {
+    return await onVersion(source, (name, named) => fs.read(name, { ...named, ...range, signal }));
+  } catch (thrown) {
+    if (S3Error.from(thrown).code !== "MethodNotAllowed") throw thrown;
+    throw new S3Error("InvalidRequest", "The source of a copy cannot be a delete marker.");
+  }
+}
+
+export function sourceHeaders({ versionId }: Pick<FileInfo, "versionId">): AnswerHeaders {
+  return { "x-amz-copy-source-version-id": versionId };
 }
 
 function sourceOf(encoded: string): Source {

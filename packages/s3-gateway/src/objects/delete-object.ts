@@ -1,25 +1,32 @@
+import type { DeleteResult } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
 import { secondsOfDate } from "../http/adapters/http-date.js";
 import { type Answer, noContent } from "../http/answer.js";
 import type { Call, RepeatableMutation } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
-import { type DeleteConditions, runConditional, type WriteTerms } from "./write-condition.js";
+import { statForChange, untilUndisturbed } from "./change-attributes.js";
+import { preconditionFailed } from "./conditions.js";
+import { bypassesGovernance } from "./object-lock.js";
+import { namedVersion, versionHeaders } from "./object-version.js";
+import { checkWriteConditions, type DeleteConditions, runConditional, type WriteTerms } from "./write-condition.js";
 
 export async function deleteObject(call: Call): Promise<Answer> {
   await call.bucketInfo();
-  checkVersionId(call.parameter("versionId"));
-  await removeObject(call, {
+  const removed = await removeObject(call, {
     key: call.key,
+    versionId: call.parameter("versionId"),
     ifMatch: call.header("if-match"),
     size: call.header("x-amz-if-match-size"),
     lastModified: call.header("x-amz-if-match-last-modified-time"),
     mutation: call.mutation(),
   });
-  return noContent;
+  const headers = { ...versionHeaders(removed), ...(removed.deleteMarker && { "x-amz-delete-marker": "true" }) };
+  return { ...noContent, headers };
 }
 
 export interface Removal {
   readonly key: string;
+  readonly versionId: string | undefined;
   readonly ifMatch: string | undefined;
   /** Conditions on the object, as the client sent them. */
   readonly size: string | undefined;
@@ -27,19 +34,28 @@ export interface Removal {
   readonly mutation: RepeatableMutation;
 }
 
+/** The version that was purged, or the delete marker that was created. */
+type Removed = Pick<DeleteResult, "versionId" | "deleteMarker">;
+
 /** Also succeeds if the object does not exist, unless `ifMatch` requires it. */
-export async function removeObject(call: Call, removal: Removal): Promise<void> {
-  const { key, ifMatch, mutation } = removal;
-  const name = `${call.bucket}/${key}`;
-  const run = async (terms: WriteTerms): Promise<void> => {
-    if (terms.ifAbsent) return;
+export async function removeObject(call: Call, removal: Removal): Promise<Removed> {
+  const { key: path, ifMatch, mutation } = removal;
+  const { name, versionId } = await namedVersion(call, removal.versionId, {
+    right: "purge",
+    bucket: call.bucket,
+    path,
+  });
+  if (versionId !== undefined) return purgeVersion(call, { name, versionId }, removal);
+  const run = async (terms: WriteTerms): Promise<Removed> => {
+    if (terms.ifAbsent) return {};
     try {
-      await call.fs.delete(name, terms);
+      return await call.fs.delete(name, { ...terms, evenIfAbsent: true });
     } catch (thrown) {
       if (QuorumError.from(thrown).code !== "not_found" || ifMatch !== undefined) throw thrown;
+      return {};
     }
   };
-  await runConditional(call, {
+  return runConditional(call, {
     name,
     ifMatch,
     ifNoneMatch: undefined,
@@ -48,6 +64,30 @@ export async function removeObject(call: Call, removal: Removal): Promise<void> 
     run,
     ...conditionsOf(removal),
   });
+}
+
+/** Also succeeds if the version does not exist. Conditions refer to that version; a delete marker fails them all. */
+async function purgeVersion(
+  call: Call,
+  version: { readonly name: string; readonly versionId: string },
+  removal: Removal,
+): Promise<Removed> {
+  const { name, versionId } = version;
+  const { key, ifMatch, size, lastModified, mutation } = removal;
+  const options = { versionId, requestId: mutation.requestId, bypassGovernance: bypassesGovernance(call, key) };
+  try {
+    if ((ifMatch ?? size ?? lastModified) === undefined) return await call.fs.delete(name, options);
+    const conditions = { ifMatch, ifNoneMatch: undefined, ...conditionsOf(removal) };
+    return await untilUndisturbed(async () => {
+      const { file, ifUnchanged } = await statForChange(call, version);
+      checkWriteConditions(file, conditions);
+      return call.fs.delete(name, { ...options, ...ifUnchanged });
+    });
+  } catch (thrown) {
+    const { code } = S3Error.from(thrown);
+    if (code === "NoSuchKey" || code === "NoSuchVersion") return { versionId };
+    throw code === "MethodNotAllowed" ? preconditionFailed("If-Match") : thrown;
+  }
 }
 
 /** A malformed condition is rejected, because ignoring it would make the delete unconditional. */
@@ -60,10 +100,4 @@ function conditionsOf({ size, lastModified }: Removal): DeleteConditions {
     throw new S3Error("InvalidArgument", "The time in the condition is not a valid date.");
   }
   return { ifSize: size === undefined ? undefined : Number(size), ifModifiedSecond };
-}
-
-/** Objects have one version, which S3 calls `null` where versioning was never enabled. */
-export function checkVersionId(versionId: string | undefined): void {
-  if (versionId === undefined || versionId === "" || versionId === "null") return;
-  throw new S3Error("NoSuchVersion", "The specified version does not exist.");
 }

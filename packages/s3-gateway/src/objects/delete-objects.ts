@@ -1,11 +1,13 @@
 /** DeleteObjects: up to a thousand keys in one request, each with its own outcome. */
+import { KeyedQueue } from "@quorumfs/core";
 import { checkKey } from "../http/address.js";
 import type { Answer } from "../http/answer.js";
+import { slowAnswer } from "../http/slow-answer.js";
 import { element, text, xmlDocument } from "../http/xml.js";
 import { malformed, parseXml, type XmlElement } from "../http/xml-request.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
-import { checkVersionId, removeObject } from "./delete-object.js";
+import { removeObject } from "./delete-object.js";
 
 const objectsMax = 1000;
 const fields = ["Key", "VersionId", "ETag", "Size", "LastModifiedTime"];
@@ -19,9 +21,14 @@ export async function deleteObjects(call: Call): Promise<Answer> {
   const objects = request.all("Object");
   if (objects.length === 0 || objects.length > objectsMax) throw malformed();
   const isQuiet = request.text("Quiet")?.trim() === "true";
-  // The cluster client limits concurrency itself.
-  const results = await Promise.all(objects.map((object, index) => resultOf(call, object, { index, isQuiet })));
-  return { status: 200, body: xmlDocument("DeleteResult", ...results) };
+  // The versions of a key take turns. Clients list them newest first; going backwards, no older one becomes current.
+  // Across keys, the cluster client limits concurrency itself.
+  const turns = new KeyedQueue();
+  const results = [...objects.entries()]
+    .reverse()
+    .map(([index, object]) => turns.run(object.text("Key") ?? "", () => resultOf(call, object, { index, isQuiet })))
+    .reverse();
+  return slowAnswer(call, async () => ({ body: xmlDocument("DeleteResult", ...(await Promise.all(results))) }));
 }
 
 async function resultOf(
@@ -37,18 +44,22 @@ async function resultOf(
     if (!(await call.context.authorizer.allows({ identity, action: "DeleteObject", bucket, path: key }))) {
       throw call.refuse({ right: "delete", bucket, path: key }, identity);
     }
-    checkVersionId(versionId);
     // An unknown element may be a condition, so it cannot be ignored.
     const unknown = object.filledNames.find((name) => !fields.includes(name));
     if (unknown !== undefined) throw new S3Error("NotImplemented", `The element ${unknown} is not supported.`);
-    await removeObject(call, {
+    const removed = await removeObject(call, {
       key,
+      versionId,
       ifMatch: object.text("ETag"),
       size: object.text("Size"),
       lastModified: object.text("LastModifiedTime"),
-      mutation: call.mutation(index, key),
+      mutation: call.mutation(index, key, versionId),
     });
-    return isQuiet ? "" : element("Deleted", text("Key", key), text("VersionId", versionId));
+    if (isQuiet) return "";
+    const marker = removed.deleteMarker
+      ? text("DeleteMarker", true) + text("DeleteMarkerVersionId", removed.versionId)
+      : "";
+    return element("Deleted", text("Key", key), text("VersionId", versionId), marker);
   } catch (thrown) {
     const { code, message } = S3Error.from(thrown);
     return element(

@@ -1,5 +1,6 @@
 /** ListObjects, ListObjectsV2, and ListObjectVersions: one listing, three XML formats. */
-import type { FileInfo, ListEntry } from "@quorumfs/client";
+import type { FileInfo, ListEntry, VersionEntry } from "@quorumfs/client";
+import { accessDenied } from "../auth/authorize.js";
 import { isoSecondsOf } from "../http/adapters/http-date.js";
 import type { Answer } from "../http/answer.js";
 import { element, escaped, text, xmlDocument } from "../http/xml.js";
@@ -22,12 +23,15 @@ interface ListRequest {
   readonly encodingType: string | undefined;
 }
 
-interface ListPage {
-  readonly files: readonly FileInfo[];
+interface ListPage<File = FileInfo> {
+  readonly files: readonly File[];
   readonly prefixes: readonly string[];
-  /** The last name on the page, if there are more. */
-  readonly next: string | undefined;
+  /** The last entry on the page, if there are more. */
+  readonly next: File | Prefix | undefined;
 }
+
+type Prefix = Extract<ListEntry, { kind: "prefix" }>;
+type Version = FileInfo & Partial<Pick<Exclude<VersionEntry, Prefix>, "isLatest" | "isDeleteMarker" | "sequence">>;
 
 export async function listObjectsV1(call: Call): Promise<Answer> {
   const type = call.parameter("list-type") || "1";
@@ -39,7 +43,7 @@ export async function listObjectsV1(call: Call): Promise<Answer> {
   return answer(call, { root: "ListBucketResult", isPrefixEncoded: false }, request, [
     text("Marker", name(marker)),
     text("IsTruncated", page.next !== undefined),
-    text("NextMarker", page.next === undefined ? undefined : name(page.next)),
+    text("NextMarker", page.next === undefined ? undefined : name(page.next.path)),
     contents(page, { name, hasOwner: true }),
     ...commonPrefixes(page, name),
   ]);
@@ -57,29 +61,40 @@ export async function listObjectsV2(call: Call): Promise<Answer> {
     text("StartAfter", startAfter && name(startAfter)),
     text("ContinuationToken", token),
     text("IsTruncated", page.next !== undefined),
-    text("NextContinuationToken", page.next === undefined ? undefined : tokenOfPlace(page.next)),
+    text("NextContinuationToken", page.next === undefined ? undefined : tokenOfPlace(page.next.path)),
     contents(page, { name, hasOwner }),
     ...commonPrefixes(page, name),
   ]);
 }
 
-/** Each object has one version, named `null`. */
 export async function listObjectVersions(call: Call): Promise<Answer> {
   const request = requestOf(call);
   const marker = call.parameter("key-marker") ?? "";
-  const page = await pageOf(call, request, marker);
+  const idMarker = call.parameter("version-id-marker") ?? "";
+  const page = await versionPageOf(call, request, { after: marker, afterVersionId: idMarker });
   const { name } = request;
+  const { next } = page;
   return answer(call, { root: "ListVersionsResult" }, request, [
     text("KeyMarker", name(marker)),
-    text("VersionIdMarker", call.parameter("version-id-marker") ?? ""),
-    text("IsTruncated", page.next !== undefined),
-    text("NextKeyMarker", page.next === undefined ? undefined : name(page.next)),
-    text("NextVersionIdMarker", page.next === undefined ? undefined : "null"),
-    ...page.files.map((file) =>
-      element("Version", text("VersionId", "null"), text("IsLatest", true), fields(file, { name, hasOwner: true })),
-    ),
+    text("VersionIdMarker", idMarker),
+    text("IsTruncated", next !== undefined),
+    text("NextKeyMarker", next && name(next.path)),
+    text("NextVersionIdMarker", next && versionMarkerOf(next)),
+    ...page.files.map((version) => versionXml(version, name)),
     ...commonPrefixes(page, name),
   ]);
+}
+
+/** Clients delete a page before they ask for the next, and `null` would then no longer say where the page ended. */
+function versionMarkerOf(last: Version | Prefix): string {
+  return "sequence" in last ? String(last.sequence) : "null";
+}
+
+function versionXml(version: Version, name: ListRequest["name"]): string {
+  const { versionId = "null", isLatest = true, isDeleteMarker, path, modifiedAt } = version;
+  const id = text("VersionId", versionId) + text("IsLatest", isLatest);
+  if (!isDeleteMarker) return element("Version", id, fields(version, { name, hasOwner: true }));
+  return element("DeleteMarker", text("Key", name(path)), id, text("LastModified", isoSecondsOf(modifiedAt)), ownerXml);
 }
 
 function answer(
@@ -124,19 +139,50 @@ export function wholeNumber(call: Call, name: string, byDefault: number): number
   throw new S3Error("InvalidArgument", `Provided ${name} not an integer or within integer range`);
 }
 
-async function pageOf(call: Call, request: ListRequest, after: string): Promise<ListPage> {
+async function pageOf(call: Call, { prefix, delimiter, maxKeys }: ListRequest, after: string): Promise<ListPage> {
   await call.bucketInfo();
+  const options = { prefix, delimiter, after, pageSize: maxKeys + 1, signal: call.signal };
+  return firstPage(call.fs.list(call.bucket, options), maxKeys);
+}
+
+async function versionPageOf(
+  call: Call,
+  request: ListRequest,
+  { after, afterVersionId }: Readonly<Record<"after" | "afterVersionId", string>>,
+): Promise<ListPage<Version>> {
+  await call.bucketInfo();
+  const { bucket, identity, signal, fs, context } = call;
+  // This also works while DataNodes of earlier releases remain.
+  if (!(await context.buckets.isVersioned(bucket))) return pageOf(call, request, after);
+  if (identity.accessKey === undefined) throw accessDenied();
+  if (afterVersionId !== "" && after === "") {
+    throw new S3Error("InvalidArgument", "A version-id marker cannot be specified without a key marker.");
+  }
   const { prefix, delimiter, maxKeys } = request;
-  const files: FileInfo[] = [];
+  const options = {
+    prefix,
+    delimiter,
+    after,
+    ...(afterVersionId && { afterVersionId }),
+    pageSize: maxKeys + 1,
+    signal,
+  };
+  return firstPage(fs.versions(bucket, options), maxKeys);
+}
+
+/** Reads one extra entry, which shows whether the listing is truncated. */
+async function firstPage<File extends FileInfo & { readonly kind: "file" | "version" }>(
+  entries: AsyncIterable<File | Prefix>,
+  maxKeys: number,
+): Promise<ListPage<File>> {
+  const files: File[] = [];
   const prefixes: string[] = [];
   if (maxKeys === 0) return { files, prefixes, next: undefined };
-  let last: ListEntry | undefined;
-  // One extra entry shows whether the listing is truncated.
-  const entries = call.fs.list(call.bucket, { prefix, delimiter, after, pageSize: maxKeys + 1, signal: call.signal });
+  let last: File | Prefix | undefined;
   for await (const entry of entries) {
-    if (files.length + prefixes.length === maxKeys) return { files, prefixes, next: last?.path };
-    if (entry.kind === "file") files.push(entry);
-    else prefixes.push(entry.path);
+    if (files.length + prefixes.length === maxKeys) return { files, prefixes, next: last };
+    if (entry.kind === "prefix") prefixes.push(entry.path);
+    else files.push(entry);
     last = entry;
   }
   return { files, prefixes, next: undefined };

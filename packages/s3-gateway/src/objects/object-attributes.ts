@@ -7,22 +7,21 @@ import { S3Error } from "../s3-error.js";
 import { checkReadConditions } from "./conditions.js";
 import { type ContentFacts, factsOf } from "./content-facts.js";
 import { checksumXml } from "./copy-object.js";
-import { checkVersionId } from "./delete-object.js";
 import { storageClassOf } from "./object-options.js";
 import { partsCountOf, placedPart } from "./object-parts.js";
+import { requestedVersion, statVersion, versionHeaders } from "./object-version.js";
 
 const partsMax = 1000;
 const attributeNames = ["ETag", "Checksum", "ObjectParts", "StorageClass", "ObjectSize"];
 
 export async function getObjectAttributes(call: Call): Promise<Answer> {
-  await call.bucketInfo();
-  checkVersionId(call.parameter("versionId"));
+  const version = await requestedVersion(call, "read");
   const wanted = new Set((call.header("x-amz-object-attributes") ?? "").split(",").map((name) => name.trim()));
   wanted.delete("");
   if (wanted.size === 0) throw new S3Error("InvalidArgument", "The x-amz-object-attributes header is missing.");
   const unknown = [...wanted].find((name) => !attributeNames.includes(name));
   if (unknown !== undefined) throw new S3Error("NotImplemented", `The object attribute ${unknown} is not supported.`);
-  const { file } = await call.fs.stat(call.name, { signal: call.signal });
+  const file = await statVersion(call, version);
   checkReadConditions(file, call.headers);
   const facts = factsOf(file);
   const { etag, checksum } = facts;
@@ -34,7 +33,7 @@ export async function getObjectAttributes(call: Call): Promise<Answer> {
     wanted.has("StorageClass") ? text("StorageClass", storageClassOf(file)) : "",
     wanted.has("ObjectSize") ? text("ObjectSize", file.size) : "",
   );
-  return { status: 200, headers: { "Last-Modified": file.modifiedAt.toUTCString() }, body };
+  return { status: 200, headers: { "Last-Modified": file.modifiedAt.toUTCString(), ...versionHeaders(file) }, body };
 }
 
 function partsXml(call: Call, file: FileInfo, facts: ContentFacts): string {

@@ -4,6 +4,7 @@ import type { AnswerHeaders } from "../http/answer.js";
 import type { Call } from "../operations/call.js";
 import { type Checksum, type ContentFacts, factsOf } from "./content-facts.js";
 import { headersOfAttributes } from "./metadata.js";
+import { lockHeaders } from "./object-lock.js";
 import { optionHeaders } from "./object-options.js";
 import { tagCountOf } from "./tags.js";
 
@@ -13,7 +14,10 @@ export function objectHeaders(call: Call, file: FileInfo, facts: ContentFacts = 
   return {
     ...headersOfAttributes(file),
     ...optionHeaders(call, file),
-    ...expirationHeader(call, file),
+    // A version that is named may not be the current one.
+    ...(!call.parameter("versionId") && expirationHeader(call, file)),
+    ...lockHeaders(file),
+    "x-amz-version-id": file.versionId,
     ETag: `"${facts.etag}"`,
     "Last-Modified": file.modifiedAt.toUTCString(),
     "Accept-Ranges": "bytes",

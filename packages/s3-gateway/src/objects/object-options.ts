@@ -12,7 +12,7 @@ type Described = Pick<FileInfo, "attributes">;
 
 const aclAttribute = `${ownPrefix}acl`;
 const classAttribute = `${ownPrefix}class`;
-const encryptionAttribute = `${ownPrefix}encryption`;
+export const encryptionAttribute = `${ownPrefix}encryption`;
 export const encryptionHeader = "x-amz-server-side-encryption";
 
 /** These only ask for something cheaper, so `STANDARD` fulfills them. Archive classes would also demand a restore. */
@@ -28,34 +28,50 @@ export async function optionAttributes(
   call: Call,
   { key, headers, identity }: Pick<Call, "key" | "identity"> & Pick<RequestHead, "headers">,
 ): Promise<Attributes> {
+  const { settings } = call.context;
+  const bucket = await call.bucketInfo();
   const {
     "x-amz-acl": acl,
     "x-amz-storage-class": storageClass = "STANDARD",
-    [encryptionHeader]: encryption,
+    // Writes must go on while the SuperNode is down.
+    [encryptionHeader]: encryption = settings.peek(bucket).settings.encryption,
   } = headers;
-  if (encryption !== undefined && !call.fs.buckets.areEncrypted()) {
-    throw new S3Error(
-      "InvalidRequest",
-      "Server-side encryption needs all DataNodes to encrypt their data. Start each with --encrypt-with KEYFILE, " +
-        "or a local cluster with npm start -- --encrypt.",
-    );
+  if (encryption !== undefined) requireEncryption(call);
+  if (isPublicAcl(acl)) {
+    const known = await settings.of(bucket);
+    // As in S3, the bucket's ACL lets writers choose the ACL of what they upload.
+    const isOpen = known.honorsAcls && known.settings.acl === "public-read-write";
+    await (isOpen ? checkNotBlocked(call) : checkMayPublish(call, { key, identity }));
   }
-  if (isPublicAcl(acl)) await checkMayPublish(call, { key, identity });
   return {
     ...(isPublicAcl(acl) && { [aclAttribute]: acl }),
-    ...(storageClass !== "STANDARD" && { [classAttribute]: storageClass }),
+    ...classAttributeOf(storageClass),
     ...(encryption !== undefined && { [encryptionAttribute]: encryption }),
   };
 }
 
+/** @throws S3Error `InvalidRequest` */
+export function requireEncryption({ fs }: Call): void {
+  if (fs.buckets.areEncrypted()) return;
+  throw new S3Error(
+    "InvalidRequest",
+    "Server-side encryption needs all DataNodes to encrypt their data. Start each with --encrypt-with KEYFILE, " +
+      "or a local cluster with npm start -- --encrypt.",
+  );
+}
+
 /** @throws S3Error `AccessDenied` */
 export async function checkMayPublish(call: Call, { key, identity }: Pick<Call, "key" | "identity">): Promise<void> {
-  const { authorizer, settings } = call.context;
+  const { authorizer } = call.context;
   const object = { bucket: call.bucket, path: key };
   if (!(await authorizer.allows({ identity, action: "PutObjectAcl", ...object }))) {
     throw call.refuse({ right: "write", ...object }, identity);
   }
-  if ((await settings.of(await call.bucketInfo())).settings.publicAccessBlock?.blockPublicAcls) {
+  await checkNotBlocked(call);
+}
+
+async function checkNotBlocked(call: Call): Promise<void> {
+  if ((await call.context.settings.of(await call.bucketInfo())).settings.publicAccessBlock?.blockPublicAcls) {
     throw new S3Error("AccessDenied", "The public access block of this bucket forbids public ACLs.");
   }
 }
@@ -71,12 +87,16 @@ export function withAcl(attributes: Attributes, acl: PublicAcl | undefined): Att
   return acl === undefined ? others : { ...others, [aclAttribute]: acl };
 }
 
+export function classAttributeOf(storageClass: string): Attributes {
+  return storageClass === "STANDARD" ? {} : { [classAttribute]: storageClass };
+}
+
 export function storageClassOf({ attributes }: Described): string {
   const stored = attributes[classAttribute];
   return stored !== undefined && storageClasses.includes(stored) ? stored : "STANDARD";
 }
 
-/** For GET and HEAD. An object no longer counts as encrypted once a DataNode without encryption has joined. */
+/** For reads and writes. An object no longer counts as encrypted once a DataNode without encryption has joined. */
 export function optionHeaders({ fs }: Call, file: Described): AnswerHeaders {
   const storageClass = storageClassOf(file);
   const isEncrypted = encryptionAttribute in file.attributes && fs.buckets.areEncrypted();
@@ -84,9 +104,4 @@ export function optionHeaders({ fs }: Call, file: Described): AnswerHeaders {
     ...(storageClass !== "STANDARD" && { "x-amz-storage-class": storageClass }),
     ...(isEncrypted && { [encryptionHeader]: "AES256" }),
   };
-}
-
-/** For the response to a write. */
-export function encryptionEcho(headers: RequestHead["headers"]): AnswerHeaders | undefined {
-  return headers[encryptionHeader] === undefined ? undefined : { [encryptionHeader]: "AES256" };
 }

@@ -28,10 +28,15 @@ export async function postObject(call: Call): Promise<Answer> {
     checkHeaders("PostObject", headers);
     await call.bucketInfo();
     const openBody = () => form.openFile({ isSha256Given: true, sizeRange, checksum: wantedChecksum(headers) });
-    const { etag, checksum } = await storeObject(call, { key, identity, headers, openBody });
+    const { etag, checksum, headers: described } = await storeObject(call, { key, identity, headers, openBody });
     const location = `${call.origin}${call.address.isBucketInHost ? "" : `/${bucket}`}/${encodeURIComponent(key)}`;
     const stored = { bucket, key, etag, location };
-    return answer(fields, stored, { ETag: `"${etag}"`, Location: location, ...checksumHeaders(checksum) });
+    return answer(fields, stored, {
+      ETag: `"${etag}"`,
+      Location: location,
+      ...checksumHeaders(checksum),
+      ...described,
+    });
   } finally {
     form.close();
   }

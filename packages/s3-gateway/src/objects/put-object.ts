@@ -2,7 +2,6 @@ import type { Answer } from "../http/answer.js";
 import type { Call } from "../operations/call.js";
 import { appendObject } from "./append-object.js";
 import { checksumHeaders, expirationHeader } from "./object-headers.js";
-import { encryptionEcho } from "./object-options.js";
 import { storeObject, wantedChecksum } from "./store-object.js";
 
 export async function putObject(call: Call): Promise<Answer> {
@@ -11,14 +10,14 @@ export async function putObject(call: Call): Promise<Answer> {
   const offset = headers["x-amz-write-offset-bytes"];
   if (offset !== undefined) return appendObject(call, offset);
   const openBody = () => call.openBody({ isSha256Given: true, isRequired: true, checksum: wantedChecksum(headers) });
-  const { etag, checksum, file } = await storeObject(call, { key, identity, headers, openBody });
+  const { etag, checksum, ...stored } = await storeObject(call, { key, identity, headers, openBody });
   return {
     status: 200,
     headers: {
       ETag: `"${etag}"`,
       ...checksumHeaders(checksum),
-      ...encryptionEcho(headers),
-      ...expirationHeader(call, file),
+      ...stored.headers,
+      ...expirationHeader(call, stored.file),
     },
   };
 }

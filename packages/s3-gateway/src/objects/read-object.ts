@@ -7,9 +7,9 @@ import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
 import { checkReadConditions, isRangeWanted } from "./conditions.js";
 import { type ContentFacts, factsOf } from "./content-facts.js";
-import { checkVersionId } from "./delete-object.js";
 import { checksumHeaders, objectHeaders } from "./object-headers.js";
 import { partNumberOf, type PlacedPart, placedPart } from "./object-parts.js";
+import { type ObjectVersion, onVersion, requestedVersion, statVersion } from "./object-version.js";
 import { type ByteRange, rangeOfHeader } from "./range.js";
 
 /** After this many versions, a reader of the end of a file that keeps changing is told to retry. */
@@ -25,9 +25,8 @@ const overridable = [
 ];
 
 export async function headObject(call: Call): Promise<Answer> {
-  await call.bucketInfo();
-  checkVersionId(call.parameter("versionId"));
-  const { file } = await call.fs.stat(call.name, { signal: call.signal });
+  const version = await requestedVersion(call, "read");
+  const file = await statVersion(call, version);
   checkConditions(call, file);
   const facts = factsOf(file);
   const wanted = wantedRange(call, file, facts);
@@ -38,19 +37,18 @@ export async function headObject(call: Call): Promise<Answer> {
 }
 
 export async function getObject(call: Call): Promise<Answer> {
-  await call.bucketInfo();
-  checkVersionId(call.parameter("versionId"));
+  const version = await requestedVersion(call, "read");
   // Validate before the download starts, since nothing would close it afterwards.
   overrides(call);
   const range = rangeOfHeader(call.header("range"));
   const isPart = call.parameter("partNumber") !== undefined;
-  if (!range && !isPart) return whole(call);
+  if (!range && !isPart) return whole(call, version);
   const isKnownToFit = range?.kind === "from" && !isPart && call.header("if-range") === undefined;
-  return isKnownToFit ? rangeFrom(call, range) : rangeOfKnown(call);
+  return isKnownToFit ? rangeFrom(call, version, range) : rangeOfKnown(call, version);
 }
 
-async function whole(call: Call): Promise<Answer> {
-  const found = await read(call, {});
+async function whole(call: Call, version: ObjectVersion): Promise<Answer> {
+  const found = await read(call, version, {});
   const { file, length } = found;
   const facts = factsOf(file);
   const headers = { ...objectHeaders(call, file, facts), ...overrides(call), ...wholeHeaders(call, facts) };
@@ -58,14 +56,18 @@ async function whole(call: Call): Promise<Answer> {
 }
 
 /** Takes one round trip, since the range does not depend on the object's size. */
-async function rangeFrom(call: Call, range: Extract<ByteRange, { kind: "from" }>): Promise<Answer> {
+async function rangeFrom(
+  call: Call,
+  version: ObjectVersion,
+  range: Extract<ByteRange, { kind: "from" }>,
+): Promise<Answer> {
   const { offset, length } = range;
   let found: ReadResult;
   try {
-    found = await read(call, { offset, ...(length !== undefined && { length }) });
+    found = await read(call, version, { offset, ...(length !== undefined && { length }) });
   } catch (thrown) {
     if (QuorumError.from(thrown).code !== "invalid_argument") throw thrown;
-    const { file } = await call.fs.stat(call.name, { signal: call.signal });
+    const file = await statVersion(call, version);
     checkConditions(call, file);
     throw unsatisfiable(file);
   }
@@ -75,22 +77,26 @@ async function rangeFrom(call: Call, range: Extract<ByteRange, { kind: "from" }>
 }
 
 /** Reads a suffix range or a part, whose offset is only known after a stat of the object. */
-async function rangeOfKnown(call: Call): Promise<Answer> {
+async function rangeOfKnown(call: Call, version: ObjectVersion): Promise<Answer> {
   for (let attempt = 1; ; attempt += 1) {
-    const { file } = await call.fs.stat(call.name, { signal: call.signal });
+    const file = await statVersion(call, version);
     checkConditions(call, file);
     const wanted = wantedRange(call, file, factsOf(file));
-    if (!wanted) return whole(call);
-    const found = await read(call, wanted);
+    if (!wanted) return whole(call, version);
+    const found = await read(call, version, wanted);
     if (found.file.version === file.version) return ranged(call, found, wanted);
     await cancel(found);
     if (attempt === versionsMax) throw new S3Error("SlowDown", "The object changes too fast to be read.");
   }
 }
 
-async function read(call: Call, range: { readonly offset?: number; readonly length?: number }): Promise<ReadResult> {
+async function read(
+  call: Call,
+  version: ObjectVersion,
+  range: { readonly offset?: number; readonly length?: number },
+): Promise<ReadResult> {
   // No signal needed: when the client disconnects, the response stops reading, which ends the download.
-  const found = await call.fs.read(call.name, range);
+  const found = await onVersion(version, (name, named) => call.fs.read(name, { ...named, ...range }));
   try {
     checkConditions(call, found.file);
   } catch (refusal) {

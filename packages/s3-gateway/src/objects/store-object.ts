@@ -5,11 +5,14 @@ import { inlineBytesMax } from "@quorumfs/core";
 import type { ChecksumAlgorithm } from "../body/checksum-algorithm.js";
 import { algorithmOf } from "../body/claimed-digests.js";
 import type { BodyDigests, RequestBody } from "../body/request-body.js";
+import type { AnswerHeaders } from "../http/answer.js";
 import type { RequestHead } from "../http/request-head.js";
 import type { Call } from "../operations/call.js";
 import { attributeOfFacts, type ContentFacts } from "./content-facts.js";
 import { attributesOfHeaders } from "./metadata.js";
-import { optionAttributes } from "./object-options.js";
+import { lockOfRequest } from "./object-lock.js";
+import { optionAttributes, optionHeaders } from "./object-options.js";
+import { newVersionHeaders } from "./object-version.js";
 import { tagsAttribute, tagsOfHeader } from "./tags.js";
 import { runConditional } from "./write-condition.js";
 
@@ -23,13 +26,17 @@ export interface ObjectToStore {
   readonly openBody: () => RequestBody;
 }
 
+export interface StoredObject extends ContentFacts {
+  readonly file: FileInfo;
+  /** Response headers that name the version, its storage class and its encryption. */
+  readonly headers: AnswerHeaders;
+}
+
 /** @throws S3Error `PreconditionFailed`, `BadDigest` and the like: nothing was stored then */
-export async function storeObject(
-  call: Call,
-  object: ObjectToStore,
-): Promise<ContentFacts & { readonly file: FileInfo }> {
+export async function storeObject(call: Call, object: ObjectToStore): Promise<StoredObject> {
   const { key, headers, openBody } = object;
   const attributes = await attributesOfRequest(call, object);
+  const lock = await lockOfRequest(call, object);
   const name = `${call.bucket}/${key}`;
   const body = openBody();
   const { size } = body;
@@ -47,6 +54,7 @@ export async function storeObject(
     run: (terms) =>
       call.fs.put(name, whole ?? body, {
         ...terms,
+        ...lock,
         keepOnFailure: false,
         ...(!isSmall && { signal: call.signal, ...(size !== undefined && { size }) }),
         // The last chance to reject the content before the vote.
@@ -56,7 +64,8 @@ export async function storeObject(
         },
       }),
   });
-  return { ...(facts ?? factsOfBody(body.check())), file };
+  const described = { ...newVersionHeaders(file), ...optionHeaders(call, { attributes }) };
+  return { ...(facts ?? factsOfBody(body.check())), file, headers: described };
 }
 
 /** Metadata, tags and options. @throws S3Error `MetadataTooLarge`, `InvalidTag`, and as {@link optionAttributes} */

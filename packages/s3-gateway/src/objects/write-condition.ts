@@ -13,7 +13,7 @@ import { factsOf } from "./content-facts.js";
 export type WriteTerms = ConditionOptions & RepeatableMutation & { readonly ifAbsent?: boolean };
 
 /** As the client sends them. */
-export interface ETagConditions {
+interface ETagConditions {
   readonly ifMatch: string | undefined;
   readonly ifNoneMatch: string | undefined;
 }
@@ -81,15 +81,20 @@ export async function runConditional<Result>(call: Call, write: ConditionalWrite
 }
 
 /**
- * Whether a mutation has taken effect, even if later writes replaced it. If it has not, this call may prevent it from
- * ever taking effect.
+ * Finds out whether a mutation has taken effect, even if later writes replaced it. If it has not, this call may prevent
+ * it from ever taking effect.
+ *
+ * @returns the version that it created, if any
  */
-export async function hasTakenEffect(fs: Pick<QuorumFs, "put">, name: string, requestId: string): Promise<boolean> {
+export async function earlierEffect(
+  fs: Pick<QuorumFs, "put">,
+  name: string,
+  requestId: string,
+): Promise<Pick<FileInfo, "versionId"> | undefined> {
   try {
-    await fs.put(name, "", { ...onlyIfDone, requestId });
-    return true;
+    return (await fs.put(name, "", { ...onlyIfDone, requestId })).file;
   } catch (thrown) {
-    if (isLost(thrown)) return false;
+    if (isLost(thrown)) return undefined;
     throw thrown;
   }
 }
@@ -108,7 +113,7 @@ export async function currentFile(fs: Pick<QuorumFs, "stat">, name: string): Pro
 }
 
 /** @throws S3Error `PreconditionFailed` */
-export function checkWriteConditions(file: FileInfo, conditions: ETagConditions): void {
+export function checkWriteConditions(file: FileInfo, conditions: Conditions): void {
   const refusal = refusalOf(file, conditions);
   if (refusal) throw refusal;
 }

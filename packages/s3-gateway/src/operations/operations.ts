@@ -13,6 +13,7 @@ import { bucketLifecycle } from "../buckets/lifecycle-operations.js";
 import { getBucketNotification, putBucketNotification } from "../buckets/notification-operations.js";
 import {
   bucketCors,
+  bucketEncryption,
   bucketPolicy,
   bucketPublicAccessBlock,
   bucketTagging,
@@ -36,6 +37,12 @@ import { deleteObject } from "../objects/delete-object.js";
 import { deleteObjects } from "../objects/delete-objects.js";
 import { listObjectsV1, listObjectsV2, listObjectVersions } from "../objects/list-objects.js";
 import { getObjectAttributes } from "../objects/object-attributes.js";
+import {
+  getObjectLegalHold,
+  getObjectRetention,
+  putObjectLegalHold,
+  putObjectRetention,
+} from "../objects/object-lock.js";
 import { deleteObjectTagging, getObjectTagging, putObjectTagging } from "../objects/object-tagging.js";
 import { postObject } from "../objects/post-object.js";
 import { putObject } from "../objects/put-object.js";
@@ -86,7 +93,7 @@ function setting(parameter: string, name: string, run: Record<"get" | "put" | "d
 }
 
 const bucketConfigurations = [
-  ...["abac", "accelerate", "analytics", "default-storage-class", "encryption", "intelligent-tiering"],
+  ...["abac", "accelerate", "analytics", "default-storage-class", "intelligent-tiering"],
   ...["inventory", "logging", "metadataConfiguration", "metadataTable", "metrics", "notification"],
   ...["object-lock", "ownershipControls", "replication", "requestPayment", "versioning", "website"],
 ];
@@ -111,6 +118,7 @@ const tables: Readonly<Record<Level, readonly Row[]>> = {
     ...setting("publicAccessBlock", "PublicAccessBlock", bucketPublicAccessBlock),
     ...setting("cors", "BucketCors", bucketCors),
     ...setting("tagging", "BucketTagging", bucketTagging),
+    ...setting("encryption", "BucketEncryption", bucketEncryption),
     ["GET", { parameter: "lifecycle" }, "GetBucketLifecycleConfiguration", "visible", bucketLifecycle.get],
     ["PUT", { parameter: "lifecycle" }, "PutBucketLifecycleConfiguration", "admin", bucketLifecycle.put],
     ["DELETE", { parameter: "lifecycle" }, "DeleteBucketLifecycle", "admin", bucketLifecycle.delete],
@@ -121,12 +129,6 @@ const tables: Readonly<Record<Level, readonly Row[]>> = {
       "GetBucketWebsite",
       "NoSuchWebsiteConfiguration",
       "The specified bucket has no website configuration",
-    ),
-    lacking(
-      "encryption",
-      "GetBucketEncryption",
-      "ServerSideEncryptionConfigurationNotFoundError",
-      "The server side encryption configuration was not found",
     ),
     lacking(
       "ownershipControls",
@@ -141,7 +143,6 @@ const tables: Readonly<Record<Level, readonly Row[]>> = {
       "The replication configuration was not found",
     ),
     ...Object.entries({
-      encryption: "DeleteBucketEncryption",
       ownershipControls: "DeleteBucketOwnershipControls",
       replication: "DeleteBucketReplication",
       website: "DeleteBucketWebsite",
@@ -181,10 +182,12 @@ const tables: Readonly<Record<Level, readonly Row[]>> = {
     ["GET", { parameter: "attributes" }, "GetObjectAttributes", "read", getObjectAttributes],
     ["GET", { parameter: "acl" }, "GetObjectAcl", "read", getObjectAcl],
     ["PUT", { parameter: "acl" }, "PutObjectAcl", "write", putObjectAcl],
-    ...["legal-hold", "retention", "torrent"].flatMap((parameter) => [
-      without("GET", parameter, "GetObjectLock"),
-      without("PUT", parameter, "PutObjectLock"),
-    ]),
+    ["GET", { parameter: "retention" }, "GetObjectRetention", "read", getObjectRetention],
+    ["PUT", { parameter: "retention" }, "PutObjectRetention", "write", putObjectRetention],
+    ["GET", { parameter: "legal-hold" }, "GetObjectLegalHold", "read", getObjectLegalHold],
+    ["PUT", { parameter: "legal-hold" }, "PutObjectLegalHold", "write", putObjectLegalHold],
+    without("GET", "torrent", "GetObjectTorrent"),
+    without("PUT", "torrent", "PutObjectTorrent"),
     without("POST", "select", "SelectObjectContent"),
     without("POST", "restore", "RestoreObject"),
     ["GET", {}, "GetObject", "read", getObject],

@@ -8,6 +8,7 @@ import { checksumAlgorithms } from "../body/checksum-algorithm.js";
 import { checksumHeaderOf } from "../body/claimed-digests.js";
 import { transitionMinimum, transitionMinimumHeader } from "../buckets/lifecycle-operations.js";
 import type { RequestHead } from "../http/request-head.js";
+import { lockHeaderNames } from "../objects/object-lock.js";
 import { encryptionHeader, storageClasses } from "../objects/object-options.js";
 import { owner } from "../objects/owner.js";
 import { S3Error } from "../s3-error.js";
@@ -34,6 +35,9 @@ function conditionOf(...changes: readonly string[]): Rule {
   return (value, operation) => (/^(Get|Head|List)/.test(operation) ? undefined : inChange(value, operation));
 }
 
+const isOwner: Rule = (value) =>
+  value === owner ? undefined : new S3Error("AccessDenied", `The owner of all buckets is ${owner}.`);
+
 const creations = ["PutObject", "PostObject", "CopyObject", "CreateMultipartUpload"];
 // Some clients repeat the conditions of an upload with each of its requests. The one that completes it decides.
 const writes = [...creations, "UploadPart", "UploadPartCopy", "CompleteMultipartUpload"];
@@ -45,22 +49,23 @@ const understood = [
   ...["checksum-algorithm", "checksum-mode", "checksum-type"],
   ...["copy-source-if-match", "copy-source-if-none-match"],
   ...["copy-source-if-modified-since", "copy-source-if-unmodified-since"],
-  ...["metadata-directive", "tagging", "tagging-directive"],
+  ...["metadata-directive", "tagging", "tagging-directive", "bypass-governance-retention"],
   ...["max-parts", "object-attributes", "part-number-marker"],
 ];
 
 const harmless = [
   // These describe the client, or a CDN.
   ...["api-version", "user-agent", "cf-id"],
-  // Opt-ins with no effect here: requester pays, lock bypass, and an MD5 appended to the content.
-  ...["request-payer", "bypass-governance-retention", "te"],
+  // Opt-ins with no effect here: requester pays, and an MD5 appended to the content.
+  ...["request-payer", "te"],
   // Response headers, which clients such as s3cmd send back when they change an object.
-  ...["bucket-region", "missing-meta", "mp-parts-count", "request-id", "tagging-count"],
+  ...["bucket-region", "missing-meta", "mp-parts-count", "request-id", "tagging-count", "version-id"],
 ];
 
 const rules: ReadonlyMap<string, Rule> = new Map<string, Rule>([
   ...[...understood, ...harmless].map((name) => [`x-amz-${name}`, always] as const),
   ...checksumAlgorithms.map((algorithm) => [checksumHeaderOf(algorithm), always] as const),
+  ...lockHeaderNames.map((name) => [name, onlyIn(...creations)] as const),
   ["content-range", conditionOf()],
   ["if-match", conditionOf(...writes, "DeleteObject")],
   ["if-none-match", conditionOf(...writes)],
@@ -80,7 +85,10 @@ const rules: ReadonlyMap<string, Rule> = new Map<string, Rule>([
   ],
   [
     encryptionHeader,
-    (value, operation) => oneOf(["AES256"], "; use AES256")(value, operation) ?? onlyIn(...creations)(value, operation),
+    (value, operation) =>
+      creations.includes(operation)
+        ? oneOf(["AES256"], "; use AES256")(value, operation)
+        : new S3Error("InvalidArgument", `The header ${encryptionHeader} is not valid in ${operation}.`),
   ],
   // No policy can lock a key out.
   ["x-amz-confirm-remove-self-bucket-access", onlyIn("PutBucketPolicy")],
@@ -93,8 +101,8 @@ const rules: ReadonlyMap<string, Rule> = new Map<string, Rule>([
     (value, operation) =>
       oneOf(operation === "CreateBucket" ? ["true", "false"] : ["false"])(value.toLowerCase(), operation),
   ],
-  ["x-amz-expected-bucket-owner", oneOf([owner])],
-  ["x-amz-source-expected-bucket-owner", oneOf([owner])],
+  ["x-amz-expected-bucket-owner", isOwner],
+  ["x-amz-source-expected-bucket-owner", isOwner],
   // Objects have no annotations, were never restored from an archive, and all have the same owner.
   ["x-amz-object-annotation-directive", oneOf(["COPY", "EXCLUDE"])],
   ["x-amz-optional-object-attributes", oneOf(["RestoreStatus"])],
@@ -122,7 +130,7 @@ export function withoutEmptyHeaders(headers: Headers): Headers {
   return kept ?? headers;
 }
 
-/** @throws S3Error `NotImplemented`, `InvalidStorageClass` */
+/** @throws S3Error `NotImplemented`, or the error that S3 has for the header */
 export function checkHeaders(operation: string, headers: Headers): void {
   for (const name in headers) {
     const rule = rules.get(name);

@@ -23,7 +23,7 @@ const ofReads: ReadonlySet<string> = new Set([
 
 /** Presigned URL parameters, hoisted headers, and the names that S3 leaves to applications. */
 const ofLinks = /^(x-|content-|response-|AWSAccessKeyId$|Signature$|Expires$)/i;
-const changesVersion = /^(DeleteObject|DeleteObjectTagging|PutObjectTagging|PutObjectAcl)$/;
+const changesVersion = /^(DeleteObject|DeleteObjectTagging|PutObject(Tagging|Acl|Retention|LegalHold))$/;
 const word = /^[a-z][A-Za-z-]*$/;
 
 export interface ChosenOperation {

@@ -13,12 +13,17 @@ const result = xmlDocument("Result");
 async function answered(
   afterMs: number,
   end: () => string,
+  bucket = {},
 ): Promise<{ readonly answer: Answer; readonly text: string }> {
   const clock = new VirtualClock();
-  const call = { context: { clock, log: silentLog }, head: { path: "/photos/a" }, requestId: "id" } as unknown as Call;
-  const work = async (): Promise<string> => {
+  const call = {
+    context: { clock, log: silentLog, buckets: { find: () => bucket } },
+    head: { path: "/photos/a" },
+    requestId: "id",
+  } as unknown as Call;
+  const work = async () => {
     await new Promise<void>((resolve) => void clock.after(afterMs, resolve));
-    return end();
+    return { body: end() };
   };
   return clock.settle(
     slowAnswer(call, work).then(async (answer) => {
@@ -38,6 +43,11 @@ describe("a slow response", () => {
   test("is a normal response if the work finishes quickly", async () => {
     expect((await answered(4_000, () => result)).answer).toEqual({ status: 200, body: result });
     await expect(answered(4_000, refuse)).rejects.toMatchObject({ code: "InvalidPart" });
+  });
+
+  test("starts later in a versioned bucket, whose responses have the version id in a header", async () => {
+    const { answer } = await answered(40_000, () => result, { versioning: "enabled" });
+    expect(answer).toEqual({ status: 200, body: result });
   });
 
   test("starts with the XML declaration and sends spaces until the result is ready", async () => {

@@ -4,6 +4,13 @@ export function secondsOfDate(text: string): number | undefined {
   return Number.isNaN(atMs) ? undefined : Math.floor(atMs / 1000);
 }
 
+/** @returns undefined unless the text is a time in ISO 8601 with a zone, such as `2030-01-01T00:00:00Z` */
+export function isoDateOf(text: string): Date | undefined {
+  const date = new Date(text);
+  const isIso = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/.test(text);
+  return isIso && !Number.isNaN(date.getTime()) ? date : undefined;
+}
+
 const secondsPerDay = 86_400;
 const twoDigits = Array.from({ length: 60 }, (_, number) => String(number).padStart(2, "0"));
 /**

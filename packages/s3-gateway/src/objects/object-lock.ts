@@ -1,0 +1,126 @@
+/**
+ * The retention and the legal hold of a version, as headers and as documents. The DataNodes enforce them, but they trust
+ * gateways, so the caller's rights are checked here.
+ */
+import type { FileInfo } from "@quorumfs/client";
+import { isAllowed } from "@quorumfs/core";
+import { requireKeyRight } from "../auth/authorize.js";
+import { documentBytesMax, withOnly } from "../buckets/settings-operations.js";
+import { isoDateOf } from "../http/adapters/http-date.js";
+import type { Answer, AnswerHeaders } from "../http/answer.js";
+import { text, xmlDocument } from "../http/xml.js";
+import { malformed, parseXml } from "../http/xml-request.js";
+import type { Call } from "../operations/call.js";
+import { S3Error } from "../s3-error.js";
+import { type ObjectVersion, onVersion, requestedVersion, statVersion, versionHeaders } from "./object-version.js";
+
+export type Lock = NonNullable<FileInfo["lock"]>;
+type Retention = NonNullable<Lock["retention"]>;
+
+const modeHeader = "x-amz-object-lock-mode";
+const untilHeader = "x-amz-object-lock-retain-until-date";
+const holdHeader = "x-amz-object-lock-legal-hold";
+export const lockHeaderNames = [modeHeader, untilHeader, holdHeader];
+
+/**
+ * The lock that a request asks for its new version, as options for the SDK.
+ *
+ * @throws S3Error `InvalidArgument`, `InvalidRequest`, `AccessDenied`
+ */
+export async function lockOfRequest(
+  call: Call,
+  { key, identity, headers }: Pick<Call, "key" | "identity" | "headers"> = call,
+): Promise<{ readonly lock?: Lock }> {
+  const { [modeHeader]: mode, [untilHeader]: until, [holdHeader]: hold } = headers;
+  if ((mode ?? until ?? hold) === undefined) return {};
+  // A policy lets callers write, but not keep their data from being deleted.
+  requireKeyRight(call, { right: "write", bucket: call.bucket, path: key }, identity);
+  await requireObjectLock(call);
+  const invalid = (fault: string) => new S3Error("InvalidArgument", fault);
+  const retention = retentionOf(call, { mode, until }, invalid);
+  return { lock: { ...(retention && { retention }), legalHold: isHeld(hold ?? "OFF", invalid) } };
+}
+
+/** For GET and HEAD. */
+export function lockHeaders({ lock }: FileInfo): AnswerHeaders | undefined {
+  return (
+    lock && {
+      [modeHeader]: lock.retention?.mode.toUpperCase(),
+      [untilHeader]: lock.retention?.until.toISOString(),
+      [holdHeader]: lock.legalHold ? "ON" : undefined,
+    }
+  );
+}
+
+/** Many clients always send the header, so without the right it is ignored, and only a retention refuses the request. */
+export function bypassesGovernance({ headers, identity, bucket }: Call, path: string): boolean {
+  const isWanted = headers["x-amz-bypass-governance-retention"]?.toLowerCase() === "true";
+  return isWanted && isAllowed(identity.rules, { right: "bypass", bucket, path });
+}
+
+export async function getObjectRetention(call: Call): Promise<Answer> {
+  const file = await statVersion(call, await lockedVersion(call, "read"));
+  const { mode, until } = file.lock?.retention ?? {};
+  if (!mode || !until) {
+    throw new S3Error("NoSuchObjectLockConfiguration", "The specified object does not have a retention.");
+  }
+  const body = xmlDocument("Retention", text("Mode", mode.toUpperCase()), text("RetainUntilDate", until.toISOString()));
+  return { status: 200, headers: versionHeaders(file), body };
+}
+
+/** An empty document removes the retention. */
+export async function putObjectRetention(call: Call): Promise<Answer> {
+  const version = await lockedVersion(call, "write");
+  const body = await call.readDocument({ bytesMax: documentBytesMax });
+  const root = withOnly(parseXml(body, "Retention"), ["Mode", "RetainUntilDate"]);
+  const [mode, until] = ["Mode", "RetainUntilDate"].map((name) => root.text(name)?.trim() || undefined);
+  const retention = retentionOf(call, { mode, until }, malformed) ?? null;
+  const bypassGovernance = bypassesGovernance(call, call.key);
+  await onVersion(version, (name, named) => call.fs.lock(name, { ...named, retention, bypassGovernance }));
+  return { status: 200 };
+}
+
+export async function getObjectLegalHold(call: Call): Promise<Answer> {
+  const file = await statVersion(call, await lockedVersion(call, "read"));
+  const body = xmlDocument("LegalHold", text("Status", file.lock?.legalHold ? "ON" : "OFF"));
+  return { status: 200, headers: versionHeaders(file), body };
+}
+
+export async function putObjectLegalHold(call: Call): Promise<Answer> {
+  const version = await lockedVersion(call, "write");
+  const root = withOnly(parseXml(await call.readDocument({ bytesMax: documentBytesMax }), "LegalHold"), ["Status"]);
+  const legalHold = isHeld(root.text("Status")?.trim(), malformed);
+  if (!legalHold) requireKeyRight(call, { right: "purge", bucket: call.bucket, path: call.key });
+  await onVersion(version, (name, named) => call.fs.lock(name, { ...named, legalHold }));
+  return { status: 200 };
+}
+
+async function lockedVersion(call: Call, right: "read" | "write"): Promise<ObjectVersion> {
+  await requireObjectLock(call);
+  return requestedVersion(call, right);
+}
+
+async function requireObjectLock(call: Call): Promise<void> {
+  if ((await call.bucketInfo()).objectLock ?? (await call.context.buckets.latest(call.bucket))?.objectLock) return;
+  throw new S3Error("InvalidRequest", "Bucket is missing Object Lock Configuration");
+}
+
+/** @param invalid makes the error, whose code differs for headers and documents */
+function retentionOf(
+  call: Call,
+  given: Readonly<Record<"mode" | "until", string | undefined>>,
+  invalid: (fault: string) => S3Error,
+): Retention | undefined {
+  if ((given.mode ?? given.until) === undefined) return undefined;
+  const mode = (["governance", "compliance"] as const).find((known) => known.toUpperCase() === given.mode);
+  if (!mode) throw invalid("A retention needs the mode GOVERNANCE or COMPLIANCE.");
+  const until = isoDateOf(given.until ?? "");
+  if (!until) throw invalid("A retention needs a retain-until date in ISO 8601 format.");
+  if (until.getTime() > call.context.clock.wallMs()) return { mode, until };
+  throw new S3Error("InvalidArgument", "The retain until date must be in the future.");
+}
+
+function isHeld(status: string | undefined, invalid: (fault: string) => S3Error): boolean {
+  if (status !== "ON" && status !== "OFF") throw invalid("A legal hold must be ON or OFF.");
+  return status === "ON";
+}

@@ -1,0 +1,83 @@
+/** The version of an object that a request names, who may name one, and how responses name it. */
+import type { FileInfo } from "@quorumfs/client";
+import { type AccessRequest, parseVersionId, QuorumError } from "@quorumfs/core";
+import { requireKeyRight } from "../auth/authorize.js";
+import type { AnswerHeaders } from "../http/answer.js";
+import type { Call } from "../operations/call.js";
+import { S3Error } from "../s3-error.js";
+
+export interface ObjectVersion {
+  /** The object's name in the cluster. */
+  readonly name: string;
+  /** Undefined: the current version. */
+  readonly versionId?: string | undefined;
+}
+
+/** The version in the request's query. @throws S3Error `NoSuchBucket`, and as {@link namedVersion} */
+export async function requestedVersion(call: Call, right: AccessRequest["right"]): Promise<ObjectVersion> {
+  await call.bucketInfo();
+  return namedVersion(call, call.parameter("versionId"), { right, bucket: call.bucket, path: call.key });
+}
+
+/**
+ * Policies, ACLs and the key `anonymous` open only current versions, so that overwriting a public object withdraws it.
+ *
+ * @param access what the caller's key must allow if a version is named
+ * @throws S3Error `AccessDenied`, `NoSuchVersion`
+ */
+export async function namedVersion(
+  call: Call,
+  versionId: string | undefined,
+  access: AccessRequest & { readonly path: string },
+): Promise<ObjectVersion> {
+  const name = `${access.bucket}/${access.path}`;
+  if (!versionId) return { name };
+  if (!(await call.context.buckets.isVersioned(access.bucket))) {
+    if (versionId === "null") return { name };
+    throw noSuchVersion(versionId);
+  }
+  requireKeyRight(call, access);
+  try {
+    parseVersionId(versionId);
+  } catch {
+    // It may be the id that another store gave the version before a migration.
+    throw noSuchVersion(versionId);
+  }
+  return { name, versionId };
+}
+
+/** Runs an SDK call on a version. @throws S3Error `NoSuchVersion`; `MethodNotAllowed` if it names a delete marker */
+export async function onVersion<Result>(
+  { name, versionId }: ObjectVersion,
+  run: (name: string, version: { readonly versionId?: string }) => Promise<Result>,
+): Promise<Result> {
+  if (versionId === undefined) return run(name, {});
+  try {
+    return await run(name, { versionId });
+  } catch (thrown) {
+    const { code, details } = QuorumError.from(thrown);
+    if (code !== "not_found") throw thrown;
+    if (details.deleteMarker === undefined) throw noSuchVersion(versionId);
+    throw new S3Error("MethodNotAllowed", "The specified method is not allowed against this resource.", {
+      elements: { ResourceType: "DeleteMarker" },
+      headers: { Allow: "DELETE", "x-amz-delete-marker": "true", "x-amz-version-id": versionId },
+    });
+  }
+}
+
+export function statVersion({ fs, signal }: Call, version: ObjectVersion): Promise<FileInfo> {
+  return onVersion(version, async (name, named) => (await fs.stat(name, { ...named, signal })).file);
+}
+
+export function versionHeaders({ versionId }: Pick<FileInfo, "versionId">): AnswerHeaders {
+  return { "x-amz-version-id": versionId };
+}
+
+/** For the response to a write. While versioning is suspended, it names no version. */
+export function newVersionHeaders(file: Pick<FileInfo, "versionId">): AnswerHeaders {
+  return file.versionId === "null" ? {} : versionHeaders(file);
+}
+
+function noSuchVersion(versionId: string): S3Error {
+  return new S3Error("NoSuchVersion", "The specified version does not exist.", { elements: { VersionId: versionId } });
+}
