@@ -1,11 +1,14 @@
 /** Finds what a bucket's lifecycle rules remove. Only the prefixes that rules name are listed. */
-import type { Expiry, LifecyclePolicy, LifecycleRule } from "@quorumfs/core";
+import { type Expiry, type LifecyclePolicy, type LifecycleRule, QuorumError } from "@quorumfs/core";
 import type { LifecycleAction } from "../model/lifecycle.js";
+import type { VersionInfo } from "../model/version.js";
 import type { OperationOptions } from "../options.js";
 import type { QuorumFs } from "../quorumfs.js";
 
 export interface Removal extends Pick<LifecycleAction, "kind" | "name" | "id" | "size"> {
   readonly rule: LifecycleRule;
+  /** Already known from the listing. The DataNodes would refuse in any case. */
+  readonly isLocked?: boolean;
   /** Fails with `precondition_failed` or `not_found` if the file has changed since it was listed. */
   readonly remove: () => Promise<unknown>;
 }
@@ -20,11 +23,16 @@ interface Scan {
   readonly onExamined: () => void;
 }
 
+/** How often the removal of an older version is tried while its file keeps getting new ones. */
+const attemptsMax = 3;
+
 export async function* dueRemovals(scan: Scan): AsyncGenerator<Removal> {
   const { rules } = scan.policy();
-  for (const prefix of prefixesOf(rules.filter((rule) => rule.expireDays ?? rule.expireAtMs))) {
-    yield* dueFiles(scan, prefix);
-  }
+  const { versioning } = await scan.fs.buckets.info(scan.bucket, scan.call);
+  const forFiles = rules.filter((rule) => rule.expireDays ?? rule.expireAtMs);
+  const forVersions = rules.filter((rule) => rule.expireMarkers || rule.expireOlderDays || rule.keepOlder);
+  if (versioning) for (const prefix of prefixesOf([...forFiles, ...forVersions])) yield* dueVersions(scan, prefix);
+  else for (const prefix of prefixesOf(forFiles)) yield* dueFiles(scan, prefix);
   for (const prefix of prefixesOf(rules.filter((rule) => rule.abortUploadsDays))) yield* dueUploads(scan, prefix);
 }
 
@@ -47,6 +55,85 @@ async function* dueFiles(scan: Scan, prefix: string): AsyncGenerator<Removal> {
     const rule = dueRule(scan, policy().current(file, file.modifiedAt.getTime()));
     if (rule) yield { kind: "file", name, size, rule, remove: () => fs.delete(name, { ...call, ifVersion }) };
   }
+}
+
+/** What the listing has shown of one file so far. */
+interface History {
+  /** Replaced when the file turns out to have a newer version. */
+  current: VersionInfo;
+  /** The removal of the current version, if it is due. */
+  readonly expiry: Removal | undefined;
+  /** The last entry, whose creation made the next one an older version. */
+  last: VersionInfo;
+  /** Older versions, without delete markers. */
+  older: number;
+}
+
+async function* dueVersions(scan: Scan, prefix: string): AsyncGenerator<Removal> {
+  const { fs, bucket, call, policy, nowMs } = scan;
+  let file: History | undefined;
+  // Removing a delete marker that still has versions behind it would bring the file back.
+  const expiryOf = (history?: History) =>
+    history?.expiry && (history.expiry.kind === "file" || history.last.isLatest) ? [history.expiry] : [];
+  for await (const version of fs.versions(bucket, { ...call, prefix })) {
+    if (version.kind !== "version" || policy().rules.length === 0) return;
+    const { name, size, versionId: id, lock } = version;
+    if (version.isLatest) {
+      yield* expiryOf(file);
+      file = { current: version, expiry: dueCurrent(scan, version), last: version, older: 0 };
+    } else if (file?.current.name === name) {
+      const history = file;
+      const older = { sinceMs: history.last.modifiedAt.getTime(), newer: history.older };
+      const rule = dueRule(scan, policy().older(version, older));
+      history.last = version;
+      if (!version.isDeleteMarker) history.older += 1;
+      const isLocked = lock?.legalHold || (lock?.retention?.until.getTime() ?? 0) > nowMs;
+      const remove = () => purgeOlder(scan, history, version);
+      if (rule) yield { kind: "version", name, id, size, rule, isLocked, remove };
+    }
+  }
+  yield* expiryOf(file);
+}
+
+function dueCurrent(scan: Scan, current: VersionInfo): Removal | undefined {
+  const { fs, call, policy } = scan;
+  const { name, size, versionId: id, version: ifVersion } = current;
+  const rule = dueRule(scan, policy().current(current, current.modifiedAt.getTime()));
+  if (!rule) return undefined;
+  return current.isDeleteMarker
+    ? { kind: "marker", name, id, size, rule, remove: () => purge(scan, current, current) }
+    : { kind: "file", name, size, rule, remove: () => fs.delete(name, { ...call, ifVersion }) };
+}
+
+/**
+ * If the current version is purged, an older one takes its place, and must then stay. A newer version is no such reason:
+ * otherwise a file that is written all the time would never lose any.
+ */
+async function purgeOlder(scan: Scan, history: History, version: VersionInfo): Promise<unknown> {
+  for (let attempt = 1; ; attempt += 1) {
+    const { current } = history;
+    try {
+      return await purge(scan, version, current);
+    } catch (thrown) {
+      if (QuorumError.from(thrown).code !== "precondition_failed" || attempt === attemptsMax) throw thrown;
+      const latest = await currentOf(scan, version.path);
+      if (!latest || latest.sequence < current.sequence) throw thrown;
+      history.current = latest;
+    }
+  }
+}
+
+/** Names the version by its sequence, because the id `null` may pass to a newer version. */
+function purge({ fs, call }: Scan, { name, sequence }: VersionInfo, current: VersionInfo): Promise<unknown> {
+  const condition = current.isDeleteMarker ? { ifAbsent: true } : { ifVersion: current.version };
+  return fs.delete(name, { ...call, versionId: String(sequence), ...condition });
+}
+
+async function currentOf({ fs, bucket, call }: Scan, path: string): Promise<VersionInfo | undefined> {
+  for await (const first of fs.versions(bucket, { ...call, prefix: path, pageSize: 1 })) {
+    return first.kind === "version" && first.path === path ? first : undefined;
+  }
+  return undefined;
 }
 
 async function* dueUploads(scan: Scan, prefix: string): AsyncGenerator<Removal> {

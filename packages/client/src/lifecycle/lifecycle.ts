@@ -136,14 +136,16 @@ async function cautiousTime({ fs, clock }: LifecycleParts, superNodeMs: number):
   return Math.min(superNodeMs, clock.wallMs() + (aheadMs[(aheadMs.length - 1) >> 1] ?? Infinity));
 }
 
-async function perform({ remove, rule, ...subject }: Removal, dryRun: boolean): Promise<LifecycleAction> {
+async function perform({ remove, rule, isLocked, ...subject }: Removal, dryRun: boolean): Promise<LifecycleAction> {
   const action = { ...subject, rule: rule.id };
+  if (isLocked) return { ...action, outcome: "locked" };
   if (dryRun) return { ...action, outcome: "due" };
   try {
     await remove();
     return { ...action, outcome: "removed" };
   } catch (thrown) {
     const error = QuorumError.from(thrown);
+    if (error.details.locked) return { ...action, outcome: "locked" };
     if (error.code === "precondition_failed" || error.code === "not_found") return { ...action, outcome: "changed" };
     return { ...action, outcome: "failed", error };
   }

@@ -69,9 +69,9 @@ async function newBucket(paths: string[] = [], through = { fs, s3 }) {
   return Bucket;
 }
 
-async function pathsOf(bucket, client = fs) {
+async function pathsOf(bucket) {
   const paths = [];
-  for await (const { path } of client.list(bucket)) paths.push(path);
+  for await (const { path } of fs.list(bucket)) paths.push(path);
   return paths;
 }
 
@@ -124,20 +124,81 @@ describe("a lifecycle pass", () => {
   });
 });
 
+describe("in a versioned bucket, a lifecycle pass", () => {
+  /** Each word writes its path, or deletes it if it begins with a dash. A write's size is its position. */
+  async function versioned(steps, settings) {
+    const bucket = await newBucket(["null"]);
+    await fs.buckets.setSettings(bucket, { versioning: "enabled", ...settings });
+    for (const [index, step] of steps.split(" ").entries()) {
+      await (step.startsWith("-") ? fs.delete(`${bucket}/${step.slice(1)}`) : fs.put(`${bucket}/${step}`, "x".repeat(index)));
+    }
+    return bucket;
+  }
+
+  async function versionsOf(bucket) {
+    const versions = [];
+    for await (const version of fs.versions(bucket)) versions.push(version);
+    return versions;
+  }
+
+  const historyOf = async (bucket) =>
+    (await versionsOf(bucket)).map(({ path, size, isDeleteMarker }) => (isDeleteMarker ? `-${path}` : path + size));
+
+  test("keeps the newest older versions and the locked ones, and only lone markers go", async () => {
+    const lifecycle = [{ id: "a", keepOlder: 1, expireMarkers: true }];
+    const bucket = await versioned("a a a -a a b -b null null", { lifecycle, objectLock: {} });
+    await fs.delete(`${bucket}/lone`, { evenIfAbsent: true });
+    const { versionId } = (await versionsOf(bucket)).find(({ size }) => size === 1);
+    await fs.lock(`${bucket}/a`, { versionId, legalHold: true });
+    expect(await fs.lifecycle.run(bucket)).toMatchObject({ versions: 2, markers: 1, locked: 1, changed: 0, failed: 0 });
+    expect(await historyOf(bucket)).toEqual(["a4", "-a", "a2", "a1", "-b", "b5", "null8", "null7"]);
+  });
+
+  test("expires a file by adding a delete marker, which stays while it hides versions", async () => {
+    const bucket = await versioned("a", { lifecycle: [expired] });
+    for (const files of [2, 0]) expect(await fs.lifecycle.run(bucket)).toMatchObject({ files, markers: 0 });
+    expect(await historyOf(bucket)).toEqual(["-a", "a0", "-null", "null4"]);
+  });
+
+  test("leaves a version that has become current or locked meanwhile, but not one whose file was written", async () => {
+    const steps = "b b b c c c d d d";
+    const lifecycle = [
+      { ...expired, prefix: "a" },
+      { id: "b", keepOlder: 1 },
+    ];
+    const bucket = await versioned(steps, { lifecycle, objectLock: {} });
+    // These fill the first batch.
+    await Promise.all(numbered(64).map((path) => fs.put(`${bucket}/${path}`, "")));
+    const versions = await versionsOf(bucket);
+    const idOf = (path, size) => ({ versionId: versions.find((one) => one.path === path && one.size === size).versionId });
+    const onAction = async ({ name }) => {
+      if (!name.endsWith("/000")) return;
+      for (const size of [2, 1]) await fs.delete(`${bucket}/b`, idOf("b", size));
+      await fs.lock(`${bucket}/c`, { ...idOf("c", 3), legalHold: true });
+      await fs.put(`${bucket}/d`, "x".repeat(9));
+    };
+    expect(await fs.lifecycle.run(bucket, { onAction })).toMatchObject({ versions: 1, changed: 1, locked: 1 });
+    const left = (await historyOf(bucket)).filter((entry) => !entry.includes("/"));
+    expect(left).toEqual(["b0", "c5", "c4", "c3", "d9", "d8", "d7", "null4"]);
+  });
+});
+
 test("the cluster applies lifecycle rules by itself, also after a restart of the SuperNode", async () => {
-  const fast = await start({ lifecycleDayMs: 1200 });
+  const fast = await start({ lifecycleDayMs: 720 });
   const Bucket = await newBucket(["tmp/a", "kept"], fast);
+  await fast.fs.buckets.setSettings(Bucket, { versioning: "enabled" });
   for (const Key of ["tmp/upload", "upload"]) await fast.s3("CreateMultipartUpload", { Bucket, Key });
-  const lifecycle = [{ id: "tmp", prefix: "tmp/", expireDays: 1, abortUploadsDays: 1 }];
+  const lifecycle = [{ id: "tmp", prefix: "tmp/", expireDays: 1, expireOlderDays: 1, abortUploadsDays: 1 }];
   await fast.fs.buckets.setSettings(Bucket, { lifecycle });
   await fast.cluster.kill("supernode");
   await fast.cluster.restart("supernode");
-  const left = async () => [
-    ...(await pathsOf(Bucket, fast.fs)),
-    ...(await fast.s3("ListMultipartUploads", { Bucket })).Uploads.map(({ Key }) => Key),
-  ];
-  await fast.cluster.waitUntil("the file and the upload are gone", async () => (await left()).length === 2, 60_000);
-  expect(await left()).toEqual(["kept", "upload"]);
+  const left = async () => {
+    const paths = (await fast.s3("ListMultipartUploads", { Bucket })).Uploads.map(({ Key }) => Key);
+    for await (const { path } of fast.fs.versions(Bucket)) paths.push(path);
+    return paths;
+  };
+  await fast.cluster.waitUntil("the file, its delete marker and the upload are gone", async () => (await left()).length === 2, 60_000);
+  expect(await left()).toEqual(["upload", "kept"]);
   await closers.pop()();
 });
 
