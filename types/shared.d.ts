@@ -1257,6 +1257,8 @@ interface ProbeDisksOptions extends MaintenanceOptions {
 interface DeleteOptions extends MutationOptions, Pick<LockOptions, "bypassGovernance"> {
   /** Purges this version or delete marker for good. Needs the right `purge`. Conditions apply to the current version. */
   readonly versionId?: string;
+  /** Only with `versionId`: the file is deleted. */
+  readonly ifAbsent?: boolean;
   /** In a versioned bucket, adds a delete marker even if the file does not exist, as S3 does. */
   readonly evenIfAbsent?: boolean;
 }

@@ -3,6 +3,7 @@
  * that the rules ask for. A bucket's feed is read from the moment when it got its first rule for the target, so nothing is
  * missed while this process starts, or is down.
  */
+import { setMaxListeners } from "node:events";
 import {
   type BucketInfo,
   type BucketSettingsInfo,
@@ -48,6 +49,8 @@ export class Notifier {
   /** Runs until the signal is aborted. @throws what `save` throws; abort the signal then */
   async run(): Promise<void> {
     const { cluster, clock, signal } = this.#options;
+    // Every bucket listens to it.
+    setMaxListeners(0, signal);
     while (!signal.aborted) {
       for (const bucket of cluster.buckets.known()) {
         const { id, settingsRevision = 0 } = bucket;
@@ -64,9 +67,13 @@ export class Notifier {
     await this.#save();
   }
 
+  /** Also forgets deleted buckets. */
   async #save(): Promise<void> {
+    const { cluster, save } = this.#options;
     if (this.#saved === this.#progress) return;
-    await this.#options.save((this.#saved = this.#progress));
+    const ids = new Set(cluster.buckets.known().map(({ id }) => String(id)));
+    this.#saved = this.#progress = Object.fromEntries(Object.entries(this.#progress).filter(([id]) => ids.has(id)));
+    await save(this.#saved);
   }
 
   #startOf(info: BucketSettingsInfo | undefined): string | undefined {

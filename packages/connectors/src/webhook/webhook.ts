@@ -106,7 +106,7 @@ function s3EventRecord(change: Notification): object {
       object: {
         // S3 encodes keys like form values, but leaves the slashes.
         key: encodeURIComponent(change.path).replaceAll("%20", "+").replaceAll("%2F", "/"),
-        ...(change.type === "put" && { size: change.size, eTag: s3FactsOf(change).etag }),
+        ...(change.type === "put" && { size: change.size, eTag: s3FactsOf(change).etag, versionId: change.versionId }),
         sequencer: change.version.toString(16).toUpperCase().padStart(16, "0"),
       },
     },

@@ -130,7 +130,9 @@ describe("in a versioned bucket, a lifecycle pass", () => {
     const bucket = await newBucket(["null"]);
     await fs.buckets.setSettings(bucket, { versioning: "enabled", ...settings });
     for (const [index, step] of steps.split(" ").entries()) {
-      await (step.startsWith("-") ? fs.delete(`${bucket}/${step.slice(1)}`) : fs.put(`${bucket}/${step}`, "x".repeat(index)));
+      await (step.startsWith("-")
+        ? fs.delete(`${bucket}/${step.slice(1)}`)
+        : fs.put(`${bucket}/${step}`, "x".repeat(index)));
     }
     return bucket;
   }
@@ -170,7 +172,9 @@ describe("in a versioned bucket, a lifecycle pass", () => {
     // These fill the first batch.
     await Promise.all(numbered(64).map((path) => fs.put(`${bucket}/${path}`, "")));
     const versions = await versionsOf(bucket);
-    const idOf = (path, size) => ({ versionId: versions.find((one) => one.path === path && one.size === size).versionId });
+    const idOf = (path, size) => ({
+      versionId: versions.find((one) => one.path === path && one.size === size).versionId,
+    });
     const onAction = async ({ name }) => {
       if (!name.endsWith("/000")) return;
       for (const size of [2, 1]) await fs.delete(`${bucket}/b`, idOf("b", size));
@@ -197,7 +201,11 @@ test("the cluster applies lifecycle rules by itself, also after a restart of the
     for await (const { path } of fast.fs.versions(Bucket)) paths.push(path);
     return paths;
   };
-  await fast.cluster.waitUntil("the file, its delete marker and the upload are gone", async () => (await left()).length === 2, 60_000);
+  await fast.cluster.waitUntil(
+    "the file, its delete marker and the upload are gone",
+    async () => (await left()).length === 2,
+    60_000,
+  );
   expect(await left()).toEqual(["upload", "kept"]);
   await closers.pop()();
 });
