@@ -1,5 +1,5 @@
 /**
- * `npm run bench -- small|peers|large|cores|s3|overload|state|catalog|observe|tls`: measures the performance and
+ * `npm run bench -- small|peers|large|cores|s3|overload|state|catalog|observe|tls|versions`: measures the performance and
  * resource use of the smallest real cluster. See docs/BENCHMARKS.md.
  */
 import { benchCores } from "./cores/cores.js";
@@ -12,6 +12,7 @@ import { benchS3 } from "./s3/s3.js";
 import { benchSmall } from "./small.js";
 import { benchState } from "./state.js";
 import { benchTls } from "./tls/tls.js";
+import { benchVersions } from "./versions.js";
 
 const [what, ...args] = process.argv.slice(2);
 switch (what) {
@@ -45,10 +46,13 @@ switch (what) {
   case "tls":
     await benchTls(args);
     break;
+  case "versions":
+    await benchVersions(args);
+    break;
   case undefined:
   default:
     process.stderr.write(
-      "npm run bench -- small|peers|large|cores|s3|overload|state|catalog|observe|tls [options]; --help after one of them tells them\n",
+      "npm run bench -- small|peers|large|cores|s3|overload|state|catalog|observe|tls|versions [options]; --help after one of them tells them\n",
     );
     process.exitCode = 2;
 }

@@ -74,6 +74,8 @@ test(
       await load.progress();
       for (const id of ids) {
         if (id === 1) await superNode(newRoot);
+        const versioning = newClient.buckets.setSettings("files", { versioning: "enabled" });
+        await expect(versioning).rejects.toMatchObject({ code: "precondition_failed" });
         await dataNode(newRoot, id);
         if (id === 1) load.add("new-gateway", throughGateway((await gateway(newRoot, 1)).address, login));
         await run(
@@ -94,6 +96,16 @@ test(
       for (const file of load.files) await check(client, file).catch((error) => load.fail(name, error));
     }
     expect(load.failures).toEqual([]);
+
+    // Old clients make versions without knowing of them, and cannot remove a locked one.
+    await newClient.buckets.create("vault", { objectLock: { defaultRetention: { mode: "compliance", days: 1 } } });
+    for (const size of sizes) await oldClient.put("vault/a", contentOf({ path: "a", size }));
+    expect((await oldClient.stat("vault/a")).file.attributes).toEqual({});
+    await oldClient.delete("vault/a");
+    await expect(oldClient.buckets.delete("vault")).rejects.toMatchObject({ code: "precondition_failed" });
+    const kept = [];
+    for await (const { size, lock } of newClient.versions("vault")) if (lock) kept.unshift(size);
+    expect(kept).toEqual(sizes);
   },
   3 * patienceMs,
 );

@@ -1,0 +1,41 @@
+import { expect, test } from "@jest/globals";
+import { parseAccessRule } from "@quorumfs/core";
+import { requireFileAccess } from "../src/index.js";
+
+const file = { bucket: "docs", path: "a", prefix: "" };
+const change = ($case, value = {}, more = {}) => ({ $case: "changeVersion", value: { ...file, change: { $case, value }, ...more } });
+const operations = {
+  read: { $case: "readVersion", value: file },
+  list: { $case: "listVersions", value: file },
+  restore: change("restore"),
+  hold: change("amend", { legalHold: true }),
+  lift: change("amend", { legalHold: false }),
+  purge: change("purge"),
+  bypass: change("purge", {}, { bypassGovernance: true }),
+};
+
+function allowed(kind, rule) {
+  return Object.keys(operations).filter((name) => {
+    try {
+      requireFileAccess({ kind, name: "k", rules: [parseAccessRule(rule)] }, operations[name]);
+      return true;
+    } catch {
+      return false;
+    }
+  });
+}
+
+test.each([
+  ["read,list:docs", ["read", "list"]],
+  ["write,delete:docs", ["hold"]],
+  ["read,write:docs", ["read", "restore", "hold"]],
+  ["all:docs", ["read", "list", "restore", "hold", "lift", "purge"]],
+  ["purge,bypass:docs", ["purge", "bypass"]],
+  ["all,bypass:other", []],
+])("a key with %s may %j", (rule, names) => {
+  expect(allowed("key", rule)).toEqual(names);
+});
+
+test("a caller without a key cannot use versions, whatever is public", () => {
+  expect(allowed("anonymous", "all:docs")).toEqual([]);
+});
