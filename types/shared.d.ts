@@ -1323,7 +1323,11 @@ interface AuditQuery extends OperationOptions {
   /** Only this many of the newest entries, at most 10,000. Default: all. */
   readonly newest?: number;
 }
-interface ApplyLayoutOptions extends OperationOptions {
+interface PlanLayoutOptions extends OperationOptions {
+  /** The new N, from 1 to 15. Each bucket's R and W follow; the plan's warnings say how. Default: N stays. */
+  readonly replicas?: number | undefined;
+}
+interface ApplyLayoutOptions extends PlanLayoutOptions {
   /** Apply only if this is still the current layout, as named by a plan. Default: no check. */
   readonly baseLayout?: number;
 }
@@ -1600,6 +1604,8 @@ interface LayoutPlan {
   readonly estimatedMs: number;
   /** Human-readable risks and blockers. */
   readonly warnings: readonly string[];
+  /** N after the change. Undefined from a SuperNode of an earlier release. */
+  readonly replicas?: number | undefined;
 }
 interface PartitionMove {
   readonly partition: number;
@@ -2630,7 +2636,7 @@ interface Layout {
    *
    * @param changes if omitted, gives newly joined active nodes their shares and rebalances
    */
-  plan(changes?: readonly NodeChange[], options?: OperationOptions): Promise<LayoutPlan>;
+  plan(changes?: readonly NodeChange[], options?: PlanLayoutOptions): Promise<LayoutPlan>;
   /**
    * Starts a layout change, replacing any that is in progress.
    *
@@ -3004,6 +3010,7 @@ export {
   type PartitionInfo,
   type PartitionMove,
   type PlaintextCallerInfo,
+  type PlanLayoutOptions,
   type ProbeDisksOptions,
   type ProcessInfo,
   type ProgressOptions,

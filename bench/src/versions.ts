@@ -44,7 +44,8 @@ export async function benchVersions(args: readonly string[]): Promise<void> {
   await client.buckets.create("plain");
   await client.buckets.create("versioned", { versioning: "enabled" });
   const overwrites = [];
-  for (const inFlight of [1, manyInFlight]) overwrites.push(await compareBuckets(cluster, client, { inFlight, seconds }));
+  for (const inFlight of [1, manyInFlight])
+    overwrites.push(await compareBuckets(cluster, client, { inFlight, seconds }));
   console.table(overwrites);
   const history = await compareHistories(client, versions);
   console.table(history);

@@ -30,6 +30,7 @@ function superNodeRegistry(): Registry {
       healthOf: () => "down",
       layout: undefined,
       targets: undefined,
+      quorumsAt: () => [],
       change: undefined,
       buckets: [],
     },

@@ -124,6 +124,7 @@ export type {
   OperationOptions,
   ProbeDisksOptions,
   ProgressOptions,
+  PlanLayoutOptions,
   PutOptions,
   ReadOptions,
   RemoveNodeOptions,

@@ -300,7 +300,12 @@ export interface AuditQuery extends OperationOptions {
   readonly newest?: number;
 }
 
-export interface ApplyLayoutOptions extends OperationOptions {
+export interface PlanLayoutOptions extends OperationOptions {
+  /** The new N, from 1 to 15. Each bucket's R and W follow; the plan's warnings say how. Default: N stays. */
+  readonly replicas?: number | undefined;
+}
+
+export interface ApplyLayoutOptions extends PlanLayoutOptions {
   /** Apply only if this is still the current layout, as named by a plan. Default: no check. */
   readonly baseLayout?: number;
 }

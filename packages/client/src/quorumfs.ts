@@ -41,6 +41,7 @@ import type {
   LockOptions,
   MaintenanceOptions,
   OperationOptions,
+  PlanLayoutOptions,
   ProbeDisksOptions,
   PutOptions,
   ReadOptions,
@@ -327,7 +328,7 @@ export interface Layout {
    *
    * @param changes if omitted, gives newly joined active nodes their shares and rebalances
    */
-  plan(changes?: readonly NodeChange[], options?: OperationOptions): Promise<LayoutPlan>;
+  plan(changes?: readonly NodeChange[], options?: PlanLayoutOptions): Promise<LayoutPlan>;
 
   /**
    * Starts a layout change, replacing any that is in progress.

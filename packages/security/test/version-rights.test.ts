@@ -3,7 +3,10 @@ import { parseAccessRule } from "@quorumfs/core";
 import { requireFileAccess } from "../src/index.js";
 
 const file = { bucket: "docs", path: "a", prefix: "" };
-const change = ($case, value = {}, more = {}) => ({ $case: "changeVersion", value: { ...file, change: { $case, value }, ...more } });
+const change = ($case, value = {}, more = {}) => ({
+  $case: "changeVersion",
+  value: { ...file, change: { $case, value }, ...more },
+});
 const operations = {
   read: { $case: "readVersion", value: file },
   list: { $case: "listVersions", value: file },

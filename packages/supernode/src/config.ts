@@ -130,7 +130,8 @@ export const flags = {
     type: "number",
     default: 0,
     defaultDescription: `${replicasDefault}, or what the cluster was created with`,
-    describe: "N, the number of copies of each file; cannot be changed later",
+    describe:
+      "N, the number of copies of each file in a new cluster; quorumfs layout apply --replicas changes it later",
   },
   "initial-nodes": {
     type: "number",

@@ -166,7 +166,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
       clock,
       stopping: stopping.signal,
     }),
-    ...layoutRoutes({ state, layoutChanges, driver, clock, stopping: stopping.signal }),
+    ...layoutRoutes({ ...upgradeGate, layoutChanges, driver, clock, stopping: stopping.signal }),
     ...adminRoutes({
       state,
       buckets,

@@ -1,5 +1,5 @@
 /** Declares all metrics of a SuperNode. */
-import { assignmentsOf, eventKinds, isMoving, type NodeId, replicasThere } from "@quorumfs/core";
+import { assignmentsOf, eventKinds, isMoving, type NodeId } from "@quorumfs/core";
 import {
   type CounterFamily,
   exponentialBounds,
@@ -7,6 +7,7 @@ import {
   type HistogramFamily,
   type Metrics,
 } from "@quorumfs/service/metrics";
+import { quorumCounter } from "./cluster/quorum-counter.js";
 import type { ClusterState } from "./cluster/cluster-state.js";
 import { roles } from "./cluster/member.js";
 import { remainingIn } from "./layout/next-step.js";
@@ -30,7 +31,10 @@ export interface SuperNodeInstruments {
 
 /** The sources of the metrics that are read at each scrape. */
 export interface SuperNodeReadings {
-  readonly state: Pick<ClusterState, "members" | "healthOf" | "layout" | "targets" | "change" | "buckets">;
+  readonly state: Pick<
+    ClusterState,
+    "members" | "healthOf" | "layout" | "targets" | "change" | "buckets" | "quorumsAt"
+  >;
   readonly heartbeats: { readonly received: number };
   readonly events: {
     readonly counts: ReadonlyMap<string, number>;
@@ -178,23 +182,17 @@ function declareLayout(metrics: Gauges, { state, driver }: SuperNodeReadings): v
   metrics.gauge({
     name: "quorumfs_supernode_partitions_under_replicated",
     help: "Partitions with a replica on a DataNode that is down or lost; replicas that are only behind do not count.",
-    read: () => presentReplicas(state).filter(({ present, wanted }) => present < wanted).length,
+    read: () => partitionsLacking(state, (size) => size),
   });
   metrics.gauge({
     name: "quorumfs_supernode_partitions_unwritable",
     help: "Partitions in which files of some bucket cannot be written because too few replicas are up.",
-    read: () => {
-      const needed = Math.max(0, ...state.buckets.map(({ writeQuorum }) => writeQuorum));
-      return presentReplicas(state).filter(({ present }) => present < needed).length;
-    },
+    read: () => partitionsLacking(state, (size) => Math.max(0, ...state.quorumsAt(size).map(({ write }) => write))),
   });
   metrics.gauge({
     name: "quorumfs_supernode_partitions_unreadable",
     help: "Partitions in which files of some bucket cannot be read because too few replicas are up.",
-    read: () => {
-      const needed = Math.max(0, ...state.buckets.map(({ readQuorum }) => readQuorum));
-      return presentReplicas(state).filter(({ present }) => present < needed).length;
-    },
+    read: () => partitionsLacking(state, (size) => Math.max(0, ...state.quorumsAt(size).map(({ read }) => read))),
   });
   metrics.gauge({
     name: "quorumfs_supernode_layout_moves_remaining",
@@ -239,13 +237,8 @@ function declareEvents(metrics: Gauges, { events, watchers }: SuperNodeReadings)
 }
 
 /** The available replicas of each partition; while it moves, in the set that has fewer. */
-function presentReplicas(
-  state: SuperNodeReadings["state"],
-): readonly { readonly present: number; readonly wanted: number }[] {
+function partitionsLacking(state: SuperNodeReadings["state"], neededOf: (groupSize: number) => number): number {
   const lost = new Set(state.members.filter(({ role }) => role === "lost").map(({ id }) => id));
   const isThere = (id: NodeId): boolean => state.healthOf(id) !== "down" && !lost.has(id);
-  return assignmentsOf(state.layout).map((assignment) => ({
-    present: replicasThere(assignment, isThere),
-    wanted: assignment.nodes.length,
-  }));
+  return quorumCounter(state.layout, isThere)(neededOf);
 }

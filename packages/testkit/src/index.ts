@@ -4,6 +4,7 @@ export { bytesOf, formatReply, formatRequest, formatValue } from "./simulation/f
 export {
   drawAnyPlan,
   drawMovingPlan,
+  drawResizingPlan,
   movingProfiles,
   noFaults,
   planProfiles,

@@ -55,7 +55,7 @@ const plan = command({
   ],
   async run({ values }, context) {
     const nodes = await (await context.cluster()).nodes(operationOptions(context));
-    const planned = await showPlan(context, changesOf(values, nodes));
+    const planned = await showPlan(context, changesOf(values, nodes), values.replicas);
     if (values.moves && context.printer.format === "table" && planned.moves.length > 0) {
       await context.printer.one({}, `\n${movesText(planned)}`);
     }
@@ -74,14 +74,16 @@ const apply = command({
   examples: [
     ["$0 layout apply", "Give new DataNodes their share, or follow the change in progress"],
     ["$0 layout apply --drain 3", "Empty node 3"],
+    ["$0 layout apply --replicas 3", "Keep three copies of every file, after two machines have joined the first"],
     ["$0 layout apply --yes -o json", "In a script"],
   ],
   async run({ values }, context) {
-    const { yes, detach } = values;
+    const { replicas, yes, detach } = values;
     const cluster = await context.cluster();
     const changes = changesOf(values, await cluster.nodes(operationOptions(context)));
     const { change } = await cluster.layout.show(operationOptions(context));
-    if (changes.length > 0 || change?.state !== "moving") return applyChange(context, { changes, yes, detach });
+    const isNew = changes.length > 0 || replicas !== undefined;
+    if (isNew || change?.state !== "moving") return applyChange(context, { changes, replicas, yes, detach });
     context.printer.note("quorumfs: this change is already in progress");
     if (detach || context.printer.format === "table") await context.printer.one({ change }, changeText(change));
     if (!detach) await followToEnd(context, change);

@@ -20,6 +20,8 @@ export const planFlag = {
 
 export interface ChangeRequest {
   readonly changes: readonly NodeChange[];
+  /** The new N. */
+  readonly replicas?: number | undefined;
   /** A warning to print before asking for confirmation. */
   readonly caution?: string;
   readonly yes: boolean;
@@ -27,9 +29,13 @@ export interface ChangeRequest {
 }
 
 /** Prints what a change would move. */
-export async function showPlan(context: Context, changes: readonly NodeChange[]): Promise<LayoutPlan> {
+export async function showPlan(
+  context: Context,
+  changes: readonly NodeChange[],
+  replicas?: number,
+): Promise<LayoutPlan> {
   const cluster = await context.cluster();
-  const plan = await cluster.layout.plan(changes, operationOptions(context));
+  const plan = await cluster.layout.plan(changes, { ...operationOptions(context), replicas });
   const nodes = await cluster.nodes(operationOptions(context));
   await context.printer.one(plan, planText(plan, nodes));
   return plan;
@@ -37,17 +43,19 @@ export async function showPlan(context: Context, changes: readonly NodeChange[])
 
 /** Shows a plan, asks for confirmation, applies exactly that plan, and follows it. @throws QuorumError, Reported */
 export async function applyChange(context: Context, request: ChangeRequest): Promise<void> {
-  const { changes, caution, yes, detach } = request;
+  const { changes, replicas, caution, yes, detach } = request;
   const { printer } = context;
   const isForPeople = printer.format === "table";
   if (!yes && !isForPeople) throw unasked(`-o ${printer.format} cannot ask for confirmation`);
   const cluster = await context.cluster();
-  const plan = await cluster.layout.plan(changes, operationOptions(context));
+  const options = { ...operationOptions(context), replicas };
+  const plan = await cluster.layout.plan(changes, options);
   if (isForPeople) await printer.one({}, planText(plan, await cluster.nodes(operationOptions(context))));
-  if (plan.moves.length === 0 && changes.length === 0) return isForPeople ? undefined : printer.one({ plan }, "");
+  if (plan.moves.length === 0 && changes.length === 0 && replicas === undefined)
+    return isForPeople ? undefined : printer.one({ plan }, "");
   if (caution !== undefined) printer.note(caution);
   if (!yes) await ask(context);
-  const begun = await cluster.layout.apply(changes, { ...operationOptions(context), baseLayout: plan.baseLayout });
+  const begun = await cluster.layout.apply(changes, { ...options, baseLayout: plan.baseLayout });
   if (!begun || detach)
     return printer.one({ plan, change: begun }, begun ? changeText(begun) : "done; nothing had to move");
   const ended = await followToEnd(context, begun, plan);

@@ -36,6 +36,11 @@ export const changeFlags = {
     describe: "OLD:NEW: move everything from DataNode or machine OLD to NEW, and remove OLD from the cluster",
     requiresArg: true,
   },
+  replicas: {
+    type: "number",
+    describe: "Change N, the number of copies of every file; the plan shows each bucket's new R and W",
+    requiresArg: true,
+  },
 } satisfies Settings;
 
 /** @throws QuorumError `invalid_argument` */

@@ -1,4 +1,4 @@
-import { assignmentsOf, type Clock, invalidArgument, QuorumError, type Random } from "@quorumfs/core";
+import { assignmentsOf, completeQuorum, type Clock, invalidArgument, QuorumError, type Random } from "@quorumfs/core";
 import { AdminServiceService } from "@quorumfs/proto";
 import type { ControlPlane } from "../cluster/control-plane.js";
 import { noSuperNode } from "../cluster/control-plane.js";
@@ -26,15 +26,22 @@ export function layoutOf(options: LayoutOptions): Layout {
       return assignmentsOf(cluster?.layout).map(({ nodes, joining }) => ({ nodes, joining }));
     },
     plan: async (changes = [], call = {}) => {
-      const request = { changes: changes.map(checked) };
+      const { replicas } = call;
+      if (replicas !== undefined) completeQuorum({ replicas });
+      const request = { changes: changes.map(checked), replicas };
       const { plan } = await control.ask(AdminServiceService.planLayout, request, callWith(call));
+      if (replicas !== undefined && plan?.replicas !== replicas) {
+        throw new QuorumError({ code: "precondition_failed", message: "this SuperNode cannot change N; upgrade it" });
+      }
       return toLayoutPlan(required(plan, "plan"));
     },
     apply: async (changes = [], call = {}) => {
-      const { baseLayout = 0 } = call;
+      const { baseLayout = 0, replicas } = call;
       if (!Number.isSafeInteger(baseLayout) || baseLayout < 0)
         throw invalidArgument(`${baseLayout} is not the number of a layout`);
-      const request = { changes: changes.map(checked), baseLayout };
+      // An earlier release would ignore the number, and make the rest of the change.
+      if (replicas !== undefined) await layout.plan(changes, call);
+      const request = { changes: changes.map(checked), baseLayout, replicas };
       const { change } = await control.command(AdminServiceService.applyLayout, request, {
         title: "the layout change",
         ...callWith(call),

@@ -4,6 +4,8 @@ import {
   chunkAssignmentOf,
   chunkPartition,
   filePartition,
+  firstQuorumsOf,
+  quorumsFor,
   type PartitionTable,
   QuorumError,
   replicasOf,
@@ -51,10 +53,15 @@ export class ClusterView {
 
   /** The replicas of a chunk in this bucket, and how many of them must store it. */
   chunkPlaces(bucket: string, upload: Uint8Array, index: number): ChunkPlaces {
-    const needed = this.#buckets.get(bucket)?.writeQuorum ?? this.replicas;
+    const known = this.#buckets.get(bucket);
+    const first = known && firstQuorumsOf(known, this.replicas);
+    const needed = ({ length }: readonly number[]): number => (first ? quorumsFor(first, length).write : length);
     const { nodes, joining } = this.#chunkPartition(upload, index);
     const groups = [nodes, joining].filter((members) => members.length > 0);
-    return { groups: groups.map((members) => ({ nodes: members, needed })), nodes: [...new Set(groups.flat())] };
+    return {
+      groups: groups.map((members) => ({ nodes: members, needed: needed(members) })),
+      nodes: [...new Set(groups.flat())],
+    };
   }
 
   /**

@@ -74,6 +74,8 @@ export interface LayoutPlan {
   readonly estimatedMs: number;
   /** Human-readable risks and blockers. */
   readonly warnings: readonly string[];
+  /** N after the change. Undefined from a SuperNode of an earlier release. */
+  readonly replicas?: number | undefined;
 }
 
 export interface PartitionMove {

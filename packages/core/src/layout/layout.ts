@@ -1,6 +1,7 @@
 import { assert } from "../assert.js";
 import { type NodeId, partitionId } from "../ids.js";
-import { type Electorate, electorate } from "../quorum/electorate.js";
+import { type Electorate, electorate, type VoterGroup } from "../quorum/electorate.js";
+import { type QuorumSettings, quorumsFor } from "../quorum/quorum.js";
 import { partitionCount } from "./partition.js";
 import { withHostsApart } from "./host.js";
 import { type PlacementNode, placePartition } from "./placement.js";
@@ -19,8 +20,10 @@ export interface PartitionAssignment {
 /** The numbered assignment of all partitions; a higher number supersedes a lower one. */
 export interface Layout {
   readonly number: number;
-  /** N. */
+  /** N. While it is being changed, some groups still have another size. */
   readonly replicas: number;
+  /** The newest layout that had to do with a change of N, if any. */
+  readonly resizedAt?: number | undefined;
   readonly partitions: readonly PartitionAssignment[];
 }
 
@@ -51,11 +54,14 @@ export function holdings(targets: Targets): ReadonlyMap<NodeId, { readonly held:
   return counts;
 }
 
-/** The voters of a partition for a bucket with these quorums. Callers should cache it per assignment. */
-export function votersOf(assignment: PartitionAssignment, quorum: { read: number; write: number }): Electorate {
-  const groups = [{ members: assignment.nodes, read: quorum.read, write: quorum.write }];
-  if (assignment.joining.length > 0) {
-    groups.push({ members: assignment.joining, read: quorum.read, write: quorum.write });
-  }
+/** The voters of a partition for a bucket that was created with these quorums. Callers should cache it per assignment. */
+export function votersOf({ nodes, joining }: PartitionAssignment, first: QuorumSettings): Electorate {
+  const groups = [voterGroup(nodes, first)];
+  if (joining.length > 0) groups.push(voterGroup(joining, first));
   return electorate(groups);
+}
+
+export function voterGroup(members: readonly NodeId[], first: QuorumSettings): VoterGroup {
+  const { read, write } = quorumsFor(first, members.length);
+  return { members, read, write };
 }

@@ -23,6 +23,35 @@ export function completeQuorum(settings: { replicas: number; read?: number; writ
 }
 
 /**
+ * A bucket's quorums in a group of another size (PROTOCOL.md, "Changing N"). Majorities stay majorities. Otherwise the
+ * larger quorum can do without as many replicas as before, and the smaller one is just large enough to overlap it.
+ *
+ * All nodes must get the same answer, in every release.
+ */
+export function quorumsFor(first: QuorumSettings, replicas: number): QuorumSettings {
+  if (replicas === first.replicas) return first;
+  const majority = Math.floor(replicas / 2) + 1;
+  const { read, write } = first;
+  if (read === write && read === Math.floor(first.replicas / 2) + 1)
+    return { replicas, read: majority, write: majority };
+  const larger = Math.max(majority, replicas - first.replicas + Math.max(read, write));
+  const smaller = replicas - larger + 1;
+  return { replicas, read: read < write ? smaller : larger, write: write < read ? smaller : larger };
+}
+
+/** The quorums that a published bucket was created with. @param replicas N, as published with it */
+export function firstQuorumsOf(
+  bucket: {
+    readonly readQuorum: number;
+    readonly writeQuorum: number;
+    readonly firstQuorums?: QuorumSettings | undefined;
+  },
+  replicas: number,
+): QuorumSettings {
+  return bucket.firstQuorums ?? { replicas, read: bucket.readQuorum, write: bucket.writeQuorum };
+}
+
+/**
  * Refuses settings under which a read could miss an acknowledged write.
  *
  * @throws QuorumError `invalid_argument`, unless 1 ≤ R, W ≤ N ≤ {@link replicasMax} and R + W > N

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "@jest/globals";
-import { QuorumError, checkQuorum, completeQuorum, replicasMax } from "../../src/index.js";
+import { QuorumError, checkQuorum, completeQuorum, quorumsFor, replicasMax } from "../../src/index.js";
 
 describe("quorum", () => {
   test("accepts exactly the settings in which every read quorum intersects every write quorum", () => {
@@ -63,3 +63,31 @@ function everyReadMeetsEveryWrite(replicas: number, read: number, write: number)
   const writers = new Set(nodes.slice(0, write));
   return nodes.slice(replicas - read).some((node) => writers.has(node));
 }
+
+test.each([
+  ["1/1/1", "3/2/2"],
+  ["3/2/2", "5/3/3"],
+  ["3/2/2", "4/3/3"],
+  ["5/3/3", "1/1/1"],
+  ["3/1/3", "5/1/5"],
+  ["3/3/1", "2/2/1"],
+  ["3/3/3", "5/5/5"],
+  ["5/2/4", "3/2/2"],
+  ["5/4/2", "7/6/2"],
+])("a bucket that was created with %s has %s in a group of that size", (...both) => {
+  const [first, expected] = both.map((text) => {
+    const [replicas, read, write] = text.split("/").map(Number);
+    return { replicas, read, write };
+  });
+  expect(quorumsFor(first, expected.replicas)).toEqual(expected);
+});
+
+test("quorums overlap in a group of any size, whatever the bucket was created with", () => {
+  const upTo = (max) => Array.from({ length: max }, (_, index) => index + 1);
+  for (const replicas of upTo(15)) {
+    const pairs = upTo(replicas).flatMap((read) => upTo(replicas).map((write) => ({ replicas, read, write })));
+    for (const first of pairs.filter(({ read, write }) => read + write > replicas)) {
+      expect(() => upTo(15).map((size) => checkQuorum(quorumsFor(first, size)))).not.toThrow();
+    }
+  }
+});

@@ -26,7 +26,13 @@ const live = (block) => ({
 const plan = (change, history) => planChange(change, { isSuspended: false, nowMs: 100, certainMs: 100, ...history });
 
 test("entries sort like their files, and newest first", () => {
-  const entries = [["a", 2 ** 40], ["a", 10], ["a", 9], ["a\u0001", 5], ["a/", 7]];
+  const entries = [
+    ["a", 2 ** 40],
+    ["a", 10],
+    ["a", 9],
+    ["a\u0001", 5],
+    ["a/", 7],
+  ];
   const paths = entries.map(([path, id]) => entryPath(path, id));
   expect(paths.toSorted(comparePaths)).toEqual(paths);
   expect(paths.map((path) => Object.values(parseEntryPath(path)))).toEqual(entries);
@@ -64,7 +70,10 @@ describe("a write to an entry on behalf of revision 7", () => {
 
 test("a change applies only at the revision that it was planned for", () => {
   const { update } = plan({ kind: "delete" }, { head: live({ id: 5 }) });
-  expect([live({ id: 5 }), live({ id: 5, revision: 6 })].map((head) => update.judge(head, 0))).toEqual(["apply", "outdated"]);
+  expect([live({ id: 5 }), live({ id: 5, revision: 6 })].map((head) => update.judge(head, 0))).toEqual([
+    "apply",
+    "outdated",
+  ]);
 });
 
 test("a retention has not ended while the second clock is behind", () => {

@@ -6,6 +6,7 @@ import {
   checkQuorum,
   type Electorate,
   filePartition,
+  firstQuorumsOf,
   type Layout,
   type NodeId,
   nodeId,
@@ -13,6 +14,8 @@ import {
   type PartitionAssignment,
   type PartitionId,
   QuorumError,
+  type QuorumSettings,
+  quorumsFor,
   twinBucketId,
   votersOf,
 } from "@quorumfs/core";
@@ -34,10 +37,8 @@ import { versioningFromWire } from "@quorumfs/rpc";
 export interface BucketView {
   readonly id: BucketId;
   readonly name: string;
-  /** The read quorum, R. */
-  readonly read: number;
-  /** The write quorum, W. */
-  readonly write: number;
+  /** Those that it was created with. While N changes they differ from group to group, so use a place's voters. */
+  readonly quorums: QuorumSettings;
   readonly durability: "fsync" | "memory";
   /** Being deleted: its files can be read, and no longer changed. */
   readonly deleting: boolean;
@@ -90,7 +91,7 @@ export class ClusterView {
   readonly superNodes: Cluster["superNodes"];
   /** Undefined while the cluster is forming. */
   readonly layout: Layout | undefined;
-  /** The number of replicas, N. */
+  /** The number of replicas, N; while it is being changed, the smallest that any partition has. */
   readonly replicas: number;
   readonly nodes: ReadonlyMap<NodeId, NodeView>;
   /** Nodes of an earlier release, which cannot hold every file; see `file-rules.ts`. */
@@ -124,13 +125,11 @@ export class ClusterView {
         .map(({ certificateId, id }) => [certificateId, id]),
     );
     this.#formerNumbers = new Set(cluster.formerNodes);
-    const named = cluster.buckets.map(bucketView);
+    const named = cluster.buckets.map((bucket) => bucketView(bucket, cluster.replicas));
     const twins = named.filter(({ versioning }) => versioning).map(twinOf);
     this.buckets = new Map([...named, ...twins].map((bucket) => [bucket.id, bucket]));
     this.#bucketsByName = new Map(named.map((bucket) => [bucket.name, bucket]));
-    for (const { read, write } of this.buckets.values()) {
-      if (this.replicas > 0) checkQuorum({ replicas: this.replicas, read, write });
-    }
+    if (this.replicas > 0) for (const { quorums } of named) checkQuorum(quorums);
   }
 
   /** @throws QuorumError `internal` when the message contradicts itself */
@@ -209,10 +208,16 @@ export class ClusterView {
   }
 
   #votersOf(assignment: PartitionAssignment, bucket: BucketView): Electorate {
-    const key = `${bucket.read} ${bucket.write} ${keyOf(assignment)}`;
-    const voters = this.#electorates.get(key) ?? votersOf(assignment, bucket);
+    const { replicas, read, write } = bucket.quorums;
+    const key = `${replicas} ${read} ${write} ${keyOf(assignment)}`;
+    const voters = this.#electorates.get(key) ?? votersOf(assignment, bucket.quorums);
     this.#electorates.set(key, voters);
     return voters;
+  }
+
+  /** The quorums of all buckets in a group of this size. */
+  quorumsAt(replicas: number): readonly QuorumSettings[] {
+    return [...this.buckets.values()].map(({ quorums }) => quorumsFor(quorums, replicas));
   }
 
   /** Explains to the user why files cannot be served yet; undefined once they can. */
@@ -226,7 +231,7 @@ export class ClusterView {
 /**
  * Deduplicates equal assignments. Every vote reads one, and a small cluster has few enough to stay in the CPU cache.
  */
-function layoutFrom({ number, replicas, partitions }: LayoutMessage): Layout {
+function layoutFrom({ number, replicas, resizedAt, partitions }: LayoutMessage): Layout {
   const distinct = new Map<string, PartitionAssignment>();
   const share = ({ nodes, joining, layout }: Partition): PartitionAssignment => {
     const assignment = { nodes: nodes.map(nodeId), joining: joining.map(nodeId), layout };
@@ -234,7 +239,7 @@ function layoutFrom({ number, replicas, partitions }: LayoutMessage): Layout {
     if (!distinct.has(key)) distinct.set(key, assignment);
     return distinct.get(key) ?? assignment;
   };
-  return { number, replicas, partitions: partitions.map(share) };
+  return { number, replicas, resizedAt, partitions: partitions.map(share) };
 }
 
 function keyOf({ nodes, joining, layout }: PartitionAssignment): string {
@@ -257,12 +262,11 @@ function stateOf(state: NodeState): NodeView["state"] {
 }
 
 /** @throws RangeError */
-export function bucketView(bucket: Bucket): BucketView {
+export function bucketView(bucket: Bucket, replicas: number): BucketView {
   return {
     id: bucketId(bucket.id),
     name: bucket.name,
-    read: bucket.readQuorum,
-    write: bucket.writeQuorum,
+    quorums: firstQuorumsOf(bucket, replicas),
     durability: bucket.durability === Durability.DURABILITY_MEMORY ? "memory" : "fsync",
     deleting: bucket.deleting,
     full: bucket.full,
@@ -273,8 +277,8 @@ export function bucketView(bucket: Bucket): BucketView {
 }
 
 /** The hidden bucket that holds the older versions of a bucket's files. */
-export function twinOf({ id, name, read, write, durability, deleting }: BucketView): BucketView {
-  return { id: twinBucketId(id), name, read, write, durability, deleting, audit: "off" };
+export function twinOf({ id, name, quorums, durability, deleting }: BucketView): BucketView {
+  return { id: twinBucketId(id), name, quorums, durability, deleting, audit: "off" };
 }
 
 function auditOf(mode: AuditMode | undefined): BucketView["audit"] {

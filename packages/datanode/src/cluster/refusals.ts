@@ -2,7 +2,18 @@
  * Handles a SuperNode's refusal of this node: decides whether the node must stop, and whether its store may be set
  * aside. A SuperNode that has lost its state or belongs to another cluster must not cause data loss or an outage.
  */
-import { assignmentsOf, type BackOff, type Clock, type Disk, type Log, noop, pause, QuorumError } from "@quorumfs/core";
+import {
+  assignmentsOf,
+  firstQuorumsOf,
+  quorumsFor,
+  type BackOff,
+  type Clock,
+  type Disk,
+  type Log,
+  noop,
+  pause,
+  QuorumError,
+} from "@quorumfs/core";
 import { type Cluster, NodeRole, NodeState } from "@quorumfs/proto";
 import type { ClusterStore } from "./cluster-store.js";
 import { type FinalFault, isFinalFault, rememberFault } from "./identity.js";
@@ -142,8 +153,10 @@ export function isDispensable(cluster: Cluster, node: number): boolean {
   const { layout, buckets, nodes } = cluster;
   if (!layout) return true;
   const up = new Set(nodes.filter(({ state }) => state === NodeState.NODE_STATE_UP).map(({ id }) => id));
-  const needed = Math.max(Math.floor(layout.replicas / 2) + 1, ...buckets.map(({ readQuorum }) => readQuorum));
+  const quorums = buckets.map((bucket) => firstQuorumsOf(bucket, cluster.replicas));
+  const needed = (size: number): number =>
+    Math.max(Math.floor(size / 2) + 1, ...quorums.map((first) => quorumsFor(first, size).read));
   const goesOn = (group: readonly number[]): boolean =>
-    !group.includes(node) || group.filter((id) => id !== node && up.has(id)).length >= needed;
+    !group.includes(node) || group.filter((id) => id !== node && up.has(id)).length >= needed(group.length);
   return assignmentsOf(layout).every((partition) => goesOn(partition.nodes) && goesOn(partition.joining));
 }

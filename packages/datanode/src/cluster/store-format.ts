@@ -1,7 +1,7 @@
 /**
- * The format number of a DataNode's store. A store has none until it learns of a versioned bucket, and then has format 2.
+ * The format number of a DataNode's store. A store has none until it learns of a versioned bucket or a change of N, and then has format 2.
  *
- * Earlier releases would take versioned records for damage, and look for no format number. They do refuse to start on
+ * Earlier releases would take versioned records for damage and count votes wrongly, and they look for no format number. They do refuse to start on
  * a row of unknown length in the table `holdings`, so the number is kept there.
  */
 import { type Disk, QuorumError, type TableWrite } from "@quorumfs/core";
@@ -16,9 +16,9 @@ export function isFormatKey(key: Uint8Array): boolean {
 }
 
 /** What must be committed together with this cluster view. */
-export function formatWrites(disk: Disk, { buckets }: Cluster): readonly TableWrite[] {
-  const isVersioned = buckets.some(({ versioning }) => versioning);
-  return isVersioned ? [tableOn(disk).write(formatKey, Uint8Array.of(versionsFormat))] : [];
+export function formatWrites(disk: Disk, { buckets, layout }: Cluster): readonly TableWrite[] {
+  const isNeeded = buckets.some(({ versioning }) => versioning) || layout?.resizedAt !== undefined;
+  return isNeeded ? [tableOn(disk).write(formatKey, Uint8Array.of(versionsFormat))] : [];
 }
 
 /** @throws QuorumError `precondition_failed` if a later release has written the store */

@@ -3,7 +3,8 @@ import { secondClockMs } from "../../src/serve/versions/second-clock.js";
 
 /** This node is the first, and its clock says 1000. @param nodes address, and the time it answers with, if it does */
 function ask(nodes) {
-  const answer = (wallMs) => (wallMs ? Promise.resolve({ process: { wallMs } }) : Promise.reject(new Error("no answer")));
+  const answer = (wallMs) =>
+    wallMs ? Promise.resolve({ process: { wallMs } }) : Promise.reject(new Error("no answer"));
   const options = {
     store: { view: { nodes: new Map(nodes.map(([address], id) => [id, { id, address, state: "up" }])) } },
     peers: { find: (id) => ({ bulk: { unary: () => answer(nodes[id][1]) } }) },

@@ -1,7 +1,7 @@
 /**
- * Earlier releases would ignore bucket settings and take versioned records for damage. The first settings therefore
- * wait until the whole cluster is upgraded. They raise the store's format, and from then on earlier DataNodes and
- * SuperNodes cannot join.
+ * Earlier releases would ignore bucket settings, take versioned records for damage, and count votes wrongly while N
+ * changes. All of these therefore wait until the whole cluster is upgraded. They raise the store's format, and from then
+ * on earlier DataNodes and SuperNodes cannot join.
  */
 import { type Network, QuorumError } from "@quorumfs/core";
 import type { GatewayKeys } from "../access/gateway-keys.js";
@@ -23,7 +23,10 @@ export interface UpgradeGateOptions {
  * Asks the other SuperNodes for their release, which may take seconds. Call the result under the lock for changes, so
  * that no DataNode joins in between; it throws `precondition_failed` with all that is left to upgrade.
  */
-export async function prepareUpgradeCheck(options: UpgradeGateOptions): Promise<() => void> {
+export async function prepareUpgradeCheck(
+  options: UpgradeGateOptions,
+  refusal = "buckets cannot have settings",
+): Promise<() => void> {
   const { state, roster, gateways } = options;
   const upgrade = (who: string) => `upgrade ${who}, which runs an earlier release`;
   const followers = state.storeFormat >= settingsFormat ? [] : roster.list().filter(({ leader }) => !leader);
@@ -43,7 +46,7 @@ export async function prepareUpgradeCheck(options: UpgradeGateOptions): Promise<
       ...gateways.earlier.map((peer) => upgrade(`the S3 gateway that connects from ${peer}`)),
     ];
     if (obstacles.length === 0) return;
-    const message = `buckets cannot have settings yet: ${obstacles.join("; ")}`;
+    const message = `${refusal} yet: ${obstacles.join("; ")}`;
     throw new QuorumError({ code: "precondition_failed", message });
   };
 }

@@ -7,10 +7,13 @@
  */
 import {
   assignmentsOf,
+  firstQuorumsOf,
   isMoving,
   type Layout,
   type NodeId,
   QuorumError,
+  type QuorumSettings,
+  quorumsFor,
   type TableWrite,
   type Targets,
 } from "@quorumfs/core";
@@ -60,7 +63,6 @@ const unheard = { load: undefined, revision: 0, synced: new Map<number, number>(
 
 export class ClusterState {
   readonly clusterId: string;
-  readonly replicas: number;
   readonly tlsMode: TlsSetting;
   /** Announces each new revision. */
   readonly changed = new News();
@@ -82,6 +84,7 @@ export class ClusterState {
   #layout: Layout | undefined;
   #layoutMessage: Cluster["layout"];
   #superNodes: SuperNodeAddresses | undefined;
+  #replicas: number;
   #revision: number;
   #cluster: Cluster | undefined;
 
@@ -91,7 +94,6 @@ export class ClusterState {
     this.#store = store;
     this.tlsMode = tlsMode;
     this.clusterId = store.identity.clusterId;
-    this.replicas = store.identity.replicas;
     this.#firstRevision = store.identity.changes * revisionsPerChange;
     this.#revision = this.#firstRevision;
     for (const member of members) {
@@ -104,10 +106,24 @@ export class ClusterState {
     for (const bucket of buckets) this.#buckets.set(bucket.name, bucket);
     this.#layoutMessage = layout;
     this.#layout = layout && layoutFromWire(layout);
+    this.#replicas = layout ? smallestGroupOf(layout) : store.identity.replicas;
   }
 
   get revision(): number {
     return this.#revision;
+  }
+
+  /** N. While it is being changed, the smallest number that any partition has; the buckets' R and W are those for it. */
+  get replicas(): number {
+    return this.#replicas;
+  }
+
+  /** The quorums of each bucket, by name, in a group of this size. */
+  quorumsAt(replicas: number): readonly (QuorumSettings & { readonly name: string })[] {
+    return this.buckets.map((bucket) => ({
+      ...quorumsFor(firstQuorumsOf(bucket, this.#replicas), replicas),
+      name: bucket.name,
+    }));
   }
 
   get layout(): Layout | undefined {
@@ -198,8 +214,11 @@ export class ClusterState {
   }
 
   /** Stores a change, then publishes it. @param along further writes of the same commit */
-  async apply(change: ControlChange, along?: readonly TableWrite[]): Promise<void> {
+  async apply(wanted: ControlChange, along?: readonly TableWrite[]): Promise<void> {
+    const replicas = wanted.layout ? smallestGroupOf(wanted.layout) : this.#replicas;
+    const change = this.#withQuorums(wanted, replicas);
     await this.#store.commit(change, along);
+    this.#replicas = replicas;
     for (const member of change.members ?? []) this.#members.set(member.id, member);
     for (const former of change.retired ?? []) {
       this.#members.delete(former.id);
@@ -218,6 +237,20 @@ export class ClusterState {
     }
     this.#publish();
     if (change.layout) this.#noteLayout(change.layout.number);
+  }
+
+  /** Keeps the buckets' R and W those for `replicas`, also if a caller read its bucket before they last changed. */
+  #withQuorums(change: ControlChange, replicas: number): ControlChange {
+    const buckets = new Map((replicas === this.#replicas ? [] : this.buckets).map((bucket) => [bucket.id, bucket]));
+    for (const bucket of change.buckets ?? []) buckets.set(bucket.id, bucket);
+    if (buckets.size === 0 || (change.layout ?? this.#layout)?.resizedAt === undefined) return change;
+    const adjusted = [...buckets.values()].map((bucket) => {
+      const stored = this.#buckets.get(bucket.name);
+      const firstQuorums = firstQuorumsOf(stored?.id === bucket.id ? stored : bucket, this.#replicas);
+      const { read, write } = quorumsFor(firstQuorums, replicas);
+      return { ...bucket, readQuorum: read, writeQuorum: write, firstQuorums };
+    });
+    return { ...change, buckets: adjusted };
   }
 
   /** Stores the commit counts that heartbeats have reported. Publishes nothing. */
@@ -319,6 +352,11 @@ export class ClusterState {
     this.#cluster = undefined;
     this.changed.announce();
   }
+}
+
+function smallestGroupOf(layout: NonNullable<Cluster["layout"]>): number {
+  const sizes = assignmentsOf(layout).map(({ nodes, joining }) => Math.min(nodes.length, joining.length || Infinity));
+  return layout.resizedAt === undefined ? layout.replicas : Math.min(...sizes);
 }
 
 const stateToWire: Readonly<Record<Health, NodeState>> = {

@@ -5,10 +5,12 @@ import {
   holdersOf,
   isInternalBucket,
   type NodeId,
-  replicasThere,
+  firstQuorumsOf,
+  quorumsFor,
 } from "@quorumfs/core";
 import { dataNodes } from "../layout/reason.js";
 import { remainingIn } from "../layout/next-step.js";
+import { quorumCounter } from "./quorum-counter.js";
 import type { ClusterState } from "./cluster-state.js";
 import { formingMessage } from "./forming.js";
 import type { Member } from "./member.js";
@@ -108,11 +110,12 @@ function goneNote({ members, healthOf }: Roster, holders: ReadonlySet<NodeId>): 
 /** Counts for the worst affected bucket; in a tie, prefers one that is not internal. */
 function partitionsWithoutQuorum(state: ClusterState): { lost: number; total: number; bucket: string } {
   const isThere = (id: NodeId): boolean => state.healthOf(id) !== "down";
-  const present = assignmentsOf(state.layout).map((assignment) => replicasThere(assignment, isThere));
-  let worst = { lost: 0, total: present.length, bucket: "" };
-  for (const { name, readQuorum, writeQuorum } of state.buckets) {
-    const needed = Math.max(readQuorum, writeQuorum);
-    const lost = present.filter((count) => count < needed).length;
+  const countLacking = quorumCounter(state.layout, isThere);
+  let worst = { lost: 0, total: assignmentsOf(state.layout).length, bucket: "" };
+  for (const bucket of state.buckets) {
+    const { name } = bucket;
+    const first = firstQuorumsOf(bucket, state.replicas);
+    const lost = countLacking((size) => Math.max(quorumsFor(first, size).read, quorumsFor(first, size).write));
     if (lost > worst.lost || (lost === worst.lost && isInternalBucket(worst.bucket)))
       worst = { ...worst, lost, bucket: name };
   }

@@ -160,8 +160,15 @@ export class ControlStore {
   /** Resolves when the change is durable. @param along further writes of the same commit */
   async commit(change: ControlChange, along: readonly TableWrite[] = []): Promise<void> {
     const { settings, isReplicated } = change;
-    const format = Math.max(this.#identity.format, settings ? settingsFormat : 0, isReplicated ? replicatedFormat : 0);
-    this.#identity = { ...this.#identity, format, changes: this.#identity.changes + 2 };
+    const isResized = change.layout?.resizedAt !== undefined;
+    const least = settings || isResized ? settingsFormat : isReplicated ? replicatedFormat : 0;
+    const format = Math.max(this.#identity.format, least);
+    this.#identity = {
+      ...this.#identity,
+      format,
+      changes: this.#identity.changes + 2,
+      ...(isResized && { isResized }),
+    };
     const writes = [...along];
     for (const member of change.members ?? []) {
       writes.push(this.#members.write(idKey(member.id), encodeMember(member)));
@@ -197,13 +204,13 @@ export class ControlStore {
 }
 
 /**
- * @param replicas 0 matches any number
+ * @param replicas 0 matches any number. So does any other once N has been changed: the service's flags must keep working.
  * @throws QuorumError `invalid_argument`
  */
 export function checkReplicas(known: Identity, replicas: number): void {
-  if (replicas !== 0 && replicas !== known.replicas) {
+  if (replicas !== 0 && replicas !== known.replicas && !known.isResized) {
     throw invalidArgument(
-      `this cluster keeps ${known.replicas} replicas of each file, which cannot be changed to ${replicas}`,
+      `this cluster keeps ${known.replicas} replicas of each file; start without --replicas, and change that with: quorumfs layout apply --replicas ${replicas}`,
     );
   }
 }

@@ -6,8 +6,10 @@ export interface Identity {
   readonly format: number;
   /** 16 random bytes in hex. */
   readonly clusterId: string;
-  /** N. */
+  /** N when the cluster was created. */
   readonly replicas: number;
+  /** N has been changed since, so that only the layout tells it. */
+  readonly isResized?: true;
   /** How often a SuperNode has opened this store. */
   readonly starts: number;
   /**
@@ -22,7 +24,7 @@ export interface Identity {
 export const identityFormat = 2;
 /** The same tables, shared with other SuperNodes. Earlier releases refuse it, since they would run on it alone. */
 export const replicatedFormat = 3;
-/** Buckets have had settings, whether the store is shared or not. Earlier releases refuse it, since they would ignore them. */
+/** Buckets have had settings, or N has changed, whether the store is shared or not. Earlier releases refuse it, since they would ignore that. */
 export const settingsFormat = 4;
 
 export function encodeIdentity(identity: Identity): Uint8Array {
@@ -41,7 +43,15 @@ export function decodeIdentity(bytes: Uint8Array): Identity {
   if (!isComplete) {
     throw corrupt("missing or invalid fields");
   }
-  return { format, clusterId, replicas, starts, changes, bucketsMade };
+  return {
+    format,
+    clusterId,
+    replicas,
+    starts,
+    changes,
+    bucketsMade,
+    ...(content.isResized === true && { isResized: true }),
+  };
 }
 
 function parse(text: string): Partial<Record<keyof Identity, unknown>> {

@@ -5,6 +5,7 @@ export function layoutToWire(layout: Layout): LayoutMessage {
   return {
     number: layout.number,
     replicas: layout.replicas,
+    resizedAt: layout.resizedAt,
     partitions: layout.partitions.map(({ nodes, joining, layout: number }) => ({
       nodes: [...nodes],
       joining: [...joining],
@@ -17,6 +18,7 @@ export function layoutFromWire(message: LayoutMessage): Layout {
   return {
     number: message.number,
     replicas: message.replicas,
+    resizedAt: message.resizedAt,
     partitions: message.partitions.map(({ nodes, joining, layout }) => ({
       nodes: nodes.map(nodeId),
       joining: joining.map(nodeId),

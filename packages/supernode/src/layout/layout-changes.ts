@@ -1,8 +1,17 @@
 /** Starts, stops and ends layout changes. Each transition is one commit, so a crash cannot leave it half done. */
-import { type Clock, type Layout, type Log, type NodeId, QuorumError, type Semaphore } from "@quorumfs/core";
+import {
+  type Clock,
+  completeQuorum,
+  type Layout,
+  type Log,
+  type NodeId,
+  QuorumError,
+  type Semaphore,
+} from "@quorumfs/core";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { requireLayout } from "../cluster/forming.js";
 import type { ControlChange } from "../cluster/control-store.js";
+import { layoutToWire } from "../cluster/layout-wire.js";
 import type { Notice } from "../events/event-log.js";
 import type { SuperNodeInstruments } from "../metrics.js";
 import { type Change, changesKept, type ChangeState } from "./change.js";
@@ -30,6 +39,14 @@ interface Beginning {
   readonly by?: string;
 }
 
+export interface ApplyTerms {
+  readonly baseLayout: number;
+  /** The new N; undefined if it stays. */
+  readonly replicas: number | undefined;
+  readonly requireUpgraded: () => void;
+  readonly by: string;
+}
+
 export class LayoutChanges {
   readonly #options: LayoutChangesOptions;
 
@@ -43,18 +60,20 @@ export class LayoutChanges {
   }
 
   /** @throws QuorumError `invalid_argument`, `not_found`, `precondition_failed`, `unavailable` while the cluster forms */
-  plan(changes: readonly RoleChange[]): Plan {
-    return makePlan(this.view(), this.#wishFor(changes));
+  plan(changes: readonly RoleChange[], replicas?: number): Plan {
+    return makePlan(this.view(), this.#wishFor(changes, replicas));
   }
 
   /**
    * Starts what {@link plan} has shown, superseding any change in progress.
    *
-   * @param baseLayout the layout that the plan was made for; 0: any
+   * @param terms.baseLayout the layout that the plan was made for; 0: any
+   * @param terms.requireUpgraded throws if a part of the cluster could not follow a change of N
    * @returns the change that is now in progress; undefined if nothing has to move
    * @throws QuorumError as `plan` does, and `precondition_failed` if the layout has changed since
    */
-  apply(changes: readonly RoleChange[], baseLayout: number, by: string): Promise<Change | undefined> {
+  apply(changes: readonly RoleChange[], terms: ApplyTerms): Promise<Change | undefined> {
+    const { baseLayout, replicas, requireUpgraded, by } = terms;
     return this.#options.changes.run(async () => {
       const { state } = this.#options;
       const { number } = this.requireLayout();
@@ -64,9 +83,11 @@ export class LayoutChanges {
           message: `the plan is for layout ${baseLayout}, but the cluster now has layout ${number}; plan again`,
         });
       }
-      const wish = this.#wishFor(changes);
+      const wish = this.#wishFor(changes, replicas);
       const plan = makePlan(this.view(), wish);
-      const isIdle = plan.moves.length === 0 && !plan.reorders && plan.members.length === 0;
+      const isResize = plan.replicas !== plan.base.replicas;
+      if (isResize) requireUpgraded();
+      const isIdle = !isResize && plan.moves.length === 0 && !plan.reorders && plan.members.length === 0;
       // The running change may still be making the moves that this plan counts as done. Let it finish.
       if (isIdle && (!state.change || state.change.state === "moving")) return state.change;
       return this.begin(plan, { reason: reasonOf(plan, changes), automatic: false, without: wish.without, by });
@@ -114,7 +135,9 @@ export class LayoutChanges {
       bytesTotal: plan.bytesTotal,
     };
     const oldest = known.length >= changesKept ? known[0] : undefined;
+    const resized = { ...plan.base, number: number + 1, replicas: plan.replicas, resizedAt: number + 1 };
     await state.apply({
+      ...(plan.replicas !== plan.base.replicas && { layout: layoutToWire(resized) }),
       members: plan.members,
       targets: plan.targets,
       changes: previous ? [this.#ended(previous, "superseded"), change] : [change],
@@ -163,23 +186,26 @@ export class LayoutChanges {
   /** The current inputs for planning. */
   view(): PlanView {
     const { state } = this.#options;
-    const { members, buckets } = state;
+    const { members } = state;
     return {
       layout: this.requireLayout(),
       members,
-      buckets,
+      quorumsAt: (replicas) => state.quorumsAt(replicas),
       healthOf: (id) => state.healthOf(id),
       loadOf: (id) => state.loadOf(id),
     };
   }
 
-  #wishFor(changes: readonly RoleChange[]): PlanWish {
+  #wishFor(changes: readonly RoleChange[], replicas: number | undefined): PlanWish {
     const { state } = this.#options;
-    const isReplacement = changes.length > 0 && changes.every(({ replacedBy }) => replacedBy !== undefined);
+    if (replicas !== undefined) completeQuorum({ replicas });
+    const isReplacement =
+      replicas === undefined && changes.length > 0 && changes.every(({ replacedBy }) => replacedBy !== undefined);
     // A replacement keeps the targets of the running change, and moves nothing else.
     const goesOn = isReplacement && state.change?.state === "moving";
     return {
       changes,
+      replicas,
       without: state.change?.without.filter((id) => state.healthOf(id) === "down") ?? [],
       replacements: new Map(),
       from: goesOn ? state.targets : undefined,

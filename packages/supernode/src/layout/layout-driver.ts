@@ -5,6 +5,7 @@
  */
 import {
   assignmentsOf,
+  firstQuorumsOf,
   type CancelTimer,
   type Clock,
   isMoving,
@@ -221,7 +222,7 @@ export class LayoutDriver {
       hasLearned: (id, number) => state.hasLearned(id, number),
       freeBytes: (id) => state.loadOf(id)?.diskFreeBytes,
       partitionBytes: bytesPerPartition({ layout, loadOf: (id) => state.loadOf(id) }),
-      quorums: state.buckets.map(({ readQuorum, writeQuorum }) => ({ read: readQuorum, write: writeQuorum })),
+      quorums: state.buckets.map((bucket) => firstQuorumsOf(bucket, state.replicas)),
       sincePublishedMs: clock.nowMs() - this.#publishedAtMs,
     });
   }

@@ -3,6 +3,7 @@ import {
   describePrincipal,
   invalidArgument,
   nodeId,
+  noop,
   type Route,
   serverStreamRoute,
   unaryRoute,
@@ -20,7 +21,7 @@ import {
   type WatchLayoutChangeResponse,
 } from "@quorumfs/proto";
 import { checkCallersCluster } from "../caller.js";
-import type { ClusterState } from "../cluster/cluster-state.js";
+import { prepareUpgradeCheck, type UpgradeGateOptions } from "../buckets/upgrade-gate.js";
 import { roleFromWire } from "../cluster/member.js";
 import type { Clock } from "@quorumfs/core";
 import type { LayoutChanges } from "./layout-changes.js";
@@ -29,8 +30,7 @@ import { estimateMs } from "./eta.js";
 import { planToWire, type RoleChange, sharesOf } from "./planning.js";
 import { watchChange } from "./watch-change.js";
 
-export interface LayoutRoutesOptions {
-  readonly state: ClusterState;
+export interface LayoutRoutesOptions extends UpgradeGateOptions {
   readonly layoutChanges: LayoutChanges;
   readonly driver: LayoutDriver;
   readonly clock: Clock;
@@ -73,7 +73,7 @@ class LayoutService {
   async plan(request: PlanLayoutRequest, call: CallContext): Promise<PlanLayoutResponse> {
     const { state, layoutChanges } = this.#options;
     checkCallersCluster(call, state.clusterId);
-    const plan = layoutChanges.plan(request.changes.map(roleChange));
+    const plan = layoutChanges.plan(request.changes.map(roleChange), request.replicas);
     return { plan: planToWire(plan, estimateMs(plan, state.changes)) };
   }
 
@@ -81,7 +81,15 @@ class LayoutService {
     const { state, layoutChanges, driver } = this.#options;
     checkCallersCluster(call, state.clusterId);
     const by = describePrincipal(call.principal);
-    const change = await layoutChanges.apply(request.changes.map(roleChange), request.baseLayout, by);
+    const { baseLayout, replicas } = request;
+    const requireUpgraded =
+      replicas === undefined ? noop : await prepareUpgradeCheck(this.#options, "N cannot be changed");
+    const change = await layoutChanges.apply(request.changes.map(roleChange), {
+      baseLayout,
+      replicas,
+      requireUpgraded,
+      by,
+    });
     driver.wake();
     return { change: change && driver.describe(change) };
   }

@@ -18,6 +18,8 @@ import {
   type Layout,
   type NodeId,
   type PartitionAssignment,
+  type QuorumSettings,
+  quorumsFor,
   type Targets,
 } from "@quorumfs/core";
 import type { Role } from "../cluster/member.js";
@@ -55,8 +57,8 @@ export interface StepView {
   readonly freeBytes: (id: NodeId) => number | undefined;
   /** The estimated size of one replica of one partition. */
   readonly partitionBytes: number;
-  /** The quorums of each bucket. */
-  readonly quorums: readonly { readonly read: number; readonly write: number }[];
+  /** The quorums that each bucket was created with. */
+  readonly quorums: readonly QuorumSettings[];
   /** The time since the last layout was published. */
   readonly sincePublishedMs: number;
 }
@@ -127,7 +129,8 @@ export function sameSet(a: readonly NodeId[], b: readonly NodeId[]): boolean {
  * How many of the old set must know of a move before it ends: enough to intersect every read and write quorum, and at
  * least a majority, so that every promise quorum knows of every completed move.
  */
-function fencesNeeded({ layout: { replicas }, quorums }: StepView): number {
+function fencesNeeded({ quorums: first }: StepView, { length: replicas }: readonly NodeId[]): number {
+  const quorums = first.map((settings) => quorumsFor(settings, replicas));
   const majority = Math.floor(replicas / 2) + 1;
   return Math.max(majority, ...quorums.map(({ read, write }) => replicas - Math.min(read, write) + 1));
 }
@@ -138,7 +141,7 @@ function mayEnd(view: StepView, partition: number, assignment: PartitionAssignme
   // A node that is declared lost counts as fenced.
   const isFenced = (node: NodeId): boolean => view.roleOf(node) === "lost" || view.hasLearned(node, assignment.layout);
   const unaware = assignment.nodes.filter((node) => !isFenced(node));
-  const needed = fencesNeeded(view);
+  const needed = fencesNeeded(view, assignment.nodes);
   // A node that is up will learn the layout in a moment.
   const missing = unaware.filter((node) => !isThere(view, node));
   if (assignment.nodes.length - missing.length < needed) {
@@ -190,8 +193,8 @@ function canBeCopied(view: StepView, partition: number, obstacles: Obstacles): b
   for (const node of absent) obstacles.add(partition, away(view, node));
   const silent = nodes.filter((node) => !isThere(view, node) && view.roleOf(node) !== "lost");
   const sources = nodes.filter((node) => isThere(view, node));
-  const reads = Math.max(1, ...view.quorums.map(({ read }) => read));
-  const canTell = nodes.length - silent.length >= fencesNeeded(view) && sources.length >= reads;
+  const reads = Math.max(1, ...view.quorums.map((first) => quorumsFor(first, nodes.length).read));
+  const canTell = nodes.length - silent.length >= fencesNeeded(view, nodes) && sources.length >= reads;
   if (!canTell) for (const node of silent) obstacles.add(partition, mustLearn(view, node));
   if (!canTell && silent.length === 0) obstacles.add(partition, "too few replicas are left to copy the files from");
   return absent.length === 0 && canTell;
@@ -240,7 +243,10 @@ function published(
   change(steps.begun, ({ nodes }, target) => ({ nodes, joining: target, layout: number }));
   // The order only says which node to ask first. No vote depends on it, so the partition keeps its layout number.
   change(steps.reordered, (from, target) => ({ ...from, nodes: target }));
-  return { ...layout, number, partitions };
+  const isResizing = assignmentsOf(layout).some(
+    ({ nodes, joining }) => nodes.length !== layout.replicas || (joining.length || layout.replicas) !== layout.replicas,
+  );
+  return { ...layout, number, partitions, ...(isResizing && { resizedAt: number }) };
 }
 
 /** Groups obstacles by reason, since one line per partition would be unreadable. */

@@ -15,10 +15,11 @@ import {
   type PlacementNode,
   planLayout,
   QuorumError,
+  type QuorumSettings,
   type Targets,
   unevenness,
 } from "@quorumfs/core";
-import type { Bucket, LayoutPlan, Load, NodeShare, NodeTransfer, PartitionMove } from "@quorumfs/proto";
+import type { LayoutPlan, Load, NodeShare, NodeTransfer, PartitionMove } from "@quorumfs/proto";
 import { unitOf } from "../cluster/machines.js";
 import type { Member, Role } from "../cluster/member.js";
 import type { Health } from "../membership/membership.js";
@@ -29,7 +30,8 @@ import { warningsOf } from "./warnings.js";
 export interface PlanView {
   readonly layout: Layout;
   readonly members: readonly Member[];
-  readonly buckets: readonly Bucket[];
+  /** The quorums of each bucket in a group of this size. */
+  readonly quorumsAt: (replicas: number) => readonly (QuorumSettings & { readonly name: string })[];
   readonly healthOf: (id: NodeId) => Health;
   readonly loadOf: (id: NodeId) => Load | undefined;
 }
@@ -44,6 +46,8 @@ export interface RoleChange {
 
 export interface PlanWish {
   readonly changes: readonly RoleChange[];
+  /** The new N. Default: that of the layout. */
+  readonly replicas?: number | undefined;
   /** DataNodes that get no partitions because they are down. */
   readonly without: readonly NodeId[];
   /** The successor of each replaced node, in addition to those in `changes`. */
@@ -58,6 +62,8 @@ export interface PlanWish {
 
 export interface Plan {
   readonly base: Layout;
+  /** N after the change. */
+  readonly replicas: number;
   readonly targets: Targets;
   /** The members whose role changes, with their new role. */
   readonly members: readonly Member[];
@@ -77,7 +83,7 @@ const recordBytes = 1024;
 /** @throws QuorumError `invalid_argument`, `not_found`, `precondition_failed` */
 export function makePlan(view: PlanView, wish: PlanWish): Plan {
   const { layout } = view;
-  const { replicas } = layout;
+  const { replicas = layout.replicas } = wish;
   const members = view.members.map((member) => withRole(member, wish.changes));
   const current = destinations(layout);
   const replacements = new Map(wish.replacements);
@@ -108,9 +114,10 @@ export function makePlan(view: PlanView, wish: PlanWish): Plan {
   const moves = movesBetween(current, targets);
   const partitionBytes = bytesPerPartition(view);
   const transfers = transfersOf(moves, { current, targets, partitionBytes });
-  const before = evenness(held, members.filter((member) => held.has(member.id)).map(placementNode), replicas);
+  const before = evenness(held, members.filter((member) => held.has(member.id)).map(placementNode), layout.replicas);
   const plan = {
     base: layout,
+    replicas,
     targets,
     members: members.filter(({ id, role }) => view.members.some((was) => was.id === id && was.role !== role)),
     moves,
@@ -131,6 +138,7 @@ export function planToWire(plan: Plan, estimatedMs: number): LayoutPlan {
     unevennessAfter: plan.unevenness.after,
     estimatedMs: Math.round(estimatedMs),
     warnings: [...plan.warnings],
+    replicas: plan.replicas,
   };
 }
 

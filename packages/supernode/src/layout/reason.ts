@@ -15,7 +15,8 @@ export function reasonOf(plan: Plan, changes: readonly RoleChange[]): string {
     .map(({ node }) => node)
     .filter((node) => ![...named].some((one) => one === node));
   const share = fresh.length === 1 ? "gets its share" : "get their shares";
-  const reasons = [...(fresh.length === 0 ? [] : [`${dataNodes(fresh)} ${share}`]), ...asked];
+  const resized = plan.replicas === plan.base.replicas ? [] : [`N goes from ${plan.base.replicas} to ${plan.replicas}`];
+  const reasons = [...resized, ...(fresh.length === 0 ? [] : [`${dataNodes(fresh)} ${share}`]), ...asked];
   return reasons.length === 0 ? "the load is rebalanced" : reasons.join(", ");
 }
 

@@ -18,13 +18,32 @@ export function warningsOf(
   holders: readonly Member[],
 ): readonly string[] {
   return [
+    ...quorums(view, plan),
     ...machines(view, plan, holders),
-    ...spares(view, holders),
-    ...zones(view, holders),
+    ...spares(plan, holders),
+    ...zones(plan, holders),
     ...absent(view, plan, holders),
     ...strictBuckets(view, plan),
     ...space(view, plan),
     ...lost(plan),
+  ];
+}
+
+/** What a change of N means for the buckets; those with the same quorums share a line. */
+function quorums({ layout, quorumsAt }: PlanView, { replicas }: Omit<Plan, "warnings">): readonly string[] {
+  if (replicas === layout.replicas) return [];
+  const before = quorumsAt(layout.replicas);
+  const names = new Map<string, string[]>();
+  for (const [index, { name, read, write }] of quorumsAt(replicas).entries()) {
+    if (isInternalBucket(name)) continue;
+    const spare = replicas - Math.max(read, write);
+    const outcome = spare === 0 ? "every replica has to be up" : `${countText(spare, "replica")} can be down`;
+    const text = `R=${before[index]?.read} W=${before[index]?.write} become R=${read} W=${write}, so that ${outcome}`;
+    names.set(text, [...(names.get(text) ?? []), name]);
+  }
+  return [
+    `N goes from ${layout.replicas} to ${replicas}${replicas === 1 ? ": losing a disk will lose its files" : ""}`,
+    ...[...names].map(([text, all]) => `${all.length === 1 ? "bucket" : "buckets"} ${all.join(", ")}: ${text}`),
   ];
 }
 
@@ -33,9 +52,9 @@ function machines({ layout }: PlanView, plan: Omit<Plan, "warnings">, holders: r
   const before = crowdedPartitions(destinations(layout), holders);
   const after = crowdedPartitions(plan.targets, holders);
   const warnings = [];
-  if (hosts.length < layout.replicas) {
+  if (hosts.length < plan.replicas) {
     warnings.push(
-      `${layout.replicas} replicas on ${countText(hosts.length, "machine")} (${hosts.join(", ")}): ` +
+      `${plan.replicas} replicas on ${countText(hosts.length, "machine")} (${hosts.join(", ")}): ` +
         "losing one machine can lose most replicas of a file",
     );
   }
@@ -47,13 +66,13 @@ function machines({ layout }: PlanView, plan: Omit<Plan, "warnings">, holders: r
   return warnings;
 }
 
-function spares({ layout: { replicas } }: PlanView, holders: readonly Member[]): readonly string[] {
+function spares({ replicas }: Pick<Plan, "replicas">, holders: readonly Member[]): readonly string[] {
   if (byMachine(holders).length > replicas && hostsOf(holders).length !== replicas) return [];
   const unit = holders.length > replicas ? "machines" : unitOf(holders);
   return [`every file will be on all ${replicas} ${unit}: if one fails, it cannot be replaced until another one joins`];
 }
 
-function zones({ layout: { replicas } }: PlanView, holders: readonly Member[]): readonly string[] {
+function zones({ replicas }: Pick<Plan, "replicas">, holders: readonly Member[]): readonly string[] {
   const count = new Set(holders.map(({ zone }) => zone)).size;
   if (count === 1 || count >= replicas) return [];
   return [`${replicas} replicas in ${count} zones: losing one zone can lose most replicas of a file`];
@@ -62,8 +81,7 @@ function zones({ layout: { replicas } }: PlanView, holders: readonly Member[]): 
 function absent(view: PlanView, { moves }: Omit<Plan, "warnings">, holders: readonly Member[]): readonly string[] {
   const isDown = (id: number): boolean => view.members.some((member) => member.id === id && isAway(view, member.id));
   const down = holders.filter(({ id }) => isDown(id)).map(({ id }) => id);
-  const majority = Math.floor(view.layout.replicas / 2) + 1;
-  const stuck = moves.filter(({ from }) => from.filter((id) => !isDown(id)).length < majority).length;
+  const stuck = moves.filter(({ from }) => from.filter((id) => !isDown(id)).length <= from.length / 2).length;
   return [
     ...down.map((id) => `DataNode ${id} is down: it keeps its files but gets no new ones`),
     ...(stuck > 0 ? [`${stuck} partitions cannot move until more of their replicas are up`] : []),
@@ -74,12 +92,10 @@ function isAway(view: PlanView, id: NodeId): boolean {
   return view.healthOf(id) === "down";
 }
 
-function strictBuckets({ layout: { replicas }, buckets }: PlanView, plan: Omit<Plan, "warnings">): readonly string[] {
-  if (plan.moves.length === 0) return [];
-  return buckets.flatMap(({ name, readQuorum, writeQuorum }) => {
-    const what = [...(readQuorum === replicas ? ["read"] : []), ...(writeQuorum === replicas ? ["written"] : [])].join(
-      " or ",
-    );
+function strictBuckets({ quorumsAt }: PlanView, { moves, replicas }: Omit<Plan, "warnings">): readonly string[] {
+  if (moves.length === 0) return [];
+  return quorumsAt(replicas).flatMap(({ name, read, write }) => {
+    const what = [...(read === replicas ? ["read"] : []), ...(write === replicas ? ["written"] : [])].join(" or ");
     if (what === "" || isInternalBucket(name)) return [];
     return [
       `bucket ${name} needs all ${replicas} replicas of a file: while a partition moves, its files can only be ${what} while ` +

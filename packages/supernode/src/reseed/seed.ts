@@ -46,9 +46,12 @@ export function seedFrom(memories: readonly Memory[], remains: Remains): Seed | 
   if (identity && identity.changes >= changes) return undefined;
   checkEnough(newest, memories);
   const bucketsMade = Math.max(0, ...memories.flatMap(({ cluster }) => cluster.buckets.map(({ id }) => id)));
+  const isResized = newest.layout?.resizedAt !== undefined;
   return {
     identity: {
-      format: newest.buckets.some(({ settingsRevision }) => settingsRevision) ? settingsFormat : identityFormat,
+      ...(isResized && { isResized }),
+      format:
+        isResized || newest.buckets.some(({ settingsRevision }) => settingsRevision) ? settingsFormat : identityFormat,
       clusterId: newest.clusterId,
       replicas: newest.replicas,
       starts: identity?.starts ?? 0,

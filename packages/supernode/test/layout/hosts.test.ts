@@ -40,7 +40,7 @@ function clusterOf(members: readonly Member[], layout: Layout, down: readonly nu
   const dead = down.map((id) => nodeId(id));
   const plan = (wish: Partial<PlanWish> = {}) =>
     makePlan(
-      { ...view, buckets: [], loadOf: () => undefined },
+      { ...view, quorumsAt: () => [], loadOf: () => undefined },
       {
         changes: [],
         without: [],

@@ -30,7 +30,7 @@ function step(layout: Layout, targets: Targets, given: Partial<StepView> = {}): 
     hasLearned: () => false,
     freeBytes: () => undefined,
     partitionBytes: 0,
-    quorums: [{ read: 2, write: 2 }],
+    quorums: [{ replicas: 3, read: 2, write: 2 }],
     sincePublishedMs: Infinity,
     ...given,
   });
@@ -98,11 +98,11 @@ describe("ending moves", () => {
   });
 
   test.each([
-    [{ read: 2, write: 2 }, 2],
-    [{ read: 1, write: 3 }, 3],
-    [{ read: 3, write: 1 }, 3],
+    [{ replicas: 3, read: 2, write: 2 }, 2],
+    [{ replicas: 3, read: 1, write: 3 }, 3],
+    [{ replicas: 3, read: 3, write: 1 }, 3],
     // A majority, though one would do for reads and writes.
-    [{ read: 3, write: 3 }, 2],
+    [{ replicas: 3, read: 3, write: 3 }, 2],
   ])("with %j, waits until %i of the old set know of the move", (quorum, needed) => {
     for (const aware of [0, 1, 2, 3]) {
       const hasLearned = (id: NodeId): boolean => id <= aware;
@@ -159,11 +159,11 @@ describe("any change, with random failures", () => {
   const anySet = fc.shuffledSubarray([...nodes], { minLength: 3, maxLength: 3 });
   const anyTargets = fc.array(anySet, { minLength: 6, maxLength: 6 });
   const anyQuorums = fc.constantFrom(
-    [{ read: 2, write: 2 }],
-    [{ read: 1, write: 3 }],
+    [{ replicas: 3, read: 2, write: 2 }],
+    [{ replicas: 3, read: 1, write: 3 }],
     [
-      { read: 2, write: 2 },
-      { read: 3, write: 1 },
+      { replicas: 3, read: 2, write: 2 },
+      { replicas: 3, read: 3, write: 1 },
     ],
   );
   const anyEvent = fc.oneof(

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "@jest/globals";
 import { firstLayout, type NodeId, nodeId } from "@quorumfs/core";
-import { Bucket, Load } from "@quorumfs/proto";
+import { Load } from "@quorumfs/proto";
 import type { Member } from "../../src/cluster/member.js";
 import { estimateMs, Eta } from "../../src/layout/eta.js";
 import {
@@ -36,16 +36,16 @@ interface Given {
   readonly holders?: readonly number[];
   readonly down?: readonly number[];
   readonly loads?: Readonly<Record<number, Partial<Load>>>;
-  readonly buckets?: readonly Partial<Bucket>[];
+  readonly bucket?: { readonly name: string; readonly read: number; readonly write: number };
 }
 
 function view({ members = [1, 2, 3, 4].map((id) => member(id)), holders = [1, 2, 3], ...given }: Given = {}): PlanView {
-  const { down = [], loads = {}, buckets = [{ name: "files", readQuorum: 2, writeQuorum: 2 }] } = given;
+  const { down = [], loads = {}, bucket = { name: "files", read: 2, write: 2 } } = given;
   const nodes = members.filter(({ id }) => holders.includes(id)).map(({ id, zone }) => ({ id, zone, weight: 1 }));
   return {
     layout: firstLayout(nodes, 3),
     members,
-    buckets: buckets.map((bucket) => Bucket.fromPartial(bucket)),
+    quorumsAt: (replicas) => [{ ...bucket, replicas }],
     healthOf: (id): Health => (down.includes(id) ? "down" : "up"),
     loadOf: (id: NodeId) => Load.fromPartial({ diskFreeBytes: 2 ** 40, ...loads[id] }),
   };
@@ -157,12 +157,7 @@ describe("warnings", () => {
       "3 replicas in 2 zones",
     ],
     ["a node is down", { down: [2] }, {}, "DataNode 2 is down: it keeps its files"],
-    [
-      "a bucket needs all",
-      { buckets: [{ name: "strict", readQuorum: 1, writeQuorum: 3 }] },
-      {},
-      "can only be written while",
-    ],
+    ["a bucket needs all", { bucket: { name: "strict", read: 1, write: 3 } }, {}, "can only be written while"],
     ["too little space", { loads: { 1: { chunkBytes: 2 ** 41 }, 4: { diskFreeBytes: 2 ** 30 } } }, {}, "1.0 GiB free"],
     [
       "a node is lost",

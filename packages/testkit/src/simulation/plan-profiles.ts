@@ -3,7 +3,7 @@
  * reach and where a bug has been or could be.
  */
 import type { QuorumSettings } from "@quorumfs/core";
-import { type HistoryPlan, type PlanRanges, drawPlan } from "./plan.js";
+import { type HistoryPlan, type PlanRanges, drawPlan, someOf } from "./plan.js";
 import { Prng } from "./prng.js";
 
 /** The usual ranges that a profile overrides. */
@@ -241,6 +241,18 @@ export const planProfiles = {
 export function drawMovingPlan(seed: number, quorum: QuorumSettings): HistoryPlan {
   const profile = new Prng(seed ^ 0x3c6ef372).pick(Object.values<PlanProfile>(movingProfiles));
   return withGuesses(drawPlan(seed, { ...usualRanges, ...profile, quorum }));
+}
+
+/** As {@link drawMovingPlan}, but each move may change N. Nothing is lost or damaged, since a group of one cannot bear that. */
+export function drawResizingPlan(seed: number, quorum: QuorumSettings): HistoryPlan {
+  const plan = drawMovingPlan(seed, quorum);
+  const prng = new Prng(seed ^ 0x7f4a7c15);
+  const faults = plan.faults
+    .filter(({ kind }) => kind !== "loss" && kind !== "corruption")
+    .map((fault) =>
+      fault.kind === "move" ? { ...fault, to: someOf(prng, plan.nodes, 1 + prng.below(plan.nodes)) } : fault,
+    );
+  return { ...plan, faults };
 }
 
 /**

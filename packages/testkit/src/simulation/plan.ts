@@ -292,7 +292,7 @@ function drawMoves(
 }
 
 /** Picks `count` distinct numbers below `bound`, in random order. */
-function someOf(prng: Prng, bound: number, count: number): readonly number[] {
+export function someOf(prng: Prng, bound: number, count: number): readonly number[] {
   const left = Array.from({ length: bound }, (_, index) => index);
   return Array.from({ length: count }, () => left.splice(prng.below(left.length), 1)).flat();
 }

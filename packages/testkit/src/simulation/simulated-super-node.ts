@@ -1,4 +1,4 @@
-import type { NodeId, PartitionAssignment, QuorumSettings } from "@quorumfs/core";
+import { type NodeId, type PartitionAssignment, type QuorumSettings, quorumsFor } from "@quorumfs/core";
 import type { Coverage } from "./coverage.js";
 import type { EventQueue } from "./event-queue.js";
 
@@ -6,6 +6,8 @@ import type { EventQueue } from "./event-queue.js";
 export interface SuperNodeRules {
   /** How many nodes of the old group must follow the joint layout before the new group takes over. */
   readonly fence: "N - min(R, W) + 1" | "R" | "none";
+  /** N, R and W in that formula are those of the old group, even if the new one is smaller. */
+  readonly fencesOldSize: boolean;
   /** All of the new group must have taken over. */
   readonly waitsForAll: boolean;
   /** A takeover counts only for the joint layout in which it happened. */
@@ -14,6 +16,7 @@ export interface SuperNodeRules {
 
 export const superNodeRules: SuperNodeRules = {
   fence: "N - min(R, W) + 1",
+  fencesOldSize: true,
   waitsForAll: true,
   asksForWhich: true,
 };
@@ -180,7 +183,9 @@ export class SimulatedSuperNode {
   }
 
   get #fence(): number {
-    const { replicas, read, write } = this.#options.quorum;
+    const { nodes, joining } = this.#published;
+    const size = this.#options.rules.fencesOldSize ? nodes.length : Math.min(nodes.length, joining.length);
+    const { replicas, read, write } = quorumsFor(this.#options.quorum, size);
     switch (this.#options.rules.fence) {
       case "N - min(R, W) + 1":
         return replicas - Math.min(read, write) + 1;

@@ -10,6 +10,7 @@ import {
   compareBallots,
   hasContent,
   sameBallot,
+  voterGroup,
 } from "@quorumfs/core";
 import type { Coverage } from "./coverage.js";
 import type { EventQueue } from "./event-queue.js";
@@ -128,7 +129,7 @@ export class SimulatedTakeover {
     const held = new Map<NodeId, HeldState>();
     for (const [node, told] of answers) held.set(node, told.held);
     if (isOld && !rules.countsItsOwn) held.set(self, { kind: "none" });
-    const from: VoterGroup = { members: view.nodes, read: quorum.read, write: quorum.write };
+    const from: VoterGroup = voterGroup(view.nodes, quorum);
     const takeover = protocol.takeoverOf({ self, from, answers: held });
     const floor = Math.max(0, ...[...answers.values()].map((told) => told.floor));
     trace?.(() => `node ${self} takes over L${view.layout}: ${JSON.stringify(takeover)}`);

@@ -93,7 +93,7 @@ export class ScriptedCluster {
   }
 
   get #voters(): Electorate {
-    return votersOf(this.#assignment, this.#quorum);
+    return votersOf(this.#assignment, { replicas: this.#assignment.nodes.length, ...this.#quorum });
   }
 
   /** All nodes follow a newer layout at once. A joining node drops what it held. */
@@ -409,6 +409,8 @@ function formatOutcome(outcome: Outcome): string {
       return `condition failed${outcome.before ? " before; by now" : ":"} ${formatValue(outcome.current)}`;
     case "found":
       return `found ${formatValue(outcome.value)} on ${outcome.holders.join(",")}`;
+    case "outdated":
+      return "outdated";
     case "quorum_unavailable":
       return `quorum unavailable: needed ${outcome.needed}, got ${outcome.got}`;
     case "unknown":

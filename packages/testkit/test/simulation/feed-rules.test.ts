@@ -18,13 +18,14 @@ function scopeOf({
   joining = [],
   formerNodes = [],
   gaps = [],
-}: { number?: number; joining?: number[]; formerNodes?: number[]; gaps?: number[] } = {}) {
+  resizedAt,
+}: { number?: number; joining?: number[]; formerNodes?: number[]; gaps?: number[]; resizedAt?: number } = {}) {
   const view = ClusterView.of(
     Cluster.fromPartial({
       replicas: 3,
       nodes: [1, 2, 3, 4, 5].map((id) => ({ id })),
       buckets: [{ id: 1, name: "files", readQuorum: 2, writeQuorum: 2 }],
-      layout: { number, replicas: 3, partitions: [{ nodes: [1, 2, 3], joining, layout: number }] },
+      layout: { number, replicas: 3, resizedAt, partitions: [{ nodes: [1, 2, 3], joining, layout: number }] },
       formerNodes,
     }),
   );
@@ -63,7 +64,7 @@ const rules: readonly {
 }[] = [
   {
     rule: "catching up takes the logs of a read quorum",
-    without: ["log-merge", ">= bucket.read", ">= 1"],
+    without: ["log-merge", ">= quorumsFor(bucket.quorums, group.length).read", ">= 1"],
     holds: (feed) => isBehind(feed, scopeOf(), pagesOf([1, 4, 5])) && !isBehind(feed, scopeOf(), pagesOf([1, 2])),
   },
   {
@@ -75,6 +76,11 @@ const rules: readonly {
     rule: "after layouts that the reader has not seen, fewer than W logs may be missing",
     without: ["log-merge", "missing + departed", "departed"],
     holds: (feed) => isBehind(feed, scopeOf({ number: 3 }), pagesOf([1, 2, 3])),
+  },
+  {
+    rule: "after a change of N that the reader has not seen, no log may be missing",
+    without: ["log-merge", "view.layout?.resizedAt ?? 0", "0"],
+    holds: (feed) => isBehind(feed, scopeOf({ number: 3, resizedAt: 3 }), pagesOf([1, 2, 3, 4])),
   },
   {
     rule: "nodes that have left count as missing",

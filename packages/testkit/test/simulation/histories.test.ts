@@ -1,7 +1,7 @@
 import { describe, expect, test } from "@jest/globals";
 import type { QuorumSettings } from "@quorumfs/core";
 import { isSoak } from "../../../../scripts/test-suite.mjs";
-import { Coverage, drawAnyPlan, drawMovingPlan, runHistory } from "../../src/index.js";
+import { Coverage, drawAnyPlan, drawMovingPlan, drawResizingPlan, runHistory } from "../../src/index.js";
 import { buildMutant } from "./mutants/build-mutant.js";
 import { shortRing } from "./mutants/mutants.js";
 
@@ -66,6 +66,18 @@ describe(`histories of one file that moves, seeds from ${firstSeed}`, () => {
     }
     const possible = mustMove.filter((what) => !cannotHappen(what, quorum));
     for (const what of possible) expect([what, coverage.get(what) > 0]).toEqual([what, true]);
+  });
+
+  test.each([
+    [1, 1, 1],
+    [3, 2, 2],
+    [3, 1, 3],
+    [5, 4, 2],
+  ])("N/R/W = %i/%i/%i at first: the same holds while N changes", (replicas, read, write) => {
+    for (let seed = firstSeed; seed < firstSeed + movesPerQuorum; seed += 1) {
+      const { violation } = runHistory(drawResizingPlan(seed, { replicas, read, write }));
+      if (violation !== undefined) throw new Error(`seed ${seed}: ${violation}`);
+    }
   });
 
   test("two runs of the same seed produce the same trace", () => {

@@ -132,10 +132,9 @@ export class ChunkTakeover {
   /** A durable chunk has W copies in the old group, so enough nodes must answer to include one of them. */
   #blockUnheard(pass: Pass): void {
     const { view } = this.#options.store;
-    const writes = [...view.buckets.values()].map(({ write }) => write);
-    const leastWrite = Math.min(view.replicas, ...writes);
     for (const { partition } of [...pass.open.values()]) {
       const sources = this.#sourcesOf(partition);
+      const leastWrite = Math.min(sources.length, ...view.quorumsAt(sources.length).map(({ write }) => write));
       const needed = sources.length - leastWrite + 1;
       const got = pass.told.get(partition)?.length ?? 0;
       if (got >= needed) continue;

@@ -12,6 +12,7 @@ import {
   QuorumError,
   type Takeover,
   takeoverOf,
+  voterGroup,
 } from "@quorumfs/core";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { BucketView } from "../../cluster/cluster-view.js";
@@ -104,9 +105,9 @@ export class RecordTakeover {
 
   /** Blocks the partitions for which fewer than a read quorum of the old group answered. */
   #blockShort(pass: Pass, { told, failures }: RecordWindow): void {
-    const reads = [...this.#options.store.view.buckets.values()].map(({ read }) => read);
-    const needed = Math.max(1, ...reads);
+    const { view } = this.#options.store;
     for (const { partition, sources } of [...pass.open.values()]) {
+      const needed = Math.max(1, ...view.quorumsAt(sources.length).map(({ read }) => read));
       const got = sources.filter((node) => told.has(node)).length;
       if (got >= needed && told.has(this.#options.self)) continue;
       const silent = [...failures]
@@ -150,7 +151,7 @@ export class RecordTakeover {
     const bucket = await this.#bucketOf(pass, file);
     // The bucket is deleted or being deleted, so its files take no votes.
     if (!bucket || bucket.deleting) return nothingToTake;
-    const from = { members: sources, read: bucket.read, write: bucket.write };
+    const from = voterGroup(sources, bucket.quorums);
     const heard = sources.filter((node) => told.has(node));
     const listed = new Map(heard.map((node) => [node, held.get(node) ?? ({ kind: "none" } as const)]));
     let takeover: Takeover = takeoverOf({ self, from, answers: listed });

@@ -1,11 +1,11 @@
 /** Merges one page of each node's log into a list of files to read, and moves the cursor past those that were read. */
-import { assignmentsOf, type NodeId } from "@quorumfs/core";
+import { assignmentsOf, quorumsFor, type NodeId } from "@quorumfs/core";
 import type { ChangeLogEntry, FeedCursor, ReadChangeLogResponse } from "@quorumfs/proto";
 import type { BucketView, ClusterView } from "../../cluster/cluster-view.js";
 
 interface FeedScope {
-  readonly view: Pick<ClusterView, "layout" | "layoutNumber" | "nodes" | "formerNodeCount">;
-  readonly bucket: Pick<BucketView, "read" | "write">;
+  readonly view: Pick<ClusterView, "layout" | "layoutNumber" | "replicas" | "nodes" | "formerNodeCount">;
+  readonly bucket: Pick<BucketView, "quorums">;
   readonly cursor: FeedCursor;
 }
 
@@ -67,8 +67,11 @@ export function coversAllWrites({ view, bucket, cursor }: FeedScope, counts: (no
   const missing = [...view.nodes.keys()].filter((node) => !counts(node)).length;
   // Under layouts that the reader has not seen, any W nodes may have been a write quorum, even nodes that have left.
   const departed = view.formerNodeCount - cursor.formerNodes;
-  if (view.layoutNumber > cursor.layout + 1 && missing + departed >= bucket.write) return false;
+  // If N has changed meanwhile, W may have been as low as 1.
+  const write = cursor.layout < (view.layout?.resizedAt ?? 0) ? 1 : quorumsFor(bucket.quorums, view.replicas).write;
+  if (view.layoutNumber > cursor.layout + 1 && missing + departed >= write) return false;
   if (missing === 0) return true;
-  const hasReadQuorum = (group: readonly NodeId[]) => group.length === 0 || group.filter(counts).length >= bucket.read;
+  const hasReadQuorum = (group: readonly NodeId[]) =>
+    group.length === 0 || group.filter(counts).length >= quorumsFor(bucket.quorums, group.length).read;
   return assignmentsOf(view.layout).every(({ nodes, joining }) => hasReadQuorum(nodes) && hasReadQuorum(joining));
 }

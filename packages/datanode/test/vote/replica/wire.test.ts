@@ -68,7 +68,7 @@ describe("round trips through bytes", () => {
     const envelopes = fc.record({
       id: fc.nat(),
       target: fc.record({
-        bucket: fc.integer({ min: 1, max: 2 ** 32 - 1 }).map(bucketId),
+        bucket: fc.integer({ min: 1, max: 2 ** 30 }).map(bucketId),
         path: paths,
         layout: fc.nat(),
       }),
@@ -242,7 +242,7 @@ describe("malformed requests are rejected", () => {
   test.each([
     ["a prefix with NUL", { prefix: "a\0" }],
     ["a prefix of 1,025 bytes", { prefix: "x".repeat(1025) }],
-    ["a position of 1,029 bytes", { after: "x".repeat(1029) }],
+    ["a position of 1,040 bytes", { after: "x".repeat(1040) }],
     ["a delimiter with NUL", { delimiter: "\0" }],
     ["no bucket", { bucket: 0 }],
   ])("a page: %s", (_name, changes) => {

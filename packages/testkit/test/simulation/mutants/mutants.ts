@@ -5,6 +5,7 @@ import {
   type SimulationOptions,
   coordinatorRules,
   drawPlan,
+  drawResizingPlan,
   layoutRules,
   movingProfiles,
   noFaults,
@@ -643,8 +644,8 @@ export const mutants: readonly Mutant[] = [
     patches: [
       {
         file: layout,
-        find: "groups.push({ members: assignment.joining, read: quorum.read, write: quorum.write });",
-        replace: "groups.push({ members: assignment.joining, read: quorum.read, write: 0 });",
+        find: "groups.push(voterGroup(joining, first));",
+        replace: "groups.push({ ...voterGroup(joining, first), write: 0 });",
       },
     ],
     plan: drawn("3/2/2", moving),
@@ -655,9 +656,8 @@ export const mutants: readonly Mutant[] = [
     patches: [
       {
         file: layout,
-        find: "const groups = [{ members: assignment.nodes, read: quorum.read, write: quorum.write }];",
-        replace:
-          "const groups = [{ members: assignment.nodes, read: quorum.read, write: assignment.joining.length > 0 ? 0 : quorum.write }];",
+        find: "const groups = [voterGroup(nodes, first)];",
+        replace: "const groups = [{ ...voterGroup(nodes, first), ...(joining.length > 0 && { write: 0 }) }];",
       },
     ],
     plan: drawn("3/2/2", moving),
@@ -711,6 +711,18 @@ export const mutants: readonly Mutant[] = [
     options: { superNodeRules: { ...superNodeRules, fence: "R" } },
     plan: drawn("3/1/3", ignorant),
     seedsMax: 5_000,
+  },
+  {
+    rule: "changing N: each group has the quorums of its own size",
+    patches: [{ file: layout, find: "quorumsFor(first, members.length);", replace: "first;" }],
+    plan: (seed) => drawResizingPlan(seed, { replicas: 1, read: 1, write: 1 }),
+    seedsMax: 2_000,
+  },
+  {
+    rule: "changing N: the size of the old group says how many must be fenced",
+    options: { superNodeRules: { ...superNodeRules, fencesOldSize: false } },
+    plan: (seed) => drawResizingPlan(seed, { replicas: 3, read: 1, write: 3 }),
+    seedsMax: 20_000,
   },
   {
     rule: "end of a move: all of the new group have taken over, not W",

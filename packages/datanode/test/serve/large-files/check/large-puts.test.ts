@@ -25,12 +25,12 @@ class Subject {
           signal.addEventListener("abort", abort);
         }),
     },
+    mutate: (request, done) => {
+      this.mutations.push(request);
+      done(undefined, this.#mutated(request));
+      return () => {};
+    },
     coordinator: {
-      mutate: (request, done) => {
-        this.mutations.push(request);
-        done(undefined, this.#mutated(request));
-        return () => {};
-      },
       settle: () => {
         throw new Error("nothing is to be settled");
       },

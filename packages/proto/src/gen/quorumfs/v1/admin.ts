@@ -286,6 +286,8 @@ export interface NodeShare {
 
 export interface PlanLayoutRequest {
   changes: NodeChange[];
+  /** The new N. Absent: it stays. */
+  replicas?: number | undefined;
 }
 
 export interface PlanLayoutResponse {
@@ -304,6 +306,8 @@ export interface LayoutPlan {
   estimatedMs: number;
   /** Human-readable risks and obstacles. */
   warnings: string[];
+  /** N after the change. Absent from SuperNodes that cannot change it. */
+  replicas?: number | undefined;
 }
 
 export interface PartitionMove {
@@ -325,6 +329,8 @@ export interface ApplyLayoutRequest {
   changes: NodeChange[];
   /** Fails with PRECONDITION_FAILED if the layout has changed since; 0: no check. */
   baseLayout: number;
+  /** The new N. Absent: it stays. */
+  replicas?: number | undefined;
 }
 
 export interface ApplyLayoutResponse {
@@ -2910,13 +2916,16 @@ export const NodeShare: MessageFns<NodeShare> = {
 };
 
 function createBasePlanLayoutRequest(): PlanLayoutRequest {
-  return { changes: [] };
+  return { changes: [], replicas: undefined };
 }
 
 export const PlanLayoutRequest: MessageFns<PlanLayoutRequest> = {
   encode(message: PlanLayoutRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
     for (const v of message.changes) {
       NodeChange.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.replicas !== undefined) {
+      writer.uint32(16).uint32(message.replicas);
     }
     return writer;
   },
@@ -2942,6 +2951,14 @@ export const PlanLayoutRequest: MessageFns<PlanLayoutRequest> = {
             message.changes.push(NodeChange.decode(reader, reader.uint32()));
             continue;
           }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.replicas = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2960,6 +2977,7 @@ export const PlanLayoutRequest: MessageFns<PlanLayoutRequest> = {
   fromPartial<I extends Exact<DeepPartial<PlanLayoutRequest>, I>>(object: I): PlanLayoutRequest {
     const message = createBasePlanLayoutRequest();
     message.changes = object.changes?.map((e) => NodeChange.fromPartial(e)) || [];
+    message.replicas = object.replicas ?? undefined;
     return message;
   },
 };
@@ -3030,6 +3048,7 @@ function createBaseLayoutPlan(): LayoutPlan {
     unevennessAfter: 0,
     estimatedMs: 0,
     warnings: [],
+    replicas: undefined,
   };
 }
 
@@ -3055,6 +3074,9 @@ export const LayoutPlan: MessageFns<LayoutPlan> = {
     }
     for (const v of message.warnings) {
       writer.uint32(58).string(v!);
+    }
+    if (message.replicas !== undefined) {
+      writer.uint32(64).uint32(message.replicas);
     }
     return writer;
   },
@@ -3128,6 +3150,14 @@ export const LayoutPlan: MessageFns<LayoutPlan> = {
             message.warnings.push(reader.string());
             continue;
           }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.replicas = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3152,6 +3182,7 @@ export const LayoutPlan: MessageFns<LayoutPlan> = {
     message.unevennessAfter = object.unevennessAfter ?? 0;
     message.estimatedMs = object.estimatedMs ?? 0;
     message.warnings = object.warnings?.map((e) => e) || [];
+    message.replicas = object.replicas ?? undefined;
     return message;
   },
 };
@@ -3367,7 +3398,7 @@ export const NodeTransfer: MessageFns<NodeTransfer> = {
 };
 
 function createBaseApplyLayoutRequest(): ApplyLayoutRequest {
-  return { changes: [], baseLayout: 0 };
+  return { changes: [], baseLayout: 0, replicas: undefined };
 }
 
 export const ApplyLayoutRequest: MessageFns<ApplyLayoutRequest> = {
@@ -3377,6 +3408,9 @@ export const ApplyLayoutRequest: MessageFns<ApplyLayoutRequest> = {
     }
     if (message.baseLayout !== 0) {
       writer.uint32(16).uint64(message.baseLayout);
+    }
+    if (message.replicas !== undefined) {
+      writer.uint32(24).uint32(message.replicas);
     }
     return writer;
   },
@@ -3410,6 +3444,14 @@ export const ApplyLayoutRequest: MessageFns<ApplyLayoutRequest> = {
             message.baseLayout = reader.safeUint64();
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.replicas = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3429,6 +3471,7 @@ export const ApplyLayoutRequest: MessageFns<ApplyLayoutRequest> = {
     const message = createBaseApplyLayoutRequest();
     message.changes = object.changes?.map((e) => NodeChange.fromPartial(e)) || [];
     message.baseLayout = object.baseLayout ?? 0;
+    message.replicas = object.replicas ?? undefined;
     return message;
   },
 };

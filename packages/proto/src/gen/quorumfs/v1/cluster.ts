@@ -301,9 +301,11 @@ export interface Node {
 /** The DataNodes that vote on each partition. Numbered; a higher number supersedes a lower one. */
 export interface Layout {
   number: number;
-  /** N: how many DataNodes hold a file. */
+  /** N: how many DataNodes should hold a file. While it is being changed, some partitions still have another number. */
   replicas: number;
   partitions: Partition[];
+  /** Absent if N has never changed. Otherwise, the newest layout that had to do with a change of N. */
+  resizedAt?: number | undefined;
 }
 
 export interface Partition {
@@ -1879,7 +1881,7 @@ export const Node: MessageFns<Node> = {
 };
 
 function createBaseLayout(): Layout {
-  return { number: 0, replicas: 0, partitions: [] };
+  return { number: 0, replicas: 0, partitions: [], resizedAt: undefined };
 }
 
 export const Layout: MessageFns<Layout> = {
@@ -1892,6 +1894,9 @@ export const Layout: MessageFns<Layout> = {
     }
     for (const v of message.partitions) {
       Partition.encode(v!, writer.uint32(26).fork()).join();
+    }
+    if (message.resizedAt !== undefined) {
+      writer.uint32(32).uint64(message.resizedAt);
     }
     return writer;
   },
@@ -1933,6 +1938,14 @@ export const Layout: MessageFns<Layout> = {
             message.partitions.push(Partition.decode(reader, reader.uint32()));
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.resizedAt = reader.safeUint64();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1953,6 +1966,7 @@ export const Layout: MessageFns<Layout> = {
     message.number = object.number ?? 0;
     message.replicas = object.replicas ?? 0;
     message.partitions = object.partitions?.map((e) => Partition.fromPartial(e)) || [];
+    message.resizedAt = object.resizedAt ?? undefined;
     return message;
   },
 };

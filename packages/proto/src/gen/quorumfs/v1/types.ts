@@ -261,7 +261,20 @@ export interface Bucket {
     | boolean
     | undefined;
   /** Limits the total size of all versions of its files. Absent: no limit. */
-  quotaBytes?: number | undefined;
+  quotaBytes?:
+    | number
+    | undefined;
+  /**
+   * Set once N has changed: the quorums that the bucket was created with. Those of a group of any size follow from them
+   * (PROTOCOL.md, "Changing N"). read_quorum and write_quorum are always those for Cluster.replicas.
+   */
+  firstQuorums?: Quorums | undefined;
+}
+
+export interface Quorums {
+  replicas: number;
+  read: number;
+  write: number;
 }
 
 export interface ObjectLock {
@@ -946,6 +959,7 @@ function createBaseBucket(): Bucket {
     objectLock: undefined,
     full: undefined,
     quotaBytes: undefined,
+    firstQuorums: undefined,
   };
 }
 
@@ -992,6 +1006,9 @@ export const Bucket: MessageFns<Bucket> = {
     }
     if (message.quotaBytes !== undefined) {
       writer.uint32(112).uint64(message.quotaBytes);
+    }
+    if (message.firstQuorums !== undefined) {
+      Quorums.encode(message.firstQuorums, writer.uint32(122).fork()).join();
     }
     return writer;
   },
@@ -1121,6 +1138,14 @@ export const Bucket: MessageFns<Bucket> = {
             message.quotaBytes = reader.safeUint64();
             continue;
           }
+          case 15: {
+            if (tag !== 122) {
+              break;
+            }
+
+            message.firstQuorums = Quorums.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1156,6 +1181,88 @@ export const Bucket: MessageFns<Bucket> = {
       : undefined;
     message.full = object.full ?? undefined;
     message.quotaBytes = object.quotaBytes ?? undefined;
+    message.firstQuorums = (object.firstQuorums !== undefined && object.firstQuorums !== null)
+      ? Quorums.fromPartial(object.firstQuorums)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseQuorums(): Quorums {
+  return { replicas: 0, read: 0, write: 0 };
+}
+
+export const Quorums: MessageFns<Quorums> = {
+  encode(message: Quorums, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.replicas !== 0) {
+      writer.uint32(8).uint32(message.replicas);
+    }
+    if (message.read !== 0) {
+      writer.uint32(16).uint32(message.read);
+    }
+    if (message.write !== 0) {
+      writer.uint32(24).uint32(message.write);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Quorums {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseQuorums();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.replicas = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.read = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.write = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<Quorums>, I>>(base?: I): Quorums {
+    return Quorums.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<Quorums>, I>>(object: I): Quorums {
+    const message = createBaseQuorums();
+    message.replicas = object.replicas ?? 0;
+    message.read = object.read ?? 0;
+    message.write = object.write ?? 0;
     return message;
   },
 };

@@ -1,0 +1,24 @@
+import { assignmentsOf, type Layout, type NodeId } from "@quorumfs/core";
+
+/**
+ * Returns a function that counts the partitions in which a group has fewer nodes present than it needs. That function
+ * is cheap enough to call for each of a thousand buckets, because partitions in the same situation are counted together.
+ */
+export function quorumCounter(
+  layout: Layout | undefined,
+  isThere: (node: NodeId) => boolean,
+): (neededOf: (groupSize: number) => number) => number {
+  const situations = new Map<string, { groups: readonly { size: number; present: number }[]; partitions: number }>();
+  for (const { nodes, joining } of assignmentsOf(layout)) {
+    const groups = (joining.length > 0 ? [nodes, joining] : [nodes]).map((members) => ({
+      size: members.length,
+      present: members.filter(isThere).length,
+    }));
+    const key = JSON.stringify(groups);
+    situations.set(key, { groups, partitions: (situations.get(key)?.partitions ?? 0) + 1 });
+  }
+  return (neededOf) =>
+    [...situations.values()]
+      .filter(({ groups }) => groups.some(({ size, present }) => present < neededOf(size)))
+      .reduce((sum, { partitions }) => sum + partitions, 0);
+}
