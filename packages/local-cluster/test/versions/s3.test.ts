@@ -5,11 +5,13 @@ import { AccessKeys, silentLog } from "@quorumfs/core";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
 import { startCluster } from "../../src/index.js";
+import { changing } from "../s3/changed-requests.js";
 import { send } from "../s3/sdk-model.js";
 
 const rules = {
   officer: ["all,bypass:*"],
   admin: ["all:*"],
+  minio: ["all:*"],
   app: ["read,write,delete,list:*"],
   guest: ["read:files"],
 };
@@ -149,6 +151,17 @@ describe("in a versioned bucket", () => {
     }
     expect(seen.map(({ VersionId }) => VersionId)).toEqual(["null", first]);
     await s3("DeleteBucket", { Bucket });
+  });
+
+  test("one request deletes many versions of a key, also from a client that sends no invocation id", async () => {
+    const object = { Bucket: "docs", Key: "many" };
+    const Objects = [];
+    // More than a DataNode lets wait for one file.
+    while (Objects.length < 70) Objects.unshift({ Key: "many", VersionId: (await fs.put("docs/many", "x")).file.versionId });
+    changing(clients.minio, ({ headers }) => delete headers["amz-sdk-invocation-id"]);
+
+    expect(await s3("DeleteObjects", { Bucket: "docs", Delete: { Objects } }, "minio")).toMatchObject({ Deleted: Objects });
+    expect(await history(object)).toEqual({ versions: [], markers: [] });
   });
 
   test("deleting a version needs the right purge", async () => {

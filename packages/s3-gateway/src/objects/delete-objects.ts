@@ -1,11 +1,12 @@
 /** DeleteObjects: up to a thousand keys in one request, each with its own outcome. */
+import { hash } from "node:crypto";
 import { KeyedQueue } from "@quorumfs/core";
 import { checkKey } from "../http/address.js";
 import type { Answer } from "../http/answer.js";
 import { slowAnswer } from "../http/slow-answer.js";
 import { element, text, xmlDocument } from "../http/xml.js";
 import { malformed, parseXml, type XmlElement } from "../http/xml-request.js";
-import type { Call } from "../operations/call.js";
+import type { Call, RepeatableMutation } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
 import { removeObject } from "./delete-object.js";
 
@@ -26,7 +27,13 @@ export async function deleteObjects(call: Call): Promise<Answer> {
   const turns = new KeyedQueue();
   const results = [...objects.entries()]
     .reverse()
-    .map(([index, object]) => turns.run(object.text("Key") ?? "", () => resultOf(call, object, { index, isQuiet })))
+    .map(([index, object]) => {
+      const key = object.text("Key") ?? "";
+      const mutation = call.mutation(index, key, object.text("VersionId"));
+      // Unless an SDK has sent an invocation id, all have the request's own id, and a key applies each id only once.
+      const requestId = turns.isTaken(key) ? hash("md5", `${mutation.requestId} ${index}`) : mutation.requestId;
+      return turns.run(key, () => resultOf(call, object, { mutation: { ...mutation, requestId }, isQuiet }));
+    })
     .reverse();
   return slowAnswer(call, async () => ({ body: xmlDocument("DeleteResult", ...(await Promise.all(results))) }));
 }
@@ -34,7 +41,7 @@ export async function deleteObjects(call: Call): Promise<Answer> {
 async function resultOf(
   call: Call,
   object: XmlElement,
-  { index, isQuiet }: { readonly index: number; readonly isQuiet: boolean },
+  { mutation, isQuiet }: { readonly mutation: RepeatableMutation; readonly isQuiet: boolean },
 ): Promise<string> {
   const key = object.text("Key") ?? "";
   const versionId = object.text("VersionId");
@@ -53,7 +60,7 @@ async function resultOf(
       ifMatch: object.text("ETag"),
       size: object.text("Size"),
       lastModified: object.text("LastModifiedTime"),
-      mutation: call.mutation(index, key, versionId),
+      mutation,
     });
     if (isQuiet) return "";
     const marker = removed.deleteMarker

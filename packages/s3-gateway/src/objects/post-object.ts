@@ -1,7 +1,7 @@
 /** PostObject: a browser uploads a file with a form. */
 import { checkKey } from "../http/address.js";
 import type { Answer, AnswerHeaders } from "../http/answer.js";
-import { text, xmlDocument } from "../http/xml.js";
+import { element, text } from "../http/xml.js";
 import type { Call } from "../operations/call.js";
 import { checkHeaders, withoutEmptyHeaders } from "../operations/request-headers.js";
 import { S3Error } from "../s3-error.js";
@@ -61,7 +61,8 @@ function answer(
       return {
         status: 201,
         headers,
-        body: xmlDocument(
+        // Unlike all other documents, this one has no namespace.
+        body: element(
           "PostResponse",
           text("Location", location),
           text("Bucket", bucket),
