@@ -43,6 +43,8 @@ export interface VersionBlock {
   readonly revision: number;
   /** Heads only: the id of the file's null version. */
   readonly nullId?: number | undefined;
+  /** Heads only: the null version has had a lock, so the bucket cannot be suspended, whatever a node's view says. */
+  readonly wasNullLocked?: true | undefined;
   /** Heads only: the revision that last removed a version which may have had chunks. */
   readonly chunksRemovedAt?: number | undefined;
   /** Heads only. */

@@ -94,11 +94,13 @@ export function clearPending(head: Value): Update {
 
 /** @param made.body undefined for a delete marker */
 function newVersion(
-  { head, isSuspended, nowMs }: History,
+  history: History,
   made: { readonly body?: Body; readonly lock?: VersionLock | undefined },
 ): ChangePlan {
+  const { head, nowMs } = history;
   const { body, lock } = made;
   const before = blockOf(head);
+  const isSuspended = history.isSuspended && !before.wasNullLocked;
   // A null version takes the place of the previous one.
   const removed = isSuspended ? before.nullId : undefined;
   const removesChunks = removed !== undefined && (removed !== before.id || hasChunks(head));
@@ -111,6 +113,7 @@ function newVersion(
       lock,
       revision: id,
       nullId: isSuspended ? id : before.nullId,
+      wasNullLocked: before.wasNullLocked,
       chunksRemovedAt: removesChunks ? id : before.chunksRemovedAt,
       pending: removed === undefined ? undefined : { kind: "remove", id: removed },
     };
@@ -143,6 +146,7 @@ function purge(history: History, target: Value, bypass: boolean): ChangePlan {
     const changed = {
       revision,
       nullId: before.nullId === id ? undefined : before.nullId,
+      wasNullLocked: before.wasNullLocked,
       chunksRemovedAt: removesChunks ? revision : before.chunksRemovedAt,
       // Also for the current version, which may have left a copy.
       pending: { kind: "remove", id } satisfies PendingChange,
@@ -169,7 +173,8 @@ function amend(history: History, target: Value, change: Amendment): ChangePlan {
   const legalHold = (change.legalHold ?? was.legalHold) || undefined;
   const lock = retention || legalHold ? { retention, legalHold } : undefined;
   const attributes = change.attributes ?? withoutBlock(target.attributes);
-  const before = blockOf(head);
+  const block = blockOf(head);
+  const before: VersionBlock = lock && id === block.nullId ? { ...block, wasNullLocked: true } : block;
   const update = updateOf(head, (ballot) => {
     const revision = ballot.counter;
     if (id !== before.id) {

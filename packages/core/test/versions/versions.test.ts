@@ -83,6 +83,14 @@ test("a retention has not ended while the second clock is behind", () => {
   expect(plan(purge, { head, target: head, certainMs: 50 }).refusal).toBeUndefined();
 });
 
+test("a node that still takes the bucket for suspended does not replace a locked null version", () => {
+  const plain = live({ id: 5, isNull: true, nullId: 5 });
+  const hold = { kind: "amend", version: "null", legalHold: true, bypass: false };
+  const head = plan(hold, { head: plain, target: plain }).update.make(at(6));
+  const { update, copiesHead } = plan({ kind: "delete" }, { head, isSuspended: true });
+  expect([copiesHead, blockOf(update.make(at(7))).pending]).toEqual([true, undefined]);
+});
+
 test("the block goes with the last version, but only after its copy has been removed", () => {
   const head = live({ id: 5 });
   const emptied = plan({ kind: "purge", version: 5, bypass: false }, { head, target: head }).update.make(at(6));
