@@ -153,14 +153,34 @@ describe("in a versioned bucket", () => {
     await s3("DeleteBucket", { Bucket });
   });
 
+  test("a listing with a delimiter names each prefix once, wherever its pages end", async () => {
+    for (const path of ["a", "a", "b/", "b/", "b/c", "d"]) await fs.put(`docs/tree/${path}`, "x");
+    const seen = [];
+    for (let page = { IsTruncated: true }; page.IsTruncated && seen.length < 10;) {
+      const position = { KeyMarker: page.NextKeyMarker, VersionIdMarker: page.NextVersionIdMarker };
+      page = await s3("ListObjectVersions", {
+        Bucket: "docs",
+        Prefix: "tree/",
+        Delimiter: "/",
+        MaxKeys: 1,
+        ...position,
+      });
+      seen.push(page.Versions?.[0].Key ?? page.CommonPrefixes[0].Prefix);
+    }
+    expect(seen).toEqual(["tree/a", "tree/a", "tree/b/", "tree/d"]);
+  });
+
   test("one request deletes many versions of a key, also from a client that sends no invocation id", async () => {
     const object = { Bucket: "docs", Key: "many" };
     const Objects = [];
     // More than a DataNode lets wait for one file.
-    while (Objects.length < 70) Objects.unshift({ Key: "many", VersionId: (await fs.put("docs/many", "x")).file.versionId });
+    while (Objects.length < 70)
+      Objects.unshift({ Key: "many", VersionId: (await fs.put("docs/many", "x")).file.versionId });
     changing(clients.minio, ({ headers }) => delete headers["amz-sdk-invocation-id"]);
 
-    expect(await s3("DeleteObjects", { Bucket: "docs", Delete: { Objects } }, "minio")).toMatchObject({ Deleted: Objects });
+    expect(await s3("DeleteObjects", { Bucket: "docs", Delete: { Objects } }, "minio")).toMatchObject({
+      Deleted: Objects,
+    });
     expect(await history(object)).toEqual({ versions: [], markers: [] });
   });
 
