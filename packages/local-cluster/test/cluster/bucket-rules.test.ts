@@ -8,6 +8,7 @@ import { connect } from "@quorumfs/client";
 import { createSnapshot, directoryPlace, restoreSnapshot } from "@quorumfs/connectors";
 import { AccessKeys, dayMs, noop, silentLog } from "@quorumfs/core";
 import { systemClock, systemRandom } from "@quorumfs/platform";
+import { grpcNetwork } from "@quorumfs/rpc";
 import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
 import { CliBench } from "../../../cli/test/fakes/cli.js";
 import { startCluster } from "../../src/index.js";
@@ -91,7 +92,9 @@ describe("a lifecycle pass", () => {
     expect(await cli(`lifecycle run ${bucket}`)).toMatchObject({ code: 0 });
     expect(await pathsOf(bucket)).toEqual(["logs/large", "other"]);
     expect((await cli(`lifecycle list ${bucket}`)).out).toMatch(/last pass .*examined 2; removed 1 file/);
-    expect((await fs.events()).events[0]).toMatchObject({ kind: "lifecycle.applied", fields: { bucket, files: "1" } });
+    const event = async () => (await fs.events()).events.find(({ kind }) => kind === "lifecycle.applied");
+    await cluster.waitUntil("the event is stored", async () => (await event()) !== undefined);
+    expect((await event()).fields).toMatchObject({ bucket, files: "1" });
     expect(await cli(`lifecycle remove ${bucket} rule-2`)).toMatchObject({ err: expect.stringContaining("no rule") });
     expect((await cli(`lifecycle remove ${bucket} rule-1`)).out).toContain("no lifecycle rules");
   });
@@ -115,12 +118,22 @@ describe("a lifecycle pass", () => {
     expect(await pathsOf(bucket)).toEqual(numbered(70).slice(64));
   });
 
-  test("goes by the cluster's time, not by its caller's", async () => {
+  test("is not misled if the clocks of its caller and the SuperNode are ahead", async () => {
     const bucket = await newBucket(["a"]);
     await fs.buckets.setSettings(bucket, { lifecycle: [{ id: "a", expireDays: 1 }] });
     const clock = { ...systemClock(), wallMs: () => Date.now() + 9 * dayMs };
-    await using ahead = await connect({ endpoints: cluster.endpoints, clock });
+    const real = grpcNetwork(ports);
+    const connectAhead = (options) => {
+      const channel = real.connect(options);
+      const unary = async (...call) => {
+        const answer = await channel.unary(...call);
+        return "nowMs" in answer ? { ...answer, nowMs: clock.wallMs() } : answer;
+      };
+      return new Proxy(channel, { get: (_, name) => (name === "unary" ? unary : channel[name]?.bind(channel)) });
+    };
+    await using ahead = await connect({ endpoints: cluster.endpoints, clock, network: { connect: connectAhead } });
     expect(await ahead.lifecycle.run(bucket)).toMatchObject({ examined: 1, files: 0 });
+    expect((await fs.lifecycle.status(bucket)).lastPass.startedAt.getTime()).toBeGreaterThan(Date.now() + dayMs);
   });
 });
 
