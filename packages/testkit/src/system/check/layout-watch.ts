@@ -28,17 +28,19 @@ export class LayoutWatch {
     if (layout.number > this.#number) this.#published += 1;
     this.#number = layout.number;
     for (const [index, partition] of layout.partitions.entries()) {
-      const fault = faultOf(partition, this.#partitions[index], replicas);
+      const fault = faultOf(partition, this.#partitions[index], layout.resizedAt === undefined ? replicas : undefined);
       if (fault !== undefined) throw new Error(`layout ${layout.number}, partition ${index}: ${fault}`);
     }
     this.#partitions = layout.partitions;
   }
 }
 
-function faultOf(now: Partition, before: Partition | undefined, replicas: number): string | undefined {
-  if (new Set(now.nodes).size !== replicas) return `nodes ${now.nodes.join()} are no ${replicas} replicas`;
-  if (now.joining.length > 0 && new Set(now.joining).size !== replicas)
-    return `${now.joining.join()} are to be replicas`;
+/** @param replicas undefined once N has changed, since groups may then have any size */
+function faultOf(now: Partition, before: Partition | undefined, replicas: number | undefined): string | undefined {
+  for (const group of now.joining.length > 0 ? [now.nodes, now.joining] : [now.nodes]) {
+    const wanted = replicas ?? Math.max(1, group.length);
+    if (new Set(group).size !== wanted) return `nodes ${group.join()} are not ${wanted} different replicas`;
+  }
   if (!before) return undefined;
   const isSame = sameSet(now.nodes, before.nodes) && sameSet(now.joining, before.joining);
   if (isSame) return now.layout < before.layout ? `its number falls to ${now.layout}` : undefined;

@@ -196,6 +196,11 @@ export class FaultRunner {
         await this.#change("replace", () => this.#options.admin.layout.replace(node, other, { timeoutMs: 10_000 }));
         break;
       }
+      case "resize": {
+        const terms = { replicas: fault.replicas, timeoutMs: 10_000 };
+        await this.#change("resize", () => this.#options.admin.layout.apply([], terms));
+        break;
+      }
       case "stop change":
         await this.#change("stop change", () => this.#options.admin.layout.stop({ timeoutMs: 10_000 }));
         break;

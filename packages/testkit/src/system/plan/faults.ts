@@ -53,6 +53,8 @@ export type Change =
   | (OnServer & { readonly kind: "remove" })
   /** The node is replaced by a new machine. */
   | (OnServer & { readonly kind: "replace" })
+  /** N is changed. Only `withResizes` plans this. */
+  | (Timed & { readonly kind: "resize"; readonly replicas: number })
   /** The layout change in progress is stopped. */
   | (Timed & { readonly kind: "stop change" })
   /** The disk is wiped. */
@@ -61,6 +63,7 @@ export type Change =
   | (OnServer & { readonly kind: "old disk" });
 
 export type FaultKind = Fault["kind"];
+type DrawnKind = Exclude<FaultKind, "resize">;
 
 export interface FaultRanges {
   readonly nodes: number;
@@ -97,9 +100,9 @@ const weights = {
   "stop change": 0.5,
   "lost disk": 1,
   "old disk": 1,
-} satisfies Readonly<Record<FaultKind, number>>;
+} satisfies Readonly<Record<DrawnKind, number>>;
 
-const allKinds = Object.keys(weights).filter((kind): kind is FaultKind => kind in weights);
+const allKinds = Object.keys(weights).filter((kind): kind is DrawnKind => kind in weights);
 
 /** Faults that destroy votes. A run has at most one, since two could destroy an acknowledged write. */
 const losses: ReadonlySet<FaultKind> = new Set(["bit flips", "lost disk", "old disk"]);
@@ -125,6 +128,24 @@ const durationsMs: readonly (readonly [number, number])[] = [
   [1_000, 12_000],
 ];
 
+/**
+ * Adds changes of N. They go down to 1 only if no fault destroys votes, and otherwise not below 3: with the majorities of
+ * a smaller group, no copy could be spared.
+ */
+export function withResizes(
+  random: Prng,
+  { faults, nodes, troubleMs }: Pick<FaultRanges, "nodes" | "troubleMs"> & { readonly faults: readonly Fault[] },
+): readonly Fault[] {
+  const least = faults.some(({ kind }) => losses.has(kind)) ? 3 : 1;
+  const resizes = Array.from({ length: 1 + random.below(3) }, (): Fault => ({
+    kind: "resize",
+    atMs: random.between(0, troubleMs),
+    forMs: 0,
+    replicas: least + random.below(nodes - least + 1),
+  }));
+  return [...faults, ...resizes].sort((a, b) => a.atMs - b.atMs);
+}
+
 /** Each run uses only a few kinds, so that some runs are calm and others repeat one fault often. */
 export function drawFaults(random: Prng, ranges: FaultRanges): readonly Fault[] {
   const count = random.pick([0, 2, 4, 8, 12]);
@@ -139,7 +160,7 @@ export function drawFaults(random: Prng, ranges: FaultRanges): readonly Fault[] 
   return faults.filter((fault) => !losses.has(fault.kind) || fault === firstLoss).sort((a, b) => a.atMs - b.atMs);
 }
 
-function drawFault(random: Prng, kind: FaultKind, ranges: FaultRanges): Fault {
+function drawFault(random: Prng, kind: DrawnKind, ranges: FaultRanges): Fault {
   const { nodes, troubleMs, hasty } = ranges;
   const atMs = random.between(0, troubleMs);
   const [shortest, longest] = random.pick(durationsMs);
