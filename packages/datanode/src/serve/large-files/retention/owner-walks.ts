@@ -112,7 +112,10 @@ export class OwnerWalks {
   sweep(owners: Iterable<FileOwner>, signal: AbortSignal): Promise<WalkResult> {
     const { current, notices } = this.#options;
     return this.#walk(owners, signal, async (owner, file) => {
-      const found = file && ((await current.read(file, signal)) ?? (await current.settle(file, signal)));
+      if (!file) return;
+      // The tombstone of a file without versions may have been collected already, and a notice needs a version.
+      const found =
+        (await current.read(file, signal)) ?? (await current.settle({ ...file, orTombstone: true }, signal));
       if (found) notices.tellAll({ owner, version: found.value.version, ranges: found.ranges });
     });
   }

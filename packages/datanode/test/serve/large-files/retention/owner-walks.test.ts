@@ -89,13 +89,14 @@ class Subject {
     return answer;
   }
 
-  begin(kind: "lapsed" | "owners" | "holders"): Promise<WalkResult> {
+  begin(kind: "lapsed" | "owners" | "holders" | "sweep"): Promise<WalkResult> {
+    if (kind === "sweep") return this.#walks.sweep(this.owners, this.#signal);
     const audience = new Set([nodeId(3)]);
     return kind === "holders" ? this.#walks.holders(audience, this.#signal) : this.#walks[kind](this.#signal);
   }
 
   /** Runs a walk while advancing the clock. */
-  async walk(kind: "lapsed" | "owners" | "holders"): Promise<WalkResult> {
+  async walk(kind: "lapsed" | "owners" | "holders" | "sweep"): Promise<WalkResult> {
     const walking = this.begin(kind);
     await this.clock.pass(10_000);
     return walking;
@@ -259,4 +260,13 @@ describe("the walk that notifies other nodes of large files", () => {
     await subject.walk("holders");
     expect(subject.told).toEqual([]);
   });
+});
+
+test("a sweep of a file whose tombstone has been collected writes a new one, and tells all nodes", async () => {
+  const subject = new Subject();
+  subject.owners = [file("a")];
+  subject.found = undefined;
+  await subject.walk("sweep");
+  expect(subject.asked).toEqual(["read a", "settle a or make a tombstone"]);
+  expect(subject.told).toEqual(["all: a"]);
 });
