@@ -44,6 +44,8 @@ export function visibleEntry(head: VersionBlock, entry: Value): Value | undefine
   const block = blockOf(entry);
   // A copy of the current version, or of a newer one that is being purged.
   if (block.id >= head.id) return undefined;
+  // A node that had not heard of versioning has replaced this version after it was copied.
+  if (block.isNull && block.id !== head.nullId) return undefined;
   const { pending } = head;
   if (pending?.id !== block.id) return entry;
   return pending.kind === "amend" ? amended(entry, pending) : undefined;

@@ -5,6 +5,7 @@ import {
   commonPrefixOf,
   entryPath,
   entryPrefix,
+  hasBlock,
   type ListedFile,
   type ListQuery,
   mergeVersions,
@@ -19,6 +20,7 @@ import {
 import { type BucketView, twinOf } from "../../cluster/cluster-view.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
 import type { FileRequest, Found } from "../../vote/coordinator/operations.js";
+import { errorOfOutcome } from "../../vote/coordinator/outcome-errors.js";
 import { finished } from "../large-files/current-file.js";
 import type { Lister, ListPage, ListRequest } from "../listing/lister.js";
 
@@ -76,6 +78,7 @@ export class VersionHistory {
   /** A version or a delete marker, current or older. */
   async version(file: FileRequest, name: VersionName, terms: ReadTerms): Promise<FoundVersion | undefined> {
     const found = await this.read(file, terms);
+    checkView(file.bucket, file.path, found?.value);
     const head = blockOf(found?.value);
     const id = versionIdOf(name, head);
     const isEntry = id === 0 || id !== head.id;
@@ -130,6 +133,7 @@ export class VersionHistory {
       ? await this.#page({ bucket: twinOf(bucket), query: { ...query, after }, deadlineMs }, signal)
       : noPage;
     const heads = { ...later, files: [...first, ...later.files] };
+    for (const file of heads.files) checkView(bucket, file.path, file.value);
     const unfinished = heads.files.filter(({ value }) => blockOf(value).pending).map((file) => file.path);
     return { ...mergeVersions({ heads, entries }, { after: { path, id }, limit }), unfinished };
   }
@@ -137,6 +141,12 @@ export class VersionHistory {
   #page(request: ListRequest, signal: CancelSignal): Promise<ListPage> {
     return finished<ListPage>((done) => this.#lister.list(request, done), signal);
   }
+}
+
+/** @throws QuorumError `unavailable` if this node has not heard of versioning, and would deny the file's older versions */
+function checkView(bucket: BucketView, path: string, head: Value | undefined): void {
+  if (bucket.versioning || !hasBlock(head)) return;
+  throw errorOfOutcome({ kind: "outdated", counter: 0, mayHaveRun: false }, `${bucket.name}/${path}`);
 }
 
 interface OlderVersion {

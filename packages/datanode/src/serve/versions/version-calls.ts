@@ -135,8 +135,11 @@ export class VersionCalls {
     signal: CancelSignal,
   ): Promise<Changed> {
     const { bucket, path } = file;
-    if (change.kind !== "purge") throw notVersioned(bucket);
-    if (typeof change.version === "number") throw versionNotFound(`${bucket.name}/${path}`, change.version);
+    if (change.kind !== "purge" || typeof change.version === "number") {
+      // Fails if the file shows that the bucket has become versioned.
+      await this.#options.history.version(file, "current", { withContent: false, signal });
+      throw change.kind === "purge" ? versionNotFound(`${bucket.name}/${path}`, change.version) : notVersioned(bucket);
+    }
     if (file.condition.kind === "absent") throw invalidArgument("if_absent cannot be used with a delete");
     const condition = file.condition.kind === "none" ? ({ kind: "exists" } as const) : file.condition;
     const request = { ...file, condition, intent: { kind: "delete" } } as const;
