@@ -11,7 +11,8 @@ import { FaultRunner } from "./faults/fault-runner.js";
 import type { SystemPlan } from "./plan/system-plan.js";
 import { Contents } from "./workload/contents.js";
 import { History } from "./workload/history.js";
-import { SimulatedUser } from "./workload/simulated-user.js";
+import { type Caller, SimulatedUser } from "./workload/simulated-user.js";
+import { VersionedBucket } from "./workload/versioned-bucket.js";
 import type { Machine } from "./world/machine.js";
 import type { SimulatedProcess } from "./world/simulated-process.js";
 import { World } from "./world/world.js";
@@ -40,6 +41,9 @@ const healingMs = 120_000;
 /** With default settings, an unreferenced chunk stays until it has not been read for ten minutes. */
 const lingeringMs = 600_000;
 
+/** With `shortenedTimes`, long enough for the collectors of tombstones and chunks to make a pass. */
+const collectedMs = 20_000;
+
 export interface RunOptions {
   /** Whether the result has a readable trace. */
   readonly traced?: boolean;
@@ -58,7 +62,9 @@ export async function runSystem(plan: SystemPlan, options: RunOptions = {}): Pro
   } catch (thrown) {
     violation = thrown instanceof Error ? (thrown.stack ?? thrown.message) : String(thrown);
   }
-  violation ??= run.check();
+  // A violation in the history is often the cause of a failed recovery, and says more.
+  const inHistory = run.check();
+  if (inHistory !== undefined) violation = violation === undefined ? inHistory : `${inHistory}\nthen: ${violation}`;
   const { coverage } = run;
   coverage.count("runs");
   coverage.count("events", world.events);
@@ -73,6 +79,7 @@ class SystemRun {
   readonly #world: World;
   readonly #cluster: SimulatedCluster;
   readonly #history: History;
+  readonly #versioned: VersionedBucket | undefined;
   readonly #contents = new Contents();
   readonly #ballots = new BallotWatch();
   readonly #layouts = new LayoutWatch();
@@ -86,7 +93,8 @@ class SystemRun {
     this.#plan = plan;
     this.#world = world;
     this.#history = new History(world, this.#contents);
-    const { nodes, partitions, buckets, hasty } = plan;
+    const { nodes, partitions, buckets, hasty, versions } = plan;
+    this.#versioned = versions && new VersionedBucket(world, plan, versions);
     const replicas = buckets[0]?.replicas ?? 3;
     const times = { compareEveryMs: 10_000, ...(hasty ? shortenedTimes : {}) };
     this.#cluster = new SimulatedCluster({
@@ -114,6 +122,10 @@ class SystemRun {
     for (const { name, read, write, durability } of buckets) {
       await client.buckets.create(name, { readQuorum: read, writeQuorum: write, durability });
       this.coverage.count(`buckets: ${durability}`);
+    }
+    if (this.#versioned) {
+      await this.#versioned.create(client);
+      this.#track(this.#versioned.switchAsPlanned(client));
     }
 
     const runner = new FaultRunner({
@@ -143,7 +155,8 @@ class SystemRun {
   async #checkRecovery(admin: QuorumFs): Promise<void> {
     const inUse = () => this.#cluster.dataNodes.flatMap(({ latest }) => (latest ? [latest.nodeId] : []));
     const level = untilInSync({ world: this.#world, admin, withinMs: healingMs, inUse });
-    const user = await this.#newUser(this.#plan.clients);
+    const auditor = await this.#connect(this.#plan.clients);
+    const user = this.#userOf(auditor);
     const names = this.#files;
     const reads = Promise.all(names.map((name) => user.readAtLast(name, healingMs)));
     const writes = Promise.all(names.slice(0, 2).map((name) => user.writeAtLast(name, healingMs)));
@@ -151,14 +164,20 @@ class SystemRun {
     while (this.#working.size > 0) await Promise.all(this.#working);
     await untilInSync({ world: this.#world, admin, withinMs: healingMs, inUse });
     await Promise.all(names.map((name) => user.readAtLast(name, healingMs)));
+    const inventory = await this.#versioned?.audit(auditor, healingMs);
     await untilOnlyNamedChunks({
       cluster: this.#cluster,
       admin,
       coverage: this.coverage,
       files: names,
+      versioned: inventory && { chunks: inventory.chunks, replicas: this.#plan.buckets[0]?.replicas ?? 3 },
       skipsDays: !this.#plan.hasty,
       withinMs: healingMs + (this.#plan.hasty ? 0 : lingeringMs),
     });
+    if (!this.#versioned) return;
+    // By then, a tombstone has been collected if it ever will be, and so has a chunk that was retired.
+    await this.#world.sleep(this.#plan.hasty ? collectedMs : 0);
+    await this.#versioned.audit(auditor, healingMs);
   }
 
   get #files(): readonly string[] {
@@ -166,19 +185,23 @@ class SystemRun {
     return buckets.flatMap(({ name }) => Array.from({ length: filesPerBucket }, (_, index) => `${name}/file${index}`));
   }
 
-  /** Checks that the clients' history is linearizable. */
+  /** Checks that the clients' history is linearizable, and that it keeps the guarantees for versions. */
   check(): string | undefined {
     const verdict = checkLinearizable(this.#history.operations);
     this.coverage.count("operations", this.#history.operations.length);
     this.coverage.count("votes seen", this.#ballots.votes);
     this.coverage.count("layouts published", this.#layouts.published);
     for (const [event, count] of this.#cluster.logs.counts) this.coverage.count(`log: ${event}`, count);
-    if (verdict.ok) return undefined;
+    if (verdict.ok) return this.#versioned?.check(this.coverage);
     return `${verdict.file} is not linearizable:\n${formatTimeline(verdict.minimal)}`;
   }
 
   #begin(place: number, operations: number): void {
-    const work = this.#workAt(place, operations).finally(() => this.#working.delete(work));
+    this.#track(this.#workAt(place, operations));
+  }
+
+  #track(begun: Promise<void>): void {
+    const work = begun.finally(() => this.#working.delete(work));
     this.#working.add(work);
     work.catch((thrown: unknown) => this.#world.fail(thrown));
   }
@@ -186,21 +209,26 @@ class SystemRun {
   /** Resolves when the work is done or the client dies, even while it is still connecting. */
   async #workAt(place: number, operations: number): Promise<void> {
     await new Promise<void>((resolve, reject) => {
-      this.#newUser(place, (process) => process.onDeath(() => resolve()))
-        .then((user) => user.work(operations))
+      this.#connect(place, (process) => process.onDeath(() => resolve()))
+        .then((caller) => this.#versioned?.work(caller, operations) ?? this.#userOf(caller).work(operations))
         .then(resolve, reject);
     });
   }
 
-  async #newUser(place: number, onProcess: (process: SimulatedProcess) => void = noop): Promise<SimulatedUser> {
-    const { buckets, filesPerBucket, largeShare, thinkMs } = this.#plan;
+  async #connect(place: number, onProcess: (process: SimulatedProcess) => void = noop): Promise<Caller> {
     this.#clientsSoFar += 1;
     const name = `c${this.#clientsSoFar}`;
     const { client, process } = await this.#cluster.connect((process) => {
       this.#clients[place] = { process, machine: process.machine };
       onProcess(process);
     });
+    return { name, client, random: process.world.random.fork() };
+  }
+
+  #userOf(caller: Caller): SimulatedUser {
+    const { buckets, filesPerBucket, largeShare, thinkMs } = this.#plan;
     return new SimulatedUser({
+      ...caller,
       world: this.#world,
       history: this.#history,
       contents: this.#contents,
@@ -209,9 +237,6 @@ class SystemRun {
       filesPerBucket,
       largeShare,
       thinkMs,
-      name,
-      client,
-      random: process.world.random.fork(),
     });
   }
 

@@ -1,5 +1,5 @@
 import { Buffer } from "node:buffer";
-import type { Value } from "@quorumfs/core";
+import { blockOf, type Value } from "@quorumfs/core";
 import { requestFromWire } from "@quorumfs/datanode";
 import { type ExchangeRequest, ReplicaServiceService } from "@quorumfs/proto";
 
@@ -38,8 +38,9 @@ function isExchange(message: unknown): message is ExchangeRequest {
 }
 
 /** Identifies a value. The hash stands in for the content. */
-function fingerprint({ kind, version, size, etag, ring }: Value): string {
+function fingerprint(value: Value): string {
+  const { kind, version, size, etag, ring } = value;
   const ballot = `${version.counter}.${version.node}.${version.incarnation}`;
   const marks = ring.map(({ requestId, counter }) => `${Buffer.from(requestId).toString("hex")}:${counter}`).join();
-  return `${kind} ${ballot} ${size} ${Buffer.from(etag).toString("hex")} ${marks}`;
+  return `${kind} ${ballot} ${size} ${Buffer.from(etag).toString("hex")} ${marks} ${JSON.stringify(blockOf(value))}`;
 }

@@ -1,5 +1,5 @@
 /**
- * Checks the disks after the cluster has healed and all leases have expired: every chunk referenced by a current
+ * Checks the disks after the cluster has healed and all leases have expired: every chunk referenced by a
  * version is on all its replicas, the copies are identical, and there are no other chunks. Reads of the files have
  * already shown that one copy is correct.
  *
@@ -25,6 +25,8 @@ export interface ChunkCheckOptions {
   readonly coverage: Coverage;
   /** Every file that may exist. */
   readonly files: readonly string[];
+  /** The chunks that the versions in a versioned bucket name. `explain` knows only those of current versions. */
+  readonly versioned: { readonly chunks: number; readonly replicas: number } | undefined;
   /** Leases last hours, so each check advances all wall clocks by a day. Nodes are also told to scrub once. */
   readonly skipsDays: boolean;
   readonly withinMs: number;
@@ -40,8 +42,8 @@ interface Store {
 interface NamedChunks {
   readonly chunks: number;
   readonly copies: number;
-  /** The number of copies that each node should hold. */
-  readonly byNode: ReadonlyMap<number, number>;
+  /** The number of copies that each node should hold, if it is known. */
+  readonly byNode: ReadonlyMap<number, number> | undefined;
 }
 
 /**
@@ -49,7 +51,7 @@ interface NamedChunks {
  * @throws Error on timeout, describing the mismatch
  */
 export async function untilOnlyNamedChunks(options: ChunkCheckOptions): Promise<void> {
-  const { cluster, admin, coverage, files, skipsDays, withinMs } = options;
+  const { cluster, coverage, admin, skipsDays, withinMs } = options;
   const { world } = cluster;
   const endMs = world.nowMs + withinMs;
   let hasScrubbed = !skipsDays;
@@ -57,7 +59,7 @@ export async function untilOnlyNamedChunks(options: ChunkCheckOptions): Promise<
     const stores = cluster.dataNodes.flatMap(({ machine, latest, volume, hasLeft }): readonly Store[] =>
       latest && !hasLeft ? [{ name: machine.name, nodeId: latest.nodeId, volume }] : [],
     );
-    const named = await namedBy(admin, files);
+    const named = await namedBy(options);
     const fault = typeof named === "string" ? named : faultOf(named, stores);
     if (typeof named !== "string" && fault === undefined) {
       count(coverage, named, stores);
@@ -75,10 +77,10 @@ export async function untilOnlyNamedChunks(options: ChunkCheckOptions): Promise<
 }
 
 /** @returns the referenced chunks, or the reason why they cannot be determined now */
-async function namedBy(admin: QuorumFs, files: readonly string[]): Promise<NamedChunks | string> {
+async function namedBy({ admin, files, versioned }: ChunkCheckOptions): Promise<NamedChunks | string> {
   const byNode = new Map<number, number>();
-  let chunks = 0;
-  let copies = 0;
+  let chunks = versioned?.chunks ?? 0;
+  let copies = chunks * (versioned?.replicas ?? 0);
   try {
     for (const name of files) {
       const { verdict, version, replicas, chunkHolders } = await admin.explain(name);
@@ -93,15 +95,15 @@ async function namedBy(admin: QuorumFs, files: readonly string[]): Promise<Named
     if (error.code === "internal") throw error;
     return `nobody tells which chunks there should be: ${error.code}: ${error.message}`;
   }
-  return { chunks, copies, byNode };
+  return { chunks, copies, byNode: versioned ? undefined : byNode };
 }
 
 function faultOf(named: NamedChunks, stores: readonly Store[]): string | undefined {
   const copies = new Map<string, { readonly bytes: Buffer; readonly on: string[] }>();
   let held = 0;
   for (const { name, nodeId, volume } of stores) {
-    const wanted = named.byNode.get(nodeId) ?? 0;
     const rows = volume.rows("chunks").size;
+    const wanted = named.byNode ? (named.byNode.get(nodeId) ?? 0) : rows;
     if (rows !== wanted) return `${name} holds ${rows} chunks, and current versions name ${wanted} of its`;
     if (volume.files.size !== rows) return `${name} has ${volume.files.size} files for ${rows} chunks`;
     held += rows;
@@ -114,7 +116,7 @@ function faultOf(named: NamedChunks, stores: readonly Store[]): string | undefin
       else copies.set(key, { bytes, on: [name] });
     }
   }
-  if (copies.size !== named.chunks) return `there are ${copies.size} chunks, and current versions name ${named.chunks}`;
+  if (copies.size !== named.chunks) return `there are ${copies.size} chunks, and versions name ${named.chunks}`;
   return held === named.copies ? undefined : `there are ${held} copies of chunks, and should be ${named.copies}`;
 }
 

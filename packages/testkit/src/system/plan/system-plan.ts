@@ -9,6 +9,13 @@ export interface PlannedBucket extends QuorumSettings {
   readonly durability: DurabilityClass;
 }
 
+/** The clients work on one more bucket instead, which is versioned and has the quorums of the first. */
+export interface PlannedVersions {
+  readonly files: number;
+  /** When versioning is enabled, suspended, enabled again, and so on. Empty: it is enabled from the start. */
+  readonly switchesAtMs: readonly number[];
+}
+
 export interface SystemPlan {
   readonly seed: number;
   /** DataNodes at the start. */
@@ -29,7 +36,11 @@ export interface SystemPlan {
   /** Shortens upload leases, chunk retirement and scrub periods from hours to seconds. */
   readonly hasty: boolean;
   readonly faults: readonly Fault[];
+  readonly versions?: PlannedVersions;
 }
+
+/** Every seed that is a multiple of this has a versioned bucket. */
+const versionedEvery = 4;
 
 const quorumsOf: Readonly<Record<number, readonly QuorumSettings[]>> = {
   3: [
@@ -79,11 +90,19 @@ export function drawSystemPlan(seed: number): SystemPlan {
   };
   // A node that crashes forgets what is not on its disk yet, so a `memory` bucket guarantees nothing then.
   const mayBeInMemory = !plan.faults.some(makesForget);
-  return {
+  const plain: SystemPlan = {
     ...plan,
     buckets: buckets.map((bucket) => ({
       ...bucket,
       durability: mayBeInMemory && random.chance(0.5) ? "memory" : "fsync",
     })),
+  };
+  if (seed % versionedEvery !== 0) return plain;
+  const switches = Array.from({ length: random.pick([0, 0, 1, 3]) }, () => random.between(0, troubleMs));
+  return {
+    ...plain,
+    clients: plan.clients + 1,
+    largeShare: random.pick([0, 0.2, 0.5]),
+    versions: { files: 1 + random.below(2), switchesAtMs: switches.sort((a, b) => a - b) },
   };
 }

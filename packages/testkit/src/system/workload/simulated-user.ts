@@ -19,6 +19,13 @@ export interface WorkloadOptions {
   readonly thinkMs: number;
 }
 
+/** A connected client. */
+export interface Caller {
+  readonly name: string;
+  readonly client: QuorumFs;
+  readonly random: Prng;
+}
+
 const kinds = {
   get: 32,
   put: 26,
@@ -53,7 +60,7 @@ export class SimulatedUser {
   readonly #known = new Map<string, Known>();
   #writes = 0;
 
-  constructor(options: WorkloadOptions & { readonly name: string; readonly client: QuorumFs; readonly random: Prng }) {
+  constructor(options: WorkloadOptions & Caller) {
     this.#options = options;
     this.#name = options.name;
     this.#client = options.client;

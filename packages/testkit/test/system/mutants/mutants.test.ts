@@ -2,7 +2,7 @@ import { afterAll, describe, expect, test } from "@jest/globals";
 import type { SystemPlan } from "../../../src/system/plan/system-plan.js";
 import { runSystem } from "../../../src/system/run-system.js";
 import { buildSystemMutant, type SystemPatch } from "./build-system-mutant.js";
-import { appends, blackouts, exchanges, replacements, rollbacks, uploads } from "./plans.js";
+import { appends, blackouts, exchanges, replacements, rollbacks, uploads, versions } from "./plans.js";
 
 interface SystemMutant {
   /** The rule that is taken out. */
@@ -97,6 +97,37 @@ const mutants: readonly SystemMutant[] = [
     ],
     plan: appends,
     seedsMax: 5,
+  },
+  {
+    rule: "versions, 5: a tombstone with a block is never collected",
+    patches: [
+      { file: "core/src/register/collection.ts", find: "if (hasBlock(value))", replace: "if (false)" },
+      {
+        file: "datanode/src/store/records/record.ts",
+        find: "return this.#has(versionedFlag);",
+        replace: "return false;",
+      },
+    ],
+    plan: versions,
+    seedsMax: 20,
+  },
+  {
+    rule: "versions, 6: the KEEP of a new version retires nothing",
+    patches: [{ file: "datanode/src/serve/files/file-changes.ts", find: "adds: true", replace: "adds: false" }],
+    plan: versions,
+    seedsMax: 20,
+  },
+  {
+    rule: "versions, 6: a sweep names the chunks of all versions",
+    patches: [
+      {
+        file: "datanode/src/serve/large-files/retention/needed-chunks.ts",
+        find: "if (listed.size <= inlineBytesMax) continue;",
+        replace: "continue;",
+      },
+    ],
+    plan: versions,
+    seedsMax: 20,
   },
 ];
 

@@ -110,3 +110,9 @@ export function exchanges(seed: number): SystemPlan {
   });
   return { ...basePlan(seed, [...slow, ...faults]), nodes: 6 };
 }
+
+/** No faults, but enough time between operations for tombstones and retired chunks to be collected. */
+export function versions(seed: number): SystemPlan {
+  const paced = { operations: 12, thinkMs: 6_000, troubleMs: 30_000 };
+  return { ...basePlan(seed, []), ...paced, largeShare: 0.5, hasty: true, versions: { files: 2, switchesAtMs: [] } };
+}

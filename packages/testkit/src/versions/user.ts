@@ -1,0 +1,230 @@
+/** A user of the SDK who creates, purges, restores, amends and reads the versions of a few shared files. */
+import { Buffer } from "node:buffer";
+import { hash } from "node:crypto";
+import type { FileInfo, QuorumFs } from "@quorumfs/client";
+import { inlineBytesMax, QuorumError } from "@quorumfs/core";
+import type { Prng } from "../simulation/prng.js";
+import {
+  markerValue,
+  type SeenVersion,
+  type VersionOperation,
+  type VersionOutcome,
+  type VersionRequest,
+} from "./history.js";
+
+export interface VersionUserOptions {
+  /** Unique within the run. */
+  readonly name: string;
+  readonly client: QuorumFs;
+  readonly bucket: string;
+  readonly files: number;
+  /** Share of puts whose content is one chunk. */
+  readonly largeShare: number;
+  /** Each call gets one of these. */
+  readonly timeoutsMs: readonly number[];
+  readonly random: Prng;
+  readonly nowMs: () => number;
+  /** Receives each operation when it begins. */
+  readonly history: VersionOperation[];
+}
+
+/** The state of the bucket after the load has ended. */
+export interface Inventory {
+  readonly versions: number;
+  /** A restored version shares the chunk of its source. */
+  readonly chunks: number;
+}
+
+interface CallOptions {
+  readonly timeoutMs: number;
+  readonly requestId?: string;
+  readonly mayHaveRun?: true;
+}
+
+/** Purges outweigh new versions, so that histories stay short and sometimes become empty. */
+const weights = { put: 20, delete: 6, restore: 8, purge: 34, amend: 8, read: 12, list: 16 } as const;
+
+export class VersionUser {
+  readonly #options: VersionUserOptions;
+  /** The versions of each file as far as this user knows, newest first. Others may have purged them since. */
+  readonly #known = new Map<string, readonly SeenVersion[]>();
+  #count = 0;
+
+  constructor(options: VersionUserOptions) {
+    this.#options = options;
+  }
+
+  /** Performs one random operation. @throws QuorumError with a code that no fault explains */
+  async act(): Promise<void> {
+    const { bucket, files, random } = this.#options;
+    const file = `${bucket}/file${random.below(files)}`;
+    const known = this.#known.get(file) ?? [];
+    const target = known[random.chance(0.5) ? 0 : random.below(known.length)];
+    const kind = random.weighted(weights);
+    if (kind === "put") await this.#put(file);
+    else if (kind === "delete") await this.#delete(file);
+    else if (kind === "list" || !target) await this.#list();
+    else if (kind === "purge") await this.#purge(file, target);
+    // The name `null` may stand for another version by now, and a marker has no content.
+    else if (target.isNull || target.value === markerValue) await this.#read(file, "current");
+    else if (kind === "restore") await this.#restore(file, target);
+    else if (kind === "amend") await this.#amend(file, target.id);
+    else await this.#read(file, target.id);
+  }
+
+  /**
+   * Lists all versions and reads each in full, which shows that its chunks are there. Nobody else may be writing.
+   *
+   * @throws QuorumError naming a version that cannot be read
+   */
+  async audit(timeoutMs: number): Promise<Inventory> {
+    const { client, bucket } = this.#options;
+    const chunks = new Set<string>();
+    let versions = 0;
+    await this.#listWith({ timeoutMs });
+    for await (const entry of client.versions(bucket, { timeoutMs })) {
+      if (entry.kind !== "version") continue;
+      const { name, versionId, etag, size, isDeleteMarker } = entry;
+      versions += 1;
+      if (isDeleteMarker) continue;
+      if (size > inlineBytesMax) chunks.add(etag);
+      try {
+        const { content } = await client.get(name, { versionId, timeoutMs });
+        if (hash("sha256", content) !== etag) throw new QuorumError({ code: "corrupt", message: "other content" });
+      } catch (cause) {
+        const { code, message } = QuorumError.from(cause);
+        throw new QuorumError({ code, message: `version ${versionId} of ${name} cannot be read: ${message}`, cause });
+      }
+    }
+    return { versions, chunks: chunks.size };
+  }
+
+  #put(file: string): Promise<void> {
+    const { client, random, largeShare } = this.#options;
+    const line = `${this.#unique()}|`;
+    const content = Buffer.alloc((random.chance(largeShare) ? inlineBytesMax : 0) + line.length, line);
+    const value = hash("sha256", content);
+    return this.#perform(file, { kind: "create", value }, async (call) => [
+      seenOf((await client.put(file, content, call)).file, value),
+    ]);
+  }
+
+  #delete(file: string): Promise<void> {
+    return this.#perform(file, { kind: "create", value: markerValue }, async (call) => {
+      const { version, versionId } = await this.#options.client.delete(file, { ...call, evenIfAbsent: true });
+      return versionId === undefined ? [] : [{ id: version, value: markerValue, isNull: versionId === "null" }];
+    });
+  }
+
+  #restore(file: string, { id, value }: SeenVersion): Promise<void> {
+    return this.#perform(file, { kind: "create", value, source: id }, async (call) => [
+      seenOf((await this.#options.client.restore(file, { ...call, versionId: String(id) })).file, value),
+    ]);
+  }
+
+  #purge(file: string, target: SeenVersion): Promise<void> {
+    const id = target.isNull ? "null" : target.id;
+    // Sometimes the user names a version again that it has purged.
+    const others = (this.#known.get(file) ?? []).filter((one) => one !== target);
+    if (this.#options.random.chance(0.9)) this.#known.set(file, others);
+    return this.#perform(file, { kind: "purge", id }, async (call) => {
+      await this.#options.client.delete(file, { ...call, versionId: String(id) });
+      return [];
+    });
+  }
+
+  #amend(file: string, id: number): Promise<void> {
+    const label = this.#unique();
+    return this.#perform(file, { kind: "amend", id, label }, async (call) => {
+      await this.#options.client.setAttributes(file, { [labelName(id)]: label }, { ...call, versionId: String(id) });
+      return [];
+    });
+  }
+
+  #read(file: string, id: number | "current"): Promise<void> {
+    return this.#perform(file, { kind: "read", id }, async ({ timeoutMs }) => {
+      const versionId = id === "current" ? undefined : String(id);
+      const found = await this.#options.client.get(file, { timeoutMs, versionId });
+      return [seenOf(found.file, hash("sha256", found.content))];
+    });
+  }
+
+  async #list(): Promise<void> {
+    const { random, timeoutsMs } = this.#options;
+    await this.#listWith({ timeoutMs: random.pick(timeoutsMs), pageSize: random.pick([1, 3, 1000]) }).catch(expected);
+  }
+
+  async #listWith(options: { readonly timeoutMs: number; readonly pageSize?: number }): Promise<void> {
+    const { name, client, bucket, files, nowMs, history } = this.#options;
+    const startedAt = nowMs();
+    const listed = new Map<string, SeenVersion[]>();
+    for (let index = 0; index < files; index += 1) listed.set(`${bucket}/file${index}`, []);
+    for await (const entry of client.versions(bucket, options)) {
+      if (entry.kind !== "version") continue;
+      const seen = seenOf(entry, entry.isDeleteMarker ? markerValue : entry.etag);
+      listed.get(entry.name)?.push({ ...seen, id: entry.sequence });
+    }
+    for (const [file, versions] of listed) {
+      const outcome = { kind: "done", versions } as const;
+      history.push({ client: name, file, request: { kind: "list" }, startedAt, endedAt: nowMs(), outcome });
+      this.#known.set(file, versions);
+    }
+  }
+
+  /** Repeats some requests of unknown outcome under their request id, which must not make them take effect twice. */
+  async #perform(
+    file: string,
+    request: VersionRequest,
+    send: (call: CallOptions) => Promise<readonly SeenVersion[]>,
+  ): Promise<void> {
+    const { name, random, timeoutsMs, nowMs, history } = this.#options;
+    const begun = { client: name, file, request, startedAt: nowMs() };
+    const operation: VersionOperation = { ...begun, endedAt: Infinity, outcome: { kind: "unknown" } };
+    history.push(operation);
+    for (let repeat: Omit<CallOptions, "timeoutMs"> | undefined; ;) {
+      try {
+        const versions = await send({ timeoutMs: random.pick(timeoutsMs), ...repeat });
+        if (request.kind === "create") this.#known.set(file, [...versions, ...(this.#known.get(file) ?? [])]);
+        operation.outcome = { kind: "done", versions };
+        break;
+      } catch (thrown) {
+        const error = expected(thrown);
+        const outcome = outcomeOf(error);
+        // A repetition that had no effect says nothing about the earlier attempts.
+        if (!repeat || outcome.kind !== "failed") operation.outcome = outcome;
+        const { requestId } = error.details;
+        const isRepeatable = error.code === "unknown_outcome" && request.kind !== "amend";
+        if (!isRepeatable || requestId === undefined || random.chance(0.5)) break;
+        repeat = { requestId, mayHaveRun: true };
+      }
+    }
+    operation.endedAt = nowMs();
+  }
+
+  #unique(): string {
+    return `${this.#options.name}-${(this.#count += 1)}`;
+  }
+}
+
+/** A restore copies the attributes, so the name of the label says which version it was meant for. */
+function labelName(id: number): string {
+  return `label-of-${id}`;
+}
+
+function seenOf({ version, versionId = "null", attributes }: FileInfo, value: string): SeenVersion {
+  const isNull = versionId === "null";
+  const id = isNull ? version : Number(versionId);
+  return { id, value, isNull, label: attributes[labelName(id)] };
+}
+
+function outcomeOf({ code }: QuorumError): VersionOutcome {
+  if (code === "not_found") return { kind: "not_found" };
+  return { kind: code === "unknown_outcome" || code === "corrupt" ? "unknown" : "failed" };
+}
+
+/** Returns an error that a fault can explain. @throws anything else, since that is a bug */
+function expected(thrown: unknown): QuorumError {
+  const bugs = ["internal", "invalid_argument", "permission_denied"];
+  if (!(thrown instanceof QuorumError) || bugs.includes(thrown.code)) throw thrown;
+  return thrown;
+}

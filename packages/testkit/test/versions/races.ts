@@ -1,0 +1,115 @@
+/** Hand-written races between two coordinators of one file. Each throws an AssertionError if a guarantee breaks. */
+import { deepStrictEqual, ok, rejects } from "node:assert";
+import { Node, Registers } from "./bed.js";
+
+interface Bed {
+  readonly registers: Registers;
+  /** The coordinator that is held, or whose rounds fail. */
+  readonly slow: Node;
+  readonly other: Node;
+}
+
+const races = {
+  async "a version stays if the coordinator that replaces it dies before the copy"({ slow, other }: Bed) {
+    await other.put("first");
+    await slow.heldAt("update entry", () => slow.put("second"));
+    deepStrictEqual(await other.versions(), ["first"]);
+  },
+
+  async "a version is listed once if the coordinator that replaces it dies after the copy"({ slow, other }: Bed) {
+    await other.put("first");
+    await slow.heldAt("update head", () => slow.put("second"));
+    deepStrictEqual(await other.versions(), ["first"]);
+  },
+
+  async "two writers at once both leave a version"({ slow, other }: Bed) {
+    await other.put("first");
+    const resume = await slow.heldAt("update head", () => slow.put("third"));
+    await other.put("second");
+    await resume();
+    deepStrictEqual(await other.versions(), ["third", "second", "first"]);
+  },
+
+  async "a listing has a version that is replaced meanwhile"({ slow, other }: Bed) {
+    await other.put("first");
+    const resume = await slow.heldAt("list head", () => slow.versions());
+    await other.put("second");
+    deepStrictEqual(await resume(), ["second", "first"]);
+  },
+
+  async "a purged version stays away although its entry could not be removed"({ slow, other }: Bed) {
+    const first = await other.put("first");
+    await other.put("second");
+    slow.failing = "update entry";
+    await slow.purge(first);
+    deepStrictEqual(await other.versions(), ["second"]);
+    await other.put("third");
+    deepStrictEqual(await other.versions(), ["third", "second"]);
+  },
+
+  async "a late copy does not undo an amendment"({ slow, other }: Bed) {
+    const first = await other.put("first");
+    const resume = await slow.heldAt("update entry", () => slow.put("third"));
+    await other.put("second");
+    await other.label(first, "amended");
+    await resume();
+    deepStrictEqual(await other.versions(), ["third", "second", "first amended"]);
+  },
+
+  "a late copy does not bring back a purged version": (bed: Bed) => lateCopyOfPurged(bed, { isCollected: false }),
+
+  "a late copy does not bring back a purged version whose tombstone was collected": (bed: Bed) =>
+    lateCopyOfPurged(bed, { isCollected: true }),
+
+  async "a copy does not bring back a null version that a plain put has replaced"({ registers, slow, other }: Bed) {
+    registers.putPlain("replaced");
+    const resume = await slow.heldAt("update head", () => slow.put("versioned"));
+    registers.putPlain("plain");
+    await resume();
+    deepStrictEqual(await other.versions(), ["versioned", "plain"]);
+  },
+
+  async "a plain put does not cut a file off from its versions"({ registers, other }: Bed) {
+    await other.put("first");
+    await other.put("second");
+    registers.putPlain("plain");
+    deepStrictEqual(await other.versions(), ["second", "first"]);
+  },
+
+  async "a node that has not heard of versioning does not list half a history"({ slow, other }: Bed) {
+    await other.put("first");
+    await other.put("second");
+    await rejects(slow.versions({ hasHeardOfVersioning: false }), { code: "unavailable" });
+  },
+
+  async "a sweep does not retire the chunk of a version that is restored and purged meanwhile"({ slow, other }: Bed) {
+    const large = await other.put("large");
+    await other.put("small");
+    const resume = await slow.heldAt("list entry", () => slow.sweep());
+    await other.restore(large);
+    await other.purge(large);
+    const kept = await resume().catch(() => undefined);
+    ok(kept === undefined || kept.includes("large"), "the sweep has left out a chunk that a version names");
+    deepStrictEqual(await slow.sweep(), ["large"]);
+  },
+};
+
+/** The version is purged while it is still the current one, so it has no entry yet. */
+async function lateCopyOfPurged({ registers, slow, other }: Bed, { isCollected }: { readonly isCollected: boolean }) {
+  await other.put("first");
+  const purged = await other.put("purged");
+  const resume = await slow.heldAt("update entry", () => slow.put("second"));
+  await other.purge(purged);
+  if (isCollected) registers.collectTombstones();
+  await resume();
+  deepStrictEqual(await other.versions(), ["second", "first"]);
+}
+
+export type Race = keyof typeof races;
+
+export const raceNames = Object.keys(races);
+
+export function play(race: Race): Promise<void> {
+  const registers = new Registers();
+  return races[race]({ registers, slow: new Node(registers), other: new Node(registers) });
+}
