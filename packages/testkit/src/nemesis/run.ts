@@ -16,6 +16,7 @@ import { ControlLoad } from "./load/control-load.js";
 import { Crew } from "./load/crew.js";
 import type { FileSet, Target } from "./load/messages.js";
 import { Samples } from "./load/samples.js";
+import { versionedBucket, VersionLoad, type VersionsReport } from "./load/version-load.js";
 import type { FaultName, NemesisConfig } from "./options.js";
 import { Progress } from "./progress.js";
 import { type NemesisReport, rowsOf, type Verification } from "./report/report.js";
@@ -152,6 +153,8 @@ class Run {
   #health: ClusterHealth | undefined;
   #crew: Crew | undefined;
   #control: ControlLoad | undefined;
+  #versionLoad: VersionLoad | undefined;
+  #versions: VersionsReport | undefined;
   #driver: Driver | undefined;
   #copies: Copies | undefined;
   #startedAt = 0;
@@ -201,6 +204,7 @@ class Run {
     this.#health = health;
     await health.served();
     await admin.buckets.create(narrowBucket, { readQuorum: 1, writeQuorum: config.replicas });
+    await admin.buckets.create(versionedBucket, { versioning: "enabled" });
     const crew = new Crew({
       ...{ targets: targetsOf(bed, config), operationsPerSecond: config.operationsPerSecond, files: this.#files },
       ...{ timeoutMs: operationTimeoutMs, random: this.#random, clock: this.#clock },
@@ -216,6 +220,8 @@ class Run {
     crew.history.add(await writeColdFiles({ client: admin, files: coldFiles, clock: this.#clock }));
     this.#startedAt = this.#clock.nowMs();
     crew.start();
+    const { operationsPerSecond, seed } = config;
+    this.#versionLoad = new VersionLoad({ client: admin, operationsPerSecond, seed, clock: this.#clock });
     const { endpoints, login } = bed;
     const changeEveryMs = config.leaderKills > 0 ? busyControlMs : calmControlMs;
     if (superNodes > 1) this.#control = new ControlLoad({ admin, endpoints, login, changeEveryMs, clock: this.#clock });
@@ -267,7 +273,9 @@ class Run {
     const { progress } = this;
     const stopped = this.#stop.signal;
     say(`${this.#elapsed()}  faults are over; the load ends`);
-    await progress.waitUntil("the clients have ended", () => (stopped.aborted ? crew.killAll() : crew.stop()));
+    await progress.waitUntil("the clients have ended", () =>
+      Promise.all([stopped.aborted ? crew.killAll() : crew.stop(), this.#versionLoad?.stop()]),
+    );
     this.#endedAt = this.#clock.nowMs();
     await progress.waitUntil("the changes of buckets have ended", async () => this.#control?.stop());
     if (stopped.aborted) return;
@@ -289,8 +297,14 @@ class Run {
     await this.#must("not-recovered", async () => {
       this.#copies = await compareReplicas({ client: admin, health });
     });
+    await this.#auditVersions();
     if (config.minutes >= briefMinutes && !stopped.aborted) {
-      await this.#must("leaked", () => noChunksLeft({ client: admin, health, timeoutMs: chunksTimeoutMs }));
+      const versionChunks = (this.#versions?.chunks ?? 0) * config.replicas;
+      await this.#must("leaked", () =>
+        noChunksLeft({ client: admin, health, versionChunks, timeoutMs: chunksTimeoutMs }),
+      );
+      // Shows that the chunks which are left are the right ones.
+      await this.#auditVersions();
     }
     this.#wasSettled = !stopped.aborted;
   }
@@ -301,7 +315,11 @@ class Run {
     say(`${this.#elapsed()}  checking ${crew.history.size} operations`);
     const history = crew.history.operations;
     const verification = this.#verify(history);
-    const violations = [...this.#violations, ...findViolations(history, this.#healedAt)];
+    const violations = [
+      ...this.#violations,
+      ...findViolations(history, this.#healedAt),
+      ...(this.#versionLoad?.violations ?? []),
+    ];
     if (!verification.linearizable && violations.length === 0) {
       violations.push({ kind: "not-linearizable", file: undefined, what: "see the timeline", atMs: undefined });
     }
@@ -324,6 +342,7 @@ class Run {
       answered: this.#samples.all.filter(({ failure }) => !failure).length,
       answeredByS3: this.#samples.answered("s3"),
       copies: this.#copies,
+      versions: this.#versions,
       failures: Object.fromEntries(this.#samples.failures),
       control: this.#control?.report,
       evidence: undefined,
@@ -334,7 +353,7 @@ class Run {
   async close(keepData: boolean): Promise<void> {
     this.#stop.abort();
     await this.#crew?.killAll();
-    await this.#control?.stop();
+    await Promise.all([this.#control?.stop(), this.#versionLoad?.stop()]);
     await this.#admin?.close();
     await this.#bed?.close({ keepData });
     this.progress.close();
@@ -344,6 +363,12 @@ class Run {
     const missing = this.#driver?.missing ?? [];
     const faults = missing.length > 0 ? `; faults not injected yet: ${missing.join(", ")}` : "";
     this.progress.giveUp(`--timeout-minutes ${this.#options.config.timeoutMinutes} has passed${faults}`);
+  }
+
+  #auditVersions(): Promise<void> {
+    return this.#must("lost", async () => {
+      this.#versions = await this.progress.waitUntil("all versions are read", async () => this.#versionLoad?.audit());
+    });
   }
 
   #verify(history: readonly Operation[]): Verification {

@@ -18,6 +18,7 @@ test(`with TLS, encryption, three SuperNodes and S3, faults break no guarantee (
   expect(faultsIn(report)).toEqual(expect.arrayContaining(faults));
   expect(Object.keys(report.answeredByS3)).toEqual(expect.arrayContaining(["get", "put", "list", "put in parts"]));
   expect(report.control?.layouts).toBeGreaterThan(0);
+  expect(report.versions?.operations).toBeGreaterThan(0);
   expect(report.copies?.chunks).toBeGreaterThan(0);
   expect(reportAsMarkdown(report)).toContain(
     "3 SuperNodes, 2 S3 gateways, TLS and access keys on, encryption at rest on",

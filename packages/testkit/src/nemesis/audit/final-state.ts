@@ -4,6 +4,7 @@ import { type Clock, inlineBytesMax, QuorumError } from "@quorumfs/core";
 import type { Operation } from "@quorumfs/workload-generator";
 import type { ClusterHealth } from "../bed/health.js";
 import { valueOf } from "../load/file-api.js";
+import { versionedBucket } from "../load/version-load.js";
 
 const readTimeoutMs = 30_000;
 
@@ -66,7 +67,8 @@ async function countCopies(client: QuorumFs): Promise<Copies> {
     }
     copies.files += 1;
     copies.records += holders.length;
-    if (size <= inlineBytesMax) continue;
+    // Versions share chunks, so those are counted from the listing of versions.
+    if (size <= inlineBytesMax || name.startsWith(`${versionedBucket}/`)) continue;
     for (const { node, wanted, held } of (await client.explain(name)).chunkHolders) {
       if (held < wanted) throw lacks(`DataNode ${node} holds ${held} of its ${wanted} chunks of ${name}`);
       copies.chunks += held;
@@ -75,16 +77,18 @@ async function countCopies(client: QuorumFs): Promise<Copies> {
   return copies;
 }
 
-/** Resolves when the DataNodes hold only the chunks of existing files. */
+/** Resolves when the DataNodes hold only the chunks of existing files and versions. */
 export async function noChunksLeft(options: {
   client: QuorumFs;
   health: ClusterHealth;
+  /** The copies of the chunks in the versioned bucket. */
+  versionChunks: number;
   timeoutMs: number;
 }): Promise<void> {
-  const { client, health, timeoutMs } = options;
+  const { client, health, versionChunks, timeoutMs } = options;
   let said = "";
   const settled = async (): Promise<boolean> => {
-    const { chunks: needed } = await countCopies(client);
+    const needed = (await countCopies(client)).chunks + versionChunks;
     const loads = (await health.nodes()).map(({ load }) => load);
     const sum = (of: "chunks" | "uploadingBytes" | "reclaimableBytes") =>
       loads.reduce((total, load) => total + (load?.[of] ?? 0), 0);

@@ -11,6 +11,7 @@ export const violationKinds = [
   "corrupt",
   "double-winner",
   "resurrected",
+  "doubled",
   "not-linearizable",
   "not-recovered",
   "leaked",

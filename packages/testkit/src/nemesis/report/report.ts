@@ -3,6 +3,7 @@ import type { Copies } from "../audit/final-state.js";
 import { type Violation, type ViolationKind } from "../audit/violations.js";
 import type { ControlReport } from "../load/control-load.js";
 import type { ClientImpact, Failures, Samples, Window } from "../load/samples.js";
+import type { VersionsReport } from "../load/version-load.js";
 import { faultNames, type FaultName, type NemesisConfig } from "../options.js";
 import type { FaultRecord, Note } from "../timeline.js";
 
@@ -50,6 +51,8 @@ export interface NemesisReport {
   readonly answeredByS3: Readonly<Record<string, number>>;
   /** What the final comparison of all replicas covered; undefined: it did not succeed. */
   readonly copies: Copies | undefined;
+  /** The operations on the versioned bucket, and what it held in the end; undefined: it could not be read. */
+  readonly versions: VersionsReport | undefined;
   readonly failures: Readonly<Record<string, Failures>>;
   /** Undefined: there was only one SuperNode. */
   readonly control: ControlReport | undefined;
@@ -97,6 +100,7 @@ function rowOf(options: {
       corrupt: counts("corrupt"),
       "double-winner": counts("double-winner"),
       resurrected: counts("resurrected"),
+      doubled: counts("doubled"),
       "not-linearizable": counts("not-linearizable"),
       "not-recovered": counts("not-recovered"),
       leaked: counts("leaked"),

@@ -31,6 +31,7 @@ export function reportAsTable(report: NemesisReport): string {
     `linearizable: ${verification.linearizable ? "yes" : "NO"} (${count.format(verification.operations)} operations on ` +
       `${verification.files} files, ${count.format(verification.unknown)} of unknown outcome, checked in ${seconds(verification.tookMs)})`,
     ...copiesLines(report),
+    ...versionsLines(report),
     ...controlLines(report),
     ...skipped.map(({ name, why }) => `left out: ${name}: ${why}`),
     ...troubles(report),
@@ -97,6 +98,14 @@ function copiesLines({ copies }: NemesisReport): readonly string[] {
   if (!copies) return [];
   return [
     `replicas: all equal (${copies.files} files in ${copies.records} records, ${copies.chunks} copies of chunks)`,
+  ];
+}
+
+function versionsLines({ versions: found }: NemesisReport): readonly string[] {
+  if (!found) return [];
+  const { operations, versions, chunks } = found;
+  return [
+    `versions: ${count.format(operations)} operations; ${versions} versions with ${chunks} chunks are left, all readable`,
   ];
 }
 
