@@ -10,6 +10,8 @@ import { QuorumError } from "@quorumfs/core";
 import { volumeSpace } from "@quorumfs/platform";
 
 const ballastFile = ".ballast";
+/** Each block waits for a turn of the event loop, which the proxies keep busy. */
+const blockBytes = 64 * 2 ** 20;
 
 /** @returns a readable reason why mounting is impossible, or undefined if it works */
 export async function whyNoVolumes(): Promise<string | undefined> {
@@ -38,7 +40,7 @@ export async function unmountVolume(path: string): Promise<void> {
 export async function fillVolume(path: string, freeBytes: number): Promise<void> {
   const bytes = volumeSpace(path).freeBytes - freeBytes;
   if (bytes <= 0) return;
-  const block = Buffer.alloc(Math.min(bytes, 2 ** 20));
+  const block = Buffer.alloc(Math.min(bytes, blockBytes));
   try {
     await writeFile(join(path, ballastFile), blocks(block, bytes));
   } catch (cause) {
