@@ -20,6 +20,8 @@ export interface VersionUserOptions {
   readonly files: number;
   /** Share of puts whose content is one chunk. */
   readonly largeShare: number;
+  /** The user purges nothing from a history this short, so that old versions are there to be checked at the end. */
+  readonly versionsKept: number;
   /** Each call gets one of these. */
   readonly timeoutsMs: readonly number[];
   readonly random: Prng;
@@ -41,7 +43,7 @@ interface CallOptions {
   readonly mayHaveRun?: true;
 }
 
-/** Purges outweigh new versions, so that histories stay short and sometimes become empty. */
+/** Purges balance new versions, so that histories stay short. */
 const weights = { put: 20, delete: 6, restore: 8, purge: 34, amend: 8, read: 12, list: 16 } as const;
 
 export class VersionUser {
@@ -56,14 +58,14 @@ export class VersionUser {
 
   /** Performs one random operation. @throws QuorumError with a code that no fault explains */
   async act(): Promise<void> {
-    const { bucket, files, random } = this.#options;
+    const { bucket, files, versionsKept, random } = this.#options;
     const file = `${bucket}/file${random.below(files)}`;
     const known = this.#known.get(file) ?? [];
     const target = known[random.chance(0.5) ? 0 : random.below(known.length)];
     const kind = random.weighted(weights);
     if (kind === "put") await this.#put(file);
     else if (kind === "delete") await this.#delete(file);
-    else if (kind === "list" || !target) await this.#list();
+    else if (kind === "list" || !target || (kind === "purge" && known.length <= versionsKept)) await this.#list();
     else if (kind === "purge") await this.#purge(file, target);
     // The name `null` may stand for another version by now, and a marker has no content.
     else if (target.isNull || target.value === markerValue) await this.#read(file, "current");

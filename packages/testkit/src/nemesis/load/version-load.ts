@@ -11,7 +11,8 @@ export const versionedBucket = "versioned";
 
 const users = 3;
 const files = 2;
-const largeShare = 0.3;
+const largeShare = 0.5;
+const versionsKept = 8;
 const timeoutsMs = [10_000];
 const auditTimeoutMs = 30_000;
 /** The users together make about this share of `--ops-rate` on top of it. */
@@ -60,7 +61,7 @@ export class VersionLoad {
   #user(name: string): VersionUser {
     const { client, clock } = this.#options;
     return new VersionUser({
-      ...{ name, client, bucket: versionedBucket, files, largeShare, timeoutsMs },
+      ...{ name, client, bucket: versionedBucket, files, largeShare, versionsKept, timeoutsMs },
       random: this.#random.fork(),
       nowMs: () => clock.nowMs(),
       history: this.#history,

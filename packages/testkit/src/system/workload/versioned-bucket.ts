@@ -81,6 +81,15 @@ export class VersionedBucket {
     const { files } = this.#versions;
     const { largeShare } = this.#plan;
     const nowMs = () => this.#world.nowMs;
-    return new VersionUser({ ...caller, bucket, files, largeShare, timeoutsMs, nowMs, history: this.#history });
+    return new VersionUser({
+      ...caller,
+      bucket,
+      files,
+      largeShare,
+      versionsKept: 0,
+      timeoutsMs,
+      nowMs,
+      history: this.#history,
+    });
   }
 }
