@@ -158,8 +158,12 @@ interface DataNodeConfig {
    * still count as one machine.
    */
   readonly isMachineGenerated?: boolean;
-  /** How many nodes were started together with this one, itself included. They share the volume and `capacityBytes`. */
+  /** How many nodes were started together with this one, itself included. */
   readonly processes: number;
+  /** How many of them share this node's volume and `capacityBytes`. Undefined: all. */
+  readonly processesOnVolume?: number | undefined;
+  /** This node's entry in `--disks`, for display. */
+  readonly diskPath?: string | undefined;
   /** This node's share of the files, relative to the others'; 0: the size of the volume. */
   readonly capacityBytes: number;
   /** A replica that has not answered a vote within this time counts as failed for that vote. */

@@ -11,6 +11,7 @@ import { grpcNetwork } from "@quorumfs/rpc";
 import { type CertificateKeeper, certificateFiles, certificateHosts, nodeCertificate } from "@quorumfs/security";
 import { type BinaryConfig, binaryConfigOf, configFor, flags } from "./config.js";
 import { type DataNode, startDataNode } from "./datanode.js";
+import { store } from "./machine/adapters/machine-directory.js";
 import type { Slot } from "./machine/adapters/node-process.js";
 import { startMachine } from "./machine/adapters/start-machine.js";
 import { OlderData } from "./maintain/scrub/older-data.js";
@@ -20,9 +21,6 @@ import { metricsAddressFor, type MetricsSettings } from "./metrics-settings.js";
 import { openAuditFiles } from "./observe/audit/adapters/open-audit-files.js";
 import { StoreMeter } from "./observe/store-meter.js";
 import { openEncryption } from "./store/open-encryption.js";
-
-/** Directory of the store, relative to the data directory. */
-const store = "records";
 
 const version = installedVersion();
 
@@ -41,11 +39,13 @@ await runBinary({
       "Start a DataNode that other machines can reach",
     ],
     ["$0 --supernode s1:7000 --host n1 --processes auto --machine n1", "Use all cores of this machine"],
+    ["$0 --supernode s1:7000 --host n1 --disks /mnt/a,/mnt/b,/mnt/c", "Use three disks of this machine"],
   ],
   configOf: binaryConfigOf,
   start: (config) =>
     startMachine({
       processes: config.processes,
+      disks: config.disks,
       machine: config.node.machine,
       dataDirectory: config.dataDirectory,
       configFor: (slot) => configFor(slot, config),

@@ -4,6 +4,7 @@ import { parseJoin } from "@quorumfs/security";
 import { type FlagValues, type LogConfig, logConfigOf, logFlags, Secret } from "@quorumfs/service/flags";
 import { processDirectory } from "./machine/adapters/machine-directory.js";
 import type { Slot } from "./machine/adapters/node-process.js";
+import { parseDisks } from "./machine/disks.js";
 import { parseProcesses, type ProcessesSetting } from "./machine/process-count.js";
 import { type MetricsSettings, metricsSettings } from "./metrics-settings.js";
 import type { EncryptionSettings } from "./store/open-encryption.js";
@@ -36,8 +37,12 @@ export interface DataNodeConfig {
    * still count as one machine.
    */
   readonly isMachineGenerated?: boolean;
-  /** How many nodes were started together with this one, itself included. They share the volume and `capacityBytes`. */
+  /** How many nodes were started together with this one, itself included. */
   readonly processes: number;
+  /** How many of them share this node's volume and `capacityBytes`. Undefined: all. */
+  readonly processesOnVolume?: number | undefined;
+  /** This node's entry in `--disks`, for display. */
+  readonly diskPath?: string | undefined;
   /** This node's share of the files, relative to the others'; 0: the size of the volume. */
   readonly capacityBytes: number;
   /** A replica that has not answered a vote within this time counts as failed for that vote. */
@@ -234,6 +239,12 @@ export const flags = {
     defaultDescription: "as many as last time, at first 1",
     describe: "Number of DataNode processes to run on consecutive ports, or auto for one per core",
   },
+  disks: {
+    type: "string",
+    default: "",
+    defaultDescription: "one store, in --data-dir",
+    describe: "DIR,DIR,...: the mount points of this machine's disks; runs a DataNode on each, on consecutive ports",
+  },
   machine: {
     type: "string",
     default: "",
@@ -291,14 +302,14 @@ export const flags = {
   "data-dir": {
     type: "string",
     default: "data/datanode",
-    describe: "Directory of this node's store; nodes cannot share one",
+    describe: "Directory of this node's store, or with --disks of the list of disks; services cannot share one",
   },
   "encrypt-with": {
     type: "string",
     default: "",
     defaultDescription: "no encryption",
     describe:
-      "Encrypt everything in --data-dir with the key in this file, or with the one that a command prints: " +
+      "Encrypt everything in --data-dir or on --disks with the key in this file, or with the one that a command prints: " +
       "a value with a space, or after !, is a command. Existing data is encrypted in the background",
   },
   "old-key": {
@@ -314,6 +325,8 @@ export const flags = {
 export interface BinaryConfig extends LogConfig {
   readonly node: DataNodeConfig;
   readonly processes: ProcessesSetting;
+  /** Absolute paths; empty without `--disks`. */
+  readonly disks: readonly string[];
   /** Undefined if metrics are not served. */
   readonly metrics: MetricsSettings | undefined;
   readonly insecure: boolean;
@@ -327,6 +340,9 @@ export interface BinaryConfig extends LogConfig {
 
 /** @throws QuorumError `invalid_argument` */
 export function binaryConfigOf(values: FlagValues<typeof flags>): BinaryConfig {
+  if (values.disks !== "" && values.processes !== "") {
+    throw invalidArgument("--disks runs one process for each disk; leave out --processes");
+  }
   return {
     node: dataNodeConfig({
       supernode: superNodeAddress(values),
@@ -346,6 +362,10 @@ export function binaryConfigOf(values: FlagValues<typeof flags>): BinaryConfig {
       scrubPeriodMs: values["scrub-period"] === "0" ? 0 : parseDuration(values["scrub-period"]),
     }),
     processes: parseProcesses(values.processes),
+    disks: parseDisks(values.disks, {
+      "--data-dir": resolve(values["data-dir"]),
+      "--log-dir": resolve(values["log-dir"]),
+    }),
     metrics: metricsSettings({
       host: values["metrics-host"],
       port: values["metrics-port"],
@@ -367,7 +387,7 @@ function superNodeAddress({ supernode, join }: { readonly supernode: string; rea
 }
 
 /** The processes of a machine take consecutive ports and node ids. */
-export function configFor({ number, count, machine }: Slot, config: BinaryConfig): BinaryConfig {
+export function configFor({ number, count, machine, disk }: Slot, config: BinaryConfig): BinaryConfig {
   const { node, metrics } = config;
   const nth = (first: number) => (first === 0 ? 0 : first + number - 1);
   return {
@@ -380,8 +400,11 @@ export function configFor({ number, count, machine }: Slot, config: BinaryConfig
       machine,
       isMachineGenerated: node.machine === undefined,
       processes: count,
+      processesOnVolume: disk?.onVolume,
+      diskPath: disk?.path,
     }),
     metrics: metrics && { ...metrics, port: nth(metrics.port) },
-    dataDirectory: processDirectory(config.dataDirectory, number),
+    join: disk?.joinToken === undefined ? config.join : new Secret(disk.joinToken),
+    dataDirectory: disk?.path ?? processDirectory(config.dataDirectory, number),
   };
 }

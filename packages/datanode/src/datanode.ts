@@ -56,7 +56,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   const isBusy = () => serve.isBusy();
   const sync = () => maintain.resync.status;
   const hasCaughtUp = () => maintain.resync.hasCaughtUp;
-  const ownPart = (volumeBytes: number) => Math.floor(volumeBytes / config.processes);
+  const ownPart = (volumeBytes: number) => Math.floor(volumeBytes / (config.processesOnVolume ?? config.processes));
   const follow = async () => cluster.follow();
 
   const isBucket = (name: string) => local.store.view.bucketNamed(name) !== undefined;
@@ -188,6 +188,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
         machine: config.machine,
         machineGenerated: config.isMachineGenerated === true,
         processes: config.processes,
+        diskPath: config.diskPath,
       }),
       capacityBytes: ownPart(config.capacityBytes === 0 ? disk.space().totalBytes : config.capacityBytes),
       encrypts: options.encrypts,

@@ -32,6 +32,10 @@ describe("DataNode configuration", () => {
     expect(await configOf([], { QUORUMFS_BLOCKING_JOURNAL: "false" })).toMatchObject({ blockingJournal: false });
   });
 
+  it("refuses --disks together with --processes", async () => {
+    await expect(configOf(["--disks", "/mnt/a", "--processes", "2"])).rejects.toThrow("leave out --processes");
+  });
+
   it.each([
     ["no port", { supernode: "localhost" }],
     ["port 0 of the SuperNode", { supernode: "localhost:0" }],

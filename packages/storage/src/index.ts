@@ -1,4 +1,5 @@
 export { type ContentFilesOptions, openContentFiles } from "./adapters/content-files.js";
+export { lockDirectory } from "./adapters/directory-lock.js";
 export { type CommittedGroup, openLmdbDisk } from "./adapters/lmdb-disk.js";
 export { hasDataKeys, KeyRing } from "./adapters/key-ring.js";
 export { nodeFileSystem } from "./adapters/node-file-system.js";

@@ -12,7 +12,7 @@ const list = command({
   shape: "",
   describe: "List DataNodes with their state, load, space and damage, and how far behind they are",
   details:
-    "A machine that runs several DataNodes gets one row. JSON has one entry for each DataNode, with its machine.",
+    "A machine that runs several DataNodes gets one row, unless the cluster uses --disks. JSON has one entry for each DataNode, with its machine.",
   options: {
     "per-process": { type: "boolean", default: false, describe: "Show each DataNode of a machine in its own row" },
   },
@@ -135,7 +135,8 @@ async function change(
   checkNodes(changes, nodes);
   for (const siblings of byMachine(nodes)) {
     const named = siblings.filter(({ id }) => changes.some(({ node }) => node === id)).length;
-    if (named === 0 || named === siblings.length) continue;
+    // Disks are usually changed one at a time.
+    if (named === 0 || named === siblings.length || siblings[0].disk !== undefined) continue;
     context.printer.note(
       `quorumfs: this changes only ${named} of the ${siblings.length} DataNodes of machine ${siblings[0].machine}; ` +
         "name the machine to change all of them",

@@ -11,19 +11,23 @@ interface Row {
   readonly nodes: readonly [NodeInfo, ...NodeInfo[]];
 }
 
-/** The nodes' state and activity, then their storage, then how far behind they are. By default, one row per machine. */
+/** The nodes' state and activity, then their storage, then how far behind they are. By default, one row per machine, unless there are disks to name. */
 export function nodeTable(all: readonly NodeInfo[], { perProcess = false } = {}): string {
   if (all.length === 0) return "no DataNodes have joined";
+  const hasDisks = all.some(({ disk }) => disk !== undefined);
+  const perNode = perProcess || hasDisks;
   const rows = byMachine(all).flatMap((nodes): Row[] =>
-    perProcess
+    perNode
       ? nodes.map((node) => ({ name: node.id, nodes: [node] }))
       : [{ name: nodes[0].machine ?? nodes[0].id, nodes }],
   );
   const ifMachines = (cell: string) => (all.some(({ machine }) => machine !== undefined) ? [cell] : []);
+  const ifDisks = (cell: string) => (hasDisks ? [cell] : []);
   const activity = tableText(
     [
       "NODE",
-      ...ifMachines(perProcess ? "MACHINE" : "IDS"),
+      ...ifMachines(perNode ? "MACHINE" : "IDS"),
+      ...ifDisks("DISK"),
       "ADDRESS",
       "ZONE",
       "ROLE",
@@ -36,7 +40,8 @@ export function nodeTable(all: readonly NodeInfo[], { perProcess = false } = {})
     ],
     rows.map(({ name, nodes }) => [
       name,
-      ...ifMachines(perProcess ? (nodes[0].machine ?? "-") : nodes.map(({ id }) => id).join(",")),
+      ...ifMachines(perNode ? (nodes[0].machine ?? "-") : nodes.map(({ id }) => id).join(",")),
+      ...ifDisks(nodes[0].disk ?? "-"),
       nodes[0].address,
       nodes[0].zone || "-",
       summary(nodes.map(({ role }) => role)),

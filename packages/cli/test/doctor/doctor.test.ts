@@ -163,6 +163,15 @@ const errorEvent: ClusterEvent = {
   fields: {},
 };
 
+/** Three machines, of which n1 has two disks with 40 GiB each. The second is down. */
+function withDeadDisk(freeGib: number): Changes {
+  const first = nodeOf(1, { machine: "n1", disk: "/mnt/a", load: { ...load, diskFreeBytes: freeGib * gib } });
+  return {
+    nodes: [first, ...others, nodeOf(4, { machine: "n1", disk: "/mnt/b", state: "down" })],
+    facts: { partitions: [1, 4].map((id) => ({ nodes: [id, 2, 3], joining: [] })) },
+  };
+}
+
 describe("doctor: checks", () => {
   it("passes every check on a healthy cluster", () => {
     const findings = examine(factsOf());
@@ -178,6 +187,15 @@ describe("doctor: checks", () => {
     level: "ok" | "warning" | "error",
     message: RegExp,
   ][] = [
+    ["a disk that is down", withDeadDisk(60), "nodes", "error", /^node 4 \(\/mnt\/b on n1\) at n4:7001 has been down/],
+    ["a dead disk whose sibling has room for its files", withDeadDisk(60), "space", "ok", /fullest/],
+    [
+      "a dead disk whose sibling lacks room",
+      withDeadDisk(30),
+      "space",
+      "error",
+      /lack room to rebuild node 4 \(\/mnt\/b on n1\): that takes about 40/,
+    ],
     [
       "fewer machines than copies",
       { nodes: [1, 2, 3, 4].map((id) => nodeOf(id, { address: `10.0.0.1:700${id}` })) },

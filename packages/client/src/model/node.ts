@@ -55,7 +55,7 @@ export interface NodeInfo {
   readonly address: string;
   readonly zone: string;
   /**
-   * Shared by the DataNodes of one machine (`quorumfs-datanode --processes`), which never hold two replicas of a file.
+   * Shared by the DataNodes of one machine (`quorumfs-datanode --processes` or `--disks`), which never hold two replicas of a file.
    * Each reports its part of the machine's capacity and disk space, so these add up. Absent: it has no such name.
    */
   readonly machine?: string;
@@ -64,6 +64,8 @@ export interface NodeInfo {
    * go to different hosts if there are enough. Absent if the node last joined a SuperNode of an earlier release.
    */
   readonly host?: string;
+  /** The path of its disk on its machine, if it was started with `--disks`. */
+  readonly disk?: string;
   /** `suspect`: has missed heartbeats and may return at any moment. `down`: no longer gets requests. */
   readonly state: "up" | "suspect" | "down";
   readonly stateSince: WallDate;
@@ -86,6 +88,7 @@ export function toNodeInfo(node: Node): NodeInfo {
     zone: node.zone,
     ...(node.machine !== undefined && { machine: node.machine }),
     ...(node.host !== undefined && { host: node.host }),
+    ...(node.disk !== undefined && { disk: node.disk }),
     state: toNodeState(node.state),
     stateSince: wallDate(node.stateSinceMs),
     role: toRole(node.role),

@@ -21,7 +21,8 @@ export function foreign(cause: QuorumError, address: string): QuorumError {
 
 /** The SuperNode is too old to use the machine name, so it could put all replicas of a file on one machine. */
 export function machinesUnsupported(): QuorumError {
-  const message = "the SuperNode's release does not support --processes or --machine; upgrade the SuperNode first";
+  const message =
+    "the SuperNode's release does not support --processes, --disks or --machine; upgrade the SuperNode first";
   return new QuorumError({ code: "precondition_failed", message });
 }
 

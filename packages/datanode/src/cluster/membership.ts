@@ -40,6 +40,7 @@ export interface MembershipOptions
   readonly machine?: string;
   readonly machineGenerated?: boolean;
   readonly processes?: number;
+  readonly diskPath?: string | undefined;
   readonly capacityBytes: number;
   readonly encrypts?: boolean | undefined;
   readonly disk: Disk;
@@ -168,6 +169,7 @@ export class Membership {
         machine: rest.machine,
         machineGenerated: rest.machineGenerated,
         processes: rest.processes,
+        disk: rest.diskPath,
         capacityBytes: rest.capacityBytes,
         incarnation: self.incarnation,
         layout: store.view.layoutNumber,

@@ -1,16 +1,17 @@
 /** Checks of data placement and redundancy: quorums, machines, zones, space, layout, stale or damaged copies. */
-import type { BucketInfo } from "@quorumfs/client";
+import type { BucketInfo, NodeInfo, NodeLoadInfo } from "@quorumfs/client";
 import {
   countText,
   crowdedPartitions,
   damagedCount,
   durationText,
   formatBytes,
+  hostOf,
   hostsOf,
   isInternalBucket,
   repairedCount,
 } from "@quorumfs/core";
-import { activeNodes, type Facts } from "./facts.js";
+import { activeNodes, type Facts, shortName } from "./facts.js";
 import { error, type Judgement, judged, warning } from "./finding.js";
 
 export function checkQuorums(facts: Facts): readonly Judgement[] {
@@ -147,14 +148,17 @@ const usedWarn = 0.85;
 const usedApartMax = 0.3;
 const unevenMax = 0.1;
 
-export function checkSpace({ status, layout }: Facts): readonly Judgement[] {
-  const known = status.nodes.flatMap(({ id, state, load }) => {
+export function checkSpace(facts: Facts): readonly Judgement[] {
+  const { status, layout } = facts;
+  const known = status.nodes.flatMap((node) => {
+    const { id, state, load } = node;
     if (!load || state === "down") return [];
     const total = load.diskUsedBytes + load.diskFreeBytes;
-    return [{ id, full: load.full, freeBytes: load.diskFreeBytes, used: total === 0 ? 0 : load.diskUsedBytes / total }];
+    const used = total === 0 ? 0 : load.diskUsedBytes / total;
+    return [{ id, name: shortName(node), full: load.full, freeBytes: load.diskFreeBytes, used }];
   });
-  const faults = known.flatMap(({ id, full, used, freeBytes }): readonly Judgement[] => {
-    const space = `the disk of node ${id} is ${percent(used)} full, with ${formatBytes(freeBytes)} free`;
+  const faults = known.flatMap(({ id, name, full, used, freeBytes }): readonly Judgement[] => {
+    const space = `the disk of ${name} is ${percent(used)} full, with ${formatBytes(freeBytes)} free`;
     const advice = "free some space, enlarge the disk, or add DataNodes and run quorumfs layout apply";
     if (full) return [error(`${space}: the node accepts no new content`, advice, id)];
     return used >= usedWarn ? [warning(space, advice, id)] : [];
@@ -169,12 +173,12 @@ export function checkSpace({ status, layout }: Facts): readonly Judgement[] {
       ),
     );
   }
-  const empty = layout.change
-    ? []
-    : layout.shares.filter(({ node, partitions }) => partitions === 0 && isActive(status.nodes, node));
-  for (const { node } of empty) {
+  const holdsNothing = ({ id, state }: NodeInfo): boolean =>
+    state !== "down" && layout.shares.some(({ node, partitions }) => node === id && partitions === 0);
+  const empty = layout.change ? [] : activeNodes(facts).filter(holdsNothing);
+  for (const node of empty) {
     faults.push(
-      warning(`node ${node} has joined but holds no files`, "give it its share: quorumfs layout apply", node),
+      warning(`${shortName(node)} has joined but holds no files`, "give it its share: quorumfs layout apply", node.id),
     );
   }
   if (empty.length === 0 && !layout.change && layout.unevenness > unevenMax) {
@@ -185,11 +189,31 @@ export function checkSpace({ status, layout }: Facts): readonly Judgement[] {
       ),
     );
   }
-  return judged(faults, `the fullest disk is ${percent(Math.max(0, ...used))} full`);
+  return judged([...rebuildFaults(facts), ...faults], `the fullest disk is ${percent(Math.max(0, ...used))} full`);
 }
 
-function isActive(nodes: Facts["status"]["nodes"], node: number): boolean {
-  return nodes.some(({ id, role }) => id === node && role === "active");
+/** With as many machines as copies, only the other disks of its machine can take over from a disk that is down. */
+function rebuildFaults(facts: Facts): readonly Judgement[] {
+  const { status, partitions = [] } = facts;
+  const nodes = activeNodes(facts);
+  if (hostsOf(nodes).length !== status.replicas) return [];
+  const held = (some: readonly NodeInfo[]): number =>
+    partitions.filter(({ nodes: holders }) => some.some(({ id }) => holders.includes(id))).length;
+  return hostsOf(nodes).flatMap((host) => {
+    const onHost = nodes.filter((node) => hostOf(node) === host && held([node]) > 0);
+    const down = onHost.filter(({ state, disk }) => state === "down" && disk !== undefined);
+    const up = onHost.filter(({ state }) => state !== "down");
+    if (down.length === 0 || up.length === 0) return [];
+    const total = (bytes: (load: NodeLoadInfo) => number): number =>
+      up.reduce((sum, { load }) => sum + (load ? bytes(load) : 0), 0);
+    const neededBytes = (total(({ diskUsedBytes }) => diskUsedBytes) / held(up)) * held(down);
+    const freeBytes = total(({ diskFreeBytes }) => diskFreeBytes);
+    if (neededBytes <= freeBytes) return [];
+    const message =
+      `the other disks of its machine lack room to rebuild ${down.map(shortName).join(", ")}: ` +
+      `that takes about ${formatBytes(neededBytes)}, and they have ${formatBytes(freeBytes)} free`;
+    return [error(message, "replace the disk, or add one and run quorumfs layout apply", down[0]?.id)];
+  });
 }
 
 const percent = (fraction: number): string => `${(fraction * 100).toFixed(0)} %`;

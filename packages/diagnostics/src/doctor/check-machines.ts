@@ -1,5 +1,5 @@
 /** Checks of clocks and disks. */
-import type { Facts } from "./facts.js";
+import { type Facts, shortName } from "./facts.js";
 import { error, type Judgement, judged, ok, warning } from "./finding.js";
 
 // No guarantee depends on clocks, but modification times, event times and the age of deleted files come from them.
@@ -42,28 +42,25 @@ const slowMs = 10;
 const verySlowMs = 200;
 const stallMs = 500;
 
-export function checkDisks({ disks }: Facts): readonly Judgement[] {
+export function checkDisks({ disks, status }: Facts): readonly Judgement[] {
   if (!disks) return [ok("not measured (--no-disk)")];
   const faults = disks.flatMap(({ node, syncMs, error: failure }): readonly Judgement[] => {
+    const name = shortName(status.nodes.find(({ id }) => id === node) ?? { id: node });
     if (failure) {
       // Another check reports nodes that do not answer at all.
       if (failure.code === "unavailable" || failure.code === "cancelled") return [];
       if (failure.code === "permission_denied") {
-        return [warning(`the disk of node ${node} was not measured`, "use an access key with the right operate", node)];
+        return [warning(`the disk of ${name} was not measured`, "use an access key with the right operate", node)];
       }
       return [
         failure.code === "resource_exhausted"
-          ? warning(`the disk of node ${node} was not measured: ${failure.message}`, "try again in a few seconds", node)
-          : error(
-              `the disk of node ${node} is failing: ${failure.message}`,
-              "check the disk and the log of the node",
-              node,
-            ),
+          ? warning(`the disk of ${name} was not measured: ${failure.message}`, "try again in a few seconds", node)
+          : error(`the disk of ${name} is failing: ${failure.message}`, "check the disk and the log of the node", node),
       ];
     }
     const middle = median(syncMs);
     const longest = Math.max(0, ...syncMs);
-    const took = `node ${node} takes ${msText(middle)} to make a small file durable, ${msText(longest)} at worst`;
+    const took = `${name} takes ${msText(middle)} to make a small file durable, ${msText(longest)} at worst`;
     const advice = "every write waits for W disks: use SSDs with power-loss protection, not network or shared disks";
     if (middle >= verySlowMs) return [error(took, advice, node)];
     if (middle >= slowMs || longest >= stallMs) return [warning(took, advice, node)];

@@ -1,4 +1,5 @@
 /** Checks of the cluster's members: SuperNodes, DataNodes, reachability, versions and runtimes. */
+import type { NodeInfo } from "@quorumfs/client";
 import { countText, durationText, formatBytes } from "@quorumfs/core";
 import { activeNodes, type Facts, nodeName } from "./facts.js";
 import { error, type Judgement, judged, ok, warning } from "./finding.js";
@@ -38,16 +39,20 @@ export function checkNodes({ status, nowMs }: Facts): readonly Judgement[] {
           ),
         ];
       case "down":
-        return [
-          error(
-            `${nodeName(node)} has been down ${since}`,
-            `start it again; if it will never come back: quorumfs node remove ${node.id} --lost, or node replace ${node.id} NEW --lost`,
-            node.id,
-          ),
-        ];
+        return [error(`${nodeName(node)} has been down ${since}`, downAdvice(node, status.nodes), node.id)];
     }
   });
   return judged(faults, `${countText(status.nodes.length, "DataNode")}, all up`);
+}
+
+function downAdvice({ id, machine, disk }: NodeInfo, nodes: readonly NodeInfo[]): string {
+  const lost = `if it will never come back: quorumfs node remove ${id} --lost`;
+  const siblings = nodes.filter((node) => node.machine === machine && node.state === "up");
+  if (disk === undefined || siblings.length === 0) return `start it again; ${lost}, or node replace ${id} NEW --lost`;
+  const successor = siblings.find((node) => node.disk === disk);
+  if (successor)
+    return `node ${successor.id} has taken its place; it leaves after --dead-after, or with quorumfs node remove ${id} --lost`;
+  return `see the log on ${machine}; mount the disk again, or mount a new one and create ${disk}/join (with TLS, containing a token); ${lost}`;
 }
 
 /** Checks that there are enough DataNodes for the replica count. */

@@ -34,9 +34,14 @@ export interface Facts {
   readonly errors: readonly ClusterEvent[];
 }
 
-/** `node 2 at 127.0.0.1:7002` */
-export function nodeName({ id, address }: Pick<NodeInfo, "id" | "address">): string {
-  return `node ${id} at ${address}`;
+/** `node 2 at 127.0.0.1:7002`, or `node 2 (/mnt/b on n1) at 10.0.0.11:7002`. */
+export function nodeName(node: NodeInfo): string {
+  return `${shortName(node)} at ${node.address}`;
+}
+
+/** `node 2`, or `node 2 (/mnt/b on n1)`. */
+export function shortName({ id, machine, disk }: Pick<NodeInfo, "id" | "machine" | "disk">): string {
+  return disk === undefined ? `node ${id}` : `node ${id} (${disk} on ${machine})`;
 }
 
 /** Members that have or get a share of the files. */

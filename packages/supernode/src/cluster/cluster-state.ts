@@ -326,6 +326,7 @@ export class ClusterState {
       zone,
       machine: member.machine,
       host: member.host,
+      disk: member.disk,
       encrypts: member.encrypts,
       capacityBytes,
       incarnation,

@@ -15,6 +15,7 @@ const storeIdBytes = 16;
 const runIdBytes = 16;
 const addressPattern = /^(?:\[[0-9a-fA-F:.]+\]|[^:\s/]{1,255}):(\d{1,5})$/;
 const zonePattern = /^[A-Za-z0-9._-]{1,64}$/;
+const diskPattern = /^\P{Cc}{1,4096}$/u;
 const versionPattern = /^[\w.+-]{0,64}$/;
 
 /** The inputs of the decision. */
@@ -83,6 +84,9 @@ function checkRequest(request: JoinRequest): void {
     throw refuse("invalid_argument", `a zone must be 1 to 64 letters, digits, dots or hyphens, got ${quote(zone)}`);
   }
   if (request.machine !== undefined) checkMachineName(request.machine);
+  if (request.disk !== undefined && !diskPattern.test(request.disk)) {
+    throw refuse("invalid_argument", `${quote(request.disk)} is not the path of a disk`);
+  }
   if (!versionPattern.test(version)) throw refuse("invalid_argument", `${quote(version)} is not a version`);
   if (incarnation < 1) throw refuse("invalid_argument", "a DataNode's incarnation starts at 1");
 }

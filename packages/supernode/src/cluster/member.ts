@@ -30,6 +30,8 @@ export interface Member {
   readonly machine?: string;
   /** With `machine`: how many DataNodes were started together with this one, itself included. */
   readonly processes?: number;
+  /** The path of its disk, if it was started with `--disks`. */
+  readonly disk?: string;
   readonly capacityBytes: number;
   readonly incarnation: number;
   readonly version: string;
@@ -73,6 +75,7 @@ export function decodeMember(bytes: Uint8Array): Member {
   const row = new StoredRow("a DataNode", bytes);
   const machine = row.laterText("machine");
   const host = row.laterText("host");
+  const disk = row.laterText("disk");
   return {
     id: nodeId(row.count("id")),
     storeId: row.bytes("storeId"),
@@ -80,6 +83,7 @@ export function decodeMember(bytes: Uint8Array): Member {
     zone: row.text("zone"),
     ...(host !== "" && { host }),
     ...(machine !== "" && { machine, processes: row.laterCount("processes") }),
+    ...(disk !== "" && { disk }),
     capacityBytes: row.count("capacityBytes"),
     incarnation: row.count("incarnation"),
     version: row.text("version"),
@@ -123,6 +127,7 @@ export function memberOf(join: JoinRequest, { role, certificateId }: Pick<Member
     zone,
     host: hostOf({ address, machine: join.machineGenerated === true ? undefined : join.machine }),
     ...(join.machine !== undefined && { machine: join.machine, processes: join.processes ?? 1 }),
+    ...(join.disk !== undefined && { disk: join.disk }),
     capacityBytes,
     incarnation,
     version,

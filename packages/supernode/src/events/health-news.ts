@@ -67,6 +67,6 @@ export class HealthNews {
   }
 }
 
-function nameOf({ id, address }: Member): string {
-  return `DataNode ${id} (${address})`;
+function nameOf({ id, address, machine, disk }: Member): string {
+  return `DataNode ${id} (${address}${disk === undefined ? "" : `, disk ${disk} of ${machine}`})`;
 }

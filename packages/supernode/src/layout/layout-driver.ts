@@ -5,6 +5,7 @@
  */
 import {
   assignmentsOf,
+  byMachine,
   firstQuorumsOf,
   type CancelTimer,
   type Clock,
@@ -116,7 +117,8 @@ export class LayoutDriver {
   async #look(): Promise<void> {
     const { state, changes, clock } = this.#options;
     const away = state.members.filter(({ id }) => state.healthOf(id) === "down").map(({ id }) => id);
-    this.#absences.look(away, clock.nowMs());
+    const machines = byMachine(state.members).map((siblings) => siblings.map(({ id }) => id));
+    this.#absences.look(away, clock.nowMs(), machines);
     if (!state.layout) return;
     await changes.run(async () => {
       if (this.#isClosed) return;
@@ -143,6 +145,17 @@ export class LayoutDriver {
       case "stop":
         if (change) await layoutChanges.stopWith(change, due.reason);
         return;
+      case "swapped": {
+        const { reason, replacements } = due;
+        const changes = [...replacements.keys()].map((node) => ({
+          node,
+          role: "lost" as const,
+          replacedBy: undefined,
+        }));
+        const wish = { changes, without: [], replacements, from: undefined, rebalance: true, holdersOnly: true };
+        await layoutChanges.begin(makePlan(layoutChanges.view(), wish), { reason, automatic: true, without: [] });
+        return;
+      }
       case "replan": {
         const { reason, without, replacements, from, automatic } = due;
         const wish = { changes: [], without, replacements, from, rebalance: false, holdersOnly: true };

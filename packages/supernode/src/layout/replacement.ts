@@ -2,7 +2,7 @@
  * Decides how the SuperNode replaces DataNodes that stay down. Pure. A node that has been down for long enough is
  * planned out of the layout, if enough others are up. A node that is down, and at whose address an empty DataNode has
  * joined, is replaced by that one at once. Neither counts as lost: if it comes back it is still a member, and its
- * promises still hold.
+ * promises still hold. Only a disk that was swapped for another is declared lost, once it is dead and holds nothing.
  */
 import { byMachine, destinations, holdersOf, hostsOf, type Layout, type NodeId, type Targets } from "@quorumfs/core";
 import { unitOf } from "../cluster/machines.js";
@@ -38,7 +38,9 @@ export type Replacement =
       /** Undefined: plan from the current layout. */
       readonly from: Targets | undefined;
       readonly automatic: boolean;
-    };
+    }
+  /** The old nodes leave the cluster, and their successors get their share if they do not have it yet. */
+  | { readonly kind: "swapped"; readonly reason: string; readonly replacements: ReadonlyMap<NodeId, NodeId> };
 
 export function replacementDue(view: ReplacementView): Replacement {
   const { layout, change, members, healthOf } = view;
@@ -72,12 +74,32 @@ export function replacementDue(view: ReplacementView): Replacement {
       automatic: isMoving ? change.automatic : true,
     };
   }
+  if (!change) return swappedDisks(view);
   if (!isMoving || !change.automatic || back.length === 0) return { kind: "none" };
   const reason = `${change.reason}; ${dataNodes(back)} ${back.length === 1 ? "is" : "are"} back`;
   const isOver = away.length === 0;
   return isOver
     ? { kind: "stop", reason }
     : { kind: "replan", reason, without: away, replacements: new Map(), from: undefined, automatic: true };
+}
+
+/**
+ * Finds the dead nodes of `--disks` whose path and address now belong to another store. All their partitions have been
+ * rebuilt, so declaring them lost gives up no vote.
+ */
+function swappedDisks({ layout, members, healthOf, dead }: ReplacementView): Replacement {
+  const displaced = members.filter(({ disk, displacedBy }) => disk !== undefined && displacedBy !== 0);
+  const swaps = displaced.flatMap(({ id, role, machine, disk }): [NodeId, NodeId][] => {
+    if (role === "lost" || !dead.includes(id) || holdersOf(layout).has(id)) return [];
+    const fresh = members.find(
+      (other) =>
+        other.machine === machine && other.disk === disk && other.role === "active" && healthOf(other.id) === "up",
+    );
+    return fresh ? [[id, fresh.id]] : [];
+  });
+  if (swaps.length === 0) return { kind: "none" };
+  const reason = swaps.map(([old, fresh]) => `the disk of DataNode ${old} was swapped for that of DataNode ${fresh}`);
+  return { kind: "swapped", reason: reason.join("; "), replacements: new Map(swaps) };
 }
 
 /**

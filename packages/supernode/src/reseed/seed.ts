@@ -129,6 +129,7 @@ function memberOf(node: Node, memories: readonly Memory[], { members }: Remains)
     zone,
     ...(node.host !== undefined && { host: node.host }),
     ...(node.machine !== undefined && { machine: node.machine }),
+    ...(node.disk !== undefined && { disk: node.disk }),
     capacityBytes,
     version,
     incarnation,

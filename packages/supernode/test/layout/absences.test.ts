@@ -33,6 +33,15 @@ describe("absences", () => {
     expect(absences.longerThan(1000)).toEqual([a]);
   });
 
+  test("when a machine returns, its nodes that are still down get the full time again, once", () => {
+    const absences = new Absences();
+    for (const nowMs of [0, 3000]) absences.look([a, b], nowMs, [[a, b]]);
+    absences.look([b], 4000, [[a, b]]);
+    expect(absences.longerThan(3000)).toEqual([]);
+    absences.look([b], 7000, [[a, b]]);
+    expect(absences.longerThan(3000)).toEqual([b]);
+  });
+
   test("time during which this process was paused does not count", () => {
     const absences = new Absences();
     for (const nowMs of [0, 1000, 900_000, 901_000]) absences.look([a], nowMs);

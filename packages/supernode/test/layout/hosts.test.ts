@@ -146,3 +146,18 @@ test("one of three hosts is not rebuilt on the other two automatically, but can 
   const plan = cluster.plan({ changes: [{ node: nodeId(5), role: "lost", replacedBy: undefined }] });
   expect(plan.warnings).toContainEqual(expect.stringContaining("3 replicas on 2 machines"));
 });
+
+test("a swapped disk is declared lost only once it holds nothing, and its successor then gets a share", () => {
+  const [first, ...others] = on("aabc");
+  const old = { ...first, machine: "a", disk: "/mnt/a", displacedBy: 5 };
+  const fresh = joined(5, { address: "a:7001", machine: "a", disk: "/mnt/a" });
+  const members = [old, ...others, fresh];
+  expect(clusterOf(members, layoutOf([old, ...others]), [1]).due().kind).toBe("replan");
+
+  const replacements = new Map([[old.id, fresh.id]]);
+  const rebuilt = clusterOf(members, layoutOf(others), [1]);
+  expect(rebuilt.due()).toMatchObject({ kind: "swapped", replacements });
+  expect(rebuilt.plan({ replacements, holdersOnly: true }).moves).toHaveLength(partitions / 2);
+  expect(clusterOf(members, layoutOf(others), [1, 5]).due().kind).toBe("none");
+  expect(clusterOf([{ ...old, disk: undefined }, ...others, fresh], layoutOf(others), [1]).due().kind).toBe("none");
+});

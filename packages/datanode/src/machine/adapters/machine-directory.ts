@@ -1,14 +1,23 @@
 /**
  * The data directory of a machine. The first process uses the directory itself, so the directory of a single DataNode
- * needs no conversion. The others use `process-2`, `process-3` and so on inside it.
+ * needs no conversion. The others use `process-2`, `process-3` and so on inside it. With `--disks`, it holds
+ * no store, only the machine's name and the roster.
  */
 import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
-import { checkMachineName, QuorumError } from "@quorumfs/core";
+import { checkMachineName, noop, QuorumError } from "@quorumfs/core";
 import { privateFile } from "@quorumfs/platform";
+import type { RosterEntry } from "../disks.js";
 import { processesMax } from "../process-count.js";
+
+/** Directory of a node's store, relative to its data directory. */
+export const store = "records";
+
+export function hasStore(directory: string): boolean {
+  return existsSync(join(directory, store));
+}
 
 /** @param number from 1 */
 export function processDirectory(dataDirectory: string, number: number): string {
@@ -43,7 +52,46 @@ export async function storedMachineName(
     if (stored === undefined) await file.write(`${name}\n`);
     return name;
   } catch (cause) {
-    const reason = cause instanceof Error ? cause.message : String(cause);
-    throw new QuorumError({ code: "unavailable", message: `cannot use ${file.path}: ${reason}`, cause });
+    throw cannotUse(file.path, cause);
   }
+}
+
+export interface RosterFile {
+  readonly path: string;
+  /** Empty if there is no file. @throws QuorumError `unavailable` */
+  read(): Promise<readonly RosterEntry[]>;
+  /** Writes take effect in the order of the calls. @throws QuorumError `unavailable` */
+  write(roster: readonly RosterEntry[]): Promise<void>;
+}
+
+/** The file `disk-roster`, with a line for each disk: `2 mount /mnt/b`, or `2 new /mnt/b` before its first use. */
+export function rosterFile(dataDirectory: string): RosterFile {
+  const file = privateFile(join(dataDirectory, "disk-roster"));
+  const fail = (cause: unknown) => Promise.reject(cannotUse(file.path, cause));
+  let lastWrite = Promise.resolve();
+  return {
+    path: file.path,
+    read: async () => (existsSync(file.path) ? file.read().then(parseRoster).catch(fail) : []),
+    write(roster) {
+      const text = roster.map(({ number, usedAs = "new", path }) => `${number} ${usedAs} ${path}\n`).join("");
+      const write = async () => ((await file.read()) === text ? undefined : file.write(text));
+      return (lastWrite = lastWrite.catch(noop).then(write).catch(fail));
+    },
+  };
+}
+
+function parseRoster(text = ""): readonly RosterEntry[] {
+  return text
+    .split("\n")
+    .filter((line) => line !== "")
+    .map((line) => {
+      const [, number, usedAs, path] = /^([1-9]\d?) (new|mount|directory) (.+)$/.exec(line) ?? [];
+      if (path === undefined) throw new Error(`the line ${JSON.stringify(line)} is not valid`);
+      return { number: Number(number), path, ...((usedAs === "mount" || usedAs === "directory") && { usedAs }) };
+    });
+}
+
+function cannotUse(path: string, cause: unknown): QuorumError {
+  const reason = cause instanceof Error ? cause.message : String(cause);
+  return new QuorumError({ code: "unavailable", message: `cannot use ${path}: ${reason}`, cause });
 }

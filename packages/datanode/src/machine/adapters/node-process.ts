@@ -4,11 +4,15 @@
  *
  * A child stops when the link closes, so it cannot outlive a parent that was killed. The parent stops it the same way.
  * A signal would not do: Ctrl-C reaches the child as well, and a second signal ends a process without closing its store.
+ *
+ * The child for a disk first reports what it found there, and waits for the parent's consent.
  */
 import { fork } from "node:child_process";
-import { errorCodes, exitCodeOf, type Log, noop, QuorumError } from "@quorumfs/core";
+import { setTimeout as sleep } from "node:timers/promises";
+import { type ErrorCode, errorCodes, exitCodeOf, type Log, noop, QuorumError } from "@quorumfs/core";
 import { commandScript } from "@quorumfs/platform";
 import type { Running } from "@quorumfs/service/process";
+import type { DiskFacts, Siblings } from "../disks.js";
 import type { NodeProcess } from "../process-group.js";
 
 /** Which of a machine's processes this is. */
@@ -17,52 +21,95 @@ export interface Slot {
   readonly number: number;
   readonly count: number;
   readonly machine: string | undefined;
+  /** Present with `--disks`. The child fills in what the main process does not know when it starts it. */
+  readonly disk?: { readonly path: string; readonly onVolume?: number; readonly joinToken?: string | undefined };
 }
+
+/** From child to parent. A string is the node's address, or `left`. */
+type Message =
+  | string
+  | { readonly kind: "inspected"; readonly facts: DiskFacts }
+  | { readonly kind: "failed"; readonly code: ErrorCode; readonly message: string };
 
 const slotVariable = "QUORUMFS_PROCESS_SLOT";
 
 /** Shorter than the 15 s that the main process is given to stop. */
 const killAfterMs = 12_000;
 
-export function spawnNodeProcess({ number, count, machine = "" }: Slot, log: Log): NodeProcess {
+/** A process that waits for a hanging disk outlives SIGKILL. */
+const giveUpAfterMs = killAfterMs + 1000;
+
+/** @param admit decides whether the child for a disk may start */
+export function spawnNodeProcess(
+  { number, count, machine = "", disk }: Slot,
+  log: Log,
+  admit?: (facts: DiskFacts) => Promise<Siblings>,
+): NodeProcess {
+  const slot = [number, count, machine, ...(disk ? [disk.path] : [])].join("/");
   const child = fork(commandScript("quorumfs-datanode"), process.argv.slice(2), {
     stdio: ["ignore", "ignore", "inherit", "ipc"],
-    env: { ...process.env, QUORUMFS_EXIT_WITH_PARENT: "", [slotVariable]: `${number}/${count}/${machine}` },
+    env: { ...process.env, QUORUMFS_EXIT_WITH_PARENT: "", [slotVariable]: slot },
   });
-  log.info("machine.process-started", { process: number, pid: child.pid });
+  const fields = { process: number, ...(disk && { disk: disk.path }) };
+  log.info("machine.process-started", { ...fields, pid: child.pid });
   let hasLeft = false;
+  let failure: QuorumError | undefined;
   const exit = new Promise<QuorumError>((resolve) => {
     child.on("error", (error) => resolve(QuorumError.from(error)));
     child.once("exit", (exitCode, signal) => {
       const code = errorCodes.find((one) => exitCodeOf(one) === exitCode) ?? "unavailable";
-      const message = `process ${number} of ${count} exited with ${signal ?? `code ${exitCode}`}`;
-      resolve(new QuorumError({ code, message }));
+      const message = `process ${disk ? `for ${disk.path}` : `${number} of ${count}`} exited with ${signal ?? `code ${exitCode}`}`;
+      resolve(failure ?? new QuorumError({ code, message }));
     });
   });
   const ready = new Promise<string>((resolve, reject) => {
     void exit.then(reject);
-    child.on("message", (message) => {
-      if (typeof message !== "string") return;
-      if (message !== "left") return resolve(message);
-      hasLeft = true;
-      void stop();
+    child.on("message", (message: Message) => {
+      if (message === "left") {
+        hasLeft = true;
+        void stop();
+      } else if (typeof message === "string") resolve(message);
+      else if (message.kind === "failed") fail(new QuorumError(message));
+      else admit?.(message.facts).then((siblings) => child.send(siblings, noop), fail);
     });
   });
-  // Nothing awaits `ready` for a restarted process, so avoid an unhandled rejection.
-  ready.catch(noop);
+  function fail(thrown: unknown): void {
+    failure ??= QuorumError.from(thrown);
+    void stop();
+  }
   async function stop(): Promise<void> {
     if (child.connected) child.disconnect();
     const timer = setTimeout(() => child.kill("SIGKILL"), killAfterMs);
-    await exit;
+    const hangs = await Promise.race([exit.then(() => false), sleep(giveUpAfterMs, true, { ref: false })]);
     clearTimeout(timer);
+    if (hangs) log.error("machine.process-hangs", { ...fields, reason: failure?.message ?? "it cannot be killed" });
   }
-  return { ready, exited: exit.then((error) => (hasLeft ? "left" : error)), stop };
+  return { fields, ready, exited: exit.then((error) => (hasLeft ? "left" : error)), stop };
 }
 
 /** Undefined unless a main process started this one. */
 export function ownSlot(): Slot | undefined {
-  const [number, count, machine] = process.env[slotVariable]?.split("/") ?? [];
-  return process.send && machine ? { number: Number(number), count: Number(count), machine } : undefined;
+  const [number, count, machine, ...path] = process.env[slotVariable]?.split("/") ?? [];
+  if (!process.send || !machine) return undefined;
+  const slot = { number: Number(number), count: Number(count), machine };
+  return path.length === 0 ? slot : { ...slot, disk: { path: path.join("/") } };
+}
+
+/** Resolves if the main process admits this child's disk. Otherwise it stops this process. */
+export function askToStart(facts: DiskFacts): Promise<Siblings> {
+  send({ kind: "inspected", facts });
+  return new Promise((resolve) => process.once("message", (siblings: Siblings) => resolve(siblings)));
+}
+
+/** Asks the main process to stop this one, and to log why. Unlike this process, it can enforce that. */
+export function reportFailure({ code, message }: QuorumError): Promise<never> {
+  send({ kind: "failed", code, message });
+  return new Promise(noop);
+}
+
+function send(message: Message): void {
+  // The callback swallows the error of a link that has just closed.
+  process.send?.(message, noop);
 }
 
 /** Runs a node for as long as the main process keeps the link open. Sends it the node's address, and later `left`. */
@@ -74,13 +121,11 @@ export async function runAsChild(start: () => Promise<Running>): Promise<Running
   const node = await start();
   process.off("disconnect", quit);
   let isClosing = false;
-  // The callback swallows the error of a link that has just closed.
-  const send = (message: string) => isClosing || process.send?.(message, noop);
   send(node.ready ?? "");
   return {
     ended: new Promise((resolve, reject) => {
       process.once("disconnect", resolve);
-      node.ended?.then(() => send("left"), reject);
+      node.ended?.then(() => isClosing || send("left"), reject);
     }),
     close: () => {
       isClosing = true;

@@ -1,23 +1,19 @@
 import { availableParallelism } from "node:os";
+import { invalidArgument } from "@quorumfs/core";
 import { systemClock, systemRandom } from "@quorumfs/platform";
-import type { ProcessLog } from "@quorumfs/service/log";
 import type { Running } from "@quorumfs/service/process";
 import { processCount, type ProcessesSetting } from "../process-count.js";
 import { ProcessGroup } from "../process-group.js";
-import { countStores, storedMachineName } from "./machine-directory.js";
+import { countStores, rosterFile, storedMachineName } from "./machine-directory.js";
 import { ownSlot, runAsChild, type Slot, spawnNodeProcess } from "./node-process.js";
+import { type DisksOptions, startDisks, startOnDisk } from "./start-disks.js";
 
-export interface MachineOptions<Config> {
+export interface MachineOptions<Config> extends DisksOptions {
   readonly processes: ProcessesSetting;
-  /** Undefined: the name in the data directory. */
-  readonly machine: string | undefined;
-  readonly dataDirectory: string;
   /** @throws QuorumError `invalid_argument` */
   readonly configFor: (slot: Slot) => Config;
   /** Starts a DataNode in this process. */
   readonly startNode: (config: Config, slot: Slot) => Promise<Running>;
-  /** Opens the log of the main process. */
-  readonly openLog: () => ProcessLog;
 }
 
 /** Runs this process as a single DataNode, as the main process of several, or as one of its children. */
@@ -25,8 +21,15 @@ export async function startMachine<Config>(options: MachineOptions<Config>): Pro
   const { dataDirectory, configFor } = options;
   const startNode = (slot: Slot) => options.startNode(configFor(slot), slot);
   const slot = ownSlot();
-  if (slot) return runAsChild(() => startNode(slot));
+  if (slot) return runAsChild(() => (slot.disk ? startOnDisk(slot, slot.disk.path, startNode) : startNode(slot)));
+  if (options.disks.length > 0) return startDisks(options);
 
+  const roster = rosterFile(dataDirectory);
+  const disks = (await roster.read()).map(({ path }) => path).join(",");
+  // An empty node would join at the first disk's port, and take that disk's place.
+  if (disks !== "") {
+    throw invalidArgument(`this service last ran with --disks ${disks}; set that again, or delete ${roster.path}`);
+  }
   const stores = countStores(dataDirectory);
   const count = processCount(options.processes, { stores, cores: availableParallelism() });
   // The last process has the highest ports: if they are out of range, say so before anything starts.
@@ -35,9 +38,12 @@ export async function startMachine<Config>(options: MachineOptions<Config>): Pro
   if (count === 1) return startNode({ number: 1, count, machine });
 
   const log = options.openLog();
-  const spawn = (number: number) => spawnNodeProcess({ number, count, machine }, log);
-  const group = new ProcessGroup({ count, stores, spawn, clock: systemClock(), random: systemRandom(), log });
-  const ready = await group.start();
+  const spawners = Array.from(
+    { length: count },
+    (_, index) => () => spawnNodeProcess({ number: index + 1, count, machine }, log),
+  );
+  const group = new ProcessGroup({ spawners, clock: systemClock(), random: systemRandom(), log });
+  const ready = await group.startAll(stores);
   log.info("machine.serving", { machine, processes: count });
   return { ready, ended: group.ended(), close: () => group.close().then(() => log.close()) };
 }

@@ -92,6 +92,9 @@ export function describeServices(installation: Installation): void {
 
     let old = "";
 
+    notRun(page, "--disks /mnt", "needs disks; processes/disks.test.ts runs it on directories");
+    notRun(page, "quorumfs token > /mnt", "needs disks; processes/disks.test.ts runs it on directories");
+
     step(page, "mount the new disk", "replace a disk after the first token has expired", async (block) => {
       old = await nodeAt(host(12));
       await host(12).run(

@@ -167,7 +167,11 @@ export interface JoinRequest {
     | boolean
     | undefined;
   /** The DataNode encrypts everything that it stores from now on. */
-  encrypts?: boolean | undefined;
+  encrypts?:
+    | boolean
+    | undefined;
+  /** The path of its disk, if it was started with --disks. */
+  disk?: string | undefined;
 }
 
 export interface JoinResponse {
@@ -295,7 +299,11 @@ export interface Node {
     | string
     | undefined;
   /** See JoinRequest.encrypts. */
-  encrypts?: boolean | undefined;
+  encrypts?:
+    | boolean
+    | undefined;
+  /** See JoinRequest.disk. */
+  disk?: string | undefined;
 }
 
 /** The DataNodes that vote on each partition. Numbered; a higher number supersedes a lower one. */
@@ -484,6 +492,7 @@ function createBaseJoinRequest(): JoinRequest {
     processes: undefined,
     machineGenerated: undefined,
     encrypts: undefined,
+    disk: undefined,
   };
 }
 
@@ -542,6 +551,9 @@ export const JoinRequest: MessageFns<JoinRequest> = {
     }
     if (message.encrypts !== undefined) {
       writer.uint32(144).bool(message.encrypts);
+    }
+    if (message.disk !== undefined) {
+      writer.uint32(154).string(message.disk);
     }
     return writer;
   },
@@ -703,6 +715,14 @@ export const JoinRequest: MessageFns<JoinRequest> = {
             message.encrypts = reader.bool();
             continue;
           }
+          case 19: {
+            if (tag !== 154) {
+              break;
+            }
+
+            message.disk = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -738,6 +758,7 @@ export const JoinRequest: MessageFns<JoinRequest> = {
     message.processes = object.processes ?? undefined;
     message.machineGenerated = object.machineGenerated ?? undefined;
     message.encrypts = object.encrypts ?? undefined;
+    message.disk = object.disk ?? undefined;
     return message;
   },
 };
@@ -1646,6 +1667,7 @@ function createBaseNode(): Node {
     machine: undefined,
     host: undefined,
     encrypts: undefined,
+    disk: undefined,
   };
 }
 
@@ -1698,6 +1720,9 @@ export const Node: MessageFns<Node> = {
     }
     if (message.encrypts !== undefined) {
       writer.uint32(128).bool(message.encrypts);
+    }
+    if (message.disk !== undefined) {
+      writer.uint32(138).string(message.disk);
     }
     return writer;
   },
@@ -1843,6 +1868,14 @@ export const Node: MessageFns<Node> = {
             message.encrypts = reader.bool();
             continue;
           }
+          case 17: {
+            if (tag !== 138) {
+              break;
+            }
+
+            message.disk = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1876,6 +1909,7 @@ export const Node: MessageFns<Node> = {
     message.machine = object.machine ?? undefined;
     message.host = object.host ?? undefined;
     message.encrypts = object.encrypts ?? undefined;
+    message.disk = object.disk ?? undefined;
     return message;
   },
 };

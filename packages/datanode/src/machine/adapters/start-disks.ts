@@ -1,0 +1,108 @@
+/** Runs `--disks`, as the main process or as the child for one disk. */
+import { type Log, QuorumError } from "@quorumfs/core";
+import { systemClock, systemRandom } from "@quorumfs/platform";
+import type { ProcessLog } from "@quorumfs/service/log";
+import type { Running } from "@quorumfs/service/process";
+import { lockDirectory } from "@quorumfs/storage";
+import { diskFailure } from "../disk-watch.js";
+import { Disks, type RosterEntry, rosterFor } from "../disks.js";
+import { type NodeProcess, ProcessGroup } from "../process-group.js";
+import { hasStore, rosterFile, storedMachineName } from "./machine-directory.js";
+import { askToStart, reportFailure, type Slot, spawnNodeProcess } from "./node-process.js";
+import { inspectDisk, joinTokenOn, probeDisk, removeJoinFile } from "./own-disk.js";
+
+export interface DisksOptions {
+  readonly disks: readonly string[];
+  /** Undefined: the name in the data directory. */
+  readonly machine: string | undefined;
+  readonly dataDirectory: string;
+  /** @throws QuorumError `invalid_argument` */
+  readonly configFor: (slot: Slot) => unknown;
+  /** Opens the log of the main process. */
+  readonly openLog: () => ProcessLog;
+}
+
+/** Only logged. Another process on that disk would hang as well. */
+const inspectionLateMs = 30_000;
+
+/** @throws QuorumError if no disk can start */
+export async function startDisks(options: DisksOptions): Promise<Running> {
+  const { dataDirectory } = options;
+  if (hasStore(dataDirectory)) {
+    const message = `--data-dir ${dataDirectory} holds a store, which --disks would leave unused; list it in --disks, and choose another --data-dir`;
+    throw new QuorumError({ code: "invalid_argument", message });
+  }
+  // The process holds the lock until it ends.
+  process.once("exit", lockDirectory(dataDirectory));
+  const file = rosterFile(dataDirectory);
+  const roster = rosterFor(options.disks, await file.read());
+  const count = roster.length;
+  const machine = options.machine ?? (await storedMachineName(dataDirectory, { create: true }));
+  // If a disk's ports are out of range, say so before anything starts.
+  for (const { number } of roster) options.configFor({ number, count, machine });
+  await file.write(roster);
+
+  const log = options.openLog();
+  const clock = systemClock();
+  const disks = new Disks(roster, clock);
+  const save = () =>
+    file.write(disks.roster).catch((thrown: unknown) => {
+      log.error("machine.roster-not-saved", { reason: QuorumError.from(thrown).message });
+    });
+  const spawners = roster.map((entry) => () => spawnForDisk(entry, { count, machine, disks, save, log }));
+  const group = new ProcessGroup({ spawners, clock, random: systemRandom(), log });
+  const ready = await group.startAny();
+  log.info("machine.serving", { machine, disks: count });
+  return { ready, ended: group.ended(), close: () => group.close().then(() => log.close()) };
+}
+
+function spawnForDisk(
+  { number, path }: RosterEntry,
+  context: Pick<Slot, "count" | "machine"> & {
+    readonly disks: Disks;
+    readonly save: () => Promise<void>;
+    readonly log: Log;
+  },
+): NodeProcess {
+  const { count, machine, disks, save, log } = context;
+  let hasReported = false;
+  const child = spawnNodeProcess({ number, count, machine, disk: { path } }, log, (facts) => {
+    hasReported = true;
+    return disks.admit(number, facts);
+  });
+  const cancel = systemClock().after(inspectionLateMs, () => {
+    if (!hasReported) log.error("machine.process-hangs", { ...child.fields, reason: "the disk does not answer" });
+  });
+  void child.exited.then(cancel);
+  const ready = child.ready.then(
+    async (address) => {
+      if (disks.serving(number)) await save();
+      return address;
+    },
+    (error: unknown) => {
+      if (!hasReported) disks.unreadable(number);
+      throw error;
+    },
+  );
+  return { ...child, ready };
+}
+
+/** Starts the node of one disk, once the main process allows it. */
+export async function startOnDisk(
+  slot: Slot,
+  path: string,
+  startNode: (slot: Slot) => Promise<Running>,
+): Promise<Running> {
+  try {
+    const facts = await inspectDisk(path);
+    const { count, onVolume } = await askToStart(facts);
+    void diskFailure(() => probeDisk(path, facts), systemClock()).then((reason) =>
+      reportFailure(new QuorumError({ code: "unavailable", message: `the disk has failed: ${reason}` })),
+    );
+    const node = await startNode({ ...slot, count, disk: { path, onVolume, joinToken: joinTokenOn(path) } });
+    removeJoinFile(path);
+    return node;
+  } catch (thrown) {
+    return reportFailure(QuorumError.from(thrown));
+  }
+}
