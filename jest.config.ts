@@ -39,7 +39,7 @@ const patterns = {
   // Whole clusters in the test's own process.
   integration: ["/packages/local-cluster/test/", "/packages/console/test/server/"],
   // Virtual time: these only compute.
-  mutants: ["/packages/testkit/test/(control/|system/mutants/|simulation/mutants|versions/mutants)"],
+  mutants: ["/packages/testkit/test/(control/|system/(mutants/|seeds-|determinism)|(simulation|versions)/mutants)"],
   simulation: ["/packages/testkit/test/(simulation|system)/"],
   unit: ["/packages/[^/]+/test/"],
 };

@@ -3,7 +3,7 @@
 //
 // Tests of whole clusters wait most of the time. Steps that only compute therefore run beside them, in the background and at the
 // lowest priority: they use the idle processors, and take none from a test that has deadlines.
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { availableParallelism, constants, setPriority, tmpdir } from "node:os";
 import { join } from "node:path";
@@ -20,7 +20,7 @@ const check = (title, script) => ({ title, script, background: true });
 
 /**
  * A step runs a script of package.json, or the project of jest.config.ts that has its name. A `concurrent` step does not hold up
- * the next one, but keeps the normal priority.
+ * the next one, but keeps the normal priority. A `varied` step runs only the files that do more in the soak suite.
  */
 const suites = {
   short: {
@@ -32,22 +32,24 @@ const suites = {
     simulation: { title: "simulation tests", workers: allCores, background: true },
     integration: { title: "integration tests", workers: 3 },
     alone: { title: "tests that need the machine for themselves", workers: 1 },
-    // Node.js keeps the modules of every test file in memory, so that each garbage collection takes longer than the last.
-    unit: { title: "unit tests", workers: allCores, flags: ["--workerIdleMemoryLimit=600MB"] },
+    // Node.js never frees a module, so that a worker keeps the data of all its test files.
+    unit: { title: "unit tests", workers: allCores, flags: ["--workerIdleMemoryLimit=800MB"] },
   },
   long: {
-    mutants: { title: "mutation tests, and simulations of several SuperNodes", workers: allCores, background: true },
+    mutants: { title: "mutation tests, and simulations of whole clusters", workers: allCores, background: true },
     faults: { title: "faults, overload and the browser", workers: 1 },
     install: { title: "the installed package and its manual", workers: 1, concurrent: true },
     processes: { title: "tests of processes and other programs", workers: 3 },
   },
   soak: {
-    simulation: { title: "all other seeds", files: "/(histories|seeds-)", workers: allCores, background: true },
-    unit: { title: "digests with all seeds", files: "/resync/digests", workers: 1 },
+    simulation: { title: "all other histories", varied: true, workers: allCores, background: true },
+    mutants: { title: "all other seeds of whole clusters", varied: true, workers: allCores, background: true },
+    unit: { title: "unit tests with all seeds", varied: true, workers: 1 },
     soak: { title: "minutes of load and of faults", workers: 1 },
-    faults: { title: "the console's files on a desktop", files: "/browser/files", workers: 1 },
-    processes: { title: "S3 failures at full size", files: "/s3/failures", workers: 1 },
-    alone: { title: "races and used clusters at full size", files: "/(races|used-cluster)", workers: 1 },
+    alone: { title: "all variants of tests that need the machine for themselves", varied: true, workers: 1 },
+    faults: { title: "all variants of faults and of the browser", varied: true, workers: 1 },
+    install: { title: "the package from git, and on other versions of Node.js", workers: 1, concurrent: true },
+    processes: { title: "all variants of tests of processes and other programs", varied: true, workers: 2 },
   },
 };
 
@@ -117,7 +119,11 @@ async function runScript(step) {
 
 async function runJest(project, step) {
   const report = join(temporary, `${project}.json`);
-  const tests = ["--selectProjects", project, ...(step.files ? [`--testPathPatterns=${step.files}`] : [])];
+  const tests = [
+    "--selectProjects",
+    project,
+    ...(step.varied ? [`--testPathPatterns=${variedFiles().join("|")}`] : []),
+  ];
   const workers = [`--maxWorkers=${step.workers}`, ...(step.flags ?? [])];
   const args = ["node_modules/jest/bin/jest.js", ...tests, ...workers, "--json", `--outputFile=${report}`];
   const succeeded = await run(process.execPath, args, step);
@@ -129,6 +135,11 @@ async function runJest(project, step) {
     console.error(`Jest wrote no report: ${error.message}`);
     return { passed: 0, failed: 1 };
   }
+}
+
+function variedFiles() {
+  const search = ["grep", "--untracked", "--files-with-matches", "-e", "isSoak", "-e", "playSeeds", "--", "*.test.ts"];
+  return execFileSync("git", search, { cwd: root, encoding: "utf8" }).trim().split("\n");
 }
 
 /** Resolves to whether the command ended with code 0 and in time. */

@@ -7,6 +7,7 @@ import { Semaphore } from "@quorumfs/core";
 import { type LocalCluster, startCluster, temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
 import { unzipSync } from "fflate";
 import type { Browser, CDPSession, Locator, Page } from "playwright-core";
+import { isSoak } from "../../../../scripts/test-suite.mjs";
 import { buildOnce } from "../../../local-cluster/test/processes/built.js";
 import { expectAccessibleOnAllScreens, pressByKeyboard, screens, useScreen } from "./accessibility.js";
 import { chromiumTimeoutMs, launchChromium } from "./chromium.js";
@@ -103,7 +104,7 @@ const limitUploads = (uploadThroughput: number): Promise<unknown> =>
 
 // The phone's screen is the harder one, so the desktop's is left to the soak tests. Accessibility is always checked on both.
 const [desktop, phone] = screens;
-const screen = process.env["QUORUMFS_TEST_SUITE"] === "soak" ? desktop : phone;
+const screen = isSoak ? desktop : phone;
 
 async function expectAccessible(name: string): Promise<void> {
   await expectAccessibleOnAllScreens(page, name);

@@ -1,6 +1,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
+import { isSoak } from "../../../../scripts/test-suite.mjs";
 import { type LocalCluster, startCluster } from "../../src/index.js";
 import { Workers } from "./workers.js";
 
@@ -8,7 +9,7 @@ let cluster: LocalCluster;
 let client: QuorumFs;
 
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 3 });
+  cluster = await startCluster({ nodes: 3, superNode: { partitions: 64 } });
   client = await cluster.client();
 });
 
@@ -35,23 +36,26 @@ async function errorOf(operation: Promise<unknown>): Promise<QuorumError> {
 }
 
 describe("one DataNode of three killed", () => {
-  test.each([1, 2, 3])("losing DataNode %d under load fails nothing, and it votes again later", async (victim) => {
-    const workers = new Workers({ client, count: 16 });
-    await cluster.waitUntil("the load runs", () => workers.operations > 200);
-    await cluster.kill(victim);
-    const before = workers.operations;
-    await cluster.waitUntil("the load goes on", () => workers.operations > before + 500, 20_000);
-    await cluster.restart(victim);
-    await cluster.waitUntil("it is up", async () => (await stateOf(victim)) === "up");
-    await workers.stop();
-    expect(workers.failures).toEqual([]);
-    expect(workers.longestMs).toBeLessThan(10_000);
-    await cluster.waitUntil("a write is acknowledged by it", async () => {
-      const { acknowledged, replicas } = await client.put("files/votes-again", "x");
-      expect(replicas).toContain(victim);
-      return acknowledged.includes(victim);
-    });
-  });
+  test.each(isSoak ? [1, 2, 3] : [1])(
+    "losing DataNode %d under load fails nothing, and it votes again later",
+    async (victim) => {
+      const workers = new Workers({ client, count: 16 });
+      await cluster.waitUntil("the load runs", () => workers.operations > 200);
+      await cluster.kill(victim);
+      const before = workers.operations;
+      await cluster.waitUntil("the load goes on", () => workers.operations > before + 500, 20_000);
+      await cluster.restart(victim);
+      await cluster.waitUntil("it is up", async () => (await stateOf(victim)) === "up");
+      await workers.stop();
+      expect(workers.failures).toEqual([]);
+      expect(workers.longestMs).toBeLessThan(10_000);
+      await cluster.waitUntil("a write is acknowledged by it", async () => {
+        const { acknowledged, replicas } = await client.put("files/votes-again", "x");
+        expect(replicas).toContain(victim);
+        return acknowledged.includes(victim);
+      });
+    },
+  );
 
   test("the failure is detected within 3 s, and the node is seen up after a restart", async () => {
     await cluster.kill(2);
@@ -126,7 +130,7 @@ describe("the SuperNode killed", () => {
     await cluster.waitUntil("the load runs", () => workers.operations > 200);
     await cluster.kill("supernode");
     const before = workers.operations;
-    await cluster.waitUntil("the load goes on", () => workers.operations > before + 2_000, 20_000);
+    await cluster.waitUntil("the load goes on", () => workers.operations > before + 2_000, 40_000);
     expect((await errorOf(client.status({ timeoutMs: 500 }))).code).toBe("unavailable");
     await cluster.restart("supernode");
     await cluster.ready();

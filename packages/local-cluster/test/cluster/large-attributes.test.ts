@@ -17,7 +17,7 @@ let cluster: LocalCluster;
 let client: QuorumFs;
 
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 3 });
+  cluster = await startCluster({ nodes: 3, superNode: { partitions: 64 } });
   client = await cluster.client();
 });
 

@@ -1,6 +1,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
+import { isSoak } from "../../../../scripts/test-suite.mjs";
 import { type LocalCluster, startCluster } from "../../src/index.js";
 import { Workers } from "./workers.js";
 
@@ -8,7 +9,7 @@ let cluster: LocalCluster;
 let client: QuorumFs;
 
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 3, seed: Number(process.env["SEED"] ?? 1) });
+  cluster = await startCluster({ nodes: 3, superNode: { partitions: 64 }, seed: Number(process.env["SEED"] ?? 1) });
   client = await cluster.client();
 });
 
@@ -25,7 +26,7 @@ const read = async (name: string, options = {}) =>
   new TextDecoder().decode((await client.get(name, { timeoutMs: 5_000, ...options })).content);
 
 describe("partition", () => {
-  test.each([1, 2, 3])("isolating DataNode %d fails nothing, and it catches up", async (lonely) => {
+  test.each(isSoak ? [1, 2, 3] : [2])("isolating DataNode %d fails nothing, and it catches up", async (lonely) => {
     const others = [1, 2, 3].filter((id) => id !== lonely);
     const workers = new Workers({ client, count: 8 });
     await cluster.waitUntil("the load runs", () => workers.operations > 100);

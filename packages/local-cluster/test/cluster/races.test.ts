@@ -1,10 +1,11 @@
 import { describe, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
+import { isSoak } from "../../../../scripts/test-suite.mjs";
 import { startCluster } from "../../src/index.js";
 
 const clients = 32;
-const files = process.env["QUORUMFS_TEST_SUITE"] === "soak" ? 1_000 : 64;
+const files = isSoak ? 1_000 : 64;
 /** Files in flight at once. This makes 256 requests, few enough that none is refused for overload. */
 const batch = 8;
 

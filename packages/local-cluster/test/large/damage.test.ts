@@ -9,6 +9,7 @@ import type { DamageInfo, QuorumFs } from "@quorumfs/client";
 import { chunksOf, silentLog } from "@quorumfs/core";
 import { decodeManifest, grpcNetwork } from "@quorumfs/rpc";
 import { FileServiceService } from "@quorumfs/proto";
+import { isSoak } from "../../../../scripts/test-suite.mjs";
 import { type LocalCluster, startCluster } from "../../src/index.js";
 import { ChunkCaller } from "./chunk-caller.js";
 import { chunkDamage, chunkFiles, damageTable, flipByte } from "./damage.js";
@@ -117,13 +118,18 @@ async function expectWhole(): Promise<void> {
   expect(await damageOf()).toEqual(before);
 }
 
-describe.each(Object.entries(chunkDamage))("a chunk's file: %s", (_what, damage) => {
+const damages = Object.entries(chunkDamage).map(([what, damage], index) => ({ what, damage, index }));
+
+describe.each(damages)("a chunk's file: $what", ({ damage, index }) => {
+  // Only the soak tests try each kind of damage at both times.
+  const [atRest, whileRunning] = [0, 1].map((turn) => (isSoak || index % 2 === turn ? test : test.skip));
+
   async function hit(): Promise<void> {
     const [first = "", second = ""] = await chunkFiles(directory());
     await damage(first, second);
   }
 
-  test("is repaired if damaged at rest", async () => {
+  atRest("is repaired if damaged at rest", async () => {
     const before = await damageOf();
     await cluster.stop(victim);
     await hit();
@@ -137,7 +143,7 @@ describe.each(Object.entries(chunkDamage))("a chunk's file: %s", (_what, damage)
     await expectWhole();
   });
 
-  test("is repaired if damaged while the node runs", async () => {
+  whileRunning("is repaired if damaged while the node runs", async () => {
     await readEverything();
     const before = await damageOf();
     await hit();

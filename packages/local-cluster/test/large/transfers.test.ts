@@ -1,6 +1,7 @@
 /** Uploads and downloads while nodes die, stall, and files are overwritten. */
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
+import { isSoak } from "../../../../scripts/test-suite.mjs";
 import { type Fault, type LocalCluster, startCluster } from "../../src/index.js";
 import { inPieces, mebibyte, readAll, same, sample } from "./sample.js";
 
@@ -24,7 +25,7 @@ async function* heldBack(content: Uint8Array, at: number, allowed: Promise<unkno
 }
 
 describe("upload", () => {
-  test.each([1, 4])("succeeds when DataNode %d is killed halfway", async (victim) => {
+  test.each(isSoak ? [1, 4] : [1])("succeeds when DataNode %d is killed halfway", async (victim) => {
     const content = sample(24 * mebibyte, victim);
     const killed = signal();
     const put = client.put(name, heldBack(content, 10 * mebibyte, killed.promise), {
@@ -169,13 +170,13 @@ describe("download", () => {
         reads += 1;
       }
     });
-    for (let round = 0; round < 12; round += 1) await client.put(name, versions[round % 3] ?? "");
+    for (let round = 0; round < (isSoak ? 12 : 6); round += 1) await client.put(name, versions[round % 3] ?? "");
     writing = false;
     await Promise.all(readers);
     expect(reads).toBeGreaterThanOrEqual(4);
   });
 
-  test.each([2, 3])("is unaffected when DataNode %d is killed mid-file", async (victim) => {
+  test.each(isSoak ? [2, 3] : [2])("is unaffected when DataNode %d is killed mid-file", async (victim) => {
     const content = sample(24 * mebibyte, 20 + victim);
     await client.put(name, content);
     const reading = await begun(client, name);

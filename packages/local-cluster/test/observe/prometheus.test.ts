@@ -7,6 +7,7 @@ import { alertName } from "../../../../deploy/src/alert-rules.js";
 import { alerts } from "../../../../deploy/src/alerts.js";
 import { dashboards } from "../../../../deploy/src/dashboards/dashboards.js";
 import { readText } from "../../../../deploy/src/services.js";
+import { isSoak } from "../../../../scripts/test-suite.mjs";
 import { freePorts } from "../../src/adapters/free-ports.js";
 import { temporaryDirectory, type TemporaryDirectory } from "../../src/adapters/temporary-directory.js";
 import { waitUntil } from "../../src/cluster/wait-until.js";
@@ -19,7 +20,9 @@ import { prometheusVersions } from "./prometheus-programs.js";
 const host = "127.0.0.1";
 const nodes = 3;
 
-const versions = prometheusVersions();
+const installed = prometheusVersions();
+const newest = Math.max(...installed.map(({ major }) => major));
+const versions = installed.filter(({ major }) => isSoak || major === newest);
 
 beforeAll(buildOnce, buildTimeoutMs);
 
@@ -37,10 +40,6 @@ describe.each(versions)("promtool $major", (programs) => {
   test("the alert rules are valid", () => {
     expect(promtool("check", "rules", "deploy/prometheus/alerts.yml")).toContain(`${alerts.length} rules found`);
   });
-
-  // Playing them takes long, so CI leaves it to the newest version. Both evaluate every alert below.
-  const isNewest = versions.every(({ major }) => major <= programs.major);
-  if (!isNewest && process.env["QUORUMFS_TEST_SUITE"] === "long") return;
 
   test("the alert rules pass their tests", () => {
     const tests = ["deploy/prometheus/alerts.test.yml", "deploy/prometheus/alerts-of-weeks.test.yml"];

@@ -4,6 +4,7 @@
  */
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
+import { isSoak } from "../../../../scripts/test-suite.mjs";
 import { type LocalCluster, startCluster } from "../../src/index.js";
 import { countOver, timedLoad } from "./timed-load.js";
 
@@ -55,7 +56,7 @@ function delay(slow: number, others: readonly (number | "client")[]): void {
 
 const stateOf = async (id: number) => (await client.nodes()).find((node) => node.id === id)?.state;
 
-describe.each([1, 3])("DataNode %d takes seconds to answer", (slow) => {
+describe.each(isSoak ? [1, 3] : [1])("DataNode %d takes seconds to answer", (slow) => {
   const others = [1, 2, 3].filter((id) => id !== slow);
 
   test("reads and writes continue without it when all its messages are delayed", async () => {

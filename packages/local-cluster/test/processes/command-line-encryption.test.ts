@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { connect, type QuorumFs } from "@quorumfs/client";
 import { systemClock, systemRandom } from "@quorumfs/platform";
+import { isSoak } from "../../../../scripts/test-suite.mjs";
 import { freePorts } from "../../src/adapters/free-ports.js";
 import { temporaryDirectory, type TemporaryDirectory } from "../../src/adapters/temporary-directory.js";
 import { waitUntil } from "../../src/cluster/wait-until.js";
@@ -46,7 +47,10 @@ async function started(...dataNodeArgs: readonly string[]) {
 
 /** Small files in records, one in a row of its own, and two in chunks. */
 const files = new Map([
-  ...Array.from({ length: 300 }, (_, index) => [`files/${secret}/${index}`, `${secret} ${index}`] as const),
+  ...Array.from(
+    { length: isSoak ? 300 : 60 },
+    (_, index) => [`files/${secret}/${index}`, `${secret} ${index}`] as const,
+  ),
   [`files/${secret}/medium`, `${secret} `.repeat(5000)],
   [`files/${secret}/large-1`, `${secret} 1 `.repeat(700_000)],
   [`files/${secret}/large-2`, `${secret} 2 `.repeat(700_000)],

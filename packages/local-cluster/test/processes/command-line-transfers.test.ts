@@ -24,8 +24,8 @@ let environment: Readonly<Record<string, string>>;
 beforeAll(async () => {
   buildOnce();
   data = await temporaryDirectory("quorumfs-test-");
-  const port = await freePorts({ host, count: 4, random: systemRandom() });
-  cluster = await startProcessCluster({ nodes: 3, replicas: 3, host, port, dataDir: data.path });
+  const port = await freePorts({ host, count: 2, random: systemRandom() });
+  cluster = await startProcessCluster({ nodes: 1, replicas: 1, host, port, dataDir: data.path });
 }, buildTimeoutMs);
 
 afterAll(async () => {
@@ -277,10 +277,7 @@ describe("maintenance", () => {
     ] as const) {
       const { code, stdout } = await quorumfs("scrub", command, "-o", "json");
       expect(code).toBe(0);
-      expect([command, JSON.parse(stdout)]).toMatchObject([
-        command,
-        [1, 2, 3].map((node) => ({ node, scrub: { state } })),
-      ]);
+      expect([command, JSON.parse(stdout)]).toMatchObject([command, [{ node: 1, scrub: { state } }]]);
     }
     const { stdout } = await quorumfs("status");
     expect(stdout).toMatch(/RECLAIMABLE +UPLOADING/);

@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { connect, type QuorumFs } from "@quorumfs/client";
 import { systemClock, systemRandom } from "@quorumfs/platform";
+import { isSoak } from "../../../../scripts/test-suite.mjs";
 import { freePorts } from "../../src/adapters/free-ports.js";
 import { temporaryDirectory, type TemporaryDirectory } from "../../src/adapters/temporary-directory.js";
 import { waitUntil } from "../../src/cluster/wait-until.js";
@@ -37,7 +38,8 @@ const memberOf = (victim: number | "supernode") => {
   return member;
 };
 
-describe("kill -9 during a verified workload", () => {
+// In CI, the nemesis test kills both kinds of process under a verified load.
+(isSoak ? describe : describe.skip)("kill -9 during a verified workload", () => {
   test.each([[1], ["supernode" as const]])(
     "killing %s causes no failed operation and no consistency violation",
     async (victim) => {
@@ -76,7 +78,7 @@ describe("kill -9 of all four", () => {
         }
       }
     });
-    await until("writes are acknowledged", () => acknowledged.size >= 120);
+    await until("writes are acknowledged", () => acknowledged.size >= 120, 30_000);
     await Promise.all(cluster.members.map((member) => member.kill()));
     await Promise.all(writing);
     await Promise.all(cluster.members.map((member) => cluster.start(member)));

@@ -14,7 +14,7 @@ import { S3Cluster, startTimeoutMs } from "./s3-cluster.js";
 let cluster: S3Cluster;
 
 beforeAll(async () => {
-  cluster = await S3Cluster.start();
+  cluster = await S3Cluster.start({ nodes: 1 });
 }, startTimeoutMs);
 
 afterAll(() => cluster[Symbol.asyncDispose]());

@@ -13,6 +13,7 @@ import {
   UploadPartCommand,
 } from "@aws-sdk/client-s3";
 import { Upload } from "@aws-sdk/lib-storage";
+import { isSoak } from "../../../../scripts/test-suite.mjs";
 import { mebibyte, sample, samplePieces, sha256 } from "../large/sample.js";
 import { CuttingProxy } from "./cutting-proxy.js";
 import { S3Cluster, startTimeoutMs } from "./s3-cluster.js";
@@ -37,7 +38,7 @@ const get = async (Key: string, by = client) => {
 
 describe("kill -9", () => {
   test("of a DataNode during a large upload does not stop or damage the upload", async () => {
-    const size = (process.env["QUORUMFS_TEST_SUITE"] === "soak" ? 1024 : 96) * mebibyte;
+    const size = (isSoak ? 1024 : 60) * mebibyte;
     const hash = createHash("sha256");
     let sent = 0;
     let killed: Promise<void> | undefined;

@@ -20,7 +20,7 @@ let cluster: S3Cluster;
 let client: S3Client;
 
 beforeAll(async () => {
-  cluster = await S3Cluster.start();
+  cluster = await S3Cluster.start({ nodes: 1 });
   client = cluster.client();
   await Promise.all(keys.map((key) => cluster.fs.put(`${Bucket}/${key}`, "x")));
   await Promise.all(

@@ -23,7 +23,7 @@ let cluster: S3Cluster;
 let client: S3Client;
 
 beforeAll(async () => {
-  cluster = await S3Cluster.start();
+  cluster = await S3Cluster.start({ nodes: 1 });
   client = cluster.client();
 }, startTimeoutMs);
 

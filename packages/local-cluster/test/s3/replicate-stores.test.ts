@@ -1,10 +1,11 @@
-/** Replication to the stores of other projects. Each one that is not installed is skipped. */
+/** Replication to the stores of other projects. Only the soak tests use all of them. One that is not installed is skipped. */
 import { createHash } from "node:crypto";
 import { GetObjectCommand, HeadObjectCommand, paginateListObjectsV2, PutObjectCommand } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { decodeWords } from "@quorumfs/platform";
 import { isInstalled } from "../../../../scripts/test-programs.mjs";
+import { isSoak } from "../../../../scripts/test-suite.mjs";
 import { type LocalCluster, startCluster } from "../../src/index.js";
 import { binary, buildOnce, buildTimeoutMs } from "../processes/built.js";
 import { Program } from "../processes/program.js";
@@ -97,7 +98,7 @@ const stores = [
   { name: "garage", refused: [] as string[] },
 ] as const;
 
-for (const { name, refused } of stores) {
+for (const { name, refused } of isSoak ? stores : stores.slice(0, 1)) {
   (isInstalled(name) ? describe : describe.skip)(name, () => {
     beforeAll(async () => {
       store = await startOtherStore(name);

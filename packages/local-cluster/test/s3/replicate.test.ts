@@ -7,6 +7,7 @@ import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals
 import { formatLogin, type QuorumFs } from "@quorumfs/client";
 import { mix32, pause } from "@quorumfs/core";
 import { systemClock } from "@quorumfs/platform";
+import { isSoak } from "../../../../scripts/test-suite.mjs";
 import { type LocalCluster, startCluster } from "../../src/index.js";
 import { binary } from "../processes/built.js";
 import { Program } from "../processes/program.js";
@@ -238,7 +239,7 @@ test("replicates to and from a cluster with TLS, using a key for one prefix", as
   await expectEqual("s3", "plain");
 });
 
-test("both copies equal the source after kills of every party and a layout change under load", async () => {
+test("both copies equal the source after kills of every party under load", async () => {
   await createBucket("busy", oddPaths);
   const start = () => kinds.map((kind) => replicate(kind, "busy"));
   let programs = start();
@@ -273,22 +274,25 @@ test("both copies equal the source after kills of every party and a layout chang
     programs = start();
     await Promise.all(targets.map((member) => member.start()));
 
-    await source.addNode();
-    await source.ready(patienceMs);
-    await fs.layout.drain(1);
-    for await (const change of fs.layout.watch()) expect(change.state).not.toBe("stopped");
-    await until(
-      "the lag is gone",
-      allLag((seconds) => seconds < 2),
-    );
+    // In CI, the tests of the feed and of the catalog follow a source through these.
+    if (isSoak) {
+      await source.addNode();
+      await source.ready(patienceMs);
+      await fs.layout.drain(1);
+      for await (const change of fs.layout.watch()) expect(change.state).not.toBe("stopped");
+      await until(
+        "the lag is gone",
+        allLag((seconds) => seconds < 2),
+      );
 
-    const members = ["supernode", 1, 2, 3, 4] as const;
-    for (const member of members) await source.kill(member);
-    await until(
-      "the lag shows the outage",
-      allLag((seconds) => seconds > 3),
-    );
-    for (const member of members) await source.restart(member);
+      const members = ["supernode", 1, 2, 3, 4] as const;
+      for (const member of members) await source.kill(member);
+      await until(
+        "the lag shows the outage",
+        allLag((seconds) => seconds > 3),
+      );
+      for (const member of members) await source.restart(member);
+    }
     await remote.gateway.kill();
     await moreWrites();
     await remote.gateway.start();

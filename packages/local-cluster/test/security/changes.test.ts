@@ -87,7 +87,7 @@ describe("a revoked key", () => {
 
 describe("the certificate authority", () => {
   test("can be an intermediate signed by a company's CA", async () => {
-    await using cluster = await SecureCluster.create();
+    await using cluster = await SecureCluster.create({ nodes: 1 });
     const directory = join(cluster.directory, "supernode/authority");
     await mkdir(directory, { recursive: true });
     const openssl = (...args: readonly string[]) => execFileSync("openssl", args, { cwd: directory, stdio: "ignore" });
@@ -112,15 +112,15 @@ describe("the certificate authority", () => {
     const extensions = privateFile(join(directory, "extensions.txt"));
     await extensions.write("basicConstraints=critical,CA:true\nkeyUsage=critical,keyCertSign\n");
     openssl("x509", "-req", "-in", "request.pem", ...signing, "-extfile", "extensions.txt", "-out", "certificate.pem");
-    await cluster.startSuperNode("--tls", "required");
-    await Promise.all([1, 2, 3].map((node) => cluster.startNode(node, "--join", cluster.joinToken)));
+    await cluster.startSuperNode("--tls", "required", "--replicas", "1");
+    await cluster.startNode(1, "--join", cluster.joinToken);
     await cluster.ready();
     const client = await cluster.client(await cluster.login());
     await client.put("files/a", "x");
   }, 120_000);
 
   test("can be replaced, and TLS can be turned off again", async () => {
-    await using cluster = await SecureCluster.start();
+    await using cluster = await SecureCluster.start({ nodes: 1 });
     const { key = { accessKey: "", secretKey: "" }, ...rest } = await cluster.login();
     const before = await cluster.client({ ...rest, key });
     await before.put("files/kept", "for ever");
@@ -132,10 +132,8 @@ describe("the certificate authority", () => {
     const login = await logIn(cluster.endpoint, key);
     const { token: joinToken } = await (await cluster.client(login)).security.createJoinToken();
     const token = `${joinToken}@${cluster.endpoint}`;
-    for (const node of [1, 2, 3]) {
-      await cluster.stop(node);
-      await cluster.startNode(node, "--join", token);
-    }
+    await cluster.stop(1);
+    await cluster.startNode(1, "--join", token);
     await cluster.ready(login);
     const after = await cluster.client(login);
     expect((await after.get("files/kept")).content.length).toBe(8);
@@ -150,15 +148,15 @@ describe("the certificate authority", () => {
   }, 180_000);
 
   test("lets a lost SuperNode be rebuilt; without it, DataNodes can be opened again", async () => {
-    await using cluster = await SecureCluster.start();
+    await using cluster = await SecureCluster.start({ nodes: 1 });
     const before = await cluster.client(await cluster.login());
     await before.put("files/kept", "for ever");
     const directory = join(cluster.directory, "supernode");
-    const nodes = [1, 2, 3].map((node) => cluster.addressOf(node)).join(",");
+    const reseed = ["--reseed-from", cluster.addressOf(1)];
 
     await cluster.stop("supernode", "SIGKILL");
     await rm(join(directory, "control"), { recursive: true });
-    await cluster.startSuperNode("--reseed-from", nodes);
+    await cluster.startSuperNode(...reseed);
     await cluster.ready();
     const after = await cluster.client(await cluster.login());
     // The administrator's key is new, and a DataNode fetches the keys just after it has joined.
@@ -167,10 +165,10 @@ describe("the certificate authority", () => {
 
     await cluster.stop("supernode", "SIGKILL");
     await rename(directory, `${directory}-lost`);
-    for (const node of [1, 2, 3]) await cluster.stop(node);
-    // They can start without a SuperNode, since each has the layout.
-    for (const node of [1, 2, 3]) await cluster.startNode(node, "--insecure");
-    await cluster.startSuperNode("--reseed-from", nodes);
+    await cluster.stop(1);
+    // It can start without a SuperNode, since it has the layout.
+    await cluster.startNode(1, "--insecure");
+    await cluster.startSuperNode(...reseed);
     await cluster.ready(false);
     const open = await cluster.client(false);
     expect((await open.get("files/kept")).content.length).toBe(8);

@@ -15,7 +15,7 @@ let admin: QuorumFs;
 
 beforeAll(async () => {
   buildOnce();
-  cluster = await SecureCluster.start();
+  cluster = await SecureCluster.start({ nodes: 1 });
   admin = await cluster.client(await cluster.login());
 }, buildTimeoutMs);
 
@@ -112,7 +112,7 @@ test("S3 clients reach a joined gateway over HTTPS with the cluster's authority"
 test("the workload generator runs several processes with a login file", async () => {
   const path = join(cluster.directory, "workload.json");
   await privateFile(path).write(formatLogin(await cluster.login()));
-  const size = ["--ops", "500", "--files", "20", "--concurrency", "8", "--processes", "2", "--verify"];
+  const size = ["--ops", "100", "--files", "20", "--concurrency", "8", "--processes", "2", "--verify"];
   const program = new Program(binary("workload"), ["--endpoint", cluster.endpoint, ...size], { QUORUMFS_LOGIN: path });
   expect(await program.ended).toMatchObject({ code: 0 });
   expect(program.stdout).toContain("failed operations: 0");

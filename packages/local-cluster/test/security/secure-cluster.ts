@@ -11,20 +11,21 @@ export class SecureCluster implements AsyncDisposable {
   readonly #programs = new Map<number | "supernode", Program>();
   readonly #ports = new Map<number | "supernode", number>();
   readonly #clients: QuorumFs[] = [];
-  #nodes = 3;
+  readonly #nodes: number;
 
-  private constructor(directory: string) {
+  private constructor(directory: string, nodes: number) {
     this.directory = directory;
+    this.#nodes = nodes;
   }
 
-  static async create(): Promise<SecureCluster> {
-    return new SecureCluster(await mkdtemp(join(tmpdir(), "quorumfs-secure-")));
+  /** @param nodes how many DataNodes {@link ready} waits for */
+  static async create({ nodes = 3 } = {}): Promise<SecureCluster> {
+    return new SecureCluster(await mkdtemp(join(tmpdir(), "quorumfs-secure-")), nodes);
   }
 
   /** Starts a cluster with TLS from the beginning. Each DataNode holds every file. */
   static async start({ nodes = 3 } = {}): Promise<SecureCluster> {
-    const cluster = await SecureCluster.create();
-    cluster.#nodes = nodes;
+    const cluster = await SecureCluster.create({ nodes });
     try {
       await cluster.startSuperNode("--tls", "required", "--replicas", String(nodes));
       const token = cluster.joinToken;

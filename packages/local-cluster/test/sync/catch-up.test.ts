@@ -12,7 +12,7 @@ let cluster: LocalCluster;
 let client: QuorumFs;
 
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 3, dataNode: { compareEveryMs: 1000 } });
+  cluster = await startCluster({ nodes: 3, superNode: { partitions: 64 }, dataNode: { compareEveryMs: 1000 } });
   client = await cluster.client();
 });
 

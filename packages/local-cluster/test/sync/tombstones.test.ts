@@ -9,7 +9,11 @@ let cluster: LocalCluster;
 let client: QuorumFs;
 
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 3, dataNode: { tombstoneGraceMs: 300, compareEveryMs: 1000 } });
+  cluster = await startCluster({
+    nodes: 3,
+    superNode: { partitions: 64 },
+    dataNode: { tombstoneGraceMs: 300, compareEveryMs: 1000 },
+  });
   client = await cluster.client();
 });
 

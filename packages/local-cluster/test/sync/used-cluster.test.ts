@@ -1,9 +1,10 @@
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { QuorumError, type QuorumFs } from "@quorumfs/client";
+import { isSoak } from "../../../../scripts/test-suite.mjs";
 import { type LocalCluster, startCluster } from "../../src/index.js";
 
 const generations = 3;
-const partitions = process.env["QUORUMFS_TEST_SUITE"] === "soak" ? 1_024 : 64;
+const partitions = isSoak ? 1_024 : 64;
 const filesPerGeneration = 1.5 * partitions;
 
 let cluster: LocalCluster;

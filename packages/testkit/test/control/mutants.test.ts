@@ -1,4 +1,5 @@
 import { expect, test } from "@jest/globals";
+import { isSoak } from "../../../../scripts/test-suite.mjs";
 import { runControl, type ScenarioName } from "../../src/system/control/run-control.js";
 import { loadPatched, type SourcePatch } from "../patched-sources.js";
 
@@ -134,7 +135,7 @@ test.each(mutants)("the rule is needed: %s", async (_rule, mutation, scenario, h
 });
 
 test.each([
-  ["five SuperNodes", "takeovers", 2],
+  ...(isSoak ? [["five SuperNodes", "takeovers", 2] as const] : []),
   ["five SuperNodes", "chaos", 2],
   ["one SuperNode", "chaos", 3],
 ] as const)("with all rules, %s: %s", async (_size, scenario, seed) => {

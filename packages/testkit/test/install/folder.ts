@@ -39,8 +39,18 @@ export class Folder implements AsyncDisposable {
 
   /** Runs `quorumfs-local` until the folder is removed. @returns the SuperNode's address */
   async startCluster(node = process.execPath): Promise<string> {
-    const port = await freePorts({ host: "127.0.0.1", count: 4, random: systemRandom() });
-    const args = ["--ephemeral", "--data-dir", this.path, "--port", String(port), "--console-port", "off"];
+    const port = await freePorts({ host: "127.0.0.1", count: 2, random: systemRandom() });
+    const args = [
+      "--ephemeral",
+      "--nodes",
+      "1",
+      "--data-dir",
+      this.path,
+      "--port",
+      String(port),
+      "--console-port",
+      "off",
+    ];
     const job = new Job("quorumfs-local", args, this.#options(node));
     this.#clusters.push(job);
     return job.said(/^ready .* ([\w.:]+)/m);

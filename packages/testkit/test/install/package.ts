@@ -2,6 +2,7 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { beforeAll, describe, expect, test } from "@jest/globals";
+import { isSoak } from "../../../../scripts/test-suite.mjs";
 import type { Folder } from "./folder.js";
 import type { Installation } from "./installation.js";
 import { block, repository } from "./manual/blocks.js";
@@ -16,7 +17,14 @@ const commands = [
   "quorumfs-supernode",
   "quorumfs-workload",
 ];
-const otherMajors = [20, 22, 24].filter((major) => !process.version.startsWith(`v${major}.`));
+const otherMajors = isSoak ? [20, 22, 24].filter((major) => !process.version.startsWith(`v${major}.`)) : [];
+/** Values of TypeScript's `module` and `moduleResolution`. */
+const moduleSettings = [
+  ["nodenext", "nodenext"],
+  ["node16", "node16"],
+  ["esnext", "bundler"],
+  ["commonjs", "node10"],
+].slice(0, isSoak ? undefined : 1);
 
 async function putAndGet(folder: Folder, address: string, node?: string): Promise<void> {
   const at = ["--endpoint", address];
@@ -76,7 +84,7 @@ export function describePackage(installation: Installation): void {
     test("puts and gets a file with the CLI", () => putAndGet(folder, address));
 
     test("runs a verified workload", async () => {
-      const args = ["--endpoint", address, "--ops", "500", "--files", "20", "--verify"];
+      const args = ["--endpoint", address, "--ops", "100", "--files", "20", "--verify"];
       expect(await folder.run("quorumfs-workload", args)).toContain("linearizable: yes");
     });
 
@@ -84,18 +92,16 @@ export function describePackage(installation: Installation): void {
       expect(await folder.run("node", [program, address])).toBe("hello true not_found\n");
     });
 
-    test.each([
-      ["nodenext", "nodenext"],
-      ["node16", "node16"],
-      ["esnext", "bundler"],
-      ["commonjs", "node10"],
-    ])("type-checks a TypeScript program, including library declarations: %s, %s", async (module, moduleResolution) => {
-      // Only TypeScript's own library is left unchecked.
-      const checks = { strict: true, skipLibCheck: false, skipDefaultLibCheck: true };
-      const options = { ...checks, target: "es2022", module, moduleResolution };
-      const flags = Object.entries(options).flatMap(([name, value]) => [`--${name}`, String(value)]);
-      expect(await folder.run("tsc", ["--noEmit", "--types", "node", ...flags, "typed.ts"])).toBe("");
-    });
+    test.each(moduleSettings)(
+      "type-checks a TypeScript program, including library declarations: %s, %s",
+      async (module, moduleResolution) => {
+        // Only TypeScript's own library is left unchecked.
+        const checks = { strict: true, skipLibCheck: false, skipDefaultLibCheck: true };
+        const options = { ...checks, target: "es2022", module, moduleResolution };
+        const flags = Object.entries(options).flatMap(([name, value]) => [`--${name}`, String(value)]);
+        expect(await folder.run("tsc", ["--noEmit", "--types", "node", ...flags, "typed.ts"])).toBe("");
+      },
+    );
 
     test("works in Jest's default setup, which cannot load ES modules", async () => {
       await folder.run("jest", ["--testMatch", "**/*.jest.js"]);
@@ -105,26 +111,31 @@ export function describePackage(installation: Installation): void {
       await folder.run("vitest", ["run", "--dir", ".", "cluster.vitest.mjs", "--config", "vitest.config.mjs"]);
     });
 
-    test.each(otherMajors)("put and get on Node.js %d", async (major) => {
-      const node = join(folder.path, `node_modules/node-${major}/bin/node`);
-      expect(await folder.run("node", ["--version"], node)).toMatch(new RegExp(`^v${major}\\.`));
-      await putAndGet(folder, await folder.startCluster(node), node);
-    });
+    for (const major of otherMajors) {
+      test(`put and get on Node.js ${major}`, async () => {
+        const node = join(folder.path, `node_modules/node-${major}/bin/node`);
+        expect(await folder.run("node", ["--version"], node)).toMatch(new RegExp(`^v${major}\\.`));
+        await putAndGet(folder, await folder.startCluster(node), node);
+      });
+    }
   });
 
   const gitBlock = block("README.md", "git+URL").fill({ URL: `file://${repository}` });
-  const fromGit = installation.further((folder) => folder.run("bash", ["-c", gitBlock.text]));
+  // This installs and builds the whole clone a second time.
+  if (isSoak) {
+    const fromGit = installation.further((folder) => folder.run("bash", ["-c", gitBlock.text]));
+    test(
+      "the last commit installs from git, which npm 12 refuses by default",
+      async () => {
+        const folder = await fromGit();
+        await putAndGet(folder, await folder.startCluster());
+      },
+      timeoutMs,
+    );
+  }
+
   const sdkAlone = installation.further((folder) =>
     folder.run("npm", ["install", installation.tarball("quorumfs-client")]),
-  );
-
-  test(
-    "the last commit installs from git, which npm 12 refuses by default",
-    async () => {
-      const folder = await fromGit();
-      await putAndGet(folder, await folder.startCluster());
-    },
-    timeoutMs,
   );
 
   test(

@@ -1,5 +1,6 @@
 import { afterEach, describe, expect, test } from "@jest/globals";
 import { firstLayout, nodeId, partitionOf, silentLog } from "@quorumfs/core";
+import { isSoak } from "../../../../../scripts/test-suite.mjs";
 import type { LocalReplica } from "../../../src/vote/replica/local-replica.js";
 import { Digests } from "../../../src/maintain/resync/digests.js";
 import type { WindowRequest } from "../../../src/store/records/window.js";
@@ -97,7 +98,7 @@ const wholeBucket: WindowRequest = {
   sizeMax: Infinity,
 };
 
-const seeds = Array.from({ length: process.env["QUORUMFS_TEST_SUITE"] === "soak" ? 20 : 6 }, (_, seed) => seed + 1);
+const seeds = Array.from({ length: isSoak ? 20 : 6 }, (_, seed) => seed + 1);
 
 /** A seeded random number generator. */
 function numbers(seed: number): (below: number) => number {

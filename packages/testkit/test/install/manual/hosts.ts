@@ -79,7 +79,7 @@ export class Host {
 
   /** Repeats commands until they succeed. */
   until(script: string, typing?: Typing): Promise<string> {
-    return this.run(`until ${script}; do sleep 0.3; done`, typing);
+    return this.run(`until ${script}; do sleep 1; done`, typing);
   }
 }
 

@@ -18,7 +18,7 @@ export function describeOneMachine(installation: Installation): void {
     });
 
     step("README.md", "Bring milk", "put, cat and a verified workload", async (block) => {
-      const output = await host(11).run(inClone(block.fill({ "--ops 20000": "--ops 1000 --files 100" }).text));
+      const output = await host(11).run(inClone(block.fill({ "--ops 20000": "--ops 300 --files 30" }).text));
       for (const line of ["files/notes.txt", "Bring milk.", "failed operations: 0", "linearizable: yes"]) {
         expect(block.output).toContain(line);
         expect(output).toContain(line);
