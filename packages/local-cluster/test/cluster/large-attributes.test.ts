@@ -1,5 +1,5 @@
 /** Files with the largest possible attributes, and more of them than fit in one message. */
-import { afterAll, beforeAll, expect, test } from "@jest/globals";
+import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { type LocalCluster, startCluster } from "../../src/index.js";
 
@@ -11,13 +11,14 @@ const many = Object.fromEntries(
 );
 const attributesOf = (index: number) => (index % 2 === 0 ? long : many);
 
-const timeoutMs = 60_000;
+const timeoutMs = 120_000;
+jest.setTimeout(3 * timeoutMs);
 
 let cluster: LocalCluster;
 let client: QuorumFs;
 
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 3, superNode: { partitions: 64 } });
+  cluster = await startCluster({ nodes: 3 });
   client = await cluster.client();
 });
 

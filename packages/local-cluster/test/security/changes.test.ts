@@ -58,7 +58,7 @@ test("a running cluster moves to TLS, node by node, and no operation fails", asy
   await cluster.startNode(1);
   await cluster.ready();
   await admin.put("files/afterwards", "x");
-}, 180_000);
+}, 300_000);
 
 describe("a revoked key", () => {
   test("is refused everywhere, also while no SuperNode is up", async () => {

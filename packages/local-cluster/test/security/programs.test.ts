@@ -29,7 +29,8 @@ interface Ran {
 
 /** Runs the command as a user with this home directory. */
 function quorumfs(home: string, args: readonly string[], environment: Readonly<Record<string, string>> = {}): Ran {
-  const own = { PATH: process.env["PATH"] ?? "", HOME: join(cluster.directory, home), ...environment };
+  const { PATH, NODE_OPTIONS } = process.env;
+  const own = { PATH, NODE_OPTIONS, HOME: join(cluster.directory, home), ...environment };
   const options = { encoding: "utf8", env: own } as const;
   const script = `${clone}packages/cli/bin/quorumfs.js`;
   const { status, stdout, stderr } = spawnSync(process.execPath, [script, "-e", cluster.endpoint, ...args], options);
