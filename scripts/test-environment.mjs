@@ -1,8 +1,18 @@
-// Test files run in the worker's own context; see test-runtime.cjs. This sets their environment variables.
+// Test files run in the worker's own context; see test-runtime.cjs. This prepares it for each file.
+import { fileURLToPath } from "node:url";
 import { setFlagsFromString } from "node:v8";
 
+const isNode20 = process.version.startsWith("v20.");
+
 // Much code runs only in one short test, and optimizing it would not pay off. Later versions lack this flag.
-if (process.version.startsWith("v20.")) setFlagsFromString("--interrupt-budget=1000000");
+if (isNode20) setFlagsFromString("--interrupt-budget=1000000");
+
+const pathOf = (name) => fileURLToPath(new URL(name, import.meta.url));
+const preload = `--require=${JSON.stringify(pathOf("test-preload.cjs"))}`;
+/** These make the start of a process cheaper. */
+const fastStart = isNode20
+  ? { NODE_OPTIONS: `--experimental-vm-modules --disable-warning=ExperimentalWarning ${preload}` }
+  : { NODE_COMPILE_CACHE: pathOf("../node_modules/.cache/test-bytecode") };
 
 export default class WorkerEnvironment {
   /** Jest puts its globals here. The tests import them instead. */
@@ -15,11 +25,11 @@ export default class WorkerEnvironment {
   }
 
   setup() {
+    // Jest has raised this to 100, and each `expect` takes a stack trace.
+    Error.stackTraceLimit = 20;
     // Node.js spends 0.1 s on these certificates at each start. Only the installation's tests leave this machine and need them.
     if (this.#project !== "install") delete process.env.NODE_EXTRA_CA_CERTS;
-    if (this.#project === "processes") {
-      process.env.NODE_OPTIONS = `--import=${new URL("test-preload.mjs", import.meta.url).href}`;
-    }
+    if (this.#project === "processes") Object.assign(process.env, fastStart);
   }
 
   teardown() {
