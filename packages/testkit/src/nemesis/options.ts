@@ -11,6 +11,7 @@ export const faultNames = [
   "lose-disk",
   "join",
   "drain",
+  "resize",
   "supernode",
   "gateway",
 ] as const;

@@ -134,12 +134,12 @@ export class ClusterHealth {
     }
   }
 
-  /** Applies a change of the layout, and resolves when it is done. */
-  async apply(changes: readonly NodeChange[]): Promise<void> {
+  /** Applies a change of the layout, and resolves when it is done. @param replicas the new N */
+  async apply(changes: readonly NodeChange[], replicas?: number): Promise<void> {
     let begun = false;
     const isDone = async (): Promise<boolean> => {
       if (!begun) {
-        await this.#client.layout.apply(changes, { timeoutMs: callTimeoutMs });
+        await this.#client.layout.apply(changes, { replicas, timeoutMs: callTimeoutMs });
         begun = true;
       }
       const { change } = await this.#client.layout.show({ timeoutMs: callTimeoutMs });

@@ -1,4 +1,4 @@
-/** DataNodes that come and go while clients work. */
+/** DataNodes that come and go, and changes of N, while clients work. */
 import type { FaultKind } from "./fault.js";
 
 /** How far the number of DataNodes may deviate from the initial one. */
@@ -50,6 +50,26 @@ export const drain: FaultKind = {
         await health.apply([{ node: id, role: "leaving" }]);
       },
       heal: () => bed.dropNode(node),
+    };
+  },
+};
+
+/** Never below the first N, on which the other faults base how many nodes they may impair. */
+export const resize: FaultKind = {
+  name: "resize",
+  lane: "lasting",
+  weight: 2,
+  plan: ({ bed, health, replicas }) => {
+    const larger = Math.min(replicas + 2, bed.dataNodes.length);
+    if (larger <= replicas) return undefined;
+    return {
+      name: "resize",
+      what: `N goes from ${replicas} to ${larger}, and back`,
+      impairs: [],
+      mayEnd: [],
+      holdMs: 0,
+      inject: () => health.apply([], larger),
+      heal: () => health.apply([], replicas),
     };
   },
 };
