@@ -74,6 +74,9 @@ test("with --encrypt, a bucket's default encryption applies to uploads and copie
   expect(await send(s3, "CopyObject", { Bucket, Key: "copy", CopySource: `${Bucket}/default` })).toMatchObject(
     encrypted,
   );
+  const { UploadId } = await send(s3, "CreateMultipartUpload", { Bucket, Key: "parts" });
+  const part = { Bucket, Key: "parts", UploadId, PartNumber: 1, Body: "x" };
+  expect(await send(s3, "UploadPart", part)).toMatchObject(encrypted);
   await send(s3, "DeleteBucketEncryption", { Bucket });
   expect(await send(s3, "HeadObject", { Bucket, Key: "copy" })).toMatchObject(encrypted);
 });

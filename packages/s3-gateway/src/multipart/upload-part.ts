@@ -8,6 +8,7 @@ import { copySourceOf, readSource, sourceHeaders } from "../objects/copy-source.
 import { checksumXml } from "../objects/copy-object.js";
 import { partNumberOf } from "../objects/object-parts.js";
 import { checksumHeaders } from "../objects/object-headers.js";
+import { encryptionHeaders } from "../objects/object-options.js";
 import { rangeOfHeader } from "../objects/range.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
@@ -47,7 +48,11 @@ export async function uploadPart(call: Call): Promise<Answer> {
   await context.uploads.putPart(uploadId, { number, size: content.size, md5, checksum, content });
   return {
     status: 200,
-    headers: { ETag: `"${md5}"`, ...checksumHeaders(checksum && { ...checksum, type: "FULL_OBJECT" }) },
+    headers: {
+      ETag: `"${md5}"`,
+      ...checksumHeaders(checksum && { ...checksum, type: "FULL_OBJECT" }),
+      ...encryptionHeaders(call, upload),
+    },
   };
 }
 
@@ -75,7 +80,7 @@ export async function uploadPartCopy(call: Call): Promise<Answer> {
         text("ETag", `"${md5}"`),
         checksumXml(checksum && { ...checksum, type: "FULL_OBJECT" }),
       );
-      return { headers: sourceHeaders(file), body: result };
+      return { headers: { ...sourceHeaders(file), ...encryptionHeaders(call, upload) }, body: result };
     } catch (thrown) {
       await body.cancel().catch(() => undefined);
       throw thrown;

@@ -96,12 +96,16 @@ export function storageClassOf({ attributes }: Described): string {
   return stored !== undefined && storageClasses.includes(stored) ? stored : "STANDARD";
 }
 
-/** For reads and writes. An object no longer counts as encrypted once a DataNode without encryption has joined. */
-export function optionHeaders({ fs }: Call, file: Described): AnswerHeaders {
+/** For reads and writes. */
+export function optionHeaders(call: Call, file: Described): AnswerHeaders {
   const storageClass = storageClassOf(file);
-  const isEncrypted = encryptionAttribute in file.attributes && fs.buckets.areEncrypted();
   return {
     ...(storageClass !== "STANDARD" && { "x-amz-storage-class": storageClass }),
-    ...(isEncrypted && { [encryptionHeader]: "AES256" }),
+    ...encryptionHeaders(call, file),
   };
+}
+
+/** An object no longer counts as encrypted once a DataNode without encryption has joined. */
+export function encryptionHeaders({ fs }: Call, { attributes }: Described): AnswerHeaders | undefined {
+  return encryptionAttribute in attributes && fs.buckets.areEncrypted() ? { [encryptionHeader]: "AES256" } : undefined;
 }
