@@ -170,7 +170,7 @@ class SystemRun {
       admin,
       coverage: this.coverage,
       files: names,
-      versioned: inventory && { chunks: inventory.chunks, replicas: this.#plan.buckets[0]?.replicas ?? 3 },
+      versionChunks: inventory?.chunks,
       skipsDays: !this.#plan.hasty,
       withinMs: healingMs + (this.#plan.hasty ? 0 : lingeringMs),
     });

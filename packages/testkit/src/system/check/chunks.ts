@@ -26,7 +26,7 @@ export interface ChunkCheckOptions {
   /** Every file that may exist. */
   readonly files: readonly string[];
   /** The chunks that the versions in a versioned bucket name. `explain` knows only those of current versions. */
-  readonly versioned: { readonly chunks: number; readonly replicas: number } | undefined;
+  readonly versionChunks: number | undefined;
   /** Leases last hours, so each check advances all wall clocks by a day. Nodes are also told to scrub once. */
   readonly skipsDays: boolean;
   readonly withinMs: number;
@@ -77,11 +77,13 @@ export async function untilOnlyNamedChunks(options: ChunkCheckOptions): Promise<
 }
 
 /** @returns the referenced chunks, or the reason why they cannot be determined now */
-async function namedBy({ admin, files, versioned }: ChunkCheckOptions): Promise<NamedChunks | string> {
+async function namedBy({ admin, files, versionChunks }: ChunkCheckOptions): Promise<NamedChunks | string> {
   const byNode = new Map<number, number>();
-  let chunks = versioned?.chunks ?? 0;
-  let copies = chunks * (versioned?.replicas ?? 0);
+  let chunks = versionChunks ?? 0;
+  let copies = 0;
   try {
+    // N may have changed during the run.
+    if (chunks > 0) copies = chunks * (await admin.status()).replicas;
     for (const name of files) {
       const { verdict, version, replicas, chunkHolders } = await admin.explain(name);
       if (verdict === "unsettled" || verdict === "no_quorum") return `${name} is ${verdict}`;
@@ -95,7 +97,7 @@ async function namedBy({ admin, files, versioned }: ChunkCheckOptions): Promise<
     if (error.code === "internal") throw error;
     return `nobody tells which chunks there should be: ${error.code}: ${error.message}`;
   }
-  return { chunks, copies, byNode: versioned ? undefined : byNode };
+  return { chunks, copies, byNode: versionChunks === undefined ? byNode : undefined };
 }
 
 function faultOf(named: NamedChunks, stores: readonly Store[]): string | undefined {
