@@ -1035,6 +1035,23 @@ interface ReadResult extends VoteInfo, Traced {
    */
   writeTo(sink: ByteSink): Promise<void>;
 }
+/** One version of a file. It stays readable until the handle is closed, even if the file is overwritten or deleted. */
+interface FileHandle extends Disposable {
+  readonly file: FileInfo;
+  /**
+   * Reads `length` bytes, or fewer if the file ends first. They are verified, and the caller may keep or modify them. Reads
+   * may run at the same time. One that begins where another has ended makes the handle read ahead.
+   *
+   * @throws QuorumError `invalid_argument` for an `offset` past the end, `unavailable`, `corrupt`, `cancelled`
+   */
+  read(options: {
+    readonly offset: number;
+    readonly length: number;
+    readonly signal?: AbortSignal;
+  }): Promise<Uint8Array>;
+  /** Cancels its reads. Idempotent. */
+  close(): void;
+}
 /** Takes the next bytes of a file. Their memory is reused once it has returned or resolved, so copy what you keep. */
 type ByteSink = (bytes: Uint8Array) => void | Promise<void>;
 interface DeleteResult extends VoteInfo, Traced {
@@ -1092,6 +1109,8 @@ interface ReadOptions extends OperationOptions, TraceOptions, VersionOptions {
    */
   readonly consistency?: "linearizable" | "relaxed";
 }
+/** `timeoutMs` also applies to each read of the handle; `signal` does not. */
+type OpenOptions = Omit<ReadOptions, "trace">;
 /** The progress of a transfer. */
 interface TransferProgress {
   /** Content bytes that are durable on W replicas (put, append), or delivered to the caller (get, read). */
@@ -2488,6 +2507,13 @@ interface QuorumFs extends AsyncDisposable {
    * checked against its SHA-256.
    */
   read(name: string, options?: GetOptions): Promise<ReadResult>;
+  /**
+   * Votes once on a file's version, and returns a handle that reads this version at any offset. Close it when done: until
+   * then, the DataNodes keep the version's content.
+   *
+   * @throws QuorumError as {@link get}
+   */
+  open(name: string, options?: OpenOptions): Promise<FileHandle>;
   /** Returns a file's metadata without its content. Throws the same errors as {@link get}. */
   stat(name: string, options?: ReadOptions): Promise<StatResult>;
   /**
@@ -2807,6 +2833,12 @@ interface Lifecycle {
    */
   run(bucket: string, options?: RunLifecycleOptions): Promise<LifecyclePass>;
 }
+interface ChunkCacheOptions {
+  /** Created if it is missing. The content is stored unencrypted, in files that only their owner can read. */
+  readonly directory: string;
+  /** At least 64 MiB. Each further process that shares the directory can exceed it by a tenth. */
+  readonly bytesMax: number;
+}
 interface ConnectOptions {
   /** `host:port` of SuperNodes. One that answers is enough: the client learns of the others and follows the leader. */
   readonly endpoints: readonly string[];
@@ -2817,6 +2849,11 @@ interface ConnectOptions {
    * read and written as usual. Only its owner can read it. Several processes may share it. Default: nowhere.
    */
   readonly cacheFile?: string;
+  /**
+   * Keeps what is read of files above 128 KiB on a local disk, for clients that are far from the cluster. Each read still
+   * votes on the version, so it is never stale. Default: no cache.
+   */
+  readonly chunkCache?: ChunkCacheOptions | undefined;
   /**
    * Credentials for a cluster with TLS, as `parseLogin` reads them from a file. Default: what `quorumfs login` has
    * stored for the endpoints, or the file that the environment variable `QUORUMFS_LOGIN` names. `false`: none.
@@ -2926,6 +2963,7 @@ export {
   type Buckets,
   type ChangeBatch,
   type Checkup,
+  type ChunkCacheOptions,
   type ChunkHolder,
   type ChunkInfo,
   Clock,
@@ -2958,6 +2996,7 @@ export {
   type FileChange,
   type FileChunks,
   type FileContent,
+  type FileHandle,
   type FileInfo,
   type FileLock,
   type FileRetention,
@@ -3005,6 +3044,7 @@ export {
   type NotificationRule,
   type NotificationTargets,
   type ObjectLockSettings,
+  type OpenOptions,
   type OperationFigures,
   type OperationKind,
   type OperationOptions,

@@ -32,7 +32,15 @@ import type { Watch } from "./model/change.js";
 import { explainFile } from "./files/explain.js";
 import type { Explanation } from "./model/explanation.js";
 import { expect, FileCalls } from "./files/file-calls.js";
-import type { DeleteResult, FileContent, GetResult, PutResult, ReadResult, StatResult } from "./model/file.js";
+import type {
+  DeleteResult,
+  FileContent,
+  FileHandle,
+  GetResult,
+  PutResult,
+  ReadResult,
+  StatResult,
+} from "./model/file.js";
 import type { FileChunks } from "./model/file-chunks.js";
 import { entriesOf, type ListEntry } from "./model/list-entry.js";
 import { layoutOf } from "./admin/layout.js";
@@ -57,6 +65,7 @@ import type {
   ListOptions,
   ListVersionsOptions,
   LockOptions,
+  OpenOptions,
   OperationOptions,
   PutOptions,
   ReadOptions,
@@ -80,6 +89,7 @@ import { scrubOf } from "./admin/scrub.js";
 import { stateQuery } from "./admin/state-query.js";
 import { type SuperNodes, superNodesOf } from "./admin/super-nodes.js";
 import { type WorkloadReports, workloadReportsOf } from "./admin/workload-reports.js";
+import type { ChunkCache } from "./transfer/chunk-cache.js";
 import type { CheckedPutOptions } from "./transfer/file-put.js";
 import { Transfers } from "./transfer/transfers.js";
 import { toHex } from "./model/hex.js";
@@ -92,6 +102,7 @@ export interface ClientOptions {
   readonly log: Log;
   readonly tracer: Tracer;
   readonly cache?: ClusterCache | undefined;
+  readonly chunkCache?: ChunkCache | undefined;
   readonly actsFor?: OperationDeps["actsFor"];
   readonly pinWrites: boolean;
   /** Called once when the client has closed. */
@@ -157,7 +168,13 @@ export class Client implements QuorumFs {
     const view = (): ClusterView => this.#view();
     this.#calls = new FileCalls({ deps: this.#deps, seen: new SeenVersions(), view });
     this.#versions = new Versions(this.#calls, random);
-    this.#transfers = new Transfers({ deps: this.#deps, calls: this.#calls, files: this, view });
+    this.#transfers = new Transfers({
+      deps: this.#deps,
+      calls: this.#calls,
+      files: this,
+      view,
+      chunkCache: options.chunkCache,
+    });
     setMaxListeners(0, this.#closed.signal);
     this.#feed = { clock, random, dataNodes, view, control: this.#control, closed: this.#closed.signal };
     this.uploads = this.#transfers.uploads;
@@ -187,7 +204,7 @@ export class Client implements QuorumFs {
   }
 
   /** @throws QuorumError `unavailable` if no SuperNode answers within `timeoutMs` */
-  async open(timeoutMs: number): Promise<void> {
+  async start(timeoutMs: number): Promise<void> {
     await this.#watch.start(timeoutMs);
   }
 
@@ -244,6 +261,10 @@ export class Client implements QuorumFs {
     if (options.asOf !== undefined) return this.read(name, await this.#versions.resolve(name, options));
     const tracer = this.#trace("read", name, options);
     return this.#transfers.read(name, tracer ? { ...options, tracer } : options);
+  }
+
+  async open(name: string, options: OpenOptions = {}): Promise<FileHandle> {
+    return this.#transfers.open(name, await this.#versions.resolve(name, options));
   }
 
   async stat(name: string, options: ReadOptions = {}): Promise<StatResult> {
@@ -387,6 +408,7 @@ export class Client implements QuorumFs {
     for (const operation of [...this.#deps.pausing]) operation.close();
     await this.#watch.close();
     this.#control.close();
+    await this.#options.chunkCache?.close();
     this.#options.onClosed();
   }
 

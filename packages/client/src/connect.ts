@@ -14,6 +14,7 @@ import {
 import { privateFile, systemClock, systemRandom } from "@quorumfs/platform";
 import { grpcNetwork } from "@quorumfs/rpc";
 import { knownAuthority, type Login, proveAccess } from "@quorumfs/security";
+import { type ChunkCacheOptions, DiskChunkCache } from "./adapters/disk-chunk-cache.js";
 import { holdProcess } from "./adapters/hold-process.js";
 import { storedLogin } from "./adapters/stored-logins.js";
 import { Client } from "./client.js";
@@ -31,6 +32,11 @@ export interface ConnectOptions {
    * read and written as usual. Only its owner can read it. Several processes may share it. Default: nowhere.
    */
   readonly cacheFile?: string;
+  /**
+   * Keeps what is read of files above 128 KiB on a local disk, for clients that are far from the cluster. Each read still
+   * votes on the version, so it is never stale. Default: no cache.
+   */
+  readonly chunkCache?: ChunkCacheOptions | undefined;
   /**
    * Credentials for a cluster with TLS, as `parseLogin` reads them from a file. Default: what `quorumfs login` has
    * stored for the endpoints, or the file that the environment variable `QUORUMFS_LOGIN` names. `false`: none.
@@ -82,6 +88,7 @@ export async function connect(options: ConnectOptions): Promise<QuorumFs> {
   const { cacheFile } = options;
   const cache =
     cacheFile === undefined ? undefined : new ClusterCache({ file: privateFile(cacheFile), endpoints, log });
+  const chunkCache = options.chunkCache && (await DiskChunkCache.open(options.chunkCache, log));
   const release = options.clock ? noop : holdProcess();
   const client = new Client({
     endpoints,
@@ -91,12 +98,13 @@ export async function connect(options: ConnectOptions): Promise<QuorumFs> {
     log,
     tracer,
     cache,
+    chunkCache,
     actsFor: options.actsFor,
     pinWrites: options.pinWrites ?? true,
     onClosed: release,
   });
   try {
-    await client.open(timeoutMs);
+    await client.start(timeoutMs);
     return client;
   } catch (error) {
     await client.close();

@@ -55,6 +55,7 @@ export type { DamageInfo, NodeScrub, ScrubInfo } from "./model/scrub.js";
 export type { FileState, StateQuery, StateSummary } from "./model/file-state.js";
 export type { NodeInfo, NodeLoadInfo, SyncInfo } from "./model/node.js";
 export { connect, type ConnectOptions } from "./connect.js";
+export type { ChunkCacheOptions } from "./adapters/disk-chunk-cache.js";
 export { logIn } from "./log-in.js";
 export type { JoinToken, PlaintextCallerInfo, Security, ValidityOptions } from "./admin/security.js";
 export type { SuperNodeInfo, SuperNodes } from "./admin/super-nodes.js";
@@ -75,6 +76,7 @@ export type {
 export type {
   DeleteResult,
   FileContent,
+  FileHandle,
   FileInfo,
   FileLock,
   FileRetention,
@@ -121,6 +123,7 @@ export type {
   LockOptions,
   MaintenanceOptions,
   MutationOptions,
+  OpenOptions,
   OperationOptions,
   ProbeDisksOptions,
   ProgressOptions,

@@ -42,6 +42,9 @@ export interface ReadOptions extends OperationOptions, TraceOptions, VersionOpti
   readonly consistency?: "linearizable" | "relaxed";
 }
 
+/** `timeoutMs` also applies to each read of the handle; `signal` does not. */
+export type OpenOptions = Omit<ReadOptions, "trace">;
+
 /** The progress of a transfer. */
 export interface TransferProgress {
   /** Content bytes that are durable on W replicas (put, append), or delivered to the caller (get, read). */

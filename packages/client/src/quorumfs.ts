@@ -17,7 +17,15 @@ import type { StateQuery } from "./model/file-state.js";
 import type { ClusterEvent, EventPage } from "./model/event.js";
 import type { LayoutChange, LayoutInfo, LayoutPlan, NodeChange, PartitionInfo } from "./model/layout.js";
 import type { Explanation } from "./model/explanation.js";
-import type { DeleteResult, FileContent, GetResult, PutResult, ReadResult, StatResult } from "./model/file.js";
+import type {
+  DeleteResult,
+  FileContent,
+  FileHandle,
+  GetResult,
+  PutResult,
+  ReadResult,
+  StatResult,
+} from "./model/file.js";
 import type { Watch } from "./model/change.js";
 import type { FileChunks } from "./model/file-chunks.js";
 import type { ListEntry } from "./model/list-entry.js";
@@ -40,6 +48,7 @@ import type {
   ListVersionsOptions,
   LockOptions,
   MaintenanceOptions,
+  OpenOptions,
   OperationOptions,
   PlanLayoutOptions,
   ProbeDisksOptions,
@@ -155,6 +164,14 @@ export interface QuorumFs extends AsyncDisposable {
    * checked against its SHA-256.
    */
   read(name: string, options?: GetOptions): Promise<ReadResult>;
+
+  /**
+   * Votes once on a file's version, and returns a handle that reads this version at any offset. Close it when done: until
+   * then, the DataNodes keep the version's content.
+   *
+   * @throws QuorumError as {@link get}
+   */
+  open(name: string, options?: OpenOptions): Promise<FileHandle>;
 
   /** Returns a file's metadata without its content. Throws the same errors as {@link get}. */
   stat(name: string, options?: ReadOptions): Promise<StatResult>;

@@ -119,6 +119,24 @@ export interface ReadResult extends VoteInfo, Traced {
   writeTo(sink: ByteSink): Promise<void>;
 }
 
+/** One version of a file. It stays readable until the handle is closed, even if the file is overwritten or deleted. */
+export interface FileHandle extends Disposable {
+  readonly file: FileInfo;
+  /**
+   * Reads `length` bytes, or fewer if the file ends first. They are verified, and the caller may keep or modify them. Reads
+   * may run at the same time. One that begins where another has ended makes the handle read ahead.
+   *
+   * @throws QuorumError `invalid_argument` for an `offset` past the end, `unavailable`, `corrupt`, `cancelled`
+   */
+  read(options: {
+    readonly offset: number;
+    readonly length: number;
+    readonly signal?: AbortSignal;
+  }): Promise<Uint8Array>;
+  /** Cancels its reads. Idempotent. */
+  close(): void;
+}
+
 /** Takes the next bytes of a file. Their memory is reused once it has returned or resolved, so copy what you keep. */
 export type ByteSink = (bytes: Uint8Array) => void | Promise<void>;
 

@@ -3,6 +3,7 @@
  * read-ahead memory allows.
  */
 import { blockBytes, type ChunkPiece, chunksOf, type Extent, noop } from "@quorumfs/core";
+import { CachedSpanRead } from "./chunk-cache.js";
 import type { Lifetime } from "./lifetime.js";
 import type { ReadAhead } from "./read-ahead.js";
 import { SpanRead } from "./span-read.js";
@@ -33,7 +34,7 @@ export class Download {
   /** The part of the current chunk that has not been requested yet. */
   #rest: Rest | undefined;
   /** In file order; the first is being read. */
-  readonly #spans: SpanRead[] = [];
+  readonly #spans: (SpanRead | CachedSpanRead)[] = [];
   /** The bytes of the read-ahead budget that this download holds. */
   #held = 0;
   #isFlowing = false;
@@ -115,16 +116,20 @@ export class Download {
 
   #ask(piece: ChunkPiece, span: { readonly offset: number; readonly end: number }): void {
     const { name, owner, timeoutMs } = this.#options;
-    const read: SpanRead = new SpanRead(this.#context, {
+    const { chunkCache } = this.#context;
+    const options = {
       name,
       owner,
       piece,
       span,
       timeoutMs,
-      onChange: () => {
+      onChange: (): void => {
         if (this.#spans[0] === read) this.#wake();
       },
-    });
+    };
+    const read = chunkCache
+      ? new CachedSpanRead(this.#context, chunkCache, options)
+      : new SpanRead(this.#context, options);
     this.#spans.push(read);
     read.start();
   }

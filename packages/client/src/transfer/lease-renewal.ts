@@ -21,6 +21,8 @@ export interface LeaseRenewalOptions {
   readonly owner: ChunkOwner;
   readonly extents: readonly Extent[];
   readonly lifetime: Lifetime;
+  /** The reader never counts as having abandoned the file, because it will close it. */
+  readonly mayIdle?: boolean;
 }
 
 /** Renews until the lifetime ends, and ends the lifetime if the reader has abandoned the stream. */
@@ -45,8 +47,8 @@ export class LeaseRenewal {
 
   #schedule(): void {
     this.#cancelTimer = this.#context.clock.after(renewEveryMs, () => {
-      const { name, lifetime } = this.#options;
-      if (this.#context.clock.nowMs() - this.#readAtMs >= forgottenMs) {
+      const { name, lifetime, mayIdle = false } = this.#options;
+      if (!mayIdle && this.#context.clock.nowMs() - this.#readAtMs >= forgottenMs) {
         const message = `reading ${name} was abandoned: nothing was read for ${forgottenMs / 3_600_000} hours`;
         return lifetime.end(new QuorumError({ code: "cancelled", message }));
       }

@@ -2,6 +2,7 @@ import type { Clock, Log, Random, Semaphore } from "@quorumfs/core";
 import type { ClusterView } from "../cluster/cluster-view.js";
 import type { FileCalls } from "../files/file-calls.js";
 import type { DataNodes } from "../routing/data-nodes.js";
+import type { ChunkCache } from "./chunk-cache.js";
 import type { ChunkHedging } from "./chunk-hedging.js";
 import type { ReadAhead } from "./read-ahead.js";
 import type { UploadBuffers } from "./upload-buffers.js";
@@ -19,6 +20,7 @@ export interface TransferContext {
   readonly view: () => ClusterView;
   readonly buffers: UploadBuffers;
   readonly readAhead: ReadAhead;
+  readonly chunkCache?: ChunkCache | undefined;
   readonly hedging: ChunkHedging;
   /** Limits the appends that hold up to a chunk in memory across their retries. */
   readonly heavyAppends: Semaphore;

@@ -2,7 +2,7 @@ import { invalidArgument, QuorumError, Semaphore } from "@quorumfs/core";
 import { plainBuffers } from "@quorumfs/platform";
 import type { ClusterView } from "../cluster/cluster-view.js";
 import type { FileCalls, FoundFile } from "../files/file-calls.js";
-import type { FileContent, GetResult, PutResult, ReadResult } from "../model/file.js";
+import type { FileContent, FileHandle, GetResult, PutResult, ReadResult } from "../model/file.js";
 import { WaitingRoom } from "../operation/waiting-room.js";
 import type { OperationTracer } from "../tracing/operation-tracer.js";
 import type { OperationDeps } from "../operation/operation-deps.js";
@@ -11,9 +11,11 @@ import type { GetOptions } from "../options.js";
 import { toHex } from "../model/hex.js";
 import { AppendTurns } from "./append-turns.js";
 import { type AttributeChange, changeAttributes } from "./change-attributes.js";
+import type { ChunkCache } from "./chunk-cache.js";
 import { ChunkHedging } from "./chunk-hedging.js";
 import { chunkCopiesMax, copyFile } from "./copy-file.js";
 import { appendContent, type CheckedAppendOptions } from "./file-append.js";
+import { openHandle } from "./file-handle.js";
 import { type CheckedPutOptions, isSmall, putBytes, putContent } from "./file-put.js";
 import { rangeOf } from "./file-range.js";
 import { readFile, streamOf, streamOfBytes, writeTo } from "./file-read.js";
@@ -43,6 +45,7 @@ const heavyAppendsMax = 3;
 export interface TransfersOptions {
   readonly deps: OperationDeps;
   readonly calls: FileCalls;
+  readonly chunkCache?: ChunkCache | undefined;
   readonly files: UploadsContext["files"];
   /** @throws QuorumError `unavailable` while the cluster is forming, `cancelled` after close */
   readonly view: () => ClusterView;
@@ -74,6 +77,7 @@ export class Transfers {
       view,
       buffers,
       readAhead,
+      chunkCache: options.chunkCache,
       hedging,
       heavyAppends,
       chunkCopies: new Semaphore({ unitsMax: chunkCopiesMax }),
@@ -195,6 +199,22 @@ export class Transfers {
       return toFileChunks(file, extents, view());
     } finally {
       lifetime.done();
+    }
+  }
+
+  async open(name: string, options: GetCall): Promise<FileHandle> {
+    const timeoutMs = checkTimeout(options.timeoutMs);
+    const found = await this.#options.calls.get(name, options);
+    // The signal applies only to the opening.
+    const lifetime = this.#begin(`open ${name}`, undefined);
+    try {
+      return await this.#during(`open ${name}`, options.signal, (opening) =>
+        opening.race(openHandle(this.#context, found, { timeoutMs, lifetime })),
+      );
+    } catch (thrown) {
+      const error = QuorumError.from(thrown);
+      lifetime.end(error);
+      throw await this.#told(found, error, options);
     }
   }
 

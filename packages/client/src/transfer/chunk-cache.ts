@@ -1,0 +1,98 @@
+/**
+ * Reads through a cache of chunks. Chunks never change, and the manifest that names them still comes from a vote, so the
+ * cache needs no invalidation and grants no access.
+ */
+import { createHash } from "node:crypto";
+import { blockBytes, type QuorumError } from "@quorumfs/core";
+import type { ChunkSpan } from "./block-check.js";
+import { SpanRead, type SpanReadOptions } from "./span-read.js";
+import type { TransferContext } from "./transfer-context.js";
+
+/** Keeps blocks of chunks. Offsets are multiples of the block size. No method fails: a broken cache is an empty one. */
+export interface ChunkCache {
+  /** The intact blocks at the start of the span, possibly none. */
+  read(key: string, span: ChunkSpan): Promise<Uint8Array>;
+  /** Stores blocks in the background, or drops them. Takes over `bytes`. */
+  write(key: string, offset: number, bytes: Uint8Array): void;
+  /** Waits for the writes. */
+  close(): Promise<void>;
+}
+
+/** A {@link SpanRead} that takes what it can from the cache, and adds the rest to it. */
+export class CachedSpanRead {
+  readonly #context: TransferContext;
+  readonly #cache: ChunkCache;
+  readonly #options: SpanReadOptions;
+  readonly #key: string;
+  /** The span, widened to whole blocks. */
+  readonly #blocks: ChunkSpan;
+  readonly #views: Uint8Array[] = [];
+  #position: number;
+  #rest: SpanRead | undefined;
+  #isCancelled = false;
+
+  constructor(context: TransferContext, cache: ChunkCache, options: SpanReadOptions) {
+    const { owner, piece, span } = options;
+    this.#context = context;
+    this.#cache = cache;
+    this.#options = options;
+    // Writers choose upload ids, so without the owner one file could plant content for another.
+    const chunk = [context.view().clusterId, owner.bucket, owner.path, piece.index, piece.bytes, piece.checksum];
+    this.#key = createHash("sha256").update(JSON.stringify(chunk)).update(piece.upload).digest("hex");
+    this.#position = span.offset - (span.offset % blockBytes);
+    this.#blocks = {
+      offset: this.#position,
+      end: Math.min(piece.bytes, Math.ceil(span.end / blockBytes) * blockBytes),
+    };
+  }
+
+  start(): void {
+    void this.#cache.read(this.#key, this.#blocks).then((cached) => {
+      if (this.#isCancelled) return;
+      this.#deliver(cached);
+      if (this.#position < this.#blocks.end) this.#fetchRest();
+      this.#options.onChange();
+    });
+  }
+
+  #fetchRest(): void {
+    const span = { offset: this.#position, end: this.#blocks.end };
+    // A copy, because the reader may change or reuse what it is given.
+    const copy = Buffer.allocUnsafeSlow(span.end - span.offset);
+    const onChange = (): void => {
+      for (let bytes = rest.take(); bytes; bytes = rest.take()) {
+        copy.set(bytes, this.#position - span.offset);
+        this.#deliver(bytes);
+        if (this.#position === span.end) this.#cache.write(this.#key, span.offset, copy);
+      }
+      this.#options.onChange();
+    };
+    const rest: SpanRead = new SpanRead(this.#context, { ...this.#options, span, onChange });
+    this.#rest = rest;
+    rest.start();
+  }
+
+  #deliver(bytes: Uint8Array): void {
+    const { offset, end } = this.#options.span;
+    const wanted = bytes.subarray(Math.max(0, offset - this.#position), Math.max(0, end - this.#position));
+    this.#position += bytes.length;
+    if (wanted.length > 0) this.#views.push(wanted);
+  }
+
+  take(): Uint8Array | undefined {
+    return this.#views.shift();
+  }
+
+  get done(): boolean {
+    return this.#views.length === 0 && (this.#rest?.done ?? this.#position === this.#blocks.end);
+  }
+
+  get error(): QuorumError | undefined {
+    return this.#rest?.error;
+  }
+
+  cancel(): void {
+    this.#isCancelled = true;
+    this.#rest?.cancel();
+  }
+}

@@ -1,0 +1,135 @@
+/** Reads one version of a file at any offset, with one vote for all reads. */
+import { type Extent, QuorumError } from "@quorumfs/core";
+import { plainBuffers } from "@quorumfs/platform";
+import type { FoundFile } from "../files/file-calls.js";
+import type { FileHandle, FileInfo } from "../model/file.js";
+import { type ChunkOwner, ownerOf } from "./chunk-owner.js";
+import { Download } from "./download.js";
+import { extentsOf } from "./file-extents.js";
+import { type FileRange, rangeOf } from "./file-range.js";
+import { LeaseRenewal } from "./lease-renewal.js";
+import { Lifetime } from "./lifetime.js";
+import { overwrittenOr } from "./overwritten.js";
+import type { TransferContext } from "./transfer-context.js";
+
+// Readers that can go through one file side by side without losing their read-ahead.
+const runsMax = 4;
+// A sequential reader gets this many times what it has read so far, so random reads fetch nothing in vain.
+const readAheadFactor = 8;
+
+interface HandleTerms {
+  readonly timeoutMs: number;
+  /** Lasts until the handle or the client is closed. */
+  readonly lifetime: Lifetime;
+}
+
+interface Chunks extends HandleTerms {
+  readonly name: string;
+  readonly owner: ChunkOwner;
+  readonly extents: readonly Extent[];
+}
+
+/** @throws QuorumError `corrupt`, `unavailable`, or why the lifetime has ended */
+export async function openHandle(context: TransferContext, found: FoundFile, terms: HandleTerms): Promise<FileHandle> {
+  const { file } = found;
+  const source = found.kind === "inline" ? found.bytes : await chunkReaderOf(context, found, terms);
+  const close = (): void =>
+    terms.lifetime.end(new QuorumError({ code: "cancelled", message: `the handle of ${file.name} was closed` }));
+  return {
+    file,
+    async read({ signal, ...wanted }) {
+      terms.lifetime.check();
+      const { offset, length } = rangeOf(file, wanted);
+      if (source instanceof ChunkReader) return source.read({ offset, length }, signal);
+      return Buffer.from(source.subarray(offset, offset + length));
+    },
+    close,
+    [Symbol.dispose]: close,
+  };
+}
+
+async function chunkReaderOf(
+  context: TransferContext,
+  { file, manifest }: Extract<FoundFile, { kind: "manifest" }>,
+  terms: HandleTerms,
+): Promise<ChunkReader> {
+  const { name, size } = file;
+  const owner = await ownerOf(context, name, terms.lifetime);
+  const extents = await extentsOf(context, { name, owner, size, manifest }, terms);
+  const chunks = { name, owner, extents, ...terms };
+  new LeaseRenewal(context, { ...chunks, mayIdle: true });
+  return new ChunkReader(context, file, chunks);
+}
+
+/** Reads that follow each other without a gap. */
+interface Run {
+  readonly start: number;
+  readonly lifetime: Lifetime;
+  position: number;
+  download?: Download;
+  /** What the last read has left of the download's last piece. */
+  rest?: Uint8Array | undefined;
+}
+
+class ChunkReader {
+  readonly #context: TransferContext;
+  readonly #file: FileInfo;
+  readonly #chunks: Chunks;
+  /** The runs that no read is using, least recently used first. */
+  readonly #idle: Run[] = [];
+
+  constructor(context: TransferContext, file: FileInfo, chunks: Chunks) {
+    this.#context = context;
+    this.#file = file;
+    this.#chunks = chunks;
+  }
+
+  async read({ offset, length }: FileRange, signal: AbortSignal | undefined): Promise<Uint8Array> {
+    const run = this.#takeRun(offset);
+    const cancel = (): void =>
+      run.lifetime.end(new QuorumError({ code: "cancelled", message: `reading ${this.#file.name} was cancelled` }));
+    signal?.addEventListener("abort", cancel);
+    if (signal?.aborted) cancel();
+    try {
+      const bytes = await this.#fill(run, Buffer.allocUnsafeSlow(length));
+      if (this.#idle.push(run) > runsMax) this.#idle.shift()?.lifetime.done();
+      return bytes;
+    } catch (thrown) {
+      run.lifetime.done();
+      const { timeoutMs } = this.#chunks;
+      throw await overwrittenOr(this.#context.calls, this.#file, { error: QuorumError.from(thrown), timeoutMs });
+    } finally {
+      signal?.removeEventListener("abort", cancel);
+    }
+  }
+
+  #takeRun(offset: number): Run {
+    const index = this.#idle.findIndex(({ position, lifetime }) => position === offset && !lifetime.ended);
+    const [run] = index < 0 ? [] : this.#idle.splice(index, 1);
+    if (run) return run;
+    const lifetime = new Lifetime();
+    lifetime.finally(this.#chunks.lifetime.onEnd((error) => lifetime.end(error)));
+    return { start: offset, position: offset, lifetime };
+  }
+
+  async #fill(run: Run, bytes: Uint8Array): Promise<Uint8Array> {
+    for (let filled = 0; filled < bytes.length;) {
+      const piece = run.rest ?? (await run.download?.next());
+      const missing = bytes.length - filled;
+      if (!piece) {
+        const wanted = missing + readAheadFactor * (run.position - run.start);
+        const range = rangeOf(this.#file, { offset: run.position, length: wanted });
+        run.lifetime.check();
+        run.download = new Download(this.#context, { ...this.#chunks, range, lifetime: run.lifetime });
+        continue;
+      }
+      const taken = piece.subarray(0, missing);
+      bytes.set(taken, filled);
+      filled += taken.length;
+      run.position += taken.length;
+      run.rest = piece.length > missing ? piece.subarray(missing) : undefined;
+      if (!run.rest) plainBuffers.giveBack(piece);
+    }
+    return bytes;
+  }
+}
