@@ -63,7 +63,7 @@ async function serveWithWorkers(config: BinaryConfig, log: ProcessLog): Promise<
 }
 
 async function serve(config: BinaryConfig, log: ProcessLog): Promise<Running> {
-  const { dataDirectory, endpoints, pinWrites } = config;
+  const { dataDirectory, endpoints, pinWrites, chunkCache } = config;
   mkdirSync(dataDirectory, { recursive: true, mode: 0o700 });
   const tracing = await openTracing({ environment: process.env, serviceName: "quorumfs-s3", version, log });
   const metrics = new Metrics({ log });
@@ -85,6 +85,7 @@ async function serve(config: BinaryConfig, log: ProcessLog): Promise<Running> {
     cacheFile,
     actsFor,
     pinWrites,
+    chunkCache,
   });
   tls.renewAt(() => fs.superNodes.known());
   const random = systemRandom();

@@ -1,5 +1,6 @@
 import { resolve } from "node:path";
-import { invalidArgument, parseDuration } from "@quorumfs/core";
+import type { ChunkCacheOptions } from "@quorumfs/client";
+import { invalidArgument, parseBytes, parseDuration } from "@quorumfs/core";
 import { parseJoin, parseTlsNames } from "@quorumfs/security";
 import { type FlagValues, type LogConfig, logConfigOf, logFlags, Secret } from "@quorumfs/service/flags";
 import { parsePortOrOff } from "@quorumfs/service/http";
@@ -133,6 +134,12 @@ export const flags = {
     default: true,
     describe: "Under load, send small writes to one DataNode; turn off if clients contend for the same files",
   },
+  "cache-dir": {
+    type: "string",
+    default: "",
+    describe: "Cache what is read of objects above 128 KiB in this directory, unencrypted; reads are never stale",
+  },
+  "cache-size": { type: "string", default: "", describe: "The limit of the cache in --cache-dir; 10GiB if not set" },
   "metrics-port": {
     type: "string",
     default: "",
@@ -155,6 +162,7 @@ export interface BinaryConfig extends LogConfig {
   readonly tls: GatewayTlsSettings;
   readonly processes: number;
   readonly pinWrites: boolean;
+  readonly chunkCache: ChunkCacheOptions | undefined;
   /** `anyPortDoes`: the port is only a default, so another one may be used. */
   readonly metrics: { readonly host: string; readonly port: number; readonly anyPortDoes: boolean } | undefined;
   readonly dataDirectory: string;
@@ -187,6 +195,7 @@ export function binaryConfigOf(values: FlagValues<typeof flags>): BinaryConfig {
     },
     processes,
     pinWrites: values["pin-writes"],
+    chunkCache: chunkCacheOf(values),
     metrics: metricsPort === undefined ? undefined : { host: values["metrics-host"], port: metricsPort, anyPortDoes },
     dataDirectory: resolve(values["data-dir"]),
     ...logConfigOf(values),
@@ -199,4 +208,11 @@ function endpointsOf({ endpoint, join: joining }: { readonly endpoint: readonly 
   return joining === "" || !isDefault
     ? endpoint.flatMap((text) => String(text).split(","))
     : [parseJoin(joining).address];
+}
+
+function chunkCacheOf(values: FlagValues<typeof flags>): ChunkCacheOptions | undefined {
+  const { "cache-dir": directory, "cache-size": size } = values;
+  if (directory !== "") return { directory: resolve(directory), bytesMax: parseBytes(size || "10GiB") };
+  if (size !== "") throw invalidArgument("--cache-size needs --cache-dir");
+  return undefined;
 }
