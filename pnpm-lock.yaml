@@ -216,6 +216,9 @@ importers:
       '@quorumfs/diagnostics':
         specifier: workspace:*
         version: link:../diagnostics
+      '@quorumfs/mount':
+        specifier: workspace:*
+        version: link:../mount
       '@quorumfs/platform':
         specifier: workspace:*
         version: link:../platform
@@ -414,6 +417,18 @@ importers:
       '@aws-sdk/s3-request-presigner':
         specifier: 3.1184.0
         version: 3.1184.0
+
+  packages/mount:
+    dependencies:
+      '@quorumfs/client':
+        specifier: workspace:*
+        version: link:../client
+      '@quorumfs/core':
+        specifier: workspace:*
+        version: link:../core
+      '@quorumfs/platform':
+        specifier: workspace:*
+        version: link:../platform
 
   packages/platform:
     dependencies:

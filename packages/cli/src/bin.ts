@@ -1,6 +1,7 @@
 import { connect } from "@quorumfs/client";
 import { systemClock, installedVersion } from "@quorumfs/platform";
 import { openTracing, type Tracing } from "@quorumfs/service/tracing";
+import { commandArguments } from "./adapters/mount-process.js";
 import { processTerminal } from "./adapters/terminal.js";
 import { textArguments } from "./adapters/text-arguments.js";
 import { filesMaxHere } from "./adapters/this-process.js";
@@ -14,6 +15,7 @@ const graceMs = 500;
 const stopping = new AbortController();
 const interrupt = new AbortController();
 let stoppedWith = 130;
+let isExitDelayed = false;
 // Handle every signal that would end the process, so that unfinished files get removed.
 for (const [signal, code] of [
   ["SIGHUP", 129],
@@ -28,7 +30,7 @@ for (const [signal, code] of [
     stopping.abort();
     setTimeout(() => interrupt.abort(), graceMs);
     // For work that cannot be aborted, such as waiting for standard input.
-    setTimeout(() => process.exit(code), 2 * graceMs);
+    if (!isExitDelayed) setTimeout(() => process.exit(code), 2 * graceMs);
   });
 }
 
@@ -41,7 +43,7 @@ let tracing: Tracing | undefined;
 const exitCode = await runCommandLine({
   version,
   commands,
-  args: textArguments(),
+  args: commandArguments(textArguments()),
   environment: process.env,
   terminal: processTerminal(),
   clock: systemClock(),
@@ -53,6 +55,7 @@ const exitCode = await runCommandLine({
   },
   stopping: stopping.signal,
   signal: interrupt.signal,
+  delayExit: () => (isExitDelayed = true),
 });
 await tracing?.close();
 // Handles that are still open, such as a pipe on standard input, must not keep the process alive.

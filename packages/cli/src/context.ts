@@ -1,5 +1,5 @@
 import type { Clock } from "@quorumfs/core";
-import type { QuorumFs } from "@quorumfs/client";
+import type { ConnectOptions, QuorumFs } from "@quorumfs/client";
 import type { Printer } from "./output/printer.js";
 import type { ClusterAddress, CommonConfig, Environment } from "./settings.js";
 import type { Terminal } from "./terminal.js";
@@ -19,12 +19,14 @@ export interface Context {
   readonly stopping: AbortSignal;
   /** Aborted shortly after `stopping`: abandon work in progress. */
   readonly signal: AbortSignal;
+  /** From now on, the first Ctrl-C does not end the process: the command ends by itself. */
+  readonly delayExit?: () => void;
   /** Queues a hint to print when the command ends. Duplicates are dropped. */
   advise(line: string): void;
   /** Connects on the first call; later calls share the connection. */
   cluster(): Promise<QuorumFs>;
   /** Opens a separate connection, to any cluster. The caller closes it. */
-  connect(address: ClusterAddress): Promise<QuorumFs>;
+  connect(address: ClusterAddress, options?: Pick<ConnectOptions, "chunkCache" | "pinWrites">): Promise<QuorumFs>;
   /** Whether to print a trace of each operation. */
   readonly explain?: boolean;
   /** The version that reads ask for. Default: the current one. */

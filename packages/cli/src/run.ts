@@ -7,7 +7,7 @@ import { beforeDoubleDash } from "./command.js";
 import type { Context } from "./context.js";
 import { Printer } from "./output/printer.js";
 import { retryNotices, verboseLog } from "./output/sdk-log.js";
-import type { ClusterAddress, CommonConfig } from "./settings.js";
+import type { CommonConfig } from "./settings.js";
 import { OutputClosed, type Terminal } from "./terminal.js";
 import { Reported } from "./transfer/for-each-file.js";
 import type { UploadCheckpoints } from "./transfer/upload-checkpoint.js";
@@ -22,6 +22,7 @@ export interface CommandRun extends CommandLine {
   readonly connectTo?: typeof connect;
   readonly stopping: AbortSignal;
   readonly signal: AbortSignal;
+  readonly delayExit?: () => void;
 }
 
 // A person who mistyped the address should not wait for the whole deadline.
@@ -96,10 +97,10 @@ async function withCluster(
   const log = config.verbose ? verboseLog((line) => printer.detail(line)) : notices;
   const startedAtMs = clock.nowMs();
   const timeoutMs = Math.min(connectTimeoutMs, config.timeoutMs);
-  const open = async ({ endpoints, context, loginFile }: ClusterAddress): Promise<QuorumFs> => {
+  const open: Context["connect"] = async ({ endpoints, context, loginFile }, more) => {
     printer.detail(`connecting to ${endpoints.join(", ")}${context === undefined ? "" : ` (context ${context})`}`);
     const login = loginFile === undefined ? undefined : parseLogin(await readText(loginFile, terminal), loginFile);
-    return connectTo({ endpoints, timeoutMs, log, ...(login && { login }) });
+    return connectTo({ endpoints, timeoutMs, log, ...(login && { login }), ...more });
   };
   let cluster: Promise<QuorumFs> | undefined;
   let clusterId: Promise<string> | undefined;

@@ -20,6 +20,7 @@ import { lifecycle } from "./lifecycle.js";
 import { lock } from "./lock.js";
 import { login, logout } from "./login.js";
 import { ls } from "./ls.js";
+import { mount } from "./mount.js";
 import { mv } from "./mv.js";
 import { node } from "./node.js";
 import { notify } from "./notify.js";
@@ -49,6 +50,7 @@ export const commands: readonly Command[] = [
   cp,
   mv,
   sync,
+  mount,
   replicate,
   backup,
   diff,

@@ -1,0 +1,91 @@
+import { resolve } from "node:path";
+import { invalidArgument, type Log, noop, parseBytes } from "@quorumfs/core";
+import { announceReady, defaultStateDirectory, startDaemon, timeText } from "../adapters/mount-process.js";
+import { command } from "../command.js";
+import type { Context } from "../context.js";
+import { parseMoment } from "../options/moment.js";
+import { verboseLog } from "../output/sdk-log.js";
+import { printable } from "../output/wording.js";
+import { splitRemote } from "../transfer/remote-files.js";
+
+const text = { type: "string", requiresArg: true } as const;
+const flag = { type: "boolean", default: false } as const;
+// A file that outgrows the scratch space is stored in steps of that size, and smaller steps rewrite it each time.
+const scratchBytesMin = 16 * 1024 * 1024;
+
+export const mount = command({
+  names: ["mount"],
+  operands: "<remote> <directory>",
+  shape: "BUCKET[/PREFIX] DIR",
+  completes: ["remote", "local"],
+  describe: "Show a bucket as a directory that several machines can share (Linux)",
+  details:
+    "It runs until the directory is unmounted. Calls wait while the cluster is down; --timeout limits each attempt.",
+  options: {
+    daemon: { ...flag, describe: "Return once it is mounted, and log to mount.log in the state directory" },
+    "read-only": { ...flag, describe: "Refuse all changes" },
+    "as-of": { ...text, describe: "Show a versioned bucket, read-only, as it was at this time or this long ago (2h)" },
+    "allow-other": { ...flag, describe: "Let other users in, as far as the modes of the files allow" },
+    "local-locks": { ...flag, describe: "Let flock and fcntl lock on this machine only; otherwise they fail" },
+    "state-dir": {
+      ...text,
+      describe: "For unsaved changes, and those that could not be stored",
+      defaultDescription: "~/.local/state/quorumfs/mount",
+    },
+    "scratch-size": { ...text, default: "4GiB", describe: "Store open files early once their changes take this much" },
+    "cache-dir": { ...text, describe: "Cache what is read of large files here; reads are never stale" },
+    "cache-size": { ...text, implies: "cache-dir", describe: "The limit of that cache", defaultDescription: "10GiB" },
+  },
+  examples: [
+    ["$0 mount files /mnt/files --daemon", "Mount in the background; umount /mnt/files ends it"],
+    ["$0 mount files/reports /mnt/then --as-of 24h", "A directory as it was yesterday"],
+  ],
+  async run({ operands: [source = "", directory = ""], values }, context) {
+    const { config, clock, terminal, stopping } = context;
+    const { bucket, rest: prefix } = splitRemote(source);
+    if (config.consistency === "relaxed") throw invalidArgument("a mount always reads with --consistency linearizable");
+    const scratchBytesMax = parseBytes(values["scratch-size"]);
+    if (scratchBytesMax < scratchBytesMin) throw invalidArgument("--scratch-size must be at least 16MiB");
+    const asOfMs = values["as-of"] === undefined ? undefined : parseMoment("as-of", values["as-of"], clock);
+    const cacheDirectory = values["cache-dir"] === undefined ? undefined : resolve(values["cache-dir"]);
+    const bytesMax = parseBytes(values["cache-size"] ?? "10GiB");
+    const stateDirectory = resolve(values["state-dir"] ?? defaultStateDirectory(context.environment));
+    if (values.daemon && (await startDaemon(stateDirectory, terminal))) return;
+
+    const { startMount } = await import("@quorumfs/mount");
+    const chunkCache = cacheDirectory === undefined ? undefined : { directory: cacheDirectory, bytesMax };
+    // Several mounts often write the same files, which pinned writes do not suit.
+    await using cluster = await context.connect(config, { chunkCache, pinWrites: false });
+    const log = mountLog(context);
+    const mounted = await startMount({
+      cluster,
+      source,
+      bucket,
+      prefix,
+      directory,
+      asOfMs,
+      stateDirectory,
+      cacheDirectory,
+      scratchBytesMax,
+      readOnly: values["read-only"],
+      allowOther: values["allow-other"],
+      localLocks: values["local-locks"],
+      timeoutMs: config.timeoutMs,
+      clock,
+      log,
+    });
+    context.delayExit?.();
+    log.info("mount.started", { source, directory });
+    announceReady();
+    const stopped = new Promise((stop) => stopping.addEventListener("abort", stop));
+    if (!stopping.aborted) await Promise.race([mounted.unmounted, stopped]);
+    await mounted.close();
+    log.info("mount.ended", { directory });
+  },
+});
+
+/** Warnings and errors are printed even with `--quiet`, since one of them says where unsaved changes are. */
+function mountLog({ terminal, config, clock }: Context): Log {
+  const log = verboseLog((line) => terminal.writeError(`${timeText(clock.wallMs())} ${printable(line)}`));
+  return config.quiet ? { ...log, info: noop } : log;
+}

@@ -1,0 +1,9 @@
+import { expect, test } from "@jest/globals";
+import { mountHelperArguments } from "../../src/options/mount-helper.js";
+
+test("the options of an fstab line become flags, and none that matters is dropped", () => {
+  const options = "ro,_netdev,x-systemd.automount,allow_other,state_dir=/var/my_state,noexec";
+  expect(mountHelperArguments(["files/a", "/mnt", "-n", "-o", options]).join(" ")).toBe(
+    "mount --daemon files/a /mnt --read-only --allow-other --state-dir=/var/my_state --noexec",
+  );
+});

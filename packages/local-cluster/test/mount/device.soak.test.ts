@@ -1,0 +1,145 @@
+/**
+ * Two real mounts, used by real programs. It needs root and `/dev/fuse`. The mounts live in a mount namespace of their own,
+ * so none can be left behind.
+ */
+import { execFile, spawn } from "node:child_process";
+import { once } from "node:events";
+import { existsSync } from "node:fs";
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
+import { commandScript } from "@quorumfs/platform";
+import { startCluster } from "../../src/index.js";
+
+const timeoutMs = 300_000;
+const canMount = process.getuid?.() === 0 && existsSync("/dev/fuse");
+const hasProgram = (name) => process.env.PATH.split(":").some((folder) => existsSync(join(folder, name)));
+const testWith = (name) => (hasProgram(name) ? test : test.skip);
+let cluster, directory, namespace;
+
+/** Runs a script beside the mounts `a` and `b`, and returns its output. */
+async function shell(script) {
+  const prelude = `set -e; cd ${directory}; quorumfs() { ${process.execPath} ${commandScript("quorumfs")} "$@"; }`;
+  const { stdout } = await promisify(execFile)(
+    "nsenter",
+    ["-t", String(namespace.pid), "-m", "bash", "-c", `${prelude}\n${script}`],
+    {
+      timeout: timeoutMs,
+      killSignal: "SIGKILL",
+      env: { ...process.env, QUORUMFS_ENDPOINT: cluster.endpoints[0], XDG_STATE_HOME: directory },
+    },
+  );
+  return stdout.trim();
+}
+
+(canMount ? describe : describe.skip)("real mounts", () => {
+  beforeAll(async () => {
+    directory = await mkdtemp(join(tmpdir(), "quorumfs-mount-"));
+    cluster = await startCluster({ nodes: 3 });
+    namespace = spawn("unshare", ["-m", "--propagation", "private", "sh", "-c", "echo; read _"]);
+    await once(namespace.stdout, "data");
+    await shell("mkdir a b c; quorumfs mount files a --daemon --local-locks; quorumfs mount files b --daemon");
+  }, timeoutMs);
+
+  afterAll(async () => {
+    await shell("umount -lf a b c || true");
+    namespace.stdin.end();
+    await once(namespace, "exit");
+    await cluster.close();
+    await rm(directory, { recursive: true });
+  });
+
+  test(
+    "no read is stale, no lock has two winners and no line is lost while DataNodes die",
+    async () => {
+      let isDone = false;
+      const killing = (async () => {
+        for (let round = 0; !isDone; round += 1) {
+          await cluster.kill(1 + (round % 3));
+          await shell("for i in 1 2 3 4 5; do echo $i > a/beat; done");
+          await cluster.restart(1 + (round % 3));
+          await cluster.ready(60_000);
+        }
+      })();
+      const races = shell(`
+      stale=0; wrong=0
+      for i in $(seq 100); do echo "text $i" > a/f; [ "$(< b/f)" = "text $i" ] || stale=$((stale + 1)); done
+      for i in $(seq 100); do
+        winners=$(for m in a b; do (set -C; : > $m/lock$i && echo won) 2>/dev/null & done | wc -l)
+        [ $winners = 1 ] || wrong=$((wrong + 1))
+      done
+      for m in a b; do for i in $(seq 100); do echo $m$i >> $m/log; done & done; wait
+      echo $stale $wrong $(wc -l < a/log) $(sort -u b/log | wc -l)`).finally(() => (isDone = true));
+      expect((await Promise.all([races, killing]))[0]).toBe("0 0 200 200");
+    },
+    timeoutMs,
+  );
+
+  test("the close of the second of two edits fails, and the log says where its bytes are", async () => {
+    const output = await shell(`
+      echo old > a/both
+      perl -e 'open A, "+<a/both"; open B, "+<b/both"; syswrite A, "AAA"; syswrite B, "BBB"; close A; close B or print "$!\\n"'
+      cat b/both "$(sed -n 's/.*keptAt="\\(.*\\)"/\\1/p' quorumfs/mount/mount.log)"`);
+    expect(output).toBe("Stale file handle\nAAA\nBBB");
+  });
+
+  test("without a quorum a call can be interrupted, and another one waits until it is back", async () => {
+    await Promise.all([cluster.kill(1), cluster.kill(2)]);
+    const waiting = shell("echo back > a/outage; cat b/outage");
+    expect(await shell("timeout 1 cat b/f || echo $?")).toBe("124");
+    await Promise.all([cluster.restart(1), cluster.restart(2)]);
+    expect(await waiting).toBe("back");
+  });
+
+  test("tar keeps content, modes, owners, times and links", async () => {
+    await shell(`
+      mkdir -p tree/sub; head -c 9M /dev/urandom > tree/large; echo x > tree/sub/small; ln -s sub/small tree/link
+      chmod 750 tree/sub/small; chown 12:34 tree/large; touch -d 2001-02-03 tree/large
+      tar cf tree.tar tree; tar xf tree.tar -C a; tar df tree.tar -C b`);
+  });
+
+  testWith("rsync")("rsync finds nothing to do after a copy", async () => {
+    expect(await shell("rsync -a tree/ a/synced/; rsync -aic tree/ b/synced/")).toBe("");
+  });
+
+  testWith("git")(
+    "git commits, clones and repacks",
+    async () => {
+      const output = await shell(`
+      cp -r tree/sub a/repo; cd a/repo; git init -q; git add .; git -c user.name=t -c user.email=t@example.com commit -qm first
+      git gc -q; cd ../../b; git clone -q repo clone; cd clone; git fsck; git status -s; git log --format=%s`);
+      expect(output).toBe("first");
+    },
+    timeoutMs,
+  );
+
+  testWith("vim")("an editor saves", async () => {
+    expect(
+      await shell("echo old > a/note; vim -es -u NONE -c 'set backup' -c 's/old/new/' -c wq a/note; cat b/note"),
+    ).toBe("new");
+  });
+
+  testWith("sqlite3")(
+    "SQLite works with local locks, and is refused without",
+    async () => {
+      const output = await shell(`
+      sqlite3 a/db 'create table t(x)'
+      for w in 1 2; do for i in $(seq 10); do sqlite3 -cmd '.timeout 60000' a/db "insert into t values($i)"; done & done; wait
+      sqlite3 a/db 'select count(*) from t; pragma integrity_check'
+      sqlite3 b/db 'insert into t values(0)' 2>/dev/null || echo refused`);
+      expect(output).toBe("20\nok\nrefused");
+    },
+    timeoutMs,
+  );
+
+  test("mount(8) can mount it read-only, and a new mount clears a dead one", async () => {
+    const output = await shell(`
+      ${process.execPath} ${commandScript("quorumfs")} mount files c 2>/dev/null & until mountpoint -q c; do sleep 0.1; done
+      kill -9 $!; wait
+      ln -s ${commandScript("quorumfs")} mount.quorumfs; ${process.execPath} mount.quorumfs files c -o ro,_netdev,scratch_size=1GiB
+      cat c/both; touch c/both 2>&1 || umount c`);
+    expect(output).toMatch(/^AAA\n.*Read-only file system$/);
+  });
+});

@@ -1,0 +1,326 @@
+/** The mount's logic, and the SDK's handle and cache under it, against a cluster in this process. */
+import { randomBytes } from "node:crypto";
+import * as local from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, afterEach, beforeAll, describe, expect, test } from "@jest/globals";
+import { errnoOf } from "../../../mount/src/errno.js";
+import { startCluster } from "../../src/index.js";
+import { seededRandom } from "../../src/cluster/seeded-random.js";
+import { caller, Machine, outcome } from "./machine.js";
+
+const MiB = 1024 * 1024;
+let cluster, client, directory;
+let machines = [];
+let folders = 0;
+
+beforeAll(async () => {
+  directory = await local.mkdtemp(join(tmpdir(), "quorumfs-mount-"));
+  cluster = await startCluster({ nodes: 1 });
+  client = await cluster.client();
+});
+
+afterEach(async () => {
+  await Promise.all(machines.map(({ fs }) => fs.close()));
+  machines = [];
+});
+
+afterAll(async () => {
+  await cluster.close();
+  await local.rm(directory, { recursive: true });
+});
+
+function mount(options) {
+  const machine = new Machine({ cluster: client, stateDirectory: directory, ...options });
+  machines.push(machine);
+  return machine;
+}
+
+/** Two mounts of a new folder. */
+function share(options = {}) {
+  const prefix = `${folders++}/`;
+  return { a: mount({ prefix, ...options }), b: mount({ prefix, ...options }), folder: `files/${prefix}` };
+}
+
+describe("two mounts of one folder", () => {
+  test("an open sees the last close, even of a file that it has looked up before", async () => {
+    const { a, b } = share();
+    await a.writeFile("f", "one");
+    const inode = await b.inode("f");
+    await a.writeFile("f", "second");
+    const file = await b.fs.files.open(inode, { reads: true, writes: false }, caller);
+    expect(String(await b.read(file))).toBe("second");
+  });
+
+  test("a reader keeps its version while a later open gets the new one", async () => {
+    const { a, b } = share();
+    const first = randomBytes(200_000);
+    await a.writeFile("f", first);
+    const reader = await b.open("f", "r");
+    await a.writeFile("f", "second");
+    expect(await outcome(b.fs.files.open(reader.inode, reader, caller))).toBe("ESTALE");
+    expect(await b.text("f")).toBe("second");
+    expect((await b.read(reader)).equals(first)).toBe(true);
+  });
+
+  test("an exclusive create, a mkdir and a rename without replacing have one winner", async () => {
+    const { a, b } = share();
+    await Promise.all([a.writeFile("a", "a"), b.writeFile("b", "b")]);
+    const races = [
+      [a.open("lock", "wx"), b.open("lock", "wx")],
+      [a.mkdir("d"), b.mkdir("d")],
+      [a.rename("a", "t", true), b.rename("b", "t", true)],
+    ].map(async (race) => (await Promise.all(race.map(outcome))).sort());
+    expect(await Promise.all(races)).toEqual(Array(3).fill(["EEXIST", "ok"]));
+  });
+
+  test("all appends arrive", async () => {
+    const { a, b } = share();
+    const lines = (who) => Array.from({ length: 10 }, (_, index) => `${who}${index}\n`);
+    const append = async (machine, who) => {
+      for (const line of lines(who)) await machine.writeFile("log", line, "a");
+    };
+    await Promise.all([append(a, "a"), append(b, "b")]);
+    expect((await a.text("log")).split(/(?<=\n)/).sort()).toEqual([...lines("a"), ...lines("b")]);
+  });
+
+  test.each([
+    ["an existing file", "r+", "B-text"],
+    ["a new file", "w", "B"],
+  ])("of two edits of %s the second fails, and its bytes are kept", async (_what, flags, kept) => {
+    const { a, b } = share();
+    if (flags === "r+") await a.writeFile("f", "--text");
+    const [first, second] = [await a.open("f", flags), await b.open("f", flags)];
+    await Promise.all([a.write(first, 0, "A"), b.write(second, 0, "B")]);
+    await a.close(first);
+    expect(await outcome(b.close(second))).toBe("ESTALE");
+    expect(await b.text("f")).toBe(kept.replace("B", "A"));
+    expect(b.errors).toMatchObject([{ event: "mount.changes-kept" }]);
+    expect(await local.readFile(b.errors[0].keptAt, "utf8")).toBe(kept);
+  });
+
+  test("a chmod during another machine's edit is no conflict, and both take effect", async () => {
+    const { a, b, folder } = share();
+    await a.writeFile("f", "old");
+    const file = await a.open("f", "r+");
+    await a.write(file, 0, "new");
+    await b.fs.setMetadata(await b.inode("f"), { mode: 0o600 }, caller);
+    await a.close(file);
+    expect(await b.text("f")).toBe("new");
+    expect((await client.stat(`${folder}f`)).file.attributes.mode).toBe("100600");
+  });
+
+  test("a rename does not delete what was written to the source after the copy", async () => {
+    const prefix = "overtaken/";
+    const overtaking = new Proxy(client, {
+      get: (target, name) =>
+        name === "copy"
+          ? (...args) => target.copy(...args).finally(() => target.put(`files/${prefix}from`, "later"))
+          : (target[name].bind?.(target) ?? target[name]),
+    });
+    const a = mount({ prefix, cluster: overtaking });
+    await a.writeFile("from", "first");
+    await a.rename("from", "to");
+    expect([await a.text("from"), await a.text("to")]).toEqual(["later", "first"]);
+  });
+
+  test("the feed expires what another machine has changed", async () => {
+    const { a, b } = share();
+    await a.writeFile("f", "one");
+    await cluster.waitUntil("b watches", async () => b.fs.inodes.validMs(await b.inode("f")) > 1000);
+    b.expired.length = 0;
+    await a.unlink("f");
+    await cluster.waitUntil("the name has expired", () => b.expired.includes("f"));
+  });
+});
+
+describe("one mount", () => {
+  test("random operations agree with a local directory", async () => {
+    const seed = 1;
+    const random = seededRandom(seed);
+    const below = (limit) => Math.floor(random.fraction() * limit);
+    const pick = (items) => items[below(items.length)];
+    const { a, b } = share();
+    const root = await local.mkdtemp(join(directory, "model-"));
+    const at = (path) => join(root, path);
+    const names = () => pick(["f", "g", "d/f", "d/g"]);
+    const open = [];
+    const agree = async (ours, theirs) => {
+      const [mine, expected] = await Promise.all([ours.catch(errnoOf), theirs.catch(({ code }) => code)]);
+      if (typeof mine === "string" || typeof expected === "string")
+        expect({ seed, mine }).toEqual({ seed, mine: expected });
+      return [mine, expected];
+    };
+    const withFile = (act) => () => open.length > 0 && act(...pick(open));
+    const steps = [
+      async (path = names(), flags = pick(["r+", "w+", "wx+"])) => {
+        const pair = await agree(a.open(path, flags), local.open(at(path), flags));
+        if (typeof pair[0] !== "string") open.push(pair);
+      },
+      ...Array(2).fill(
+        withFile((file, model, bytes = randomBytes(1 + below(60_000)), offset = below(120_000)) =>
+          agree(a.write(file, offset, bytes), model.write(bytes, 0, bytes.length, offset)),
+        ),
+      ),
+      withFile((file, model, size = below(180_000)) =>
+        agree(a.fs.files.truncate(file.inode, { size, isOpen: true }, caller), model.truncate(size)),
+      ),
+      withFile(async (file, model, offset = below(100_000)) => {
+        const { buffer, bytesRead } = await model.read(Buffer.alloc(70_000), 0, 70_000, offset);
+        expect((await a.read(file, offset, 70_000)).equals(buffer.subarray(0, bytesRead))).toBe(true);
+      }),
+      withFile((file) => a.fs.files.sync(file.inode, caller)),
+      ([file, model] = open.shift() ?? []) => file && agree(a.close(file), model.close()),
+      (path = names(), text = `${below(1000)}\n`) =>
+        agree(a.writeFile(path, text, "a"), local.appendFile(at(path), text)),
+      (from = names(), to = names()) => from !== to && agree(a.rename(from, to), local.rename(at(from), at(to))),
+      (path = names()) => agree(a.unlink(path), local.unlink(at(path))),
+      () => (below(2) ? agree(a.mkdir("d"), local.mkdir(at("d"))) : agree(a.rmdir("d"), local.rmdir(at("d")))),
+      async () => {
+        const listed = (await a.readdir("")).map((name) => name.replace("/", ""));
+        expect(listed).toEqual((await local.readdir(root)).sort());
+      },
+    ];
+    const count = process.env.QUORUMFS_TEST_SUITE === "soak" ? 5000 : 250;
+    for (let step = 0; step < count; step += 1) await pick(steps)();
+    for (const [file, model] of open) await agree(a.close(file), model.close());
+    for (const path of ["f", "g", "d/f", "d/g"]) {
+      const [mine, expected] = await agree(b.readFile(path), local.readFile(at(path)));
+      expect(Buffer.from(mine).equals(Buffer.from(expected))).toBe(true);
+    }
+  }, 600_000);
+
+  test("a file larger than the scratch space is stored in steps", async () => {
+    const { a, b } = share({ scratchBytesMax: 4 * MiB });
+    const content = randomBytes(9 * MiB);
+    const file = await a.open("f", "w");
+    for (let at = 0; at < content.length; at += MiB) {
+      await a.write(file, at, content.subarray(at, at + MiB));
+      expect(file.inode.scratchBytes).toBeLessThan(5 * MiB);
+    }
+    await a.close(file);
+    expect((await b.readFile("f")).equals(content)).toBe(true);
+  });
+
+  test("the close of a duplicate does not publish a file that was only truncated", async () => {
+    const { a, b } = share({ isOpenIn: () => true });
+    await a.writeFile("f", "old");
+    const file = await a.open("f", "w");
+    await a.fs.files.flush(file, caller);
+    expect(await b.text("f")).toBe("old");
+    await a.fs.files.release(file);
+    expect(await b.text("f")).toBe("");
+  });
+
+  test("a log that is deleted while it is open stays deleted, and its writer goes on", async () => {
+    const { a } = share();
+    const log = await a.open("log", "a+");
+    await a.write(log, undefined, "one");
+    await a.unlink("log");
+    await a.write(log, undefined, "two");
+    expect(String(await a.read(log))).toBe("onetwo");
+    await a.close(log);
+    expect(await a.readdir("")).toEqual([]);
+  });
+
+  test("files that are open when the mount ends are stored", async () => {
+    const { a, b } = share();
+    await a.write(await a.open("f", "w"), 0, "unsaved");
+    await a.fs.close();
+    expect(await b.text("f")).toBe("unsaved");
+  });
+
+  test("metadata, links and extended attributes reach other machines, and survive a rename", async () => {
+    const { a, b } = share();
+    const metadata = { mode: 0o751, uid: 7, gid: 8, mtimeNs: -1_000_000_123n };
+    const value = Buffer.from([0, 37, 255, 65]);
+    await a.writeFile("f", "x");
+    await a.fs.setMetadata(await a.inode("f"), metadata, caller);
+    await a.fs.setExtended(await a.inode("f"), { name: "user.tag", value }, caller);
+    await a.fs.make(await a.place("link"), { kind: "symlink", mode: 0o777, target: "g" }, caller);
+    await a.rename("f", "g");
+    expect((await b.inode("g")).stat).toMatchObject(metadata);
+    expect(await b.fs.getExtended(await b.inode("g"), "user.tag", caller)).toEqual(value);
+    expect(String(await b.fs.readLink(await b.inode("link"), caller))).toBe("g");
+  });
+
+  test("a listing hides names that a directory cannot have, and a directory outlives its last file", async () => {
+    const { a, folder } = share();
+    for (const path of ["a", "a.txt", "a/hidden", "/empty", "../up", "n".repeat(256), "d/f"])
+      await client.put(folder + path, "");
+    expect(await a.readdir("")).toEqual(["a", "a.txt", "d/"]);
+    await a.unlink("d/f");
+    expect(await a.readdir("d")).toEqual([]);
+    expect(await outcome(a.rename("d", "e"))).toBe("EXDEV");
+    expect(await outcome(a.inode("n".repeat(256)))).toBe("ENAMETOOLONG");
+  });
+
+  test("with asOf, it shows the files and directories of that time", async () => {
+    await client.buckets.create("history", { versioning: "enabled" });
+    const after = ({ modifiedAt }) => cluster.waitUntil("the clock moves", () => Date.now() > modifiedAt.getTime());
+    await client.put("history/kept/deleted", "then");
+    const { file } = await client.put("history/changed", "then");
+    await after(file);
+    await Promise.all([
+      client.put("history/changed", "now"),
+      client.put("history/later/f", ""),
+      client.delete("history/kept/deleted"),
+    ]);
+    const past = mount({ bucket: "history", prefix: "", asOf: file.modifiedAt });
+    expect(await past.readdir("")).toEqual(["changed", "kept/"]);
+    expect([await past.text("changed"), await past.text("kept/deleted")]).toEqual(["then", "then"]);
+    expect(await outcome(past.inode("later"))).toBe("ENOENT");
+  });
+});
+
+describe("the SDK's handle and cache", () => {
+  const content = randomBytes(5 * MiB + 17);
+
+  test("a handle reads its version at any offset until it is closed", async () => {
+    await client.put("files/handle", content);
+    const handle = await client.open("files/handle");
+    await client.delete("files/handle");
+    for (const offset of [0, 70_000, 140_000, 4 * MiB - 5, 1, 5 * MiB]) {
+      expect(content.subarray(offset, offset + 70_000).equals(await handle.read({ offset, length: 70_000 }))).toBe(
+        true,
+      );
+    }
+    handle.close();
+    await expect(handle.read({ offset: 0, length: 1 })).rejects.toMatchObject({ code: "cancelled" });
+  });
+
+  test("the cache is never stale, replaces damaged blocks, and serves chunks without a DataNode", async () => {
+    const chunkCache = { directory: join(directory, "cache"), bytesMax: 64 * MiB };
+    const readThrough = async (range = {}) => {
+      await using cached = await cluster.client({ chunkCache });
+      return Buffer.from((await cached.get("files/cached", range)).content);
+    };
+    await client.put("files/cached", content.subarray(0, 200_000));
+    await readThrough();
+    await client.put("files/cached", content);
+    expect((await readThrough({ offset: 70_000, length: 9 })).equals(content.subarray(70_000, 70_009))).toBe(true);
+    expect((await readThrough()).equals(content)).toBe(true);
+    for (const name of await local.readdir(chunkCache.directory)) {
+      await using file = await local.open(join(chunkCache.directory, name), "r+");
+      await file.write("damage", 150_000);
+    }
+    expect((await readThrough()).equals(content)).toBe(true);
+
+    using handle = await (await cluster.client({ chunkCache })).open("files/cached");
+    await cluster.stop(1);
+    expect(content.equals(await handle.read({ offset: 0, length: content.length }))).toBe(true);
+    await cluster.restart(1);
+  });
+});
+
+test("while the cluster is down, calls wait and can be interrupted, and then they go on", async () => {
+  const { a, b } = share({ timeoutMs: 200 });
+  const file = await a.open("f", "w");
+  await a.write(file, 0, "text");
+  await cluster.kill(1);
+  const closing = a.close(file);
+  expect(await outcome(b.inode("f", { ...caller, signal: AbortSignal.timeout(500) }))).toBe("EINTR");
+  await cluster.restart(1);
+  await closing;
+  expect(await b.text("f")).toBe("text");
+});

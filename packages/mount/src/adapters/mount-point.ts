@@ -1,0 +1,156 @@
+/** Attaches a FUSE connection to a directory. Node.js has no `mount(2)`, so the system's programs do it. */
+import { spawn } from "node:child_process";
+import { closeSync, openSync, readdirSync, readlinkSync, realpathSync, statfsSync, statSync } from "node:fs";
+import { basename, dirname, join, resolve } from "node:path";
+import { invalidArgument, QuorumError } from "@quorumfs/core";
+import { isNodeError, localError } from "@quorumfs/platform";
+import type { Owner } from "../metadata.js";
+
+export interface AttachOptions {
+  /** What `mount` and `df` show. */
+  readonly source: string;
+  readonly readOnly: boolean;
+  readonly allowOther: boolean;
+}
+
+const fuseMagic = 0x65735546;
+const recvmsgCalls: Partial<Record<string, number>> = { x64: 47, arm64: 212 };
+
+/**
+ * For users other than root, `fusermount3` mounts and returns the descriptor over a socket, where Node.js cannot receive it.
+ * This script does, and joins our own descriptor (number 3) to the same connection with FUSE_DEV_IOC_CLONE.
+ */
+const receiver = String.raw`
+  use Socket;
+  $^F = 255;
+  my $recvmsg = shift;
+  socketpair(my $ours, my $theirs, AF_UNIX, SOCK_STREAM, 0) or die "socketpair: $!\n";
+  $ENV{_FUSE_COMMFD} = fileno $theirs;
+  system("fusermount3", @ARGV) == 0 or die $? < 0 ? "fusermount3 is missing; install the package fuse3\n" : "\n";
+  my ($byte, $control) = ("\0", "\0" x 24);
+  my $vector = pack "P Q", $byte, 1;
+  my $header = pack "x16 P Q P Q x8", $vector, 1, $control, 24;
+  syscall($recvmsg + 0, fileno $ours, $header, 0) > 0 or die "recvmsg: $!\n";
+  open(my $device, "+<&=", 3) or die "open: $!\n";
+  ioctl($device, 0x8004e500, my $mounted = substr $control, 16, 4) or die "ioctl: $!\n";
+`;
+
+export class MountPoint {
+  /** Absolute, without symbolic links. */
+  readonly path: string;
+  readonly user: Owner;
+
+  private constructor(path: string, user: Owner) {
+    this.path = path;
+    this.user = user;
+  }
+
+  /** Checks the directory, and clears what a crashed mount has left there. @throws QuorumError */
+  static async prepare(directory: string, user = currentUser()): Promise<MountPoint> {
+    if (process.platform !== "linux" || !recvmsgCalls[process.arch]) {
+      throw invalidArgument("mounting needs Linux on x86-64 or ARM64; elsewhere, use rclone with the S3 gateway");
+    }
+    try {
+      if (isDead(directory)) await new MountPoint(realPath(directory), user).detach();
+      const path = realpathSync(directory);
+      if (!statSync(path).isDirectory()) throw invalidArgument(`${directory} is not a directory`);
+      if (statfsSync(path).type === fuseMagic && statSync(path).dev !== statSync(dirname(path)).dev) {
+        throw invalidArgument(`${directory} is already mounted; unmount it first`);
+      }
+      return new MountPoint(path, user);
+    } catch (error) {
+      throw localError(`cannot mount on ${directory}`, error);
+    }
+  }
+
+  contains(path: string): boolean {
+    return join(realPath(path), "/").startsWith(join(this.path, "/"));
+  }
+
+  /** @returns the descriptor of the connection */
+  async attach({ source, readOnly, allowOther }: AttachOptions): Promise<number> {
+    const { uid, gid } = this.user;
+    const fd = openDevice();
+    // Whoever can write to the bucket must not gain privileges on this machine.
+    const options = ["nosuid", "nodev", "noatime", "default_permissions", readOnly ? "ro" : "rw"];
+    if (allowOther) options.push("allow_other");
+    try {
+      if (uid === 0) {
+        options.push("fd=3", "rootmode=40000", `user_id=${uid}`, `group_id=${gid}`);
+        await run("mount", ["-i", "-n", "-t", "fuse.quorumfs", "-o", options.join(), "--", source, this.path], fd);
+      } else {
+        options.push("subtype=quorumfs", `fsname=${source.replace(/[\\,]/g, "\\$&")}`);
+        await run(
+          "perl",
+          ["-e", receiver, String(recvmsgCalls[process.arch]), "-o", options.join(), "--", this.path],
+          fd,
+        );
+      }
+      return fd;
+    } catch (error) {
+      closeSync(fd);
+      throw error;
+    }
+  }
+
+  /** Removes the mount from the directory, even if it is in use. */
+  detach(): Promise<void> {
+    return this.user.uid === 0 ? run("umount", ["-l", "-c", this.path]) : run("fusermount3", ["-u", "-z", this.path]);
+  }
+
+  /** Whether a process has a descriptor of a file in the mount. Reading these links sends no request to the mount. */
+  isOpenIn(pid: number, path: string): boolean {
+    const [descriptors, file] = [`/proc/${pid}/fd`, join(this.path, path)];
+    return (attempt(() => readdirSync(descriptors)) ?? []).some(
+      (fd) => attempt(() => readlinkSync(join(descriptors, fd))) === file,
+    );
+  }
+}
+
+function currentUser(): Owner {
+  return { uid: process.getuid?.() ?? 0, gid: process.getgid?.() ?? 0 };
+}
+
+function isDead(directory: string): boolean {
+  try {
+    // Unlike `stat`, this is never answered from a cache.
+    statfsSync(directory);
+    return false;
+  } catch (error) {
+    return isNodeError(error) && error.code === "ENOTCONN";
+  }
+}
+
+/** Resolves the symbolic links in as much of the path as exists. */
+function realPath(path: string): string {
+  return attempt(() => realpathSync(path)) ?? join(realPath(dirname(resolve(path))), basename(path));
+}
+
+function openDevice(): number {
+  try {
+    return openSync("/dev/fuse", "r+");
+  } catch (error) {
+    throw localError("cannot open /dev/fuse", error);
+  }
+}
+
+function attempt<Result>(act: () => Result): Result | undefined {
+  try {
+    return act();
+  } catch {
+    return undefined;
+  }
+}
+
+function run(program: string, args: readonly string[], fd?: number): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const child = spawn(program, args, { stdio: ["ignore", "ignore", "pipe", fd ?? "ignore"] });
+    let output = "";
+    child.stderr?.on("data", (text) => (output += String(text)));
+    child.on("error", (error) => reject(localError(`cannot run ${program}`, error)));
+    child.on("close", (code) => {
+      if (code === 0) resolve();
+      else reject(new QuorumError({ code: "permission_denied", message: output.trim() || `${program} failed` }));
+    });
+  });
+}

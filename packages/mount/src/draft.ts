@@ -1,0 +1,125 @@
+/**
+ * The unsaved changes to a file's content: the written ranges, in a sparse scratch file, on top of the stored version. So
+ * opening a large file for writing downloads nothing, and scratch space is used only for what was written.
+ */
+
+/** Local space for unsaved changes. */
+export interface Scratch {
+  /** A file without a name, which is gone once it is closed. */
+  create(): ScratchFile;
+  /** Durably saves content that could not be stored. @returns the path of the local file */
+  keep(name: string, content: AsyncIterable<Uint8Array>): Promise<string>;
+}
+
+export interface ScratchFile {
+  write(offset: number, bytes: Uint8Array): void;
+  read(offset: number, into: Uint8Array): void;
+  truncate(size: number): void;
+  close(): void;
+}
+
+/** Reads from the stored version. */
+export type ReadBase = (range: { offset: number; length: number }) => Promise<Uint8Array>;
+
+interface Range {
+  readonly start: number;
+  readonly end: number;
+}
+
+const pieceBytes = 1024 * 1024;
+// What a written range may take on the disk beyond its bytes.
+const rangeOverheadBytes = 4096;
+
+export class Draft {
+  readonly #scratch: Scratch;
+  #file: ScratchFile | undefined;
+  /** Sorted, with gaps between them. */
+  #written: Range[] = [];
+  /** How much of the stored version has not been truncated away. */
+  #baseBytes: number;
+  size: number;
+  scratchBytes = 0;
+
+  constructor(scratch: Scratch, baseBytes: number) {
+    this.#scratch = scratch;
+    this.#baseBytes = baseBytes;
+    this.size = baseBytes;
+  }
+
+  /** Whether the first `bytes` bytes are those of the stored version. */
+  keeps(bytes: number): boolean {
+    return this.#baseBytes >= bytes && (this.#written[0]?.start ?? Infinity) >= bytes;
+  }
+
+  write(offset: number, bytes: Uint8Array): void {
+    (this.#file ??= this.#scratch.create()).write(offset, bytes);
+    const end = offset + bytes.length;
+    const first = this.#firstReaching(offset);
+    let after = first;
+    while ((this.#written[after]?.start ?? Infinity) <= end) after += 1;
+    const touched = this.#written.slice(first, after);
+    const merged = {
+      start: Math.min(offset, touched[0]?.start ?? offset),
+      end: Math.max(end, touched.at(-1)?.end ?? 0),
+    };
+    this.#written.splice(first, touched.length, merged);
+    this.scratchBytes += diskBytes([merged]) - diskBytes(touched);
+    this.size = Math.max(this.size, end);
+  }
+
+  truncate(size: number): void {
+    if (size < this.size) this.#file?.truncate(size);
+    this.#written = this.#written
+      .filter(({ start }) => start < size)
+      .map(({ start, end }) => ({ start, end: Math.min(end, size) }));
+    this.scratchBytes = diskBytes(this.#written);
+    this.#baseBytes = Math.min(this.#baseBytes, size);
+    this.size = size;
+  }
+
+  /** Fills `into`, which must end within the file. */
+  async read(offset: number, into: Uint8Array, readBase: ReadBase): Promise<Uint8Array> {
+    const end = offset + into.length;
+    let index = this.#firstReaching(offset + 1);
+    let range = this.#written[index];
+    if (!range || range.start > offset || range.end < end) {
+      const length = Math.max(0, Math.min(end, this.#baseBytes) - offset);
+      if (length > 0) into.set(await readBase({ offset, length }));
+      into.fill(0, length);
+    }
+    for (; range && range.start < end; range = this.#written[++index]) {
+      const start = Math.max(range.start, offset);
+      this.#file?.read(start, into.subarray(start - offset, Math.min(range.end, end) - offset));
+    }
+    return into;
+  }
+
+  /** The content from `offset` on. All pieces share one buffer. */
+  async *pieces(offset: number, readBase: ReadBase): AsyncIterable<Uint8Array> {
+    const buffer = Buffer.allocUnsafe(Math.min(pieceBytes, this.size));
+    for (let at = offset; at < this.size; at += pieceBytes) {
+      yield await this.read(at, buffer.subarray(0, this.size - at), readBase);
+    }
+  }
+
+  close(): void {
+    this.#file?.close();
+    this.#file = undefined;
+    this.#written = [];
+  }
+
+  /** The index of the first range that ends at `offset` or later. */
+  #firstReaching(offset: number): number {
+    let [low, high] = [0, this.#written.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if ((this.#written[middle]?.end ?? Infinity) < offset) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+}
+
+function diskBytes(ranges: readonly Range[]): number {
+  return ranges.reduce((sum, { start, end }) => sum + end - start + rangeOverheadBytes, 0);
+}

@@ -1,0 +1,63 @@
+import { type ErrorCode, QuorumError } from "@quorumfs/core";
+import { isNodeError } from "@quorumfs/platform";
+
+/** Linux's numbers, which go to the kernel. */
+export const errnos = {
+  EPERM: 1,
+  ENOENT: 2,
+  EINTR: 4,
+  EIO: 5,
+  EBADF: 9,
+  EACCES: 13,
+  EEXIST: 17,
+  EXDEV: 18,
+  EINVAL: 22,
+  EFBIG: 27,
+  ENOSPC: 28,
+  ERANGE: 34,
+  ENAMETOOLONG: 36,
+  ENOLCK: 37,
+  ENOSYS: 38,
+  ENOTEMPTY: 39,
+  ENODATA: 61,
+  EILSEQ: 84,
+  ENOTSUP: 95,
+  ESTALE: 116,
+} as const;
+
+export type Errno = keyof typeof errnos;
+
+/** An expected answer to a system call. */
+export class SystemError extends Error {
+  override readonly name = "SystemError";
+  readonly code: Errno;
+
+  constructor(code: Errno) {
+    super(code);
+    this.code = code;
+  }
+}
+
+const errnoOfCode: Partial<Record<ErrorCode, Errno>> = {
+  invalid_argument: "EINVAL",
+  not_found: "ENOENT",
+  // The only condition whose failure is passed on is `ifAbsent`.
+  precondition_failed: "EEXIST",
+  resource_exhausted: "ENOSPC",
+  permission_denied: "EACCES",
+  cancelled: "EINTR",
+};
+
+export function errnoOf(thrown: unknown): Errno {
+  if (thrown instanceof SystemError) return thrown.code;
+  if (thrown instanceof QuorumError) return errnoOfCode[thrown.code] ?? "EIO";
+  return isNodeError(thrown) && (thrown.code === "ENOSPC" || thrown.code === "EDQUOT") ? "ENOSPC" : "EIO";
+}
+
+/** For `catch`: turns one kind of error into `undefined`. */
+export function ignore(code: ErrorCode): (thrown: unknown) => undefined {
+  return (thrown) => {
+    if (thrown instanceof QuorumError && thrown.code === code) return undefined;
+    throw thrown;
+  };
+}

@@ -1,0 +1,311 @@
+/**
+ * The names of a mount and their metadata. It knows nothing of FUSE's messages.
+ *
+ * A directory is a prefix. It exists while it has a marker (an empty file `name/`, which holds its metadata) or any file
+ * below it. A file hides a directory of the same name.
+ */
+import type { FileInfo } from "@quorumfs/client";
+import { type Log, pathBytesMax } from "@quorumfs/core";
+import { watchChanges } from "./change-watch.js";
+import type { Scratch } from "./draft.js";
+import { ignore, SystemError } from "./errno.js";
+import { InodeTable } from "./inode-table.js";
+import { directoryPrefix, type Inode, type InodeContext } from "./inode.js";
+import { type DirectoryEntry, Listing, nameBytesMax, unsavedIn } from "./listing.js";
+import {
+  decodeValue,
+  edited,
+  type Edits,
+  editsOf,
+  encodeValue,
+  isExtended,
+  type Kind,
+  kindOfFile,
+  type Metadata,
+  nanoseconds,
+  type Owner,
+  setGid,
+} from "./metadata.js";
+import { type Caller, type OpenFile, OpenFiles, type OpenFilesOptions, type OpenMode } from "./open-files.js";
+import { type Call, Remote, type RemoteOptions } from "./remote.js";
+
+export interface FileSystemOptions extends RemoteOptions, OpenFilesOptions {
+  readonly scratch: Scratch;
+  readonly log: Log;
+  /** The user who mounts. */
+  readonly owner: Owner;
+}
+
+/** A name in a directory. */
+export interface Place {
+  readonly parent: Inode;
+  readonly name: string;
+}
+
+export interface Space {
+  readonly totalBytes: number;
+  readonly freeBytes: number;
+}
+
+const linkBytesMax = 4095;
+const spaceTimeoutMs = 2000;
+// Programs refuse to write to a file system that reports no room.
+const unknownSpace: Space = { totalBytes: 2 ** 50, freeBytes: 2 ** 50 };
+
+export class FileSystem {
+  readonly inodes: InodeTable;
+  readonly files: OpenFiles;
+  readonly #options: FileSystemOptions;
+  readonly #context: InodeContext;
+  readonly #remote: Remote;
+  readonly #closed = new AbortController();
+  readonly #watching: Promise<void> | undefined;
+  #space = unknownSpace;
+
+  constructor(options: FileSystemOptions) {
+    const { scratch, clock, log, owner, kernel, asOf } = options;
+    this.#options = options;
+    this.#remote = new Remote(options);
+    this.#context = { remote: this.#remote, scratch, clock, log, owner, mountedAtMs: clock.wallMs(), dirty: new Set() };
+    this.inodes = new InodeTable(this.#context, kernel);
+    this.files = new OpenFiles(this.#context, this.inodes, options);
+    // The past does not change.
+    if (asOf) this.inodes.setWatched(true);
+    else this.#watching = watchChanges(options, this.inodes, this.#closed.signal);
+  }
+
+  /** Always asks the cluster, so that a file is found as soon as another machine has closed it. */
+  async lookup(place: Place, call: Call): Promise<Inode> {
+    const inode = await this.#find(this.#pathOf(place), call);
+    if (!inode) throw new SystemError("ENOENT");
+    return inode;
+  }
+
+  async #find(path: string, call: Call): Promise<Inode | undefined> {
+    const known = this.inodes.at(path);
+    if (known?.isDirty) return known;
+    const { epoch } = this.inodes;
+    const found = await this.#ask(path, call);
+    if (found) return this.inodes.found(path, found, epoch);
+    if (known && !known.isDirty) this.inodes.detach(known);
+    return undefined;
+  }
+
+  async #ask(path: string, call: Call): Promise<{ kind: Kind; file: FileInfo | undefined } | undefined> {
+    const file = await this.#remote.stat(path, call);
+    if (path === "") return { kind: "directory", file };
+    if (file) return { kind: kindOfFile(file.attributes), file };
+    const prefix = directoryPrefix(path);
+    if (!this.#fits(prefix)) return undefined;
+    const [first] = await this.#remote.list(prefix, { count: 1 }, call);
+    return first && { kind: "directory", file: first.path === prefix ? first.file : undefined };
+  }
+
+  /** Brings an inode's metadata up to date, unless it is recent or belongs to an open version. */
+  async revalidate(inode: Inode, call: Call): Promise<Inode> {
+    const { path } = inode;
+    if (inode.isPinned || this.inodes.validMs(inode) > 0 || this.inodes.at(path) !== inode) return inode;
+    const { epoch } = this.inodes;
+    const found = await this.#ask(path, call);
+    if (inode.path === path && found && inode.adopt(found.kind, found.file)) this.inodes.refresh(inode, epoch);
+    return inode;
+  }
+
+  list({ path }: Inode): Listing {
+    return new Listing(this.#context, this.inodes, path);
+  }
+
+  /** The inode of a listed file, if the listing is recent enough to save a lookup. */
+  inodeOf({ kind, seen }: DirectoryEntry): Inode | undefined {
+    if (!seen || this.inodes.hasChanged(seen.path, seen.epoch)) return undefined;
+    return this.inodes.found(seen.path, { kind, file: seen.file }, seen.epoch);
+  }
+
+  /** An exclusive or appending file is stored at once, because other machines must find it. Others wait for the close. */
+  async create(
+    place: Place,
+    how: OpenMode & { mode: number; isExclusive: boolean },
+    caller: Caller,
+  ): Promise<OpenFile> {
+    const path = this.#pathOf(place);
+    const edits = this.#editsForNew(place, "file", how.mode, caller);
+    if (!how.isExclusive && !how.appends) {
+      const inode = this.inodes.add(path, "file");
+      inode.create(edits);
+      this.inodes.refresh(inode, this.inodes.epoch);
+      return this.files.attach(inode, how);
+    }
+    const creating = this.#storeNew(path, "file", how.appends ? { ...edits, mtime: undefined } : edits, "", caller);
+    const created = await (how.isExclusive ? creating : creating.catch(ignore("precondition_failed")));
+    if (created) return this.files.attach(created, how);
+    const other = await this.#find(path, caller);
+    // The kernel checks the permissions of a file only if it has looked the file up. ESTALE makes it do so.
+    if (other?.kind !== "file" || other.stat.uid !== caller.uid) throw new SystemError("ESTALE");
+    return this.files.open(other, how, caller);
+  }
+
+  /** Makes a directory, an empty file or a link. */
+  async make(
+    place: Place,
+    { kind, mode, target = "" }: { kind: Kind; mode: number; target?: string },
+    caller: Caller,
+  ): Promise<Inode> {
+    const path = this.#pathOf(place);
+    if (kind === "directory" && !this.#fits(directoryPrefix(path))) throw new SystemError("ENAMETOOLONG");
+    return this.#storeNew(path, kind, this.#editsForNew(place, kind, mode, caller), target, caller);
+  }
+
+  async #storeNew(path: string, kind: Kind, edits: Edits, text: string, call: Call): Promise<Inode> {
+    const { epoch } = this.inodes;
+    const version = { content: () => Buffer.from(text), attributes: edited({}, edits) };
+    const file = await this.#remote.put(kind === "directory" ? directoryPrefix(path) : path, version, call);
+    const inode = this.inodes.add(path, kind);
+    inode.file = file;
+    this.inodes.refresh(inode, epoch);
+    return inode;
+  }
+
+  #editsForNew({ parent }: Place, kind: Kind, mode: number, caller: Caller): Edits {
+    const { owner, clock } = this.#options;
+    const inherited = parent.stat.mode & setGid;
+    const gid = inherited ? parent.stat.gid : caller.gid;
+    return editsOf(kind, {
+      mode: kind === "directory" ? mode | inherited : mode,
+      mtimeNs: nanoseconds(clock.wallMs()),
+      // The mounting user's files get no owner, so that on each machine they belong to the user who mounts there.
+      ...(caller.uid !== owner.uid && { uid: caller.uid }),
+      ...(gid !== owner.gid && { gid }),
+    });
+  }
+
+  async readLink({ path }: Inode, call: Call): Promise<Uint8Array> {
+    using handle = await this.#remote.open(path, call);
+    if (!handle || kindOfFile(handle.file.attributes) !== "symlink") throw new SystemError("ESTALE");
+    if (handle.file.size > linkBytesMax) throw new SystemError("ENAMETOOLONG");
+    return await handle.read({ offset: 0, length: linkBytesMax });
+  }
+
+  async unlink(place: Place, call: Call): Promise<void> {
+    const path = this.#pathOf(place);
+    await this.#keepDirectory(place.parent, call);
+    await this.#replacing(path, call, async (inode) => {
+      const isStored = !inode || inode.file !== undefined;
+      if (isStored) await this.#remote.delete(path, {}, call);
+    });
+  }
+
+  async removeDirectory(place: Place, call: Call): Promise<void> {
+    const path = this.#pathOf(place);
+    const prefix = directoryPrefix(path);
+    const entries = await this.#remote.list(prefix, { count: 2 }, call);
+    const isEmpty = entries.every((entry) => entry.path === prefix) && unsavedIn(this.#context, path).length === 0;
+    if (!isEmpty) throw new SystemError("ENOTEMPTY");
+    await this.#keepDirectory(place.parent, call);
+    await this.#replacing(path, call, () => this.#remote.delete(prefix, {}, call));
+  }
+
+  /** A copy, then a delete of the version that was copied. What another machine writes in between stays at the old name. */
+  async rename(from: Place, to: Place, { ifAbsent }: { ifAbsent: boolean }, call: Call): Promise<void> {
+    const [source, target] = [this.#pathOf(from), this.#pathOf(to)];
+    const inode = this.inodes.at(source) ?? (await this.lookup(from, call));
+    // As between file systems, which makes `mv` copy the directory.
+    if (inode.kind === "directory") throw new SystemError("EXDEV");
+    if (from.parent !== to.parent) await this.#keepDirectory(from.parent, call);
+    if (inode.isDirty) await this.files.sync(inode, call);
+    await inode.exclusive(call, async () => {
+      const file = await this.#remote.stat(source, call);
+      if (!file) throw new SystemError("ENOENT");
+      const copy = await this.#replacing(target, call, () => this.#remote.copy(file, target, { ifAbsent }, call));
+      const { epoch } = this.inodes;
+      await this.#remote
+        .delete(source, { ifVersion: file.version }, call)
+        .catch(ignore("precondition_failed"))
+        .catch(ignore("not_found"));
+      this.inodes.noteChange(source);
+      this.inodes.move(inode, target);
+      this.inodes.refresh(inode, epoch);
+      inode.renamed(copy);
+    });
+  }
+
+  /** Runs an operation that takes a path from its inode. Programs that have the file open keep it. */
+  async #replacing<Result>(path: string, call: Call, act: (inode?: Inode) => Promise<Result>): Promise<Result> {
+    const inode = this.inodes.at(path);
+    const replace = async (): Promise<Result> => {
+      await inode?.holdContent(call);
+      const result = await act(inode);
+      this.inodes.noteChange(path);
+      if (inode) {
+        inode.isRemoved = true;
+        this.inodes.detach(inode);
+      }
+      return result;
+    };
+    return inode ? inode.exclusive(call, replace) : replace();
+  }
+
+  /** Gives a directory a marker, so that it does not vanish with its last file. */
+  async #keepDirectory(directory: Inode, call: Call): Promise<void> {
+    if (directory.file || directory.path === "") return;
+    const time = editsOf("directory", { mtimeNs: directory.stat.mtimeNs });
+    await directory.exclusive(call, () => directory.edit(time, call)).catch(ignore("permission_denied"));
+  }
+
+  async setMetadata(inode: Inode, metadata: Partial<Metadata>, call: Call): Promise<void> {
+    const changesOwner = metadata.uid !== undefined || metadata.gid !== undefined;
+    const edits = { ...(changesOwner && inode.withoutPrivileges()), ...editsOf(inode.kind, metadata) };
+    if (Object.keys(edits).length > 0) await inode.exclusive(call, () => inode.edit(edits, call));
+  }
+
+  async extendedNames(inode: Inode, call: Call): Promise<string[]> {
+    const { attributes } = await this.revalidate(inode, call);
+    return Object.keys(attributes).filter(isExtended);
+  }
+
+  async getExtended(inode: Inode, name: string, call: Call): Promise<Buffer | undefined> {
+    const text = isExtended(name) ? (await this.revalidate(inode, call)).attributes[name] : undefined;
+    return text === undefined ? undefined : decodeValue(text);
+  }
+
+  /** @param change.value undefined removes it; `change.exists` is what must hold before */
+  async setExtended(
+    inode: Inode,
+    change: { name: string; value?: Buffer; exists?: boolean },
+    call: Call,
+  ): Promise<void> {
+    const { name, value, exists } = change;
+    if (!isExtended(name)) throw new SystemError("ENOTSUP");
+    if (exists !== undefined && exists !== ((await this.getExtended(inode, name, call)) !== undefined)) {
+      throw new SystemError(exists ? "ENODATA" : "EEXIST");
+    }
+    await inode.exclusive(call, () => inode.edit({ [name]: value && encodeValue(value) }, call));
+  }
+
+  /** The room for files in the whole cluster. If the SuperNode does not tell, the last answer stands. */
+  async space({ signal }: Call): Promise<Space> {
+    const status = await this.#options.cluster.status({ signal, timeoutMs: spaceTimeoutMs }).catch(() => undefined);
+    const loads = status?.nodes.flatMap(({ load }) => load ?? []) ?? [];
+    if (status && loads.length > 0) {
+      const freeBytes = loads.reduce((sum, load) => sum + load.diskFreeBytes, 0) / status.replicas;
+      const usedBytes = loads.reduce((sum, load) => sum + load.diskUsedBytes, 0) / status.replicas;
+      this.#space = { totalBytes: usedBytes + freeBytes, freeBytes };
+    }
+    return this.#space;
+  }
+
+  /** Saves the files that are still open. */
+  async close(): Promise<void> {
+    this.#closed.abort();
+    await Promise.all([this.files.close(), this.#watching]);
+  }
+
+  #pathOf({ parent, name }: Place): string {
+    const path = directoryPrefix(parent.path) + name;
+    if (Buffer.byteLength(name) > nameBytesMax || !this.#fits(path)) throw new SystemError("ENAMETOOLONG");
+    return path;
+  }
+
+  #fits(path: string): boolean {
+    return Buffer.byteLength(this.#options.prefix + path) <= pathBytesMax;
+  }
+}

@@ -1,0 +1,217 @@
+/** The kernel's FUSE protocol, version 7.31 with a few later flags, on little-endian machines. See `linux/fuse.h`. */
+import { isUtf8 } from "node:buffer";
+import { SystemError } from "../errno.js";
+import type { Space } from "../file-system.js";
+import type { Stat } from "../inode.js";
+import { type DirectoryEntry, nameBytesMax } from "../listing.js";
+import { type Metadata, typeBits } from "../metadata.js";
+import type { OpenMode } from "../open-files.js";
+
+export const opcodes = {
+  lookup: 1,
+  forget: 2,
+  getattr: 3,
+  setattr: 4,
+  readlink: 5,
+  symlink: 6,
+  mknod: 8,
+  mkdir: 9,
+  unlink: 10,
+  rmdir: 11,
+  rename: 12,
+  link: 13,
+  open: 14,
+  read: 15,
+  write: 16,
+  statfs: 17,
+  release: 18,
+  fsync: 20,
+  setxattr: 21,
+  getxattr: 22,
+  listxattr: 23,
+  removexattr: 24,
+  flush: 25,
+  init: 26,
+  opendir: 27,
+  releasedir: 29,
+  fsyncdir: 30,
+  getlk: 31,
+  setlk: 32,
+  setlkw: 33,
+  create: 35,
+  interrupt: 36,
+  batchForget: 42,
+  readdirplus: 44,
+  rename2: 45,
+} as const;
+
+const writeBytesMax = 1024 * 1024;
+const pageBytes = 4096;
+/** The kernel refuses to read into a smaller buffer. */
+export const requestBytesMax = writeBytesMax + pageBytes;
+
+const nsPerSecond = 1_000_000_000n;
+// Shown for directory entries that have no inode yet. Programs skip entries with the number 0.
+const unknownInode = 0xffffffff;
+
+export class Request {
+  readonly opcode: number;
+  readonly unique: bigint;
+  readonly inode: number;
+  readonly uid: number;
+  readonly gid: number;
+  readonly pid: number;
+  readonly body: Buffer;
+
+  constructor(message: Buffer) {
+    this.opcode = message.readUInt32LE(4);
+    this.unique = message.readBigUInt64LE(8);
+    this.inode = Number(message.readBigUInt64LE(16));
+    this.uid = message.readUInt32LE(24);
+    this.gid = message.readUInt32LE(28);
+    this.pid = message.readUInt32LE(32);
+    this.body = message.subarray(40);
+  }
+
+  u32(offset: number): number {
+    return this.body.readUInt32LE(offset);
+  }
+
+  u64(offset: number): number {
+    return Number(this.body.readBigUInt64LE(offset));
+  }
+
+  /** The string at `offset`, or a later one of several. @throws SystemError `EILSEQ`, since paths are UTF-8 */
+  text(offset: number, skipped = 0): string {
+    const end = this.body.indexOf(0, offset);
+    if (skipped > 0) return this.text(end + 1, skipped - 1);
+    const bytes = this.body.subarray(offset, end);
+    if (!isUtf8(bytes)) throw new SystemError("EILSEQ");
+    return bytes.toString();
+  }
+}
+
+/** Decodes the flags of `open(2)`. */
+export function openModeOf(
+  flags: number,
+): Required<OpenMode> & { readonly isExclusive: boolean; readonly syncs: boolean } {
+  const access = flags & 3;
+  return {
+    reads: access !== 1,
+    writes: access !== 0 || (flags & 0o1000) !== 0,
+    isExclusive: (flags & 0o200) !== 0,
+    truncates: (flags & 0o1000) !== 0,
+    appends: access !== 0 && (flags & 0o2000) !== 0,
+    syncs: (flags & 0o10000) !== 0,
+  };
+}
+
+/** Decodes `fuse_setattr_in`. Access times are not stored. */
+export function changesOf(request: Request): Partial<Metadata> & { readonly size?: number; readonly isOpen: boolean } {
+  const has = (bit: number): boolean => (request.u32(0) & (1 << bit)) !== 0;
+  return {
+    ...(has(0) && { mode: request.u32(68) }),
+    ...(has(1) && { uid: request.u32(76) }),
+    ...(has(2) && { gid: request.u32(80) }),
+    ...(has(3) && { size: request.u64(16) }),
+    ...(has(5) && { mtimeNs: request.body.readBigInt64LE(40) * nsPerSecond + BigInt(request.u32(60)) }),
+    isOpen: has(6),
+  };
+}
+
+/** Packs fields: a number takes 32 bits, a bigint 64. */
+export function struct(...fields: readonly (number | bigint)[]): Buffer {
+  const bytes = Buffer.allocUnsafe(8 * fields.length);
+  let at = 0;
+  for (const field of fields) {
+    at =
+      typeof field === "bigint"
+        ? bytes.writeBigInt64LE(BigInt.asIntN(64, field), at)
+        : bytes.writeInt32LE(field | 0, at);
+  }
+  return bytes.subarray(0, at);
+}
+
+/** A reply or, with `unique` 0, a notification whose kind is `code`. */
+export function message(unique: bigint, code: number, parts: readonly Uint8Array[] = []): Uint8Array[] {
+  const length = parts.reduce((sum, part) => sum + part.length, 16);
+  return [struct(length, code, unique), ...parts];
+}
+
+const features = {
+  posixLocks: 1 << 1,
+  atomicTruncate: 1 << 3,
+  bigWrites: 1 << 5,
+  flockLocks: 1 << 10,
+  readdirPlus: 1 << 13,
+  parallelLookups: 1 << 18,
+  maxPages: 1 << 22,
+  // We clear setuid bits ourselves, which saves a request before each write.
+  killPrivileges: 1 << 28,
+};
+
+/** Asynchronous reads stay off: a file's reads then arrive in order, which our own read-ahead needs. */
+export function initReply(request: Request, { localLocks }: { readonly localLocks: boolean }): Buffer {
+  const all = Object.values(features).reduce((flags, flag) => flags | flag);
+  // The kernel handles the locks that we do not ask for.
+  const flags = request.u32(12) & (localLocks ? all & ~(features.posixLocks | features.flockLocks) : all);
+  return struct(7, 31, request.u32(8), flags, 0, writeBytesMax, 1, writeBytesMax / pageBytes, 0n, 0n, 0n, 0n);
+}
+
+function timeOf(ns: bigint): readonly [seconds: bigint, nanoseconds: number] {
+  const rest = ((ns % nsPerSecond) + nsPerSecond) % nsPerSecond;
+  return [(ns - rest) / nsPerSecond, Number(rest)];
+}
+
+/** The fields of `fuse_attr`. A link count of 1 tells `find` that directories do not count their subdirectories. */
+function attributeFields({ id, kind, size, mode, uid, gid, mtimeNs, ctimeNs }: Stat): (number | bigint)[] {
+  const [[mtime, mtimeRest], [ctime, ctimeRest]] = [timeOf(mtimeNs), timeOf(ctimeNs)];
+  const sizes = [id, size, Math.ceil(size / 512)].map(BigInt);
+  const times = [mtime, mtime, ctime, mtimeRest, mtimeRest, ctimeRest];
+  return [...sizes, ...times, typeBits[kind] | mode, 1, uid, gid, 0, writeBytesMax, 0];
+}
+
+export function attributesReply(stat: Stat, validMs: number): Buffer {
+  return struct(...timeOf(BigInt(Math.floor(validMs * 1e6))), 0, ...attributeFields(stat));
+}
+
+export function entryReply(stat: Stat, validMs: number): Buffer {
+  const [seconds, rest] = timeOf(BigInt(Math.floor(validMs * 1e6)));
+  return struct(BigInt(stat.id), 0n, seconds, seconds, rest, rest, ...attributeFields(stat));
+}
+
+export function openReply(handle: number, { isDirect = false, keepsCache = false } = {}): Buffer {
+  return struct(BigInt(handle), Number(isDirect) | (Number(keepsCache) << 1), 0);
+}
+
+export function spaceReply({ totalBytes, freeBytes }: Space): Buffer {
+  const blocks = (bytes: number): bigint => BigInt(Math.floor(bytes / pageBytes));
+  const [total, free] = [blocks(totalBytes), blocks(freeBytes)];
+  return struct(total, free, free, 0n, 0n, pageBytes, nameBytesMax, pageBytes, 0, 0n, 0n, 0n);
+}
+
+const entryReplyBytes = 128;
+
+export function directoryEntryBytes({ name }: DirectoryEntry): number {
+  return entryReplyBytes + 24 + 8 * Math.ceil(Buffer.byteLength(name) / 8);
+}
+
+/** Encodes `fuse_direntplus`. @param next the position of the following entry; `lookup` is an {@link entryReply} */
+export function directoryEntry(entry: DirectoryEntry, next: number, lookup: Buffer | undefined): Buffer {
+  const bytes = Buffer.alloc(directoryEntryBytes(entry));
+  lookup?.copy(bytes);
+  const id = lookup?.readBigUInt64LE(0) ?? BigInt(unknownInode);
+  const nameBytes = bytes.write(entry.name, entryReplyBytes + 24);
+  struct(id, BigInt(next), nameBytes, typeBits[entry.kind] >> 12).copy(bytes, entryReplyBytes);
+  return bytes;
+}
+
+/** The negative offset spares the cached pages, so the kernel takes no lock that a request could hold. */
+export function expireAttributesNotice(id: number): Uint8Array[] {
+  return message(0n, 2, [struct(BigInt(id), -1n, 0n)]);
+}
+
+export function expireNameNotice(directory: number, name: string, evict: boolean): Uint8Array[] {
+  const bytes = Buffer.from(`${name}\0`);
+  return message(0n, 3, [struct(BigInt(directory), bytes.length - 1, Number(!evict)), bytes]);
+}

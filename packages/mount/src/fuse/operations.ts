@@ -1,0 +1,179 @@
+/** What each request does: decode it, call the file system, encode the answer. */
+import { SystemError } from "../errno.js";
+import type { FileSystem, Place } from "../file-system.js";
+import type { Inode } from "../inode.js";
+import type { Listing } from "../listing.js";
+import { typeBits } from "../metadata.js";
+import type { Caller, OpenFile } from "../open-files.js";
+import {
+  attributesReply,
+  changesOf,
+  directoryEntry,
+  directoryEntryBytes,
+  entryReply,
+  initReply,
+  type opcodes,
+  openModeOf,
+  openReply,
+  type Request,
+  spaceReply,
+  struct,
+} from "./messages.js";
+
+export type Reply = Uint8Array | readonly Uint8Array[] | void;
+export type Operation = (request: Request, caller: Caller) => Reply | Promise<Reply>;
+/** The other requests get no reply. */
+type Answered = Exclude<keyof typeof opcodes, "forget" | "batchForget" | "interrupt">;
+
+const renameNoReplace = 1;
+const writeFromCache = 1;
+const unlock = 2;
+const [xattrCreate, xattrReplace] = [1, 2];
+
+class Handles<Value> {
+  readonly #values = new Map<number, Value>();
+  #next = 1;
+
+  add(value: Value): number {
+    this.#values.set(this.#next, value);
+    return this.#next++;
+  }
+
+  /** Every request for a handle begins with its number. */
+  of(request: Request): Value {
+    const value = this.#values.get(request.u64(0));
+    if (!value) throw new SystemError("EBADF");
+    return value;
+  }
+
+  take(request: Request): Value {
+    const value = this.of(request);
+    this.#values.delete(request.u64(0));
+    return value;
+  }
+}
+
+export function operationsOf(fs: FileSystem, options: { readonly localLocks: boolean }): Record<Answered, Operation> {
+  const { inodes, files } = fs;
+  const openFiles = new Handles<OpenFile>();
+  const listings = new Handles<Listing>();
+  const inodeOf = (request: Request): Inode => inodes.get(request.inode);
+  const placeOf = (request: Request, offset = 0): Place => ({ parent: inodeOf(request), name: request.text(offset) });
+  const attributes = (inode: Inode): Buffer => attributesReply(inode.stat, inodes.validMs(inode));
+  const entry = (inode: Inode): Buffer => {
+    inodes.remember(inode);
+    return entryReply(inode.stat, inodes.validMs(inode));
+  };
+  // The kernel does not know where an append will land, so it must not cache it.
+  const opened = (file: OpenFile): Buffer =>
+    openReply(openFiles.add(file), { isDirect: file.appends === true, keepsCache: file.keepsCache });
+  const rename = (request: Request, caller: Caller, { flags, namesAt }: Record<"flags" | "namesAt", number>) => {
+    if (flags & ~renameNoReplace) throw new SystemError("EINVAL");
+    const to = { parent: inodes.get(request.u64(0)), name: request.text(namesAt, 1) };
+    return fs.rename(placeOf(request, namesAt), to, { ifAbsent: flags === renameNoReplace }, caller);
+  };
+  const refuseLock: Operation = (request) => {
+    if (request.u32(32) !== unlock) throw new SystemError("ENOLCK");
+  };
+
+  return {
+    init: (request) => initReply(request, options),
+    statfs: async (_request, caller) => spaceReply(await fs.space(caller)),
+
+    lookup: async (request, caller) => entry(await fs.lookup(placeOf(request), caller)),
+    getattr: async (request, caller) => attributes(await fs.revalidate(inodeOf(request), caller)),
+    async setattr(request, caller) {
+      const inode = inodeOf(request);
+      const { size, isOpen, mtimeNs, ...metadata } = changesOf(request);
+      // A truncation sets the time by itself.
+      if (size !== undefined) await files.truncate(inode, { size, isOpen }, caller);
+      await fs.setMetadata(
+        inode,
+        { ...metadata, ...(size === undefined && mtimeNs !== undefined && { mtimeNs }) },
+        caller,
+      );
+      return attributes(inode);
+    },
+    readlink: (request, caller) => fs.readLink(inodeOf(request), caller),
+    symlink: async (request, caller) =>
+      entry(await fs.make(placeOf(request), { kind: "symlink", mode: 0o777, target: request.text(0, 1) }, caller)),
+    mkdir: async (request, caller) =>
+      entry(await fs.make(placeOf(request, 8), { kind: "directory", mode: request.u32(0) }, caller)),
+    async mknod(request, caller) {
+      const mode = request.u32(0);
+      if ((mode & ~0o7777) !== typeBits.file) throw new SystemError("EPERM");
+      return entry(await fs.make(placeOf(request, 16), { kind: "file", mode }, caller));
+    },
+    link: () => Promise.reject(new SystemError("EPERM")),
+    unlink: (request, caller) => fs.unlink(placeOf(request), caller),
+    rmdir: (request, caller) => fs.removeDirectory(placeOf(request), caller),
+    rename: (request, caller) => rename(request, caller, { flags: 0, namesAt: 8 }),
+    rename2: (request, caller) => rename(request, caller, { flags: request.u32(8), namesAt: 16 }),
+
+    async create(request, caller) {
+      const file = await fs.create(
+        placeOf(request, 16),
+        { ...openModeOf(request.u32(0)), mode: request.u32(4) },
+        caller,
+      );
+      return [entry(file.inode), opened(file)];
+    },
+    open: async (request, caller) => opened(await files.open(inodeOf(request), openModeOf(request.u32(0)), caller)),
+    read: (request, caller) => openFiles.of(request).inode.read(request.u64(8), request.u32(16), caller),
+    async write(request, caller) {
+      const file = openFiles.of(request);
+      const bytes = request.body.subarray(40, 40 + request.u32(16));
+      // `fcntl` can change O_APPEND after the open.
+      const { appends, syncs } = openModeOf(request.u32(32));
+      const isAppend = appends && !(request.u32(20) & writeFromCache);
+      await files.write(file, isAppend ? undefined : request.u64(8), bytes, caller);
+      // After a direct write, the kernel sends no fsync for O_SYNC.
+      if (syncs) await files.sync(file.inode, caller);
+      return struct(bytes.length, 0);
+    },
+    flush: (request, caller) => files.flush(openFiles.of(request), caller),
+    fsync: (request, caller) => files.sync(openFiles.of(request).inode, caller),
+    release: (request) => files.release(openFiles.take(request)),
+    getlk: refuseLock,
+    setlk: refuseLock,
+    setlkw: refuseLock,
+
+    opendir: (request) => openReply(listings.add(fs.list(inodeOf(request)))),
+    async readdirplus(request, caller) {
+      const parts: Buffer[] = [];
+      let [position, room] = [request.u64(8), request.u32(16)];
+      for (const listed of await listings.of(request).from(position, caller)) {
+        if ((room -= directoryEntryBytes(listed)) < 0) break;
+        const inode = fs.inodeOf(listed);
+        parts.push(directoryEntry(listed, ++position, inode && entry(inode)));
+      }
+      return Buffer.concat(parts);
+    },
+    releasedir: (request) => void listings.take(request),
+    // A name is durable once its file is stored.
+    fsyncdir: () => undefined,
+
+    async getxattr(request, caller) {
+      const value = await fs.getExtended(inodeOf(request), request.text(8), caller);
+      if (!value) throw new SystemError("ENODATA");
+      return sized(value, request.u32(0));
+    },
+    async listxattr(request, caller) {
+      const names = await fs.extendedNames(inodeOf(request), caller);
+      return sized(Buffer.from(names.map((name) => `${name}\0`).join("")), request.u32(0));
+    },
+    setxattr(request, caller) {
+      const [value, flags] = [request.body.subarray(request.body.length - request.u32(0)), request.u32(4)];
+      const condition = flags & (xattrCreate | xattrReplace) ? { exists: (flags & xattrReplace) !== 0 } : {};
+      return fs.setExtended(inodeOf(request), { name: request.text(8), value, ...condition }, caller);
+    },
+    removexattr: (request, caller) => fs.setExtended(inodeOf(request), { name: request.text(0), exists: true }, caller),
+  };
+}
+
+/** A caller that offers no room asks for the size. */
+function sized(value: Buffer, room: number): Buffer {
+  if (room === 0) return struct(value.length, 0);
+  if (value.length > room) throw new SystemError("ERANGE");
+  return value;
+}

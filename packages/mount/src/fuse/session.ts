@@ -1,0 +1,139 @@
+/** Answers the kernel's requests, many at a time, and handles interrupts. */
+import { type CancelTimer, QuorumError } from "@quorumfs/core";
+import { plainBuffers } from "@quorumfs/platform";
+import { errnoOf, errnos, SystemError } from "../errno.js";
+import { FileSystem, type FileSystemOptions } from "../file-system.js";
+import type { Caller } from "../open-files.js";
+import { expireAttributesNotice, expireNameNotice, message, opcodes, Request } from "./messages.js";
+import { type Operation, operationsOf } from "./operations.js";
+
+/** The way to the kernel. */
+export interface Channel {
+  send(parts: readonly Uint8Array[]): void;
+  /** For messages that the kernel may take only after we have answered a request. */
+  sendInBackground(parts: readonly Uint8Array[]): void;
+}
+
+export interface SessionOptions extends Omit<FileSystemOptions, "kernel"> {
+  readonly channel: Channel;
+  /** Lets `flock` and `fcntl` lock among the processes of this machine. Otherwise they fail. */
+  readonly localLocks: boolean;
+}
+
+// The kernel reports every signal, even a timer's, and few programs expect EINTR from a file. So a call is interrupted only
+// once it has made no progress for this long.
+const stalledMs = 3000;
+
+class PendingCall implements Caller {
+  readonly uid: number;
+  readonly gid: number;
+  readonly pid: number;
+  readonly onProgress: () => void;
+  progressedAtMs: number;
+  cancelTimer: CancelTimer | undefined;
+  readonly #controller = new AbortController();
+
+  constructor({ uid, gid, pid }: Request, { clock }: SessionOptions) {
+    this.uid = uid;
+    this.gid = gid;
+    this.pid = pid;
+    this.progressedAtMs = clock.nowMs();
+    this.onProgress = () => (this.progressedAtMs = clock.nowMs());
+  }
+
+  /** Node.js makes the signal on first use, and most calls need none. */
+  get signal(): AbortSignal {
+    return this.#controller.signal;
+  }
+
+  abort(): void {
+    this.#controller.abort();
+  }
+}
+
+export class Session {
+  readonly #options: SessionOptions;
+  readonly #fs: FileSystem;
+  readonly #operations = new Map<number, { readonly name: string; readonly run: Operation }>();
+  readonly #pending = new Map<bigint, PendingCall>();
+  #isClosed = false;
+
+  constructor(options: SessionOptions) {
+    const { channel } = options;
+    this.#options = options;
+    this.#fs = new FileSystem({
+      ...options,
+      kernel: {
+        expireAttributes: (id) => channel.send(expireAttributesNotice(id)),
+        expireName: (directory, name, { evict }) => channel.sendInBackground(expireNameNotice(directory, name, evict)),
+      },
+    });
+    const operations: Partial<Record<string, Operation>> = operationsOf(this.#fs, options);
+    for (const [name, opcode] of Object.entries(opcodes)) {
+      const run = operations[name];
+      if (run) this.#operations.set(opcode, { name, run });
+    }
+  }
+
+  /** Takes one request. The caller may reuse `bytes` afterwards. */
+  receive(bytes: Uint8Array): void {
+    const copy =
+      bytes.length < Buffer.poolSize / 2 ? Buffer.allocUnsafe(bytes.length) : plainBuffers.take(bytes.length);
+    copy.set(bytes);
+    const request = new Request(copy);
+    const { inodes } = this.#fs;
+    switch (request.opcode) {
+      case opcodes.forget:
+        return inodes.forget(request.inode, request.u64(0));
+      case opcodes.batchForget:
+        for (let at = 8; at < request.body.length; at += 16) inodes.forget(request.u64(at), request.u64(at + 8));
+        return;
+      case opcodes.interrupt:
+        return this.#interrupt(request.body.readBigUInt64LE(0));
+      default:
+        // After a failure, an abandoned transfer may still be reading the buffer.
+        void this.#answer(request).then((succeeded) => succeeded && plainBuffers.giveBack(copy));
+    }
+  }
+
+  async #answer(request: Request): Promise<boolean> {
+    const { channel, log } = this.#options;
+    const { unique, opcode } = request;
+    const operation = this.#operations.get(opcode);
+    const call = new PendingCall(request, this.#options);
+    this.#pending.set(unique, call);
+    try {
+      if (!operation) throw new SystemError("ENOSYS");
+      if (this.#isClosed) throw new SystemError("EIO");
+      const reply = (await operation.run(request, call)) ?? [];
+      channel.send(message(unique, 0, reply instanceof Uint8Array ? [reply] : reply));
+      return true;
+    } catch (thrown) {
+      const errno = errnoOf(thrown);
+      if (!(thrown instanceof SystemError) && !["ENOENT", "EEXIST", "EINTR"].includes(errno)) {
+        log.warn("mount.failed", { operation: operation?.name, errno, error: QuorumError.from(thrown).message });
+      }
+      channel.send(message(unique, -errnos[errno]));
+      return false;
+    } finally {
+      call.cancelTimer?.();
+      this.#pending.delete(unique);
+    }
+  }
+
+  #interrupt(unique: bigint): void {
+    const { clock } = this.#options;
+    const call = this.#pending.get(unique);
+    if (!call) return;
+    const leftMs = call.progressedAtMs + stalledMs - clock.nowMs();
+    if (leftMs <= 0) call.abort();
+    else call.cancelTimer = clock.after(leftMs, () => this.#interrupt(unique));
+  }
+
+  /** Fails all calls from now on, and saves the files that are still open. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    for (const call of this.#pending.values()) call.abort();
+    await this.#fs.close();
+  }
+}

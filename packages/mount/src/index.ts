@@ -1,0 +1,1 @@
+export { type Mount, type MountOptions, startMount } from "./mount.js";

@@ -1,0 +1,358 @@
+/**
+ * A file, link or directory that the kernel knows, with its unsaved changes.
+ *
+ * The kernel has one page cache per inode. So while a file is open, its inode is *pinned* to one version, and a version from
+ * another machine gets a new inode, as if it had been renamed over the old one. No reader ever sees a mix of two versions.
+ */
+import type { FileHandle, FileInfo } from "@quorumfs/client";
+import { assert, chunkBytesMax, type Clock, inlineBytesMax, type Log, noop, Semaphore } from "@quorumfs/core";
+import { Draft, type ReadBase, type Scratch } from "./draft.js";
+import { errnoOf, ignore, SystemError } from "./errno.js";
+import {
+  type Attributes,
+  edited,
+  type Edits,
+  editsOf,
+  type Kind,
+  kindOfFile,
+  type Metadata,
+  merged,
+  metadataOf,
+  nanoseconds,
+  type Owner,
+  setGid,
+  setUid,
+} from "./metadata.js";
+import type { Call, Remote } from "./remote.js";
+
+export interface InodeContext {
+  readonly remote: Remote;
+  readonly scratch: Scratch;
+  readonly clock: Clock;
+  readonly log: Log;
+  /** Owns the files that have no owner. */
+  readonly owner: Owner;
+  /** The time of directories that have none. */
+  readonly mountedAtMs: number;
+  /** The inodes that have unsaved changes. */
+  readonly dirty: Set<Inode>;
+}
+
+export interface Stat extends Metadata {
+  readonly id: number;
+  readonly kind: Kind;
+  readonly size: number;
+  readonly ctimeNs: bigint;
+}
+
+type Reader = Pick<FileHandle, "read" | "close">;
+
+export class Inode {
+  readonly id: number;
+  readonly kind: Kind;
+  readonly #context: InodeContext;
+  readonly #lock = new Semaphore({ unitsMax: 1 });
+  /** Relative to the mount, without a slash at the end. */
+  path: string;
+  /** The stored version, or a directory's marker. Undefined for a new file, and for a directory without a marker. */
+  file: FileInfo | undefined;
+  /** How often the kernel was given this inode. */
+  lookups = 0;
+  handles = 0;
+  /** Open handles, except those that only append. */
+  pins = 0;
+  /** Until then, `file` counts as current. */
+  freshUntilMs = 0;
+  /** The content that the kernel may have cached. */
+  cachedEtag: string | undefined;
+  /** It was deleted or replaced through this mount, so it is never stored again. */
+  isRemoved = false;
+  /** Its changes have lost against those of another machine. */
+  hasConflict = false;
+  #draft: Draft | undefined;
+  #edits: Edits = {};
+  #reader: Reader | undefined;
+  /** It was appended to, so it shows what others append as well. */
+  #follows = false;
+
+  constructor(context: InodeContext, { id, kind, path }: Pick<Inode, "id" | "kind" | "path">) {
+    this.#context = context;
+    this.id = id;
+    this.kind = kind;
+    this.path = path;
+  }
+
+  /** Runs one operation at a time. All methods that change the content or the attributes need this. */
+  exclusive<Result>(call: Call, act: () => Promise<Result>): Promise<Result> {
+    return this.#lock.run(act, call.signal);
+  }
+
+  get isDirty(): boolean {
+    return this.#draft !== undefined;
+  }
+
+  /** Whether it must keep its content when another machine changes the file. */
+  get isPinned(): boolean {
+    return this.pins > 0 || this.isDirty;
+  }
+
+  get isBusy(): boolean {
+    return this.#lock.taken > 0;
+  }
+
+  get scratchBytes(): number {
+    return this.#draft?.scratchBytes ?? 0;
+  }
+
+  get size(): number {
+    return this.#draft?.size ?? this.file?.size ?? 0;
+  }
+
+  get attributes(): Attributes {
+    return merged(this.file?.attributes ?? {}, this.#edits);
+  }
+
+  get stat(): Stat {
+    const { owner, mountedAtMs } = this.#context;
+    const storedNs = nanoseconds(this.file?.modifiedAt.getTime() ?? mountedAtMs);
+    const metadata = metadataOf(this.kind, this.attributes, { ...owner, mtimeNs: storedNs });
+    const ctimeNs = this.file ? storedNs : metadata.mtimeNs;
+    return { id: this.id, kind: this.kind, size: this.size, ctimeNs, ...metadata };
+  }
+
+  /**
+   * Takes over what the cluster has reported, unless this inode knows a later version.
+   *
+   * @returns false if that needs another inode
+   */
+  adopt(kind: Kind, file: FileInfo | undefined): boolean {
+    if (kind !== this.kind || this.hasConflict) return false;
+    if (file && this.file && file.version <= this.file.version) return true;
+    if (kind !== "directory" && file?.etag !== this.file?.etag) {
+      if (this.isPinned) return false;
+      this.closeReader();
+    }
+    this.file = file;
+    return true;
+  }
+
+  /** The file was copied to this inode's new path. */
+  renamed(copy: FileInfo): void {
+    if (copy.etag === this.file?.etag || !this.isPinned) {
+      if (copy.etag !== this.file?.etag) this.closeReader();
+      this.file = copy;
+    } else {
+      // It is open with content that another machine has replaced.
+      this.hasConflict = true;
+    }
+  }
+
+  /** Reads from `handle` from now on if it has the right content, and closes it otherwise. */
+  offerReader(handle: FileHandle): void {
+    if (!this.#reader && handle.file.etag === this.file?.etag) this.#reader = handle;
+    else handle.close();
+  }
+
+  /** Holds on to the stored version for the open handles. If that fails, their next read or write says so. */
+  async holdContent(call: Call): Promise<void> {
+    if (this.handles > 0) await this.#openReader(call).catch(noop);
+  }
+
+  closeReader(): void {
+    this.#reader?.close();
+    this.#reader = undefined;
+  }
+
+  async read(offset: number, length: number, call: Call): Promise<Uint8Array> {
+    const read = async (): Promise<Uint8Array> => {
+      await this.#openReader(call);
+      const count = Math.min(length, this.size - offset);
+      if (count <= 0) return new Uint8Array(0);
+      const readBase = this.#readBase(call);
+      return this.#draft?.read(offset, Buffer.allocUnsafe(count), readBase) ?? readBase({ offset, length: count });
+    };
+    const reader = this.#reader;
+    if (!reader || this.isDirty || this.isBusy) return this.exclusive(call, read);
+    // Reads of a stored version run side by side. A writer may close the reader under them.
+    return read().catch((thrown: unknown) => {
+      if (this.#reader === reader) throw thrown;
+      return this.exclusive(call, read);
+    });
+  }
+
+  async write(offset: number, bytes: Uint8Array, call: Call): Promise<void> {
+    await this.#openReader(call);
+    this.#change().write(offset, bytes);
+  }
+
+  async truncate(size: number, call: Call): Promise<void> {
+    if (size > 0) await this.#openReader(call);
+    this.#change().truncate(size);
+  }
+
+  /** Begins a file that is not stored yet. */
+  create(edits: Edits): void {
+    this.#change();
+    this.#edits = edits;
+  }
+
+  async append(bytes: Uint8Array, call: Call): Promise<void> {
+    const { remote } = this.#context;
+    if (this.isDirty || this.isRemoved) return this.write(this.size, bytes, call);
+    // An append keeps the attributes. Without `mtime`, the file shows the time of its last version.
+    const edits = { mtime: undefined, ...this.withoutPrivileges() };
+    if (Object.keys(edits).some((name) => name in this.attributes))
+      await remote.edit(this.path, edits, this.file, call);
+    const file = await remote.append(this.path, bytes, call);
+    if (file.version > (this.file?.version ?? 0)) this.file = file;
+    this.closeReader();
+    this.#follows = true;
+    this.cachedEtag = undefined;
+  }
+
+  /** Changes attributes: with the unsaved content if there is any, otherwise at once. */
+  async edit(edits: Edits, call: Call): Promise<void> {
+    const { remote } = this.#context;
+    const attributes = edited(this.attributes, edits);
+    if (this.isDirty || this.isRemoved) {
+      this.#edits = { ...this.#edits, ...edits };
+      return;
+    }
+    if (this.kind === "directory") return this.#editMarker(edits, attributes, call);
+    const file = await remote.edit(this.path, edits, this.file, call);
+    if (!file) throw new SystemError("ESTALE");
+    this.adopt(kindOfFile(file.attributes), file);
+  }
+
+  async #editMarker(edits: Edits, attributes: Attributes, call: Call): Promise<void> {
+    const { remote } = this.#context;
+    const path = directoryPrefix(this.path);
+    const marker = { content: () => new Uint8Array(0), attributes };
+    let file = this.file && (await remote.edit(path, edits, this.file, call));
+    while (!file) {
+      file = await remote.put(path, marker, call).catch(ignore("precondition_failed"));
+      file ??= await remote.edit(path, edits, undefined, call);
+    }
+    this.file = file;
+  }
+
+  /** The edits that clear setuid and setgid, as a change of a file's content or owner must. */
+  withoutPrivileges(): Edits {
+    const { mode } = this.stat;
+    // Without the group's execute bit, setgid grants nothing.
+    const privileges = mode & (setUid | (mode & 0o010 ? setGid : 0));
+    return this.kind === "file" && privileges ? editsOf("file", { mode: mode & ~privileges }) : {};
+  }
+
+  /**
+   * Stores the unsaved changes as one version, unless another machine has changed the content.
+   *
+   * @throws SystemError `ESTALE` if it has; the changes are then kept in a local file
+   */
+  async store(call: Call): Promise<void> {
+    if (this.hasConflict) throw new SystemError("ESTALE");
+    const draft = this.#draft;
+    if (!draft || this.isRemoved) return;
+    const { remote } = this.#context;
+    const small =
+      draft.size <= inlineBytesMax ? await draft.read(0, Buffer.alloc(draft.size), this.#readBase(call)) : undefined;
+    for (;;) {
+      const stored = await this.#put(draft, small, call).catch(ignore("precondition_failed"));
+      if (stored) return this.#stored(stored, small, call);
+      const current = await remote.stat(this.path, call);
+      // A change of attributes is no conflict, and neither is an empty file that another machine has created first.
+      const isSame = this.file ? current?.etag === this.file.etag : !current?.size;
+      if (!isSame) break;
+      this.file = current;
+    }
+    this.hasConflict = true;
+    await this.keepLocally("another machine has changed the file", call);
+    throw new SystemError("ESTALE");
+  }
+
+  async #put(draft: Draft, small: Uint8Array | undefined, call: Call): Promise<FileInfo> {
+    const { remote } = this.#context;
+    const { path, file: base } = this;
+    const from = (offset: number) => () => small ?? draft.pieces(offset, this.#readBase(call));
+    if (base && base.size >= chunkBytesMax && draft.size > base.size && draft.keeps(base.size)) {
+      const grown = await remote.extend(path, { base, content: from(base.size) }, call);
+      const file = await remote.edit(path, this.#edits, grown, call);
+      return file?.etag === grown.etag ? file : grown;
+    }
+    return remote.put(path, { base, content: from(0), attributes: edited(this.attributes, {}) }, call);
+  }
+
+  async #stored(file: FileInfo, small: Uint8Array | undefined, call: Call): Promise<void> {
+    this.discard();
+    this.closeReader();
+    this.file = file;
+    this.cachedEtag = file.etag;
+    this.#follows = false;
+    if (small)
+      this.#reader = { read: async ({ offset, length }) => small.subarray(offset, offset + length), close: noop };
+    else await this.holdContent(call);
+  }
+
+  /** Moves the unsaved content to a local file, and logs where that is. */
+  async keepLocally(reason: string, call: Call): Promise<void> {
+    const { scratch, remote, log } = this.#context;
+    const draft = this.#draft;
+    if (!draft) return;
+    const fields = { file: remote.nameOf(this.path), reason };
+    let zeroedBytes = 0;
+    const readBase: ReadBase = (range) =>
+      this.#readBase(call)(range).catch(() => {
+        zeroedBytes += range.length;
+        return new Uint8Array(range.length);
+      });
+    try {
+      const keptAt = await scratch.keep(this.path, draft.pieces(0, readBase));
+      log.error("mount.changes-kept", { ...fields, keptAt, ...(zeroedBytes > 0 && { zeroedBytes }) });
+    } catch (thrown) {
+      log.error("mount.changes-lost", { ...fields, errno: errnoOf(thrown), error: String(thrown) });
+    }
+    this.discard();
+    this.cachedEtag = undefined;
+  }
+
+  discard(): void {
+    this.#draft?.close();
+    this.#draft = undefined;
+    this.#edits = {};
+    this.#context.dirty.delete(this);
+  }
+
+  #change(): Draft {
+    const { scratch, clock, dirty } = this.#context;
+    if (this.hasConflict) throw new SystemError("ESTALE");
+    const time = editsOf("file", { mtimeNs: nanoseconds(clock.wallMs()) });
+    this.#edits = { ...this.#edits, ...time, ...this.withoutPrivileges() };
+    dirty.add(this);
+    return (this.#draft ??= new Draft(scratch, this.file?.size ?? 0));
+  }
+
+  async #openReader(call: Call): Promise<void> {
+    if (this.#reader || this.isDirty || !this.file?.size) return;
+    const handle = this.isRemoved ? undefined : await this.#context.remote.open(this.path, call);
+    if (handle && this.#follows) this.file = handle.file;
+    if (handle) this.offerReader(handle);
+    if (!this.#reader) throw new SystemError("ESTALE");
+  }
+
+  #readBase(call: Call): ReadBase {
+    return async (range) => {
+      assert(this.#reader !== undefined, "a stored version is read without a reader");
+      return this.#context.remote.read(this.#reader, range, call);
+    };
+  }
+}
+
+/** What the paths in a directory begin with. It is also the path of the directory's marker. */
+export function directoryPrefix(path: string): string {
+  return path === "" ? "" : `${path}/`;
+}
+
+export function splitPath(path: string): { readonly directory: string; readonly name: string } {
+  const slash = path.lastIndexOf("/");
+  return { directory: path.slice(0, Math.max(0, slash)), name: path.slice(slash + 1) };
+}

@@ -1,0 +1,88 @@
+/** One pass through a directory. It holds a page at a time, so the size of the directory does not matter. */
+import type { FileInfo } from "@quorumfs/client";
+import { comparePaths } from "@quorumfs/core";
+import type { InodeTable } from "./inode-table.js";
+import { directoryPrefix, type InodeContext, splitPath } from "./inode.js";
+import { type Kind, kindOfFile } from "./metadata.js";
+import type { Call, Listed } from "./remote.js";
+
+export interface DirectoryEntry {
+  readonly name: string;
+  readonly kind: Kind;
+  /** What the listing has shown of a file, and the inode table's epoch before it. */
+  readonly seen?: { readonly path: string; readonly file: FileInfo; readonly epoch: number };
+}
+
+export const nameBytesMax = 255;
+const pageEntries = 1000;
+
+export class Listing {
+  readonly #context: InodeContext;
+  readonly #inodes: InodeTable;
+  readonly #directory: string;
+  #entries: DirectoryEntry[] = [];
+  /** The position of `entries[0]` in the directory. Infinity before the first read. */
+  #start = Infinity;
+  /** The last path that was fetched; undefined at the end. */
+  #after: string | undefined;
+  /** New files that were not stored yet when the pass began, in order. */
+  #unsaved: string[] = [];
+  /** Files that may yet hide a directory: `a` sorts before `a.txt`, and that before `a/`. */
+  #hiding: string[] = [];
+
+  constructor(context: InodeContext, inodes: InodeTable, directory: string) {
+    this.#context = context;
+    this.#inodes = inodes;
+    this.#directory = directory;
+  }
+
+  /** Some of the entries from a position on; none at the end. */
+  async from(position: number, call: Call): Promise<readonly DirectoryEntry[]> {
+    if (position === 0 || position < this.#start) await this.#rewind(call);
+    while (position >= this.#start + this.#entries.length && this.#after !== undefined) {
+      const entries = await this.#fetch(this.#after, call);
+      this.#start += this.#entries.length;
+      this.#entries = entries;
+    }
+    return this.#entries.slice(position - this.#start);
+  }
+
+  async #rewind(call: Call): Promise<void> {
+    this.#start = Infinity;
+    this.#hiding = [];
+    this.#unsaved = unsavedIn(this.#context, this.#directory).sort(comparePaths);
+    const dots = [".", ".."].map((name) => ({ name, kind: "directory" }) as const);
+    this.#entries = [...dots, ...(await this.#fetch("", call))];
+    this.#start = 0;
+  }
+
+  async #fetch(after: string, call: Call): Promise<DirectoryEntry[]> {
+    const prefix = directoryPrefix(this.#directory);
+    const { epoch } = this.#inodes;
+    const page = await this.#context.remote.list(prefix, { after, count: pageEntries }, call);
+    const last = page.length < pageEntries ? undefined : page.at(-1)?.path;
+    this.#after = last;
+    const due = this.#unsaved.filter((path) => last === undefined || comparePaths(path, last) <= 0);
+    this.#unsaved = this.#unsaved.slice(due.length);
+    const listed: Listed[] = [...page, ...due.map((path) => ({ path }))].sort((a, b) => comparePaths(a.path, b.path));
+    return listed.flatMap(({ path, file }): DirectoryEntry[] => {
+      const name = path.slice(prefix.length).replace(/\/$/, "");
+      this.#hiding = this.#hiding.filter((other) => name.startsWith(other));
+      if (this.#hiding.includes(name) || !isShown(name)) return [];
+      if (path.endsWith("/")) return [{ name, kind: "directory" }];
+      this.#hiding.push(name);
+      return [file ? { name, kind: kindOfFile(file.attributes), seen: { path, file, epoch } } : { name, kind: "file" }];
+    });
+  }
+}
+
+/** The paths of the files in a directory that have unsaved changes. */
+export function unsavedIn({ dirty }: InodeContext, directory: string): string[] {
+  return [...dirty].flatMap(({ path, isRemoved }) =>
+    !isRemoved && splitPath(path).directory === directory ? path : [],
+  );
+}
+
+function isShown(name: string): boolean {
+  return name !== "" && name !== "." && name !== ".." && Buffer.byteLength(name) <= nameBytesMax;
+}

@@ -1,0 +1,103 @@
+/**
+ * Modes, owners, times and extended attributes, stored as attributes of the file. `mode` (octal: `100644`) and `mtime`
+ * (seconds since 1970) are written as `quorumfs put --preserve` and rclone write them. Values in other formats are ignored.
+ */
+import { checkAttributes } from "@quorumfs/core";
+import { SystemError } from "./errno.js";
+
+export type Attributes = Readonly<Record<string, string>>;
+/** Changes to attributes; `undefined` removes one. */
+export type Edits = Readonly<Record<string, string | undefined>>;
+
+export const typeBits = { file: 0o100000, directory: 0o040000, symlink: 0o120000 } as const;
+export type Kind = keyof typeof typeBits;
+
+export const setUid = 0o4000;
+export const setGid = 0o2000;
+
+export interface Owner {
+  readonly uid: number;
+  readonly gid: number;
+}
+
+export interface Metadata extends Owner {
+  /** Without the type. */
+  readonly mode: number;
+  readonly mtimeNs: bigint;
+}
+
+const defaultModes = { file: 0o644, directory: 0o755, symlink: 0o777 } as const;
+const nsPerSecond = 1_000_000_000n;
+
+export function nanoseconds(ms: number): bigint {
+  return BigInt(Math.floor(ms)) * 1_000_000n;
+}
+
+export function kindOfFile({ mode = "" }: Attributes): Kind {
+  return /^12[0-7]{4}$/.test(mode) ? "symlink" : "file";
+}
+
+export function metadataOf(kind: Kind, attributes: Attributes, defaults: Omit<Metadata, "mode">): Metadata {
+  const { mode = "", uid = "", gid = "", mtime = "" } = attributes;
+  const [, sign, seconds, fraction = ""] = /^(-?)(\d{1,18})(?:\.(\d+))?$/.exec(mtime) ?? [];
+  return {
+    mode: /^(10|12|4)[0-7]{4}$/.test(mode) ? parseInt(mode, 8) & 0o7777 : defaultModes[kind],
+    uid: idOf(uid) ?? defaults.uid,
+    gid: idOf(gid) ?? defaults.gid,
+    mtimeNs: seconds ? BigInt(`${sign}${seconds}${fraction.padEnd(9, "0").slice(0, 9)}`) : defaults.mtimeNs,
+  };
+}
+
+function idOf(text: string): number | undefined {
+  return /^\d+$/.test(text) && Number(text) < 2 ** 32 - 1 ? Number(text) : undefined;
+}
+
+export function editsOf(kind: Kind, { mode, uid, gid, mtimeNs }: Partial<Metadata>): Edits {
+  return {
+    ...(mode !== undefined && { mode: (typeBits[kind] | (mode & 0o7777)).toString(8) }),
+    ...(uid !== undefined && { uid: String(uid) }),
+    ...(gid !== undefined && { gid: String(gid) }),
+    ...(mtimeNs !== undefined && { mtime: secondsText(mtimeNs) }),
+  };
+}
+
+function secondsText(ns: bigint): string {
+  return ns < 0n ? `-${secondsText(-ns)}` : `${ns / nsPerSecond}.${String(ns % nsPerSecond).padStart(9, "0")}`;
+}
+
+export function merged(attributes: Attributes, edits: Edits): Attributes {
+  const entries = Object.entries({ ...attributes, ...edits });
+  return Object.fromEntries(entries.filter((entry): entry is [string, string] => entry[1] !== undefined));
+}
+
+/** As {@link merged}. @throws SystemError `ENOSPC` if a file cannot have that many attributes */
+export function edited(attributes: Attributes, edits: Edits): Attributes {
+  const result = merged(attributes, edits);
+  try {
+    checkAttributes(new Map(Object.entries(result)));
+  } catch {
+    throw new SystemError("ENOSPC");
+  }
+  return result;
+}
+
+/** Attributes with such a name are the extended attributes. */
+export function isExtended(name: string): boolean {
+  return name.startsWith("user.") && !name.includes("\0");
+}
+
+/** The values of extended attributes are bytes. Percent-encoding keeps plain text readable for other clients. */
+export function encodeValue(value: Buffer): string {
+  const escape = (byte: string): string => `%${byte.charCodeAt(0).toString(16).padStart(2, "0")}`;
+  return value.toString("latin1").replace(/[^ -$&-~]/g, escape);
+}
+
+export function decodeValue(text: string): Buffer {
+  const unescape = (_escape: string, hex: string): string => String.fromCharCode(parseInt(hex, 16));
+  return Buffer.from(
+    Buffer.from(text)
+      .toString("latin1")
+      .replace(/%([0-9a-f]{2})/gi, unescape),
+    "latin1",
+  );
+}

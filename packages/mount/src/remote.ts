@@ -1,0 +1,246 @@
+/**
+ * The mounted part of a bucket. Paths are relative to its prefix. While the cluster cannot answer, calls wait and try again
+ * until their signal ends them.
+ */
+import type { FileHandle, FileInfo, QuorumFs } from "@quorumfs/client";
+import { backOffMs, type Clock, pause, QuorumError, type Random } from "@quorumfs/core";
+import { ignore, SystemError } from "./errno.js";
+import { type Attributes, edited, type Edits, editsOf, kindOfFile, nanoseconds } from "./metadata.js";
+
+/** One system call. */
+export interface Call {
+  readonly signal: AbortSignal;
+  /** Reports that a long transfer is moving. */
+  readonly onProgress: () => void;
+}
+
+export interface RemoteOptions {
+  readonly cluster: QuorumFs;
+  readonly bucket: string;
+  /** Empty, or ends with a slash. */
+  readonly prefix: string;
+  /** Shows the versions that were current at this time. */
+  readonly asOf?: FileInfo["modifiedAt"] | undefined;
+  /** For one attempt. */
+  readonly timeoutMs: number;
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+/** A file or, without `file`, a common prefix. */
+export interface Listed {
+  readonly path: string;
+  readonly file?: FileInfo;
+}
+
+/** Called for each attempt. */
+export type Content = () => Uint8Array | AsyncIterable<Uint8Array>;
+
+const backOff = { firstMs: 50, longestMs: 1000 } as const;
+// An append cannot be repeated, so one attempt has to outlast an outage.
+const appendTimeoutMs = 60 * 60_000;
+// An outcome that stays unknown although the cluster answers will never be known.
+const quickUnknownsMax = 3;
+
+export class Remote {
+  readonly #options: RemoteOptions;
+  readonly #cluster: QuorumFs;
+
+  constructor(options: RemoteOptions) {
+    this.#options = options;
+    this.#cluster = options.cluster;
+  }
+
+  /** `bucket/path`. The root of a bucket keeps its metadata in the file `/`, as with s3fs. */
+  nameOf(path: string): string {
+    return `${this.#options.bucket}/${this.#options.prefix + path || "/"}`;
+  }
+
+  async stat(path: string, call: Call): Promise<FileInfo | undefined> {
+    const { asOf } = this.#options;
+    const stating = this.#retry(call, (terms) => this.#cluster.stat(this.nameOf(path), { ...terms, asOf }));
+    return (await stating.catch(ignore("not_found")))?.file;
+  }
+
+  open(path: string, call: Call): Promise<FileHandle | undefined> {
+    const { asOf } = this.#options;
+    const opening = this.#retry(call, (terms) => this.#cluster.open(this.nameOf(path), { ...terms, asOf }));
+    return opening.catch(ignore("not_found"));
+  }
+
+  read(handle: Pick<FileHandle, "read">, range: { offset: number; length: number }, call: Call): Promise<Uint8Array> {
+    return this.#retry(call, async ({ signal }) => {
+      try {
+        return await handle.read({ ...range, signal });
+      } catch (thrown) {
+        // The version was replaced and its chunks are gone, so waiting would not help.
+        const { code, cause } = QuorumError.from(thrown);
+        const isGone = code === "unavailable" && cause instanceof QuorumError && cause.code === "corrupt";
+        throw isGone ? new SystemError("ESTALE") : thrown;
+      }
+    });
+  }
+
+  /** The first entries of a directory after `after`, beginning with its marker. Fewer than `count` mean the end. */
+  list(directory: string, page: { readonly after?: string; readonly count: number }, call: Call): Promise<Listed[]> {
+    const { prefix } = this.#options;
+    const range = { prefix: prefix + directory, after: page.after ? prefix + page.after : "", delimiter: "/" };
+    return this.#retry(call, async (terms) => {
+      const listed: Listed[] = [];
+      for await (const { path, ...rest } of this.#entries({ ...range, ...terms }, page.count)) {
+        if (listed.push({ path: path.slice(prefix.length), ...rest }) === page.count) break;
+      }
+      return listed;
+    });
+  }
+
+  async *#entries(
+    range: Terms & Record<"prefix" | "after" | "delimiter", string>,
+    pageSize: number,
+  ): AsyncIterable<Listed> {
+    const { bucket, asOf } = this.#options;
+    if (!asOf) {
+      for await (const entry of this.#cluster.list(bucket, { ...range, pageSize })) {
+        yield entry.kind === "file" ? { path: entry.path, file: entry } : { path: entry.path };
+      }
+      return;
+    }
+    let decided = range.after;
+    for await (const entry of this.#cluster.versions(bucket, range)) {
+      const { path } = entry;
+      if (path === decided) continue;
+      if (entry.kind === "prefix") {
+        // The prefix may hold nothing but later versions.
+        for await (const _ of this.#entries({ ...range, prefix: path, after: "", delimiter: "" }, 1)) {
+          yield { path };
+          break;
+        }
+      } else if (entry.modifiedAt <= asOf) {
+        decided = path;
+        if (!entry.isDeleteMarker) yield { path, file: entry };
+      }
+    }
+  }
+
+  /** Replaces `base`, or creates the file if there is none. @throws QuorumError `precondition_failed` */
+  async put(
+    path: string,
+    { base, content, attributes }: { base?: FileInfo | undefined; content: Content; attributes: Attributes },
+    call: Call,
+  ): Promise<FileInfo> {
+    const condition = base ? { ifVersion: base.version } : { ifAbsent: true };
+    const options = { ...condition, attributes, keepOnFailure: false };
+    const putting = this.#mutate(call, (terms) => {
+      const bytes = content();
+      const progress = bytes instanceof Uint8Array ? {} : { onProgress: call.onProgress };
+      return this.#cluster.put(this.nameOf(path), bytes, { ...options, ...progress, ...terms });
+    });
+    return (await putting).file;
+  }
+
+  /** Appends to `base`. @throws QuorumError `precondition_failed` */
+  async extend(path: string, { base, content }: { base: FileInfo; content: Content }, call: Call): Promise<FileInfo> {
+    const options = { ifVersion: base.version, onProgress: call.onProgress, timeoutMs: appendTimeoutMs };
+    const appending = this.#retry(call, ({ signal }) =>
+      this.#cluster.append(this.nameOf(path), content(), { ...options, signal }),
+    );
+    return (await appending).file;
+  }
+
+  /** Appends after whatever others have appended. */
+  async append(path: string, bytes: Uint8Array, call: Call): Promise<FileInfo> {
+    const appending = this.#retry(call, ({ signal }) =>
+      this.#cluster.append(this.nameOf(path), bytes, { signal, timeoutMs: appendTimeoutMs }),
+    );
+    return (await appending).file;
+  }
+
+  /**
+   * Edits the attributes of the current version, and keeps those that others have set.
+   *
+   * @param known saves a read if it is still current
+   * @returns undefined if there is no such file
+   */
+  async edit(path: string, edits: Edits, known: FileInfo | undefined, call: Call): Promise<FileInfo | undefined> {
+    for (let file = known ?? (await this.stat(path, call)); file; file = await this.stat(path, call)) {
+      // A link that has become a file meanwhile, or the reverse, must not change its kind again.
+      if (edits.mode !== undefined && kindOfFile({ mode: edits.mode }) !== kindOfFile(file.attributes)) break;
+      const [attributes, ifVersion] = [edited(keepingTime(file), edits), file.version];
+      const result = await this.#retry(call, (terms) =>
+        this.#cluster.setAttributes(this.nameOf(path), attributes, { ...terms, ifVersion }),
+      )
+        .catch(ignore("precondition_failed"))
+        .catch(ignore("not_found"))
+        .catch(ignore("unknown_outcome"));
+      if (result) return result.file;
+    }
+    return undefined;
+  }
+
+  async copy(source: FileInfo, to: string, { ifAbsent }: { ifAbsent: boolean }, call: Call): Promise<FileInfo> {
+    const options = { ifAbsent, attributes: keepingTime(source), onProgress: call.onProgress };
+    const copying = this.#mutate(call, (terms) =>
+      this.#cluster.copy(source.name, this.nameOf(to), { ...options, ...terms }),
+    );
+    return (await copying).file;
+  }
+
+  async delete(path: string, condition: { ifVersion?: number }, call: Call): Promise<void> {
+    await this.#mutate(call, (terms) => this.#cluster.delete(this.nameOf(path), { ...condition, ...terms }));
+  }
+
+  /** Repeats a mutation whose outcome is unknown under the same request id, so that it takes effect once. */
+  async #mutate<Result>(call: Call, attempt: (terms: Terms & Repeat) => Promise<Result>): Promise<Result> {
+    const { clock, timeoutMs } = this.#options;
+    let unknown: QuorumError | undefined;
+    let repeat: Repeat = {};
+    for (let quickUnknowns = 0; ;) {
+      const startedMs = clock.nowMs();
+      try {
+        return await this.#retry(call, (terms) => attempt({ ...terms, ...repeat }));
+      } catch (thrown) {
+        if (!(thrown instanceof QuorumError)) throw thrown;
+        if (thrown.code === "cancelled") throw unknown ?? thrown;
+        const { requestId } = thrown.details;
+        if (thrown.code !== "unknown_outcome" || requestId === undefined || call.signal.aborted) throw thrown;
+        if (clock.nowMs() - startedMs < timeoutMs / 2 && ++quickUnknowns === quickUnknownsMax) throw thrown;
+        unknown = thrown;
+        repeat = { requestId, mayHaveRun: true };
+      }
+    }
+  }
+
+  async #retry<Result>({ signal }: Call, attempt: (terms: Terms) => Promise<Result>): Promise<Result> {
+    const { clock, random, timeoutMs } = this.#options;
+    for (let failures = 1; ; failures += 1) {
+      try {
+        return await attempt({ signal, timeoutMs });
+      } catch (thrown) {
+        if (!isTemporary(thrown)) throw thrown;
+      }
+      await pause(clock, backOffMs(failures, backOff, random), signal);
+    }
+  }
+}
+
+interface Terms {
+  readonly signal: AbortSignal;
+  readonly timeoutMs: number;
+}
+
+interface Repeat {
+  readonly requestId?: string;
+  readonly mayHaveRun?: boolean;
+}
+
+function isTemporary(thrown: unknown): boolean {
+  if (!(thrown instanceof QuorumError)) return false;
+  // An overloaded node says when to come back; a full one does not.
+  if (thrown.code === "resource_exhausted") return thrown.details.retryAfterMs !== undefined;
+  return thrown.code === "unavailable" || thrown.code === "quorum_unavailable";
+}
+
+/** A file without `mtime` shows the time of its version, which a new version with the same content must not change. */
+function keepingTime({ attributes, modifiedAt }: FileInfo): Attributes {
+  return edited(attributes, { ...editsOf("file", { mtimeNs: nanoseconds(modifiedAt.getTime()) }), ...attributes });
+}

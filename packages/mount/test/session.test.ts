@@ -1,0 +1,84 @@
+/** The bytes that go to the kernel. Offsets and sizes are those of `linux/fuse.h`. */
+import { describe, expect, test } from "@jest/globals";
+import { QuorumError, silentLog } from "@quorumfs/core";
+import { VirtualClock } from "../../client/test/fakes/virtual-clock.js";
+import { opcodes, struct } from "../src/fuse/messages.js";
+import { Session } from "../src/fuse/session.js";
+
+const file = { version: 1, size: 5, modifiedAt: new Date(0), attributes: { mode: "100640", mtime: "12.5" } };
+
+function start({ localLocks = false } = {}) {
+  const clock = new VirtualClock();
+  const waiting = new Map();
+  const session = new Session({
+    cluster: {
+      stat: (name, { signal }) =>
+        new Promise((resolve, reject) => {
+          if (name === "files/f") resolve({ file });
+          signal.addEventListener("abort", () => reject(new QuorumError({ code: "cancelled", message: "cancelled" })));
+        }),
+    },
+    channel: {
+      send(parts) {
+        const reply = Buffer.concat(parts);
+        expect(reply.readUInt32LE(0)).toBe(reply.length);
+        waiting.get(reply.readBigUInt64LE(8))({ error: -reply.readInt32LE(4) || 0, body: reply.subarray(16) });
+      },
+    },
+    bucket: "files",
+    prefix: "",
+    asOf: new Date(0),
+    owner: { uid: 7, gid: 8 },
+    log: silentLog,
+    clock,
+    localLocks,
+  });
+  const send = (opcode, body, inode = 1n) =>
+    new Promise((resolve) => {
+      const unique = BigInt(waiting.size + 1);
+      waiting.set(unique, resolve);
+      session.receive(Buffer.concat([struct(40 + body.length, opcode, unique, inode, 7, 8, 9, 0), Buffer.from(body)]));
+    });
+  return { clock, send };
+}
+
+describe("a FUSE session", () => {
+  test.each([
+    [false, 0x402],
+    [true, 0],
+  ])("with localLocks %s, it asks for the lock requests %d", async (localLocks, flags) => {
+    const { body } = await start({ localLocks }).send(opcodes.init, struct(7, 40, 131_072, -1));
+    expect([body.length, body.readUInt32LE(0), body.readUInt32LE(12) & 0x402]).toEqual([64, 7, flags]);
+  });
+
+  test("a lookup returns the file's attributes, and the inode is gone once it is forgotten", async () => {
+    const { send } = start();
+    const { body } = await send(opcodes.lookup, "f\0");
+    const [size, mtime, mtimeNs, mode, uid, gid] = [48, 72, 92, 100, 108, 112].map((at) => body.readUInt32LE(at));
+    expect([body.length, size, mtime, mtimeNs, mode, uid, gid]).toEqual([128, 5, 12, 5e8, 0o100640, 7, 8]);
+    const inode = body.readBigUInt64LE(0);
+    expect((await send(opcodes.getattr, struct(0n, 0n), inode)).body).toHaveLength(104);
+    void send(opcodes.forget, struct(1n), inode);
+    expect((await send(opcodes.getattr, struct(0n, 0n), inode)).error).toBe(116);
+  });
+
+  test.each([
+    ["a hard link", opcodes.link, "\0".repeat(9), 1],
+    ["a named pipe", opcodes.mknod, Buffer.concat([struct(0o10644, 0, 0n), Buffer.from("p\0")]), 1],
+    ["a lock", opcodes.setlk, struct(1n, 0n, 0n, 0n, 1, 0, 0n), 37],
+    ["an exchange of names", opcodes.rename2, Buffer.concat([struct(1n, 2, 0), Buffer.from("a\0b\0")]), 22],
+    ["a name that is not UTF-8", opcodes.lookup, [0xff, 0], 84],
+    ["an unknown request", 4000, "", 38],
+  ])("it refuses %s", async (_what, opcode, body, errno) => {
+    expect((await start().send(opcode, body)).error).toBe(errno);
+  });
+
+  test("a signal interrupts a call only once that has stalled", async () => {
+    const { clock, send } = start();
+    const startedMs = clock.nowMs();
+    const lookup = send(opcodes.lookup, "slow\0");
+    void send(opcodes.interrupt, struct(1n));
+    expect((await clock.settle(lookup)).error).toBe(4);
+    expect(clock.nowMs() - startedMs).toBeGreaterThanOrEqual(3000);
+  });
+});
