@@ -1,10 +1,11 @@
 /**
- * `npm run bench -- small|peers|large|cores|s3|overload|state|catalog|observe|tls|versions`: measures the performance and
+ * `npm run bench -- small|peers|large|cores|s3|overload|state|catalog|observe|tls|versions|mount`: measures the performance and
  * resource use of the smallest real cluster. See docs/BENCHMARKS.md.
  */
 import { benchCores } from "./cores/cores.js";
 import { benchCatalog } from "./catalog.js";
 import { benchLarge } from "./large/large.js";
+import { benchMount } from "./mount.js";
 import { benchObserve } from "./observe/observe.js";
 import { benchOverload } from "./overload/overload.js";
 import { benchPeers } from "./peers/peers.js";
@@ -49,10 +50,13 @@ switch (what) {
   case "versions":
     await benchVersions(args);
     break;
+  case "mount":
+    await benchMount(args);
+    break;
   case undefined:
   default:
     process.stderr.write(
-      "npm run bench -- small|peers|large|cores|s3|overload|state|catalog|observe|tls|versions [options]; --help after one of them tells them\n",
+      "npm run bench -- small|peers|large|cores|s3|overload|state|catalog|observe|tls|versions|mount [options]; --help after one of them tells them\n",
     );
     process.exitCode = 2;
 }

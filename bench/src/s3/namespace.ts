@@ -10,12 +10,12 @@ export const namespaceHost = "192.0.2.1";
 
 export const isInNamespace = process.env["BENCH_IN_NAMESPACE"] === "1";
 
-/** Runs this program again in a new namespace, and returns its exit code. */
-export async function rerunInNamespace(): Promise<number> {
+/** Runs this program again in a new namespace, and returns its exit code. @param more further flags for `unshare` */
+export async function rerunInNamespace(more: readonly string[] = []): Promise<number> {
   const script = `ip link set lo up && ip address add ${namespaceHost}/32 dev lo && exec "$@"`;
   const unshare = process.getuid?.() === 0 ? ["--net"] : ["--net", "--map-root-user"];
   const program = [process.execPath, ...process.execArgv, ...process.argv.slice(1)];
-  const child = spawn("unshare", [...unshare, "sh", "-c", script, "sh", ...program], {
+  const child = spawn("unshare", [...unshare, ...more, "sh", "-c", script, "sh", ...program], {
     stdio: "inherit",
     env: { ...process.env, BENCH_IN_NAMESPACE: "1", PATH: `${process.env["PATH"]}:/usr/sbin:/sbin` },
   });
