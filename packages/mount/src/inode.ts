@@ -43,6 +43,7 @@ export interface Stat extends Metadata {
   readonly kind: Kind;
   readonly size: number;
   readonly ctimeNs: bigint;
+  readonly links: 0 | 1;
 }
 
 type Reader = Pick<FileHandle, "read" | "close">;
@@ -117,7 +118,7 @@ export class Inode {
     const storedNs = nanoseconds(this.file?.modifiedAt.getTime() ?? mountedAtMs);
     const metadata = metadataOf(this.kind, this.attributes, { ...owner, mtimeNs: storedNs });
     const ctimeNs = this.file ? storedNs : metadata.mtimeNs;
-    return { id: this.id, kind: this.kind, size: this.size, ctimeNs, ...metadata };
+    return { id: this.id, kind: this.kind, size: this.size, ctimeNs, links: this.isRemoved ? 0 : 1, ...metadata };
   }
 
   /**

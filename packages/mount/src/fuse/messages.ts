@@ -164,11 +164,11 @@ function timeOf(ns: bigint): readonly [seconds: bigint, nanoseconds: number] {
 }
 
 /** The fields of `fuse_attr`. A link count of 1 tells `find` that directories do not count their subdirectories. */
-function attributeFields({ id, kind, size, mode, uid, gid, mtimeNs, ctimeNs }: Stat): (number | bigint)[] {
+function attributeFields({ id, kind, size, mode, uid, gid, mtimeNs, ctimeNs, links }: Stat): (number | bigint)[] {
   const [[mtime, mtimeRest], [ctime, ctimeRest]] = [timeOf(mtimeNs), timeOf(ctimeNs)];
   const sizes = [id, size, Math.ceil(size / 512)].map(BigInt);
   const times = [mtime, mtime, ctime, mtimeRest, mtimeRest, ctimeRest];
-  return [...sizes, ...times, typeBits[kind] | mode, 1, uid, gid, 0, writeBytesMax, 0];
+  return [...sizes, ...times, typeBits[kind] | mode, links, uid, gid, 0, writeBytesMax, 0];
 }
 
 export function attributesReply(stat: Stat, validMs: number): Buffer {
