@@ -146,14 +146,13 @@ export class LayoutDriver {
         if (change) await layoutChanges.stopWith(change, due.reason);
         return;
       case "swapped": {
-        const { reason, replacements } = due;
-        const changes = [...replacements.keys()].map((node) => ({
-          node,
-          role: "lost" as const,
-          replacedBy: undefined,
-        }));
-        const wish = { changes, without: [], replacements, from: undefined, rebalance: true, holdersOnly: true };
-        await layoutChanges.begin(makePlan(layoutChanges.view(), wish), { reason, automatic: true, without: [] });
+        const { reason, without, replacements, lost } = due;
+        const changes = lost.map((node) => ({ node, role: "lost" as const, replacedBy: undefined }));
+        const wish = { changes, without, replacements, from: undefined, rebalance: true, holdersOnly: true };
+        const plan = makePlan(layoutChanges.view(), wish);
+        // A new disk that can take nothing would otherwise restart the running change at every check.
+        const isUsed = [...replacements.values()].some((id) => plan.targets.some((nodes) => nodes.includes(id)));
+        if (isUsed || lost.length > 0) await layoutChanges.begin(plan, { reason, automatic: true, without });
         return;
       }
       case "replan": {

@@ -39,8 +39,15 @@ export type Replacement =
       readonly from: Targets | undefined;
       readonly automatic: boolean;
     }
-  /** The old nodes leave the cluster, and their successors get their share if they do not have it yet. */
-  | { readonly kind: "swapped"; readonly reason: string; readonly replacements: ReadonlyMap<NodeId, NodeId> };
+  /** The successors of swapped disks get their share. */
+  | {
+      readonly kind: "swapped";
+      readonly reason: string;
+      readonly without: readonly NodeId[];
+      readonly replacements: ReadonlyMap<NodeId, NodeId>;
+      /** The old nodes that leave the cluster now. */
+      readonly lost: readonly NodeId[];
+    };
 
 export function replacementDue(view: ReplacementView): Replacement {
   const { layout, change, members, healthOf } = view;
@@ -74,7 +81,8 @@ export function replacementDue(view: ReplacementView): Replacement {
       automatic: isMoving ? change.automatic : true,
     };
   }
-  if (!change) return swappedDisks(view);
+  const swapped = swapDue(view, wanted, away);
+  if (swapped) return swapped;
   if (!isMoving || !change.automatic || back.length === 0) return { kind: "none" };
   const reason = `${change.reason}; ${dataNodes(back)} ${back.length === 1 ? "is" : "are"} back`;
   const isOver = away.length === 0;
@@ -84,22 +92,31 @@ export function replacementDue(view: ReplacementView): Replacement {
 }
 
 /**
- * Finds the dead nodes of `--disks` whose path and address now belong to another store. All their partitions have been
- * rebuilt, so declaring them lost gives up no vote.
+ * Handles the nodes of `--disks` whose path and address now belong to another store. The new disk joins a rebuild that is
+ * running, because the other disks may lack room for it. Once all partitions of the old one have been rebuilt, declaring
+ * it lost gives up no vote.
  */
-function swappedDisks({ layout, members, healthOf, dead }: ReplacementView): Replacement {
-  const displaced = members.filter(({ disk, displacedBy }) => disk !== undefined && displacedBy !== 0);
-  const swaps = displaced.flatMap(({ id, role, machine, disk }): [NodeId, NodeId][] => {
-    if (role === "lost" || !dead.includes(id) || holdersOf(layout).has(id)) return [];
+function swapDue(view: ReplacementView, wanted: ReadonlySet<NodeId>, away: readonly NodeId[]): Replacement | undefined {
+  const { layout, change, members, healthOf, dead } = view;
+  const isRebuilding = change?.state === "moving" && change.automatic;
+  const displaced = members.filter(
+    ({ disk, displacedBy, role }) => disk !== undefined && displacedBy !== 0 && role !== "lost",
+  );
+  const swaps = displaced.flatMap(({ id, machine, disk }): [NodeId, NodeId][] => {
     const fresh = members.find(
       (other) =>
         other.machine === machine && other.disk === disk && other.role === "active" && healthOf(other.id) === "up",
     );
-    return fresh ? [[id, fresh.id]] : [];
+    if (!fresh) return [];
+    const isDue = change
+      ? isRebuilding && away.includes(id) && !wanted.has(fresh.id)
+      : dead.includes(id) && !holdersOf(layout).has(id);
+    return isDue ? [[id, fresh.id]] : [];
   });
-  if (swaps.length === 0) return { kind: "none" };
-  const reason = swaps.map(([old, fresh]) => `the disk of DataNode ${old} was swapped for that of DataNode ${fresh}`);
-  return { kind: "swapped", reason: reason.join("; "), replacements: new Map(swaps) };
+  if (swaps.length === 0) return undefined;
+  const reasons = swaps.map(([old, fresh]) => `the disk of DataNode ${old} was swapped for that of DataNode ${fresh}`);
+  const lost = change ? [] : swaps.map(([old]) => old);
+  return { kind: "swapped", reason: reasons.join("; "), without: away, replacements: new Map(swaps), lost };
 }
 
 /**

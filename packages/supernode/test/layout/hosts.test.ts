@@ -3,7 +3,7 @@ import { destinations, firstLayout, hostOf, type Layout, nodeId, type Targets } 
 import { JoinRequest } from "@quorumfs/proto";
 import { decodeMember, encodeMember, type Member, memberOf } from "../../src/cluster/member.js";
 import { makePlan, placementNode, type PlanWish } from "../../src/layout/planning.js";
-import { replacementDue } from "../../src/layout/replacement.js";
+import { replacementDue, type ReplacementView } from "../../src/layout/replacement.js";
 
 const partitions = 64;
 
@@ -54,7 +54,7 @@ function clusterOf(members: readonly Member[], layout: Layout, down: readonly nu
   return {
     plan,
     automaticPlan: () => plan({ without: dead, rebalance: false, holdersOnly: true }),
-    due: () =>
+    due: (running: Partial<ReplacementView> = {}) =>
       replacementDue({
         ...view,
         dead,
@@ -62,6 +62,7 @@ function clusterOf(members: readonly Member[], layout: Layout, down: readonly nu
         change: undefined,
         isLeftAlone: () => false,
         deadAfter: "1 s",
+        ...running,
       }),
   };
 }
@@ -154,9 +155,16 @@ test("a swapped disk is declared lost only once it holds nothing, and its succes
   const members = [old, ...others, fresh];
   expect(clusterOf(members, layoutOf([old, ...others]), [1]).due().kind).toBe("replan");
 
+  // The sibling may lack room, so a rebuild that is running must use the new disk.
+  const rebuilding = clusterOf(members, layoutOf([old, ...others]), [1]);
+  const change = { state: "moving", automatic: true, without: [old.id] } as ReplacementView["change"];
+  const onto = (nodes: Member[]) => ({ change, targets: destinations(layoutOf(nodes)) });
+  expect(rebuilding.due(onto(others))).toMatchObject({ kind: "swapped", without: [1], lost: [] });
+  expect(rebuilding.due(onto([...others, fresh])).kind).toBe("none");
+
   const replacements = new Map([[old.id, fresh.id]]);
   const rebuilt = clusterOf(members, layoutOf(others), [1]);
-  expect(rebuilt.due()).toMatchObject({ kind: "swapped", replacements });
+  expect(rebuilt.due()).toMatchObject({ kind: "swapped", replacements, lost: [1] });
   expect(rebuilt.plan({ replacements, holdersOnly: true }).moves).toHaveLength(partitions / 2);
   expect(clusterOf(members, layoutOf(others), [1, 5]).due().kind).toBe("none");
   expect(clusterOf([{ ...old, disk: undefined }, ...others, fresh], layoutOf(others), [1]).due().kind).toBe("none");
