@@ -54,8 +54,16 @@ export function holdings(targets: Targets): ReadonlyMap<NodeId, { readonly held:
   return counts;
 }
 
-/** The voters of a partition for a bucket that was created with these quorums. Callers should cache it per assignment. */
-export function votersOf({ nodes, joining }: PartitionAssignment, first: QuorumSettings): Electorate {
+/**
+ * The voters of a partition. Callers should cache it per assignment.
+ *
+ * @param quorums those that the bucket was created with. Default for `replicas`: the number of the partition's nodes
+ */
+export function votersOf(
+  { nodes, joining }: PartitionAssignment,
+  quorums: Omit<QuorumSettings, "replicas"> & Partial<QuorumSettings>,
+): Electorate {
+  const first = { replicas: nodes.length, ...quorums };
   const groups = [voterGroup(nodes, first)];
   if (joining.length > 0) groups.push(voterGroup(joining, first));
   return electorate(groups);

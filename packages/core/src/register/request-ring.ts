@@ -32,7 +32,7 @@ export function isRefusal(mark: RequestMark): boolean {
  * `erased`. There is no doubt if the ring reaches back to `lowest`, or if the last mutation is below `lowest`.
  */
 export function mayBeForgotten(options: {
-  readonly value: Pick<Value, "version" | "attributes" | "ring"> | undefined;
+  readonly value: (Pick<Value, "version" | "ring"> & Partial<Pick<Value, "attributes">>) | undefined;
   readonly erased: number;
   readonly lowest: number;
   /** Whether the ring reaches back to the file's creation; by default, whether it is not full. */

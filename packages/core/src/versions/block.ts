@@ -72,8 +72,8 @@ export function blockOf(value: Pick<Value, "kind" | "version" | "attributes"> | 
 }
 
 /** The counter of a value's last mutation. Changes to older versions raise it, but not the version that users see. */
-export function revisionOf(value: Pick<Value, "version" | "attributes">): number {
-  const text = value.attributes.get(blockName);
+export function revisionOf(value: Pick<Value, "version"> & Partial<Attributed>): number {
+  const text = value.attributes?.get(blockName);
   return Math.max(value.version.counter, text === undefined ? 0 : decodeBlock(text).revision);
 }
 

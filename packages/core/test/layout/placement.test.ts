@@ -163,12 +163,12 @@ describe("layout", () => {
   test("two groups vote while a partition moves", () => {
     const quorum = { read: 2, write: 2 };
     const still = { nodes: [nodeId(1), nodeId(2), nodeId(3)], joining: [], layout: 4 };
-    expect(votersOf(still, { replicas: 3, ...quorum })).toEqual({
+    expect(votersOf(still, quorum)).toEqual({
       groups: [{ members: still.nodes, ...quorum }],
       members: still.nodes,
     });
     const moving = { ...still, joining: [nodeId(3), nodeId(2), nodeId(4)] };
-    expect(votersOf(moving, { replicas: 3, ...quorum })).toEqual({
+    expect(votersOf(moving, quorum)).toEqual({
       groups: [
         { members: still.nodes, ...quorum },
         { members: moving.joining, ...quorum },

@@ -19,6 +19,7 @@ import {
   partitionOf,
   partitionOfChunk,
   replicasOf,
+  replicasThere,
   roleAt,
 } from "../../src/index.js";
 
@@ -63,6 +64,11 @@ describe("placement", () => {
       [one, two],
       [two, three],
     ]);
+  });
+
+  it("counts the group with fewer available replicas while a partition moves", () => {
+    const isThere = (node: number) => node !== three && node !== four;
+    expect([settled, moving].map((assignment) => replicasThere(assignment, isThere))).toEqual([2, 1]);
   });
 
   it("has no holders while the cluster is forming, but already maps files to their future partitions", () => {

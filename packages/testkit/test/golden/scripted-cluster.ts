@@ -93,7 +93,7 @@ export class ScriptedCluster {
   }
 
   get #voters(): Electorate {
-    return votersOf(this.#assignment, { replicas: this.#assignment.nodes.length, ...this.#quorum });
+    return votersOf(this.#assignment, this.#quorum);
   }
 
   /** All nodes follow a newer layout at once. A joining node drops what it held. */
