@@ -4,6 +4,8 @@ import type { RemoteOptions } from "./remote.js";
 
 // An idle feed sends an empty batch every two seconds.
 const silenceMs = 5000;
+// Without a pause, the DataNodes would answer one request of each mount for each write.
+const pauseMs = 200;
 const restartMs = 10_000;
 
 /** Feeds the changes of other machines into the inode table, until the signal ends it. Never fails. */
@@ -22,6 +24,7 @@ export async function watchChanges(
         inodes.setWatched(true);
         cancelTimer();
         cancelTimer = clock.after(silenceMs, () => inodes.setWatched(false));
+        if (changes.length > 0) await pause(clock, pauseMs, signal);
       }
     } catch (thrown) {
       cancelTimer();

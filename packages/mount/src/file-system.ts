@@ -5,7 +5,7 @@
  * below it. A file hides a directory of the same name.
  */
 import type { FileInfo } from "@quorumfs/client";
-import { type Log, pathBytesMax } from "@quorumfs/core";
+import { type Log, noop, pathBytesMax } from "@quorumfs/core";
 import { watchChanges } from "./change-watch.js";
 import type { Scratch } from "./draft.js";
 import { ignore, SystemError } from "./errno.js";
@@ -61,6 +61,8 @@ export class FileSystem {
   readonly #closed = new AbortController();
   readonly #watching: Promise<void> | undefined;
   #space = unknownSpace;
+  /** The last path that was asked for was not a file. */
+  #wasMissing = false;
 
   constructor(options: FileSystemOptions) {
     const { scratch, clock, log, owner, kernel, asOf } = options;
@@ -92,12 +94,16 @@ export class FileSystem {
   }
 
   async #ask(path: string, call: Call): Promise<{ kind: Kind; file: FileInfo | undefined } | undefined> {
+    const prefix = directoryPrefix(path);
+    const list = async () => (this.#fits(prefix) ? this.#remote.list(prefix, { count: 1 }, call) : []);
+    // Missing names come in runs, as when files are being created. Each needs both answers, so ask for both at once.
+    const listing = this.#wasMissing && path !== "" ? list() : undefined;
+    listing?.catch(noop);
     const file = await this.#remote.stat(path, call);
+    this.#wasMissing = !file;
     if (path === "") return { kind: "directory", file };
     if (file) return { kind: kindOfFile(file.attributes), file };
-    const prefix = directoryPrefix(path);
-    if (!this.#fits(prefix)) return undefined;
-    const [first] = await this.#remote.list(prefix, { count: 1 }, call);
+    const [first] = await (listing ?? list());
     return first && { kind: "directory", file: first.path === prefix ? first.file : undefined };
   }
 

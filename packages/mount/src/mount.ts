@@ -58,6 +58,7 @@ export async function startMount(options: MountOptions): Promise<Mount> {
   });
   let isMounted = true;
   const unmounted = device.serve((request) => session.receive(request)).then(() => void (isMounted = false));
+  await point.widenReadAhead();
   const close = async (): Promise<void> => {
     if (isMounted) {
       await point

@@ -34,7 +34,7 @@ export const mount = command({
     },
     "scratch-size": { ...text, default: "4GiB", describe: "Store open files early once their changes take this much" },
     "cache-dir": { ...text, describe: "Cache what is read of large files here; reads are never stale" },
-    "cache-size": { ...text, implies: "cache-dir", describe: "The limit of that cache", defaultDescription: "10GiB" },
+    "cache-size": { ...text, describe: "The limit of that cache", defaultDescription: "10GiB" },
   },
   examples: [
     ["$0 mount files /mnt/files --daemon", "Mount in the background; umount /mnt/files ends it"],
@@ -48,6 +48,9 @@ export const mount = command({
     if (scratchBytesMax < scratchBytesMin) throw invalidArgument("--scratch-size must be at least 16MiB");
     const asOfMs = values["as-of"] === undefined ? undefined : parseMoment("as-of", values["as-of"], clock);
     const cacheDirectory = values["cache-dir"] === undefined ? undefined : resolve(values["cache-dir"]);
+    if (cacheDirectory === undefined && values["cache-size"] !== undefined) {
+      throw invalidArgument("--cache-size needs --cache-dir");
+    }
     const bytesMax = parseBytes(values["cache-size"] ?? "10GiB");
     const stateDirectory = resolve(values["state-dir"] ?? defaultStateDirectory(context.environment));
     if (values.daemon && (await startDaemon(stateDirectory, terminal))) return;

@@ -91,7 +91,7 @@ class ChunkReader {
     signal?.addEventListener("abort", cancel);
     if (signal?.aborted) cancel();
     try {
-      const bytes = await this.#fill(run, Buffer.allocUnsafeSlow(length));
+      const bytes = await this.#fill(run, plainBuffers.take(length));
       if (this.#idle.push(run) > runsMax) this.#idle.shift()?.lifetime.done();
       return bytes;
     } catch (thrown) {

@@ -1,6 +1,6 @@
 /**
- * Two real mounts, used by real programs. It needs root and `/dev/fuse`. The mounts live in a mount namespace of their own,
- * so none can be left behind.
+ * Two real mounts, used by real programs. It needs root and `/dev/fuse`. The mounts and their processes live in
+ * namespaces of their own, so none can be left behind.
  */
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -24,7 +24,15 @@ async function shell(script) {
   const prelude = `set -e; cd ${directory}; quorumfs() { ${process.execPath} ${commandScript("quorumfs")} "$@"; }`;
   const { stdout } = await promisify(execFile)(
     "nsenter",
-    ["-t", String(namespace.pid), "-m", "bash", "-c", `${prelude}\n${script}`],
+    [
+      "-t",
+      String(namespace.pid),
+      "-m",
+      `--pid=/proc/${namespace.pid}/ns/pid_for_children`,
+      "bash",
+      "-c",
+      `${prelude}\n${script}`,
+    ],
     {
       timeout: timeoutMs,
       killSignal: "SIGKILL",
@@ -38,7 +46,7 @@ async function shell(script) {
   beforeAll(async () => {
     directory = await mkdtemp(join(tmpdir(), "quorumfs-mount-"));
     cluster = await startCluster({ nodes: 3 });
-    namespace = spawn("unshare", ["-m", "--propagation", "private", "sh", "-c", "echo; read _"]);
+    namespace = spawn("unshare", ["-m", "--pid", "--fork", "--mount-proc", "sh", "-c", "echo; read _"]);
     await once(namespace.stdout, "data");
     await shell("mkdir a b c; quorumfs mount files a --daemon --local-locks; quorumfs mount files b --daemon");
   }, timeoutMs);
@@ -58,7 +66,7 @@ async function shell(script) {
       const killing = (async () => {
         for (let round = 0; !isDone; round += 1) {
           await cluster.kill(1 + (round % 3));
-          await shell("for i in 1 2 3 4 5; do echo $i > a/beat; done");
+          await shell("for i in $(seq 40); do echo $i > a/beat; done");
           await cluster.restart(1 + (round % 3));
           await cluster.ready(60_000);
         }

@@ -1,6 +1,7 @@
 /** Attaches a FUSE connection to a directory. Node.js has no `mount(2)`, so the system's programs do it. */
 import { spawn } from "node:child_process";
 import { closeSync, openSync, readdirSync, readlinkSync, realpathSync, statfsSync, statSync } from "node:fs";
+import { stat, writeFile } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { invalidArgument, QuorumError } from "@quorumfs/core";
 import { isNodeError, localError } from "@quorumfs/platform";
@@ -90,6 +91,21 @@ export class MountPoint {
     } catch (error) {
       closeSync(fd);
       throw error;
+    }
+  }
+
+  /**
+   * Makes the kernel ask for 1 MiB at a time instead of 128 KiB. Only root may do so, and only once the mount is being
+   * served. Never fails.
+   */
+  async widenReadAhead(): Promise<void> {
+    try {
+      const { dev } = await stat(this.path);
+      // FUSE devices have the major number 0, and the minor number is stored in two parts.
+      const minor = (dev & 0xff) | ((dev >>> 12) & 0xfff00);
+      await writeFile(`/sys/class/bdi/0:${minor}/read_ahead_kb`, "1024", { flag: "r+" });
+    } catch {
+      // Reads are then a little slower.
     }
   }
 

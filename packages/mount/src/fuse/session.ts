@@ -107,6 +107,7 @@ export class Session {
       if (this.#isClosed) throw new SystemError("EIO");
       const reply = (await operation.run(request, call)) ?? [];
       channel.send(message(unique, 0, reply instanceof Uint8Array ? [reply] : reply));
+      if (opcode === opcodes.read && reply instanceof Uint8Array) plainBuffers.giveBack(reply);
       return true;
     } catch (thrown) {
       const errno = errnoOf(thrown);
