@@ -133,6 +133,8 @@ export default defineConfig({
     ].map((rule) => [rule, "error"]),
   ),
   overrides: [
+    // CommonJS, because Jest and `node --require` load these synchronously.
+    { files: ["scripts/*.cjs"], rules: { "typescript/no-require-imports": "off" } },
     {
       files: ["**/*.ts"],
       rules: {

@@ -76,6 +76,21 @@ export const supernode: Dashboard = {
       ],
     },
     {
+      title: "Lifecycle",
+      panels: (["passes", "actions"] as const).map((what) => ({
+        title: what === "passes" ? "Passes" : "Removed, and left although due",
+        kind: "lines",
+        unit: "short",
+        quiet: true,
+        queries: [
+          {
+            expr: `sum by (outcome) (increase(${metric(`lifecycle_${what}_total`)}[$__rate_interval]))`,
+            legend: "{{outcome}}",
+          },
+        ],
+      })),
+    },
+    {
       title: "Events and queries",
       panels: [
         {

@@ -226,9 +226,12 @@ export function resultOf({ operation }: FileRequest): Result {
       return { $case: "delete", value: { version: 8, vote } };
     case "list":
       return { $case: "list", value: { files: [], commonPrefixes: [], nextAfter: "" } };
+    case "readVersion":
+    case "changeVersion":
+    case "listVersions":
     case "cancel":
     case undefined:
-      throw new Error("a cancellation has no result");
+      throw new Error("this fake has no result for that");
   }
 }
 

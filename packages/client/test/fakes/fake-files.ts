@@ -39,6 +39,9 @@ export class FakeFiles {
       }
       case "delete":
       case "list":
+      case "readVersion":
+      case "changeVersion":
+      case "listVersions":
       case "cancel":
       case undefined:
         throw new Error("not among what this fake knows");

@@ -155,6 +155,7 @@ export class SimulatedClient {
               mayHaveRun = true;
               break;
             case "stale_layout":
+            case "outdated":
               mayHaveRun ||= outcome.mayHaveRun;
               break;
             case "unproven":
