@@ -5,6 +5,8 @@
 import type { IHasher } from "hash-wasm";
 import { toHex } from "../model/hex.js";
 
+let createHasher: (() => Promise<IHasher>) | undefined;
+
 export class SavedSha256 {
   readonly #hasher: IHasher;
 
@@ -15,8 +17,8 @@ export class SavedSha256 {
   /** Starts a hash of no bytes. */
   static async start(): Promise<SavedSha256> {
     // Loaded on the first append, so that other programs do not pay for it.
-    const { createSHA256 } = await import("hash-wasm");
-    return new SavedSha256((await createSHA256()).init());
+    createHasher ??= (await import("hash-wasm")).createSHA256;
+    return new SavedSha256((await createHasher()).init());
   }
 
   /**

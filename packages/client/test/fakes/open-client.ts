@@ -1,4 +1,5 @@
 import type { QuorumFs } from "../../src/index.js";
+import { SavedSha256 } from "../../src/transfer/saved-sha256.js";
 import { FakeCluster } from "./fake-cluster.js";
 import type { FakeChunks } from "./fake-chunks.js";
 import { FakeFiles } from "./fake-files.js";
@@ -15,6 +16,8 @@ export interface Bench {
 }
 
 export async function openBench(options: { readonly nodes?: number } = {}): Promise<Bench> {
+  // Loading its library takes real time, during which the fake clock would run out.
+  await SavedSha256.start();
   const cluster = new FakeCluster(options);
   const files = new FakeFiles();
   cluster.react = files.react;
