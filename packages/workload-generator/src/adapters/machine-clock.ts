@@ -6,8 +6,10 @@ import { systemClock } from "@quorumfs/platform";
  * compared. `process.hrtime` has a machine-wide origin, whereas `performance.now` counts from each process's start.
  */
 export function machineClock(): Clock {
-  const clock = systemClock();
-  const [seconds, nanoseconds] = process.hrtime();
-  const originMs = seconds * 1e3 + nanoseconds / 1e6 - clock.nowMs();
-  return { ...clock, nowMs: () => originMs + clock.nowMs() };
+  // Not an offset from the process's own clock: a pause between the two readings would shift a whole history.
+  const nowMs = (): number => {
+    const [seconds, nanoseconds] = process.hrtime();
+    return seconds * 1e3 + nanoseconds / 1e6;
+  };
+  return { ...systemClock(), nowMs };
 }
