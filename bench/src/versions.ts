@@ -20,6 +20,8 @@ const content = new Uint8Array(1024).fill(1);
 const rounds = 3;
 const manyInFlight = 64;
 const shortHistory = 10;
+// The most that a client has under way for one file.
+const fillsAtOnce = 4;
 const samples = 300;
 
 export async function benchVersions(args: readonly string[]): Promise<void> {
@@ -95,11 +97,15 @@ async function compareHistories(client: QuorumFs, versions: number): Promise<obj
     await client.put(name, content);
     return performance.now() - startedMs;
   };
-  for (let made = 0; made < versions; made += 1) await client.put("versioned/long", content);
+  let made = 0;
+  const fill = async (): Promise<void> => {
+    while (made++ < versions) await client.put("versioned/long", content);
+  };
+  await Promise.all(Array.from({ length: fillsAtOnce }, fill));
   const [short, long] = [[], []] as [number[], number[]];
   for (let sample = 0; sample < samples; sample += 1) {
     const name = `versioned/short-${sample}`;
-    for (let made = 0; made < shortHistory; made += 1) await client.put(name, content);
+    for (let index = 0; index < shortHistory; index += 1) await client.put(name, content);
     short.push(await timed(name));
     long.push(await timed("versioned/long"));
   }
