@@ -98,7 +98,10 @@ test(
     expect(load.failures).toEqual([]);
 
     // Old clients make versions without knowing of them, and cannot remove a locked one.
-    await newClient.buckets.create("vault", { objectLock: { defaultRetention: { mode: "compliance", days: 1 } } });
+    const objectLock = { defaultRetention: { mode: "compliance", days: 1 } };
+    await expect(newClient.buckets.create("vault", { objectLock })).rejects.toThrow("upgrade the S3 gateway");
+    await gateway(newRoot, 2);
+    await newClient.buckets.create("vault", { objectLock });
     for (const size of sizes) await oldClient.put("vault/a", contentOf({ path: "a", size }));
     expect((await oldClient.stat("vault/a")).file.attributes).toEqual({});
     await oldClient.delete("vault/a");
