@@ -18,11 +18,15 @@ beforeAll(async () => {
   await client.buckets.create("other");
   await each(0, files, (index) => client.put(`files/${path(index)}`, "x".repeat(sizeOf(index))));
   await each(0, 100, (index) => client.put(`other/${path(index)}`, "y"));
-  await cluster.waitUntil("all files have all their copies", async () => {
-    const { files: found, underReplicated } = await client.state({ totalsOnly: true }).totals();
-    return found === files + 100 && underReplicated === 0;
-  });
-});
+  await cluster.waitUntil(
+    "all files have all their copies",
+    async () => {
+      const { files: found, underReplicated } = await client.state({ totalsOnly: true }).totals();
+      return found === files + 100 && underReplicated === 0;
+    },
+    patienceMs,
+  );
+}, 3 * patienceMs);
 
 afterAll(() => cluster.close());
 
