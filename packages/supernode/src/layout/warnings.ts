@@ -67,6 +67,8 @@ function machines({ layout }: PlanView, plan: Omit<Plan, "warnings">, holders: r
 }
 
 function spares({ replicas }: Pick<Plan, "replicas">, holders: readonly Member[]): readonly string[] {
+  // A single copy cannot be replaced, however many machines there are.
+  if (replicas === 1) return [];
   if (byMachine(holders).length > replicas && hostsOf(holders).length !== replicas) return [];
   const unit = holders.length > replicas ? "machines" : unitOf(holders);
   return [`every file will be on all ${replicas} ${unit}: if one fails, it cannot be replaced until another one joins`];
@@ -93,7 +95,7 @@ function isAway(view: PlanView, id: NodeId): boolean {
 }
 
 function strictBuckets({ quorumsAt }: PlanView, { moves, replicas }: Omit<Plan, "warnings">): readonly string[] {
-  if (moves.length === 0) return [];
+  if (moves.length === 0 || replicas === 1) return [];
   return quorumsAt(replicas).flatMap(({ name, read, write }) => {
     const what = [...(read === replicas ? ["read"] : []), ...(write === replicas ? ["written"] : [])].join(" or ");
     if (what === "" || isInternalBucket(name)) return [];
