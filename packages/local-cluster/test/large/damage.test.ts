@@ -121,7 +121,8 @@ async function expectWhole(): Promise<void> {
 const damages = Object.entries(chunkDamage).map(([what, damage], index) => ({ what, damage, index }));
 
 describe.each(damages)("a chunk's file: $what", ({ damage, index }) => {
-  // Only the soak tests try each kind of damage at both times.
+  // Each case restarts a DataNode or waits for a repair. To save time, CI tries every kind of damage either at rest or
+  // while running, in turns; `npm run test:soak` tries both.
   const [atRest, whileRunning] = [0, 1].map((turn) => (isSoak || index % 2 === turn ? test : test.skip));
 
   async function hit(): Promise<void> {

@@ -14,8 +14,10 @@ import { commandScript } from "@quorumfs/platform";
 import { startCluster } from "../../src/index.js";
 
 const timeoutMs = 300_000;
+// A mount namespace needs root, and containers often lack the device. file-system.test.ts covers the logic without them.
 const canMount = process.getuid?.() === 0 && existsSync("/dev/fuse");
 const hasProgram = (name) => process.env.PATH.split(":").some((folder) => existsSync(join(folder, name)));
+// These tests run other people's programs on the mount, which the project does not install.
 const testWith = (name) => (hasProgram(name) ? test : test.skip);
 let cluster, directory, namespace;
 

@@ -38,7 +38,7 @@ const memberOf = (victim: number | "supernode") => {
   return member;
 };
 
-// In CI, the nemesis test kills both kinds of process under a verified load.
+// Only in `npm run test:soak`, to save time: in CI, the nemesis test kills both kinds of process under a verified load.
 (isSoak ? describe : describe.skip)("kill -9 during a verified workload", () => {
   test.each([[1], ["supernode" as const]])(
     "killing %s causes no failed operation and no consistency violation",

@@ -72,7 +72,7 @@ export class MountPoint {
   async attach({ source, readOnly, allowOther }: AttachOptions): Promise<number> {
     const { uid, gid } = this.user;
     const fd = openDevice();
-    // Whoever can write to the bucket must not gain privileges on this machine.
+    // A user who can write to the bucket must not gain privileges on this machine.
     const options = ["nosuid", "nodev", "noatime", "default_permissions", readOnly ? "ro" : "rw"];
     if (allowOther) options.push("allow_other");
     try {
