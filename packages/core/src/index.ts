@@ -25,6 +25,8 @@ export * from "./access/certificate-name.js";
 export * from "./access/principal.js";
 export * from "./bucket-rules/lifecycle.js";
 export * from "./bucket-rules/notifications.js";
+export * from "./coding/bucket-store.js";
+export * from "./coding/scheme.js";
 export * from "./content/chunk-partition.js";
 export { isContentHash, partsEtagPrefixBytes } from "./content/content-hash.js";
 export { combineCrc32c } from "./content/crc-combine.js";

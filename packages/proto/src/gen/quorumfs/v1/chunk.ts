@@ -41,7 +41,29 @@ export interface ChunkHeader {
   /** CRC-32C of the whole chunk. */
   crc32c: number;
   /** The bytes follow without waiting for `proceed`, which is then not sent. Only on a bulk connection. */
-  eager?: boolean | undefined;
+  eager?:
+    | boolean
+    | undefined;
+  /** Only a shard of the chunk is sent, and `size` and `crc32c` are the shard's. For DataNodes only. */
+  shard?:
+    | Shard
+    | undefined;
+  /** With `shard`: the chunk that it belongs to. */
+  whole?: ChunkDigest | undefined;
+}
+
+export interface Shard {
+  /** The scheme. */
+  data: number;
+  parity: number;
+  /** From 0; the data shards come first. */
+  number: number;
+}
+
+export interface ChunkDigest {
+  size: number;
+  /** CRC-32C of each block of 64 KiB. */
+  blockCrc32c: number[];
 }
 
 export interface WriteChunkRequest {
@@ -82,7 +104,12 @@ export interface ReadChunkRequest {
   /** 0: to the chunk's end. */
   length: number;
   /** Allows messages of up to 1 MiB. Only on a bulk connection. */
-  largePieces?: boolean | undefined;
+  largePieces?:
+    | boolean
+    | undefined;
+  /** Serve only what is stored on this node: `shard` if that is set, and otherwise a copy. For DataNodes only. */
+  stored?: boolean | undefined;
+  shard?: Shard | undefined;
 }
 
 export interface ReadChunkResponse {
@@ -145,6 +172,47 @@ export interface StatChunksResponse {
 export interface ChunkState {
   size: number;
   crc32c: number;
+}
+
+export interface FindPiecesRequest {
+  /** At most 256. */
+  chunks: ChunkName[];
+  /** Also report the checksums of each chunk's blocks, with its shards. */
+  withBlocks: boolean;
+  /** Asks the node to check soon whether it has work to do on these chunks. */
+  review: boolean;
+}
+
+export interface ChunkName {
+  owner:
+    | ChunkOwner
+    | undefined;
+  /** 16 bytes. */
+  upload: Uint8Array;
+  index: number;
+}
+
+export interface FindPiecesResponse {
+  /** Pieces that are known to be damaged are left out. */
+  pieces: FoundPiece[];
+  /** The revision of the Cluster that the node followed when it looked. */
+  revision: number;
+}
+
+/** A copy or a shard. */
+export interface FoundPiece {
+  /** Which of the chunks asked for, from 0. */
+  chunk: number;
+  /** Absent: a copy. */
+  shard?:
+    | Shard
+    | undefined;
+  /** Of the whole chunk. */
+  size: number;
+  crc32c: number;
+  blockCrc32c: number[];
+  /** A chosen version has named its upload, and it is not retired. */
+  kept: boolean;
 }
 
 export interface KeepChunksRequest {
@@ -292,7 +360,16 @@ export const ChunkOwner: MessageFns<ChunkOwner> = {
 };
 
 function createBaseChunkHeader(): ChunkHeader {
-  return { owner: undefined, upload: noBytes, index: 0, size: 0, crc32c: 0, eager: undefined };
+  return {
+    owner: undefined,
+    upload: noBytes,
+    index: 0,
+    size: 0,
+    crc32c: 0,
+    eager: undefined,
+    shard: undefined,
+    whole: undefined,
+  };
 }
 
 export const ChunkHeader: MessageFns<ChunkHeader> = {
@@ -314,6 +391,12 @@ export const ChunkHeader: MessageFns<ChunkHeader> = {
     }
     if (message.eager !== undefined) {
       writer.uint32(48).bool(message.eager);
+    }
+    if (message.shard !== undefined) {
+      Shard.encode(message.shard, writer.uint32(58).fork()).join();
+    }
+    if (message.whole !== undefined) {
+      ChunkDigest.encode(message.whole, writer.uint32(66).fork()).join();
     }
     return writer;
   },
@@ -379,6 +462,22 @@ export const ChunkHeader: MessageFns<ChunkHeader> = {
             message.eager = reader.bool();
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.shard = Shard.decode(reader, reader.uint32());
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.whole = ChunkDigest.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -404,6 +503,170 @@ export const ChunkHeader: MessageFns<ChunkHeader> = {
     message.size = object.size ?? 0;
     message.crc32c = object.crc32c ?? 0;
     message.eager = object.eager ?? undefined;
+    message.shard = (object.shard !== undefined && object.shard !== null) ? Shard.fromPartial(object.shard) : undefined;
+    message.whole = (object.whole !== undefined && object.whole !== null)
+      ? ChunkDigest.fromPartial(object.whole)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseShard(): Shard {
+  return { data: 0, parity: 0, number: 0 };
+}
+
+export const Shard: MessageFns<Shard> = {
+  encode(message: Shard, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.data !== 0) {
+      writer.uint32(8).uint32(message.data);
+    }
+    if (message.parity !== 0) {
+      writer.uint32(16).uint32(message.parity);
+    }
+    if (message.number !== 0) {
+      writer.uint32(24).uint32(message.number);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Shard {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseShard();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.data = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.parity = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.number = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<Shard>, I>>(base?: I): Shard {
+    return Shard.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<Shard>, I>>(object: I): Shard {
+    const message = createBaseShard();
+    message.data = object.data ?? 0;
+    message.parity = object.parity ?? 0;
+    message.number = object.number ?? 0;
+    return message;
+  },
+};
+
+function createBaseChunkDigest(): ChunkDigest {
+  return { size: 0, blockCrc32c: [] };
+}
+
+export const ChunkDigest: MessageFns<ChunkDigest> = {
+  encode(message: ChunkDigest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.size !== 0) {
+      writer.uint32(8).uint32(message.size);
+    }
+    if (message.blockCrc32c.length !== 0) {
+      writer.uint32(18).fork();
+      for (const v of message.blockCrc32c) {
+        writer.fixed32(v);
+      }
+      writer.join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ChunkDigest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseChunkDigest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.size = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag === 21) {
+              message.blockCrc32c.push(reader.fixed32());
+
+              continue;
+            }
+
+            if (tag === 18) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.blockCrc32c.push(reader.fixed32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ChunkDigest>, I>>(base?: I): ChunkDigest {
+    return ChunkDigest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ChunkDigest>, I>>(object: I): ChunkDigest {
+    const message = createBaseChunkDigest();
+    message.size = object.size ?? 0;
+    message.blockCrc32c = object.blockCrc32c?.map((e) => e) || [];
     return message;
   },
 };
@@ -669,7 +932,16 @@ export const ChunkStored: MessageFns<ChunkStored> = {
 };
 
 function createBaseReadChunkRequest(): ReadChunkRequest {
-  return { owner: undefined, upload: noBytes, index: 0, offset: 0, length: 0, largePieces: undefined };
+  return {
+    owner: undefined,
+    upload: noBytes,
+    index: 0,
+    offset: 0,
+    length: 0,
+    largePieces: undefined,
+    stored: undefined,
+    shard: undefined,
+  };
 }
 
 export const ReadChunkRequest: MessageFns<ReadChunkRequest> = {
@@ -691,6 +963,12 @@ export const ReadChunkRequest: MessageFns<ReadChunkRequest> = {
     }
     if (message.largePieces !== undefined) {
       writer.uint32(48).bool(message.largePieces);
+    }
+    if (message.stored !== undefined) {
+      writer.uint32(56).bool(message.stored);
+    }
+    if (message.shard !== undefined) {
+      Shard.encode(message.shard, writer.uint32(66).fork()).join();
     }
     return writer;
   },
@@ -756,6 +1034,22 @@ export const ReadChunkRequest: MessageFns<ReadChunkRequest> = {
             message.largePieces = reader.bool();
             continue;
           }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.stored = reader.bool();
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.shard = Shard.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -781,6 +1075,8 @@ export const ReadChunkRequest: MessageFns<ReadChunkRequest> = {
     message.offset = object.offset ?? 0;
     message.length = object.length ?? 0;
     message.largePieces = object.largePieces ?? undefined;
+    message.stored = object.stored ?? undefined;
+    message.shard = (object.shard !== undefined && object.shard !== null) ? Shard.fromPartial(object.shard) : undefined;
     return message;
   },
 };
@@ -1332,6 +1628,362 @@ export const ChunkState: MessageFns<ChunkState> = {
     const message = createBaseChunkState();
     message.size = object.size ?? 0;
     message.crc32c = object.crc32c ?? 0;
+    return message;
+  },
+};
+
+function createBaseFindPiecesRequest(): FindPiecesRequest {
+  return { chunks: [], withBlocks: false, review: false };
+}
+
+export const FindPiecesRequest: MessageFns<FindPiecesRequest> = {
+  encode(message: FindPiecesRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    for (const v of message.chunks) {
+      ChunkName.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.withBlocks !== false) {
+      writer.uint32(16).bool(message.withBlocks);
+    }
+    if (message.review !== false) {
+      writer.uint32(24).bool(message.review);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FindPiecesRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFindPiecesRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.chunks.push(ChunkName.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.withBlocks = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.review = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<FindPiecesRequest>, I>>(base?: I): FindPiecesRequest {
+    return FindPiecesRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<FindPiecesRequest>, I>>(object: I): FindPiecesRequest {
+    const message = createBaseFindPiecesRequest();
+    message.chunks = object.chunks?.map((e) => ChunkName.fromPartial(e)) || [];
+    message.withBlocks = object.withBlocks ?? false;
+    message.review = object.review ?? false;
+    return message;
+  },
+};
+
+function createBaseChunkName(): ChunkName {
+  return { owner: undefined, upload: noBytes, index: 0 };
+}
+
+export const ChunkName: MessageFns<ChunkName> = {
+  encode(message: ChunkName, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.owner !== undefined) {
+      ChunkOwner.encode(message.owner, writer.uint32(10).fork()).join();
+    }
+    if (message.upload.length !== 0) {
+      writer.uint32(18).bytes(message.upload);
+    }
+    if (message.index !== 0) {
+      writer.uint32(24).uint32(message.index);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ChunkName {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseChunkName();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.owner = ChunkOwner.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.upload = reader.bytes();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.index = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ChunkName>, I>>(base?: I): ChunkName {
+    return ChunkName.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ChunkName>, I>>(object: I): ChunkName {
+    const message = createBaseChunkName();
+    message.owner = (object.owner !== undefined && object.owner !== null)
+      ? ChunkOwner.fromPartial(object.owner)
+      : undefined;
+    message.upload = object.upload ?? noBytes;
+    message.index = object.index ?? 0;
+    return message;
+  },
+};
+
+function createBaseFindPiecesResponse(): FindPiecesResponse {
+  return { pieces: [], revision: 0 };
+}
+
+export const FindPiecesResponse: MessageFns<FindPiecesResponse> = {
+  encode(message: FindPiecesResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    for (const v of message.pieces) {
+      FoundPiece.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.revision !== 0) {
+      writer.uint32(16).uint64(message.revision);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FindPiecesResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFindPiecesResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.pieces.push(FoundPiece.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.revision = reader.safeUint64();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<FindPiecesResponse>, I>>(base?: I): FindPiecesResponse {
+    return FindPiecesResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<FindPiecesResponse>, I>>(object: I): FindPiecesResponse {
+    const message = createBaseFindPiecesResponse();
+    message.pieces = object.pieces?.map((e) => FoundPiece.fromPartial(e)) || [];
+    message.revision = object.revision ?? 0;
+    return message;
+  },
+};
+
+function createBaseFoundPiece(): FoundPiece {
+  return { chunk: 0, shard: undefined, size: 0, crc32c: 0, blockCrc32c: [], kept: false };
+}
+
+export const FoundPiece: MessageFns<FoundPiece> = {
+  encode(message: FoundPiece, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.chunk !== 0) {
+      writer.uint32(8).uint32(message.chunk);
+    }
+    if (message.shard !== undefined) {
+      Shard.encode(message.shard, writer.uint32(18).fork()).join();
+    }
+    if (message.size !== 0) {
+      writer.uint32(24).uint32(message.size);
+    }
+    if (message.crc32c !== 0) {
+      writer.uint32(37).fixed32(message.crc32c);
+    }
+    if (message.blockCrc32c.length !== 0) {
+      writer.uint32(42).fork();
+      for (const v of message.blockCrc32c) {
+        writer.fixed32(v);
+      }
+      writer.join();
+    }
+    if (message.kept !== false) {
+      writer.uint32(48).bool(message.kept);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FoundPiece {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFoundPiece();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.chunk = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.shard = Shard.decode(reader, reader.uint32());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.size = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 37) {
+              break;
+            }
+
+            message.crc32c = reader.fixed32();
+            continue;
+          }
+          case 5: {
+            if (tag === 45) {
+              message.blockCrc32c.push(reader.fixed32());
+
+              continue;
+            }
+
+            if (tag === 42) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.blockCrc32c.push(reader.fixed32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.kept = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<FoundPiece>, I>>(base?: I): FoundPiece {
+    return FoundPiece.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<FoundPiece>, I>>(object: I): FoundPiece {
+    const message = createBaseFoundPiece();
+    message.chunk = object.chunk ?? 0;
+    message.shard = (object.shard !== undefined && object.shard !== null) ? Shard.fromPartial(object.shard) : undefined;
+    message.size = object.size ?? 0;
+    message.crc32c = object.crc32c ?? 0;
+    message.blockCrc32c = object.blockCrc32c?.map((e) => e) || [];
+    message.kept = object.kept ?? false;
     return message;
   },
 };
@@ -2170,7 +2822,10 @@ export const ChunkServiceService = {
     responseSerialize: (value: WriteChunkResponse): Buffer => asBuffer(WriteChunkResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): WriteChunkResponse => WriteChunkResponse.decode(value),
   },
-  /** Reads a range of one chunk. Returns only blocks whose checksums have been verified. */
+  /**
+   * Reads a range of one chunk. Returns only blocks whose checksums have been verified. In a bucket with a BucketStore,
+   * any node can serve any chunk: it assembles what it does not hold from the shards or copies of others.
+   */
   readChunk: {
     path: "/quorumfs.v1.ChunkService/ReadChunk" as const,
     requestStream: false as const,
@@ -2228,6 +2883,16 @@ export const ChunkServiceService = {
       asBuffer(ExchangeCallsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ExchangeCallsResponse => ExchangeCallsResponse.decode(value),
   },
+  /** Reports the copies and shards of chunks that are durable on this node. For DataNodes only. */
+  findPieces: {
+    path: "/quorumfs.v1.ChunkService/FindPieces" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: FindPiecesRequest): Buffer => asBuffer(FindPiecesRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): FindPiecesRequest => FindPiecesRequest.decode(value),
+    responseSerialize: (value: FindPiecesResponse): Buffer => asBuffer(FindPiecesResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): FindPiecesResponse => FindPiecesResponse.decode(value),
+  },
   /** Lists uploads that have chunks on this node and that no known version references. */
   listUploads: {
     path: "/quorumfs.v1.ChunkService/ListUploads" as const,
@@ -2256,7 +2921,10 @@ export interface ChunkServiceServer extends UntypedServiceImplementation {
    * are durable.
    */
   writeChunk: handleBidiStreamingCall<WriteChunkRequest, WriteChunkResponse>;
-  /** Reads a range of one chunk. Returns only blocks whose checksums have been verified. */
+  /**
+   * Reads a range of one chunk. Returns only blocks whose checksums have been verified. In a bucket with a BucketStore,
+   * any node can serve any chunk: it assembles what it does not hold from the shards or copies of others.
+   */
   readChunk: handleServerStreamingCall<ReadChunkRequest, ReadChunkResponse>;
   /**
    * Stores one chunk with the bytes of another, which this node reads from its own disk or from another DataNode. Answers
@@ -2272,6 +2940,8 @@ export interface ChunkServiceServer extends UntypedServiceImplementation {
   keepChunks: handleUnaryCall<KeepChunksRequest, KeepChunksResponse>;
   /** Batches of StatChunks and KeepChunks on one stream; replies come in any order and are matched by id. For DataNodes only. */
   exchangeCalls: handleBidiStreamingCall<ExchangeCallsRequest, ExchangeCallsResponse>;
+  /** Reports the copies and shards of chunks that are durable on this node. For DataNodes only. */
+  findPieces: handleUnaryCall<FindPiecesRequest, FindPiecesResponse>;
   /** Lists uploads that have chunks on this node and that no known version references. */
   listUploads: handleUnaryCall<ListUploadsRequest, ListUploadsResponse>;
   /** Deletes the chunks of an upload at once, unless a vote may rely on them. Safe at any time, and in any order with other calls. */
@@ -2289,7 +2959,10 @@ export interface ChunkServiceClient extends Client {
     metadata: Metadata,
     options?: Partial<CallOptions>,
   ): ClientDuplexStream<WriteChunkRequest, WriteChunkResponse>;
-  /** Reads a range of one chunk. Returns only blocks whose checksums have been verified. */
+  /**
+   * Reads a range of one chunk. Returns only blocks whose checksums have been verified. In a bucket with a BucketStore,
+   * any node can serve any chunk: it assembles what it does not hold from the shards or copies of others.
+   */
   readChunk(request: ReadChunkRequest, options?: Partial<CallOptions>): ClientReadableStream<ReadChunkResponse>;
   readChunk(
     request: ReadChunkRequest,
@@ -2357,6 +3030,22 @@ export interface ChunkServiceClient extends Client {
     metadata: Metadata,
     options?: Partial<CallOptions>,
   ): ClientDuplexStream<ExchangeCallsRequest, ExchangeCallsResponse>;
+  /** Reports the copies and shards of chunks that are durable on this node. For DataNodes only. */
+  findPieces(
+    request: FindPiecesRequest,
+    callback: (error: ServiceError | null, response: FindPiecesResponse) => void,
+  ): ClientUnaryCall;
+  findPieces(
+    request: FindPiecesRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: FindPiecesResponse) => void,
+  ): ClientUnaryCall;
+  findPieces(
+    request: FindPiecesRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: FindPiecesResponse) => void,
+  ): ClientUnaryCall;
   /** Lists uploads that have chunks on this node and that no known version references. */
   listUploads(
     request: ListUploadsRequest,

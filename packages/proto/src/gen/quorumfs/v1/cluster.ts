@@ -23,7 +23,7 @@ import {
 } from "@grpc/grpc-js";
 import { Activity, NoticedEvent } from "./activity.js";
 import { FilePage } from "./state.js";
-import { Bucket } from "./types.js";
+import { Bucket, Scheme } from "./types.js";
 
 export const SyncState = {
   SYNC_STATE_UNSPECIFIED: 0,
@@ -203,7 +203,43 @@ export interface Load {
   /** The disk is nearly full, so the node accepts no new content. */
   full: boolean;
   damage: DamageCounts | undefined;
-  sync: SyncStatus | undefined;
+  sync:
+    | SyncStatus
+    | undefined;
+  /** Absent: no bucket has a BucketStore, or the node runs an earlier release. */
+  coding?: CodingStatus | undefined;
+}
+
+/**
+ * A DataNode's work on the chunks of buckets that have a BucketStore. One node answers for each chunk, so the figures
+ * of all nodes that are up can be added. Bytes are those of the whole chunks, except in `shard_bytes` and `leaving_bytes`.
+ */
+export interface CodingStatus {
+  /** The node has not yet gone through its chunks since it started or the cluster changed, so the rest is incomplete. */
+  scanning: boolean;
+  /** The shards that it holds. They are part of Load.chunks and Load.chunk_bytes. */
+  shards: number;
+  shardBytes: number;
+  /** Chunks that remain copies for now: they are too new, a holder of their shards is down, or the table is crowded. */
+  waitingBytes: number;
+  /** Fully protected chunks that are being coded, converted or moved. */
+  convertingBytes: number;
+  /** Chunks that have lost shards or copies, ordered by `spare`. */
+  degraded: DegradedChunks[];
+  /** Shards and copies that it will drop once others have confirmed theirs. */
+  leavingBytes: number;
+  /** Chunks for which it has stored shards or copies on their holders: since its start, and lately per second. */
+  doneBytes: number;
+  bytesPerSecond: number;
+  /** Why the last failed step failed; empty if no chunk is waiting for a retry. */
+  obstacle: string;
+}
+
+export interface DegradedChunks {
+  /** How many more shards or copies they can lose. -1: they cannot be read now. */
+  spare: number;
+  chunks: number;
+  bytes: number;
 }
 
 /** Counts of what was found damaged or missing, and of what was repaired and verified. */
@@ -343,7 +379,27 @@ export interface Cluster {
   formerNodes: number[];
   tls: TlsMode;
   /** Absent while the cluster has only ever had one SuperNode. */
-  superNodes?: SuperNodeAddresses | undefined;
+  superNodes?:
+    | SuperNodeAddresses
+    | undefined;
+  /** Absent until a bucket has a scheme. */
+  shardTables?: ShardTables | undefined;
+}
+
+export interface ShardTables {
+  /** One for each scheme that a bucket uses or has used. */
+  tables: ShardTable[];
+}
+
+/** The DataNodes that should hold the shards of one scheme. */
+export interface ShardTable {
+  scheme:
+    | Scheme
+    | undefined;
+  /** For each partition in turn, one node per shard. A node may hold several shards of a chunk. */
+  nodes: number[];
+  /** The shards would not survive the loss of one machine, while N copies would. Chunks that are copies remain so. */
+  crowded: boolean;
 }
 
 export interface SuperNodeAddresses {
@@ -861,6 +917,7 @@ function createBaseLoad(): Load {
     full: false,
     damage: undefined,
     sync: undefined,
+    coding: undefined,
   };
 }
 
@@ -910,6 +967,9 @@ export const Load: MessageFns<Load> = {
     }
     if (message.sync !== undefined) {
       SyncStatus.encode(message.sync, writer.uint32(122).fork()).join();
+    }
+    if (message.coding !== undefined) {
+      CodingStatus.encode(message.coding, writer.uint32(130).fork()).join();
     }
     return writer;
   },
@@ -1047,6 +1107,14 @@ export const Load: MessageFns<Load> = {
             message.sync = SyncStatus.decode(reader, reader.uint32());
             continue;
           }
+          case 16: {
+            if (tag !== 130) {
+              break;
+            }
+
+            message.coding = CodingStatus.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1083,6 +1151,262 @@ export const Load: MessageFns<Load> = {
     message.sync = (object.sync !== undefined && object.sync !== null)
       ? SyncStatus.fromPartial(object.sync)
       : undefined;
+    message.coding = (object.coding !== undefined && object.coding !== null)
+      ? CodingStatus.fromPartial(object.coding)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseCodingStatus(): CodingStatus {
+  return {
+    scanning: false,
+    shards: 0,
+    shardBytes: 0,
+    waitingBytes: 0,
+    convertingBytes: 0,
+    degraded: [],
+    leavingBytes: 0,
+    doneBytes: 0,
+    bytesPerSecond: 0,
+    obstacle: "",
+  };
+}
+
+export const CodingStatus: MessageFns<CodingStatus> = {
+  encode(message: CodingStatus, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.scanning !== false) {
+      writer.uint32(8).bool(message.scanning);
+    }
+    if (message.shards !== 0) {
+      writer.uint32(16).uint64(message.shards);
+    }
+    if (message.shardBytes !== 0) {
+      writer.uint32(24).uint64(message.shardBytes);
+    }
+    if (message.waitingBytes !== 0) {
+      writer.uint32(32).uint64(message.waitingBytes);
+    }
+    if (message.convertingBytes !== 0) {
+      writer.uint32(40).uint64(message.convertingBytes);
+    }
+    for (const v of message.degraded) {
+      DegradedChunks.encode(v!, writer.uint32(50).fork()).join();
+    }
+    if (message.leavingBytes !== 0) {
+      writer.uint32(56).uint64(message.leavingBytes);
+    }
+    if (message.doneBytes !== 0) {
+      writer.uint32(64).uint64(message.doneBytes);
+    }
+    if (message.bytesPerSecond !== 0) {
+      writer.uint32(73).double(message.bytesPerSecond);
+    }
+    if (message.obstacle !== "") {
+      writer.uint32(82).string(message.obstacle);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CodingStatus {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCodingStatus();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.scanning = reader.bool();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.shards = reader.safeUint64();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.shardBytes = reader.safeUint64();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.waitingBytes = reader.safeUint64();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.convertingBytes = reader.safeUint64();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.degraded.push(DegradedChunks.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.leavingBytes = reader.safeUint64();
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.doneBytes = reader.safeUint64();
+            continue;
+          }
+          case 9: {
+            if (tag !== 73) {
+              break;
+            }
+
+            message.bytesPerSecond = reader.double();
+            continue;
+          }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.obstacle = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<CodingStatus>, I>>(base?: I): CodingStatus {
+    return CodingStatus.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<CodingStatus>, I>>(object: I): CodingStatus {
+    const message = createBaseCodingStatus();
+    message.scanning = object.scanning ?? false;
+    message.shards = object.shards ?? 0;
+    message.shardBytes = object.shardBytes ?? 0;
+    message.waitingBytes = object.waitingBytes ?? 0;
+    message.convertingBytes = object.convertingBytes ?? 0;
+    message.degraded = object.degraded?.map((e) => DegradedChunks.fromPartial(e)) || [];
+    message.leavingBytes = object.leavingBytes ?? 0;
+    message.doneBytes = object.doneBytes ?? 0;
+    message.bytesPerSecond = object.bytesPerSecond ?? 0;
+    message.obstacle = object.obstacle ?? "";
+    return message;
+  },
+};
+
+function createBaseDegradedChunks(): DegradedChunks {
+  return { spare: 0, chunks: 0, bytes: 0 };
+}
+
+export const DegradedChunks: MessageFns<DegradedChunks> = {
+  encode(message: DegradedChunks, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.spare !== 0) {
+      writer.uint32(8).sint32(message.spare);
+    }
+    if (message.chunks !== 0) {
+      writer.uint32(16).uint64(message.chunks);
+    }
+    if (message.bytes !== 0) {
+      writer.uint32(24).uint64(message.bytes);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DegradedChunks {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDegradedChunks();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.spare = reader.sint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.chunks = reader.safeUint64();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.bytes = reader.safeUint64();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<DegradedChunks>, I>>(base?: I): DegradedChunks {
+    return DegradedChunks.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<DegradedChunks>, I>>(object: I): DegradedChunks {
+    const message = createBaseDegradedChunks();
+    message.spare = object.spare ?? 0;
+    message.chunks = object.chunks ?? 0;
+    message.bytes = object.bytes ?? 0;
     return message;
   },
 };
@@ -2123,6 +2447,7 @@ function createBaseCluster(): Cluster {
     formerNodes: [],
     tls: 0,
     superNodes: undefined,
+    shardTables: undefined,
   };
 }
 
@@ -2158,6 +2483,9 @@ export const Cluster: MessageFns<Cluster> = {
     }
     if (message.superNodes !== undefined) {
       SuperNodeAddresses.encode(message.superNodes, writer.uint32(74).fork()).join();
+    }
+    if (message.shardTables !== undefined) {
+      ShardTables.encode(message.shardTables, writer.uint32(162).fork()).join();
     }
     return writer;
   },
@@ -2257,6 +2585,14 @@ export const Cluster: MessageFns<Cluster> = {
             message.superNodes = SuperNodeAddresses.decode(reader, reader.uint32());
             continue;
           }
+          case 20: {
+            if (tag !== 162) {
+              break;
+            }
+
+            message.shardTables = ShardTables.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2287,6 +2623,159 @@ export const Cluster: MessageFns<Cluster> = {
     message.superNodes = (object.superNodes !== undefined && object.superNodes !== null)
       ? SuperNodeAddresses.fromPartial(object.superNodes)
       : undefined;
+    message.shardTables = (object.shardTables !== undefined && object.shardTables !== null)
+      ? ShardTables.fromPartial(object.shardTables)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseShardTables(): ShardTables {
+  return { tables: [] };
+}
+
+export const ShardTables: MessageFns<ShardTables> = {
+  encode(message: ShardTables, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    for (const v of message.tables) {
+      ShardTable.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ShardTables {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseShardTables();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.tables.push(ShardTable.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ShardTables>, I>>(base?: I): ShardTables {
+    return ShardTables.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ShardTables>, I>>(object: I): ShardTables {
+    const message = createBaseShardTables();
+    message.tables = object.tables?.map((e) => ShardTable.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseShardTable(): ShardTable {
+  return { scheme: undefined, nodes: [], crowded: false };
+}
+
+export const ShardTable: MessageFns<ShardTable> = {
+  encode(message: ShardTable, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.scheme !== undefined) {
+      Scheme.encode(message.scheme, writer.uint32(10).fork()).join();
+    }
+    if (message.nodes.length !== 0) {
+      writer.uint32(18).fork();
+      for (const v of message.nodes) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    if (message.crowded !== false) {
+      writer.uint32(24).bool(message.crowded);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ShardTable {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseShardTable();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.scheme = Scheme.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag === 16) {
+              message.nodes.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 18) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.nodes.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.crowded = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ShardTable>, I>>(base?: I): ShardTable {
+    return ShardTable.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ShardTable>, I>>(object: I): ShardTable {
+    const message = createBaseShardTable();
+    message.scheme = (object.scheme !== undefined && object.scheme !== null)
+      ? Scheme.fromPartial(object.scheme)
+      : undefined;
+    message.nodes = object.nodes?.map((e) => e) || [];
+    message.crowded = object.crowded ?? false;
     return message;
   },
 };

@@ -268,7 +268,35 @@ export interface Bucket {
    * Set once N has changed: the quorums that the bucket was created with. Those of a group of any size follow from them
    * (PROTOCOL.md, "Changing N"). read_quorum and write_quorum are always those for Cluster.replicas.
    */
-  firstQuorums?: Quorums | undefined;
+  firstQuorums?:
+    | Quorums
+    | undefined;
+  /** Absent: its chunks have only ever been N copies. Once present, it stays. */
+  store?: BucketStore | undefined;
+}
+
+/** How a bucket stores the content of its large files. */
+export interface BucketStore {
+  /** Absent: N copies. */
+  scheme?:
+    | Scheme
+    | undefined;
+  /** How long a new chunk remains N copies. */
+  afterMs: number;
+  classes: StorageClass[];
+}
+
+/** Any `data` of the `data` + `parity` shards restore a chunk. */
+export interface Scheme {
+  data: number;
+  parity: number;
+}
+
+/** An S3 storage class. */
+export interface StorageClass {
+  name: string;
+  /** Absent: N copies. */
+  scheme?: Scheme | undefined;
 }
 
 export interface Quorums {
@@ -960,6 +988,7 @@ function createBaseBucket(): Bucket {
     full: undefined,
     quotaBytes: undefined,
     firstQuorums: undefined,
+    store: undefined,
   };
 }
 
@@ -1009,6 +1038,9 @@ export const Bucket: MessageFns<Bucket> = {
     }
     if (message.firstQuorums !== undefined) {
       Quorums.encode(message.firstQuorums, writer.uint32(122).fork()).join();
+    }
+    if (message.store !== undefined) {
+      BucketStore.encode(message.store, writer.uint32(130).fork()).join();
     }
     return writer;
   },
@@ -1146,6 +1178,14 @@ export const Bucket: MessageFns<Bucket> = {
             message.firstQuorums = Quorums.decode(reader, reader.uint32());
             continue;
           }
+          case 16: {
+            if (tag !== 130) {
+              break;
+            }
+
+            message.store = BucketStore.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1183,6 +1223,226 @@ export const Bucket: MessageFns<Bucket> = {
     message.quotaBytes = object.quotaBytes ?? undefined;
     message.firstQuorums = (object.firstQuorums !== undefined && object.firstQuorums !== null)
       ? Quorums.fromPartial(object.firstQuorums)
+      : undefined;
+    message.store = (object.store !== undefined && object.store !== null)
+      ? BucketStore.fromPartial(object.store)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseBucketStore(): BucketStore {
+  return { scheme: undefined, afterMs: 0, classes: [] };
+}
+
+export const BucketStore: MessageFns<BucketStore> = {
+  encode(message: BucketStore, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.scheme !== undefined) {
+      Scheme.encode(message.scheme, writer.uint32(10).fork()).join();
+    }
+    if (message.afterMs !== 0) {
+      writer.uint32(16).uint64(message.afterMs);
+    }
+    for (const v of message.classes) {
+      StorageClass.encode(v!, writer.uint32(26).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): BucketStore {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseBucketStore();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.scheme = Scheme.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.afterMs = reader.safeUint64();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.classes.push(StorageClass.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<BucketStore>, I>>(base?: I): BucketStore {
+    return BucketStore.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<BucketStore>, I>>(object: I): BucketStore {
+    const message = createBaseBucketStore();
+    message.scheme = (object.scheme !== undefined && object.scheme !== null)
+      ? Scheme.fromPartial(object.scheme)
+      : undefined;
+    message.afterMs = object.afterMs ?? 0;
+    message.classes = object.classes?.map((e) => StorageClass.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseScheme(): Scheme {
+  return { data: 0, parity: 0 };
+}
+
+export const Scheme: MessageFns<Scheme> = {
+  encode(message: Scheme, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.data !== 0) {
+      writer.uint32(8).uint32(message.data);
+    }
+    if (message.parity !== 0) {
+      writer.uint32(16).uint32(message.parity);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Scheme {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseScheme();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.data = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.parity = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<Scheme>, I>>(base?: I): Scheme {
+    return Scheme.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<Scheme>, I>>(object: I): Scheme {
+    const message = createBaseScheme();
+    message.data = object.data ?? 0;
+    message.parity = object.parity ?? 0;
+    return message;
+  },
+};
+
+function createBaseStorageClass(): StorageClass {
+  return { name: "", scheme: undefined };
+}
+
+export const StorageClass: MessageFns<StorageClass> = {
+  encode(message: StorageClass, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.scheme !== undefined) {
+      Scheme.encode(message.scheme, writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StorageClass {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStorageClass();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.scheme = Scheme.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<StorageClass>, I>>(base?: I): StorageClass {
+    return StorageClass.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<StorageClass>, I>>(object: I): StorageClass {
+    const message = createBaseStorageClass();
+    message.name = object.name ?? "";
+    message.scheme = (object.scheme !== undefined && object.scheme !== null)
+      ? Scheme.fromPartial(object.scheme)
       : undefined;
     return message;
   },

@@ -1,0 +1,86 @@
+/** Which scheme a chunk should have, and which nodes should hold its shards. */
+import { partitionOfChunk } from "../content/chunk-partition.js";
+import { firstPageIndex } from "../content/manifest.js";
+import { mix32 } from "../layout/hash.js";
+import { sameScheme, type Scheme, widthOf } from "./scheme.js";
+
+/** How a bucket stores the content of its large files. An absent scheme means N copies. */
+export interface BucketStore {
+  readonly scheme?: Scheme | undefined;
+  /** How long a new chunk remains N copies. */
+  readonly afterMs: number;
+  /** S3 storage classes, which override `scheme` for their files. */
+  readonly classes: readonly { readonly name: string; readonly scheme?: Scheme | undefined }[];
+}
+
+/** The holders of one scheme's shards. */
+export interface ShardTable<Node extends number = number> {
+  readonly scheme?: Scheme | undefined;
+  /** For each partition in turn, one node per shard. */
+  readonly nodes: readonly Node[];
+  /** The shards would not survive the loss of one machine, while N copies would. */
+  readonly crowded: boolean;
+}
+
+interface SizedChunk {
+  /** 16 bytes. */
+  readonly upload: Uint8Array;
+  readonly index: number;
+  readonly bytes: number;
+}
+
+// Small shards waste disk blocks and slow down reads. The end of a larger file has a lower limit, since three copies
+// of it would add noticeably to the file's cost.
+const firstChunkBytesMin = 256 * 1024;
+const laterChunkBytesMin = 64 * 1024;
+
+const classTagAt = 12;
+
+/** Undefined: N copies. Small chunks and the pages of manifests are never coded. */
+export function schemeOfChunk(
+  store: BucketStore | undefined,
+  { upload, index, bytes }: SizedChunk,
+): Scheme | undefined {
+  if (!store || index >= firstPageIndex || bytes < (index === 0 ? firstChunkBytesMin : laterChunkBytesMin)) {
+    return undefined;
+  }
+  return (store.classes.find(({ name }) => isOfClass(upload, name)) ?? store).scheme;
+}
+
+/**
+ * Marks an upload id with a storage class, by replacing its last four bytes with a hash of the others and of the class.
+ * A chunk's name thus tells its class, to DataNodes and readers alike, and that class never changes.
+ *
+ * @param upload 16 bytes
+ */
+export function withStorageClass(upload: Uint8Array, name: string): Uint8Array {
+  const marked = Uint8Array.from(upload);
+  new DataView(marked.buffer).setUint32(classTagAt, classTag(upload, name));
+  return marked;
+}
+
+function isOfClass(upload: Uint8Array, name: string): boolean {
+  return new DataView(upload.buffer, upload.byteOffset).getUint32(classTagAt) === classTag(upload, name);
+}
+
+function classTag(upload: Uint8Array, name: string): number {
+  let hash = 0;
+  for (const byte of upload.subarray(0, classTagAt)) hash = mix32(hash + byte + 1);
+  for (let at = 0; at < name.length; at += 1) hash = mix32(hash + name.charCodeAt(at));
+  return hash;
+}
+
+export function tableOf<Table extends ShardTable>(tables: readonly Table[], scheme: Scheme): Table | undefined {
+  return tables.find((table) => sameScheme(table.scheme, scheme));
+}
+
+/** The nodes that should hold the shards of a chunk, by shard number. One node may appear more than once. */
+export function shardHolders<Node extends number>(
+  { scheme, nodes }: ShardTable<Node>,
+  { upload, index }: Omit<SizedChunk, "bytes">,
+): readonly Node[] {
+  if (!scheme) return [];
+  const width = widthOf(scheme);
+  const start = partitionOfChunk(upload, index, nodes.length / width) * width;
+  return nodes.slice(start, start + width);
+}
