@@ -31,4 +31,5 @@ export { versionOf } from "./adapters/version-of.js";
 export { volumeSpace, type VolumeSpace } from "./adapters/volume-space.js";
 export { crc32, crc32c } from "./crc.js";
 export { decodeWords, encodeWord } from "./encoded-words.js";
+export { computeShards } from "./erasure/reed-solomon.js";
 export { consuming, hashStream } from "./streams.js";
