@@ -2,7 +2,7 @@
 import { Readable } from "node:stream";
 import type { FileInfo, QuorumFs } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
-import type { ArchiveRequest } from "../api.js";
+import type { ArchiveRequest } from "../api/index.js";
 
 /** ZIP counts entries in 16 bits, and the library only switches to ZIP64 for size. */
 export const archiveFilesMax = 65_000;

@@ -1,6 +1,6 @@
 import type { QuorumFs } from "@quorumfs/client";
 import { QuorumError, Semaphore } from "@quorumfs/core";
-import type { DeleteReport, DeleteRequest } from "../api.js";
+import type { DeleteReport, DeleteRequest } from "../api/index.js";
 
 /** Enough for the SDK to batch the deletes well, but not enough to crowd out other clients. */
 const deletesAtOnce = 64;

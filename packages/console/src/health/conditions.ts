@@ -1,7 +1,7 @@
 /** The state of machines and of the cluster, in sentences. */
 import type { ClusterStatus } from "@quorumfs/client";
 import { countText, durationText } from "@quorumfs/core";
-import type { ClusterView, Condition, ConditionLevel } from "../api.js";
+import type { ClusterView, Condition, ConditionLevel } from "../api/index.js";
 import type { Machine } from "./machines.js";
 import type { Availability } from "./outages.js";
 

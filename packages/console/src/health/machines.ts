@@ -1,7 +1,7 @@
 /** Groups DataNodes by machine, because that is what people start, stop and drain. */
 import type { NodeInfo, PartitionInfo } from "@quorumfs/client";
-import type { MachineView, NodeLoad, NodeSync, NodeView } from "../api.js";
-import { nodeRoles } from "../api-values.js";
+import type { MachineView, NodeLoad, NodeSync, NodeView } from "../api/index.js";
+import { nodeRoles } from "../api/values.js";
 import { nodeView } from "../views/node-view.js";
 import type { NodeTrends } from "./node-trends.js";
 

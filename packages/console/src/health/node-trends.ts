@@ -1,5 +1,5 @@
 /** Trends over time: whether a DataNode is slow, and how fast its disk is filling up. */
-import type { DiskForecast, LiveSample, NodeSample } from "../api.js";
+import type { DiskForecast, LiveSample, NodeSample } from "../api/index.js";
 
 /** Long enough that a node which stalls now and then does not flicker between slow and up. */
 const slowWindowMs = 30_000;

@@ -1,7 +1,7 @@
 /** How down and full DataNodes affect each bucket, given its quorums. */
 import type { ClusterStatus, NodeInfo, PartitionInfo } from "@quorumfs/client";
 import { isInternalBucket } from "@quorumfs/core";
-import type { BucketOutage, Condition } from "../api.js";
+import type { BucketOutage, Condition } from "../api/index.js";
 import { quorumMeaning } from "../views/quorum-meaning.js";
 
 /** More names do not fit a headline; the conditions list them all. */

@@ -1,6 +1,6 @@
 import type { ServerResponse } from "node:http";
 import type { CancelTimer, Clock } from "@quorumfs/core";
-import type { HiddenPart, LiveSample, StreamEvents } from "../api.js";
+import type { HiddenPart, LiveSample, StreamEvents } from "../api/index.js";
 import { Refusal } from "@quorumfs/service/http";
 import { SampleHistory } from "./sample-history.js";
 import { Tab } from "./tab.js";

@@ -1,4 +1,4 @@
-import type { LiveSample } from "../api.js";
+import type { LiveSample } from "../api/index.js";
 
 /** As much history as the SuperNode keeps. */
 export const historySeconds = 900;

@@ -1,6 +1,6 @@
 import type { ServerResponse } from "node:http";
 import type { CancelTimer, Clock } from "@quorumfs/core";
-import type { StreamEvents } from "../api.js";
+import type { StreamEvents } from "../api/index.js";
 import type { SampleHistory } from "./sample-history.js";
 
 /**

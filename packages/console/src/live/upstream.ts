@@ -1,6 +1,6 @@
 import { type ClusterStatus, type PartitionInfo, type QuorumFs, toJson } from "@quorumfs/client";
 import { type CancelTimer, type Clock, type Log, pause, QuorumError } from "@quorumfs/core";
-import type { ClusterView, EventView, HiddenPart } from "../api.js";
+import type { ClusterView, EventView, HiddenPart } from "../api/index.js";
 import type { Connection } from "../connection.js";
 import type { NodeTrends } from "../health/node-trends.js";
 import { clusterView, unreachableView } from "../views/cluster-view.js";

@@ -1,7 +1,7 @@
 import type { BucketInfo } from "@quorumfs/client";
 import { invalidArgument, isInternalBucket, replicasMax } from "@quorumfs/core";
-import type { BucketList, BucketView } from "../api.js";
-import { durabilities } from "../api-values.js";
+import type { BucketList, BucketView } from "../api/index.js";
+import { durabilities } from "../api/values.js";
 import { Fields, readJson } from "@quorumfs/service/http";
 import { quorumChoices, quorumMeaning } from "../views/quorum-meaning.js";
 import type { Routes } from "./route.js";

@@ -1,7 +1,7 @@
 import { invalidArgument } from "@quorumfs/core";
 import { toJson } from "@quorumfs/client";
-import type { ClusterView, EventPage, LayoutView } from "../api.js";
-import { severities } from "../api-values.js";
+import type { ClusterView, EventPage, LayoutView } from "../api/index.js";
+import { severities } from "../api/values.js";
 import { eventsShown } from "../live/upstream.js";
 import { clusterView } from "../views/cluster-view.js";
 import { layoutView } from "../views/layout-view.js";

@@ -11,7 +11,7 @@ import { pipeline } from "node:stream/promises";
 import type { QuorumFs, ReadResult } from "@quorumfs/client";
 import { invalidArgument, QuorumError, Semaphore } from "@quorumfs/core";
 import { piecesOf, Refusal } from "@quorumfs/service/http";
-import type { DeletedFile, StoredFile } from "../api.js";
+import type { DeletedFile, StoredFile } from "../api/index.js";
 import { fileView, voteView } from "../views/file-view.js";
 import type { Exchange, Routes } from "./route.js";
 

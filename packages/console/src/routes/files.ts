@@ -1,4 +1,4 @@
-import type { Explanation, FileEntry, FilePage, FileStat } from "../api.js";
+import type { Explanation, FileEntry, FilePage, FileStat } from "../api/index.js";
 import { explanationView } from "../views/explanation-view.js";
 import { fileView, voteView } from "../views/file-view.js";
 import type { Routes } from "./route.js";

@@ -2,8 +2,8 @@ import type { NodeChange } from "@quorumfs/client";
 import { invalidArgument } from "@quorumfs/core";
 import { describePlan, examine, gatherFacts, summaryOf, summaryText } from "@quorumfs/diagnostics";
 import { Fields, readJson } from "@quorumfs/service/http";
-import type { DoctorReport, JoinView, PlanView } from "../api.js";
-import { nodeRoles } from "../api-values.js";
+import type { DoctorReport, JoinView, PlanView } from "../api/index.js";
+import { nodeRoles } from "../api/values.js";
 import type { Exchange, Routes } from "./route.js";
 
 /** More DataNodes than any machine runs. */

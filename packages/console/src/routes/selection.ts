@@ -5,7 +5,7 @@
 import { pipeline } from "node:stream/promises";
 import { invalidArgument, type Random } from "@quorumfs/core";
 import { Fields, readJson, Refusal } from "@quorumfs/service/http";
-import type { ArchiveRequest, ArchiveTicket, DeleteReport } from "../api.js";
+import type { ArchiveRequest, ArchiveTicket, DeleteReport } from "../api/index.js";
 import { archiveFilesMax, checkArchive, openArchive } from "../files/archive.js";
 import { deleteFiles } from "../files/delete-files.js";
 import type { Viewer } from "../viewer.js";

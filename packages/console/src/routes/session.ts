@@ -1,4 +1,4 @@
-import type { About } from "../api.js";
+import type { About } from "../api/index.js";
 import type { Authentication } from "../server/authentication.js";
 import { noCookie } from "../server/cookie.js";
 import { Fields, readJson } from "@quorumfs/service/http";

@@ -1,4 +1,4 @@
-import type { WorkloadRun, WorkloadView } from "../api.js";
+import type { WorkloadRun, WorkloadView } from "../api/index.js";
 import { readJson, Refusal } from "@quorumfs/service/http";
 import { workloadRequest } from "../workload/workload-request.js";
 import type { Routes } from "./route.js";

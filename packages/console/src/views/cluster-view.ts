@@ -1,6 +1,6 @@
 import type { ClusterStatus, PartitionInfo } from "@quorumfs/client";
 import type { QuorumError } from "@quorumfs/core";
-import type { ClusterView, Condition } from "../api.js";
+import type { ClusterView, Condition } from "../api/index.js";
 import { clusterConditions, machineSummary } from "../health/conditions.js";
 import { machinesOf } from "../health/machines.js";
 import type { NodeTrends } from "../health/node-trends.js";

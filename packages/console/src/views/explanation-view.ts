@@ -1,5 +1,5 @@
 import { type Explanation as Explained, type Json, toJson } from "@quorumfs/client";
-import type { Explanation, ReplicaVoteView } from "../api.js";
+import type { Explanation, ReplicaVoteView } from "../api/index.js";
 
 /** The SDK's explanation, with flags for whether each voter is a current or a future replica. */
 export function explanationView(explained: Explained): Explanation {

@@ -1,5 +1,5 @@
 import { type QuorumFs, toJson } from "@quorumfs/client";
-import type { LayoutView } from "../api.js";
+import type { LayoutView } from "../api/index.js";
 
 /** Fetches everything that the layout view shows. */
 export async function layoutView(client: QuorumFs, signal: AbortSignal): Promise<LayoutView> {

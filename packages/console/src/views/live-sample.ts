@@ -1,7 +1,7 @@
 import type { ActivitySample, NodeActivity } from "@quorumfs/client";
 import { latencyPercentile } from "@quorumfs/core";
-import type { LiveSample, NodeSample, OperationKind, SampledLoad, Traffic } from "../api.js";
-import { operationKinds } from "../api-values.js";
+import type { LiveSample, NodeSample, OperationKind, SampledLoad, Traffic } from "../api/index.js";
+import { operationKinds } from "../api/values.js";
 
 type Figures = ActivitySample["total"]["kinds"]["get"];
 

@@ -1,5 +1,5 @@
 import { type NodeInfo, toJson } from "@quorumfs/client";
-import type { NodeLoad, NodeView } from "../api.js";
+import type { NodeLoad, NodeView } from "../api/index.js";
 import { sampledLoad } from "./live-sample.js";
 
 export function nodeView(node: NodeInfo): NodeView {

@@ -3,7 +3,7 @@
  * rules.
  */
 import { checkQuorum, completeQuorum, type QuorumSettings } from "@quorumfs/core";
-import type { Durability, QuorumChoice, QuorumMeaning } from "../api.js";
+import type { Durability, QuorumChoice, QuorumMeaning } from "../api/index.js";
 
 /** Every valid choice: the default first, then those that tolerate the most failures. */
 export function quorumChoices(replicas: number): readonly QuorumChoice[] {

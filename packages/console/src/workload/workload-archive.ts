@@ -1,5 +1,5 @@
 import { type Log, QuorumError } from "@quorumfs/core";
-import type { WorkloadRun } from "../api.js";
+import type { WorkloadRun } from "../api/index.js";
 import type { Connection } from "../connection.js";
 
 /** Long enough for a change of leader. */

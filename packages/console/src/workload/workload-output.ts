@@ -1,5 +1,5 @@
 /** Parses and validates the generator's output: its progress lines and its results. */
-import type { WorkloadGroup, WorkloadProgress, WorkloadRequest, WorkloadResult } from "../api.js";
+import type { WorkloadGroup, WorkloadProgress, WorkloadRequest, WorkloadResult } from "../api/index.js";
 
 export interface Progress {
   readonly phase: "preparing" | "running";

@@ -1,6 +1,6 @@
 import { invalidArgument } from "@quorumfs/core";
-import type { WorkloadRequest } from "../api.js";
-import { distributions, workloadModes } from "../api-values.js";
+import type { WorkloadRequest } from "../api/index.js";
+import { distributions, workloadModes } from "../api/values.js";
 import { Fields } from "@quorumfs/service/http";
 
 const known = [

@@ -1,6 +1,6 @@
 import type { Login } from "@quorumfs/client";
 import type { CancelTimer, Clock, Log, Random } from "@quorumfs/core";
-import type { WorkloadProgress, WorkloadRequest, WorkloadRun, WorkloadState, WorkloadView } from "../api.js";
+import type { WorkloadProgress, WorkloadRequest, WorkloadRun, WorkloadState, WorkloadView } from "../api/index.js";
 import { startWorkloadProcess, type WorkloadEnd, type WorkloadProcess } from "../adapters/workload-process.js";
 import type { Connection } from "../connection.js";
 import { deleteLeftovers } from "./leftovers.js";

@@ -12,7 +12,7 @@ import type {
   FileStat,
   LayoutView,
   StoredFile,
-} from "../../src/api.js";
+} from "../../src/api/index.js";
 import { ask, askJson } from "../support/ask.js";
 
 let cluster: LocalCluster;

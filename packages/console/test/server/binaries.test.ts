@@ -8,7 +8,7 @@ import { systemClock, systemRandom } from "@quorumfs/platform";
 import { TestAuthority } from "../../../rpc/test/support/certificates.js";
 import { binary, buildOnce, buildTimeoutMs } from "../../../local-cluster/test/processes/built.js";
 import { Program } from "../../../local-cluster/test/processes/program.js";
-import type { About, BucketList, ClusterView, WorkloadView } from "../../src/api.js";
+import type { About, BucketList, ClusterView, WorkloadView } from "../../src/api/index.js";
 import { ask, askJson } from "../support/ask.js";
 import { EventStream } from "../support/event-stream.js";
 import { type SecureCluster, startSecureCluster } from "../support/secure-cluster.js";

@@ -4,7 +4,7 @@ import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
-import type { StoredFile } from "../../src/api.js";
+import type { StoredFile } from "../../src/api/index.js";
 import { downloadsMax, uploadsMax } from "../../src/routes/content.js";
 import { ask, openSocket } from "../support/ask.js";
 

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { type LocalCluster, startCluster } from "@quorumfs/local-cluster";
 import { buildOnce, buildTimeoutMs } from "../../../local-cluster/test/processes/built.js";
-import type { ApiError, WorkloadRun, WorkloadView } from "../../src/api.js";
+import type { ApiError, WorkloadRun, WorkloadView } from "../../src/api/index.js";
 import { ask, askJson } from "../support/ask.js";
 import { EventStream } from "../support/event-stream.js";
 import { consoleFor } from "../support/own-console.js";

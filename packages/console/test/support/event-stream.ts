@@ -1,5 +1,5 @@
 import { get, type IncomingMessage } from "node:http";
-import type { StreamEvents } from "../../src/api.js";
+import type { StreamEvents } from "../../src/api/index.js";
 
 type Name = keyof StreamEvents;
 interface Told {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "@jest/globals";
-import type { SampledLoad, Traffic } from "../../src/api.js";
+import type { SampledLoad, Traffic } from "../../src/api/index.js";
 import { NodeTrends } from "../../src/health/node-trends.js";
 
 const traffic: Traffic = {

@@ -1,7 +1,8 @@
 /**
- * Requests to the console's server. Responses are trusted to match `../../src/api.ts`, since page and server are
+ * Requests to the console's server. Responses are trusted to match `../../src/api/`, since page and server are
  * released together.
  */
+import { signal } from "alien-signals";
 import type {
   About,
   ApiError,
@@ -27,8 +28,7 @@ import type {
   StoredFile,
   WorkloadRequest,
   WorkloadRun,
-} from "../../src/api.js";
-import { signal } from "./ui/reactive.js";
+} from "../../src/api/index.js";
 
 /** True while the server requires a token or an access key; the login form is shown meanwhile. */
 export const loginNeeded = signal(false);
@@ -142,7 +142,7 @@ async function respond(url: string, init: RequestInit): Promise<Response> {
 
 /** Also notes that a login is needed. */
 function failure(status: number, text: string): RequestError {
-  if (status === 401) loginNeeded.set(true);
+  if (status === 401) loginNeeded(true);
   return new RequestError(status, parse<ApiError | undefined>(text));
 }
 

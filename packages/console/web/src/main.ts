@@ -1,10 +1,10 @@
 /** The page's entry point: shows the login form if one is needed, and otherwise the console. */
+import { effect } from "alien-signals";
 import { api, loginNeeded } from "./api.js";
 import { startRouter } from "./router.js";
 import { about } from "./store.js";
 import { glance, startStream, stopStream } from "./stream.js";
 import { slot } from "./ui/dynamic.js";
-import { effect } from "./ui/reactive.js";
 import { startTheme } from "./ui/theme.js";
 import { toastRegion } from "./ui/toast.js";
 import { isVisible } from "./ui/visibility.js";
@@ -16,15 +16,15 @@ async function start(): Promise<void> {
   startRouter();
   // If the server does not answer yet, the stream retries.
   const answer = await api.about().catch(() => undefined);
-  about.set(answer);
-  loginNeeded.set(answer?.authorised === false);
+  about(answer);
+  loginNeeded(answer?.authorised === false);
   effect(() => {
-    if (loginNeeded.get()) stopStream();
-    else if (isVisible.get()) startStream();
+    if (loginNeeded()) stopStream();
+    else if (isVisible()) startStream();
     else glance();
   });
   document.body.append(
-    slot(() => (loginNeeded.get() ? loginForm() : appFrame())),
+    slot(() => (loginNeeded() ? loginForm() : appFrame())),
     toastRegion(),
   );
 }

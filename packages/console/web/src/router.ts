@@ -1,5 +1,5 @@
 /** Maps the URL to a view: `#/files/photos/2026/` is the view `files` at `photos/2026/`. */
-import { signal } from "./ui/reactive.js";
+import { signal } from "alien-signals";
 
 export const viewNames = ["overview", "layout", "nodes", "files", "buckets", "workload", "events"] as const;
 export type ViewName = (typeof viewNames)[number];
@@ -20,7 +20,7 @@ export const route = signal<Route>(parseRoute(location.hash));
 export function startRouter(): void {
   // Folders restore their own position once their rows have loaded.
   history.scrollRestoration = "manual";
-  addEventListener("hashchange", () => route.set(parseRoute(location.hash)));
+  addEventListener("hashchange", () => route(parseRoute(location.hash)));
 }
 
 export function parseRoute(hash: string): Route {

@@ -1,6 +1,15 @@
 /** What the page knows of the cluster: filled by the stream, read by the views. */
-import type { About, ClusterView, EventView, HiddenPart, LayoutView, LiveSample, WorkloadView } from "../../src/api.js";
-import { signal } from "./ui/reactive.js";
+import { signal } from "alien-signals";
+import type {
+  About,
+  ClusterView,
+  EventView,
+  HiddenPart,
+  LayoutView,
+  LiveSample,
+  WorkloadView,
+} from "../../src/api/index.js";
+import { untracked } from "./ui/scope.js";
 
 /** The server keeps no more than 15 minutes either. */
 export const historySeconds = 900;
@@ -29,19 +38,19 @@ export const latest = signal<LiveSample | undefined>(undefined);
 
 /** Keeps what the page already has: a SuperNode that was restarted may know less. */
 export function addHistory(added: readonly LiveSample[]): void {
-  const byTime = new Map([...samples.peek(), ...added].map((sample) => [sample.atMs, sample]));
-  samples.set([...byTime.values()].sort((a, b) => a.atMs - b.atMs).slice(-historySeconds));
+  const byTime = new Map([...untracked(samples), ...added].map((sample) => [sample.atMs, sample]));
+  samples([...byTime.values()].sort((a, b) => a.atMs - b.atMs).slice(-historySeconds));
 }
 
 /** Drops any later samples, which are from before the clock was set back. */
 export function addSample(sample: LiveSample): void {
-  samples.set([...samples.peek().filter(({ atMs }) => atMs < sample.atMs), sample].slice(-historySeconds));
-  latest.set(sample);
+  samples([...untracked(samples).filter(({ atMs }) => atMs < sample.atMs), sample].slice(-historySeconds));
+  latest(sample);
 }
 
 export function addEvents(added: readonly EventView[]): void {
-  const known = events.peek();
+  const known = untracked(events);
   const newestId = known[0]?.id ?? 0;
   const fresh = added.filter(({ id }) => id > newestId);
-  if (fresh.length > 0) events.set([...fresh, ...known].slice(0, eventsMax));
+  if (fresh.length > 0) events([...fresh, ...known].slice(0, eventsMax));
 }

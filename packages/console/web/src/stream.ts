@@ -5,7 +5,7 @@
  * A stream uses one of the six connections that a browser allows per host over HTTP/1.1. So a hidden page closes its
  * stream, or a seventh tab would show nothing. It keeps its data, and polls the cluster's status for its title.
  */
-import type { StreamEvents } from "../../src/api.js";
+import type { StreamEvents } from "../../src/api/index.js";
 import { api, loginNeeded } from "./api.js";
 import {
   about,
@@ -19,7 +19,7 @@ import {
   layout,
   workload,
 } from "./store.js";
-import { batch } from "./ui/reactive.js";
+import { batch } from "./ui/scope.js";
 
 /** A message arrives about once a second; after three are missed, the view is marked as stale. */
 const silenceMs = 4_000;
@@ -35,10 +35,10 @@ const handlers: Handlers = {
   history: (piece) => addHistory(piece.samples),
   sample: addSample,
   events: (page) => addEvents(page.events),
-  nodes: (view) => cluster.set(view),
-  layout: (view) => layout.set(view),
-  workload: (view) => workload.set(view),
-  hidden: (parts) => hidden.set(parts),
+  nodes: (view) => cluster(view),
+  layout: (view) => layout(view),
+  workload: (view) => workload(view),
+  hidden: (parts) => hidden(parts),
 };
 
 let source: EventSource | undefined;
@@ -62,7 +62,7 @@ export function glance(): void {
     api.cluster().then(
       (view) => {
         // If the stream has restarted meanwhile, its data is newer.
-        if (!isWanted) cluster.set(view);
+        if (!isWanted) cluster(view);
       },
       // Ignore the failure: the stream updates the page.
       () => undefined,
@@ -90,7 +90,7 @@ function connect(): void {
   listen(opened, "workload");
   listen(opened, "hidden");
   opened.addEventListener("error", () => {
-    connection.set("lost");
+    connection("lost");
     if (opened.readyState === EventSource.CLOSED) retryLater();
   });
 }
@@ -107,8 +107,8 @@ function listen<K extends keyof StreamEvents>(from: EventSource, name: K): void 
     const data = JSON.parse(event.data) as StreamEvents[K];
     batch(() => {
       handlers[name](data);
-      heardAtMs.set(Date.now());
-      connection.set("live");
+      heardAtMs(Date.now());
+      connection("live");
     });
     retryMs = retryFirstMs;
     watchSilence();
@@ -119,7 +119,7 @@ function listen<K extends keyof StreamEvents>(from: EventSource, name: K): void 
 function watchSilence(): void {
   clearTimeout(silenceTimer);
   silenceTimer = setTimeout(() => {
-    connection.set("lost");
+    connection("lost");
     retryLater();
   }, silenceMs);
 }
@@ -137,9 +137,9 @@ async function reconnect(): Promise<void> {
   try {
     const answer = await api.about();
     if (!isWanted) return;
-    about.set(answer);
+    about(answer);
     if (answer.authorised) connect();
-    else loginNeeded.set(true);
+    else loginNeeded(true);
   } catch {
     if (isWanted) retryLater();
   }

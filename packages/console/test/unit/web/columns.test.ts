@@ -1,5 +1,5 @@
 import { describe, expect, test } from "@jest/globals";
-import type { LiveSample } from "../../../src/api.js";
+import type { LiveSample } from "../../../src/api/index.js";
 import { toColumns } from "../../../web/src/charts/columns.js";
 
 const traffic = {

@@ -1,6 +1,6 @@
 /** Converts history to uPlot's format: a column of times and one column per line, with gaps where data is missing. */
 import type { AlignedData } from "uplot";
-import type { LiveSample } from "../../../src/api.js";
+import type { LiveSample } from "../../../src/api/index.js";
 
 /** No line is drawn between samples that are further apart than this. */
 const gapMs = 2_500;

@@ -1,5 +1,5 @@
 /** The current theme's CSS colours, for drawing on a canvas. */
-import { untracked } from "../ui/reactive.js";
+import { untracked } from "../ui/scope.js";
 import { themeChanges } from "../ui/theme.js";
 
 export const seriesColours = [
@@ -32,7 +32,7 @@ let knownOf = -1;
 
 /** @returns the colour in a form that a canvas accepts */
 export function colour(name: Colour): string {
-  const theme = untracked(() => themeChanges.get());
+  const theme = untracked(() => themeChanges());
   if (theme !== knownOf) {
     known.clear();
     knownOf = theme;

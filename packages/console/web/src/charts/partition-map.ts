@@ -3,9 +3,10 @@
  * coordinator or of that node's zone. The pointer or the arrow keys select a cell, and the surrounding page describes
  * it.
  */
-import type { LayoutView, PartitionView } from "../../../src/api.js";
+import { effect } from "alien-signals";
+import type { LayoutView, PartitionView } from "../../../src/api/index.js";
 import { h } from "../ui/h.js";
-import { effect, onEnd, type Signal } from "../ui/reactive.js";
+import { onEnd, type Signal, untracked } from "../ui/scope.js";
 import { themeChanges } from "../ui/theme.js";
 import { isVisible } from "../ui/visibility.js";
 import { type Colour, colour } from "./palette.js";
@@ -41,22 +42,22 @@ export function partitionMap(options: {
     "aria-label": () => `${count()} partitions; select one with the arrow keys`,
     "aria-describedby": "partition-told",
     onkeydown: (event) => {
-      const next = cellAfterKey(event.key, chosen.peek() ?? 0, count());
+      const next = cellAfterKey(event.key, untracked(chosen) ?? 0, count());
       if (next === undefined) return;
       event.preventDefault();
-      chosen.set(next);
+      chosen(next);
     },
     onfocus: () => {
-      if (chosen.peek() === undefined && count() > 0) chosen.set(0);
+      if (untracked(chosen) === undefined && count() > 0) chosen(0);
     },
-    onpointermove: (event) => chosen.set(cellAt(canvas, event.offsetX, event.offsetY, count())),
-    onpointerdown: (event) => chosen.set(cellAt(canvas, event.offsetX, event.offsetY, count())),
+    onpointermove: (event) => chosen(cellAt(canvas, event.offsetX, event.offsetY, count())),
+    onpointerdown: (event) => chosen(cellAt(canvas, event.offsetX, event.offsetY, count())),
   });
   const draw = (): void => {
-    if (!isVisible.get()) return;
-    themeChanges.get();
+    if (!isVisible()) return;
+    themeChanges();
     const partitions = layout()?.partitions ?? [];
-    const at = chosen.get();
+    const at = chosen();
     canvas.style.aspectRatio = `${perRow} / ${Math.max(1, Math.ceil(partitions.length / perRow))}`;
     const context = fitted(canvas);
     if (!context) return;
@@ -72,7 +73,7 @@ export function partitionMap(options: {
     "div",
     { class: "map-frame" },
     canvas,
-    h("p", { class: "heard", id: "partition-told", "aria-live": "polite" }, () => describe(chosen.get())),
+    h("p", { class: "heard", id: "partition-told", "aria-live": "polite" }, () => describe(chosen())),
   );
 }
 

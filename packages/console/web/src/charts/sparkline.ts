@@ -1,7 +1,8 @@
 /** Small charts of one figure, without axes. All charts in a column share a scale, so that they can be compared. */
-import type { LiveSample } from "../../../src/api.js";
+import { effect } from "alien-signals";
+import type { LiveSample } from "../../../src/api/index.js";
 import { h } from "../ui/h.js";
-import { effect, onEnd, type Signal } from "../ui/reactive.js";
+import { onEnd, type Signal } from "../ui/scope.js";
 import { themeChanges } from "../ui/theme.js";
 import { isVisible } from "../ui/visibility.js";
 import { type Colour, colour, faded } from "./palette.js";
@@ -19,12 +20,12 @@ export function sparkline(options: {
 }): HTMLCanvasElement {
   const canvas = h("canvas", { class: "sparkline live", "aria-hidden": "true" });
   const draw = (): void => {
-    if (!isVisible.get()) return;
+    if (!isVisible()) return;
     const all = options.samples();
     const endMs = all.at(-1)?.atMs ?? 0;
-    const spanMs = options.seconds.get() * 1000;
+    const spanMs = options.seconds() * 1000;
     const max = options.max();
-    themeChanges.get();
+    themeChanges();
     const context = fitted(canvas);
     if (!context) return;
     const { clientWidth: width, clientHeight: height } = canvas;

@@ -2,12 +2,13 @@
  * A live chart of the last few minutes. Lines differ in both colour and dash pattern. The legend shows the latest
  * second, or the one under the cursor, which the pointer or the arrow keys move in all charts at once.
  */
+import { effect, signal } from "alien-signals";
 import uPlot from "uplot";
-import type { LiveSample } from "../../../src/api.js";
+import type { LiveSample } from "../../../src/api/index.js";
 import { samples } from "../store.js";
 import { formatClock, noFigure } from "../ui/format.js";
 import { h, svg } from "../ui/h.js";
-import { effect, onEnd, type Signal, signal } from "../ui/reactive.js";
+import { onEnd, type Signal, untracked } from "../ui/scope.js";
 import { themeChanges } from "../ui/theme.js";
 import { isVisible } from "../ui/visibility.js";
 import { toColumns } from "./columns.js";
@@ -48,13 +49,13 @@ export function timeChart(options: ChartOptions): HTMLElement {
   const { title, lines, seconds, format } = options;
   const pointed = signal<number | undefined>(undefined);
   const data = signal<uPlot.AlignedData>([[], ...lines.map(() => [])]);
-  const row = (): number => pointed.get() ?? data.get()[0].length - 1;
+  const row = (): number => pointed() ?? data()[0].length - 1;
   const figure = (line: number): string => {
-    const value = data.get()[line + 1]?.[row()];
+    const value = data()[line + 1]?.[row()];
     return value === null || value === undefined ? noFigure : format(value);
   };
   const pointedAt = (): string => {
-    const at = pointed.get() === undefined ? undefined : data.get()[0][row()];
+    const at = pointed() === undefined ? undefined : data()[0][row()];
     return at === undefined ? "" : formatClock(at * 1000);
   };
 
@@ -69,30 +70,32 @@ export function timeChart(options: ChartOptions): HTMLElement {
       ];
       if (step === undefined) return;
       event.preventDefault();
-      pointAt(Math.max(0, Math.min(data.peek()[0].length - 1, (pointed.peek() ?? data.peek()[0].length) + step)));
+      pointAt(
+        Math.max(0, Math.min(untracked(data)[0].length - 1, (untracked(pointed) ?? untracked(data)[0].length) + step)),
+      );
     },
     onblur: () => pointAll(undefined),
   });
-  const plot: uPlot = new uPlot(plotOptions(options, pointed), data.peek(), stage);
-  const pointAt = (index: number): void => pointAll(data.peek()[0][index]);
+  const plot: uPlot = new uPlot(plotOptions(options, pointed), untracked(data), stage);
+  const pointAt = (index: number): void => pointAll(untracked(data)[0][index]);
 
   effect(() => {
-    if (!isVisible.get()) return;
-    const all = samples.get();
+    if (!isVisible()) return;
+    const all = samples();
     const endMs = all.at(-1)?.atMs ?? Date.now();
-    const beginMs = endMs - seconds.get() * 1000;
+    const beginMs = endMs - seconds() * 1000;
     const columns = toColumns(
       all.filter(({ atMs }) => atMs >= beginMs),
       lines.map((line) => line.value),
     );
-    data.set(columns);
+    data(columns);
     plot.batch(() => {
       plot.setData(columns, false);
       plot.setScale("x", { min: beginMs / 1000, max: endMs / 1000 });
     });
   });
   effect(() => {
-    themeChanges.get();
+    themeChanges();
     plot.redraw(false);
   });
   const resize = new ResizeObserver(() => {
@@ -205,7 +208,7 @@ function plotOptions(options: ChartOptions, pointed: Signal<number | undefined>)
       })),
     ],
     hooks: {
-      setCursor: [({ cursor }) => pointed.set(cursor.idx ?? undefined)],
+      setCursor: [({ cursor }) => pointed(cursor.idx ?? undefined)],
     },
   };
 }

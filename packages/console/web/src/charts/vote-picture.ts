@@ -3,7 +3,7 @@
  * the newest on top. A disc means that the replica has accepted the ballot, a ringed disc that it knows the ballot was
  * chosen, and a diamond that it has promised it. The columns left of the vertical line form the quorum.
  */
-import type { BallotView, ExplainedVersionView, ReplicaVoteView } from "../../../src/api.js";
+import type { BallotView, ExplainedVersionView, ReplicaVoteView } from "../../../src/api/index.js";
 import { h, svg } from "../ui/h.js";
 
 /** Three replicas fit a phone. */

@@ -1,5 +1,5 @@
 import { type Child, h } from "./h.js";
-import { scope } from "./reactive.js";
+import { scope } from "./scope.js";
 
 /**
  * Shows a modal dialog. Whatever `build` starts ends when the dialog closes.

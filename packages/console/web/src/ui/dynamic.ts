@@ -1,5 +1,6 @@
 /** Conditional content and keyed lists. */
-import { effect, onEnd, type Signal, scope, signal, untracked } from "./reactive.js";
+import { computed, effect, signal } from "alien-signals";
+import { onEnd, type Signal, scope, untracked } from "./scope.js";
 
 /** Renders `build`, and rebuilds it whenever a signal that it read changes. For parts that change rarely. */
 export function slot(build: () => Element | undefined): DocumentFragment {
@@ -14,6 +15,17 @@ export function slot(build: () => Element | undefined): DocumentFragment {
     if (next) marker.before(next);
   });
   return fragment;
+}
+
+/** Like {@link slot}, but rebuilds only when `value` changes, whatever `build` reads. */
+export function keyed<T>(value: () => T, build: (value: T) => Element | undefined): DocumentFragment {
+  const current = computed(() => value());
+  return slot(() => {
+    const known = current();
+    let element: Element | undefined;
+    onEnd(scope(() => void (element = build(known))));
+    return element;
+  });
 }
 
 interface Row<T> {
@@ -44,7 +56,7 @@ export function each<T, P extends Element>(options: {
       for (const item of list) {
         const row = rows.get(key(item)) ?? newRow(item, build);
         rows.set(key(item), row);
-        row.item.set(item);
+        row.item(item);
         if (place === row.element) place = place.nextElementSibling;
         else parent.insertBefore(row.element, place);
       }

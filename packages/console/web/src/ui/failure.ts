@@ -1,9 +1,10 @@
 /** A panel's load error. If the error is transient, the panel retries whenever the page is connected. */
+import { computed, effect, signal } from "alien-signals";
 import { describeError, isTransient } from "../api.js";
 import { connection } from "../store.js";
 import { slot } from "./dynamic.js";
 import { h } from "./h.js";
-import { computed, effect, onEnd, signal } from "./reactive.js";
+import { onEnd } from "./scope.js";
 import { shape } from "./state.js";
 import { isVisible } from "./visibility.js";
 
@@ -18,13 +19,13 @@ export interface Failure {
 
 export function retriedFailure(retry: () => void): Failure {
   const error = signal<unknown>(undefined);
-  const text = computed(() => (error.get() === undefined ? "" : describeError(error.get())));
+  const text = computed(() => (error() === undefined ? "" : describeError(error())));
   effect(() => {
-    if (!isTransient(error.get()) || connection.get() !== "live" || !isVisible.get()) return;
+    if (!isTransient(error()) || connection() !== "live" || !isVisible()) return;
     const timer = setTimeout(retry, retryMs);
     onEnd(() => clearTimeout(timer));
   });
-  return { text: () => text.get(), set: (next) => error.set(next) };
+  return { text: () => text(), set: (next) => error(next) };
 }
 
 /** Shows nothing while the text is empty. */

@@ -3,7 +3,7 @@
  * interpreted. A function as a child or as an attribute is reactive: it runs again when a signal that it read changes.
  * There is no `style` attribute, since the page's content security policy forbids it.
  */
-import { effect } from "./reactive.js";
+import { effect } from "alien-signals";
 
 type AttributeValue = string | number | boolean | undefined;
 type Listeners = { readonly [K in keyof HTMLElementEventMap as `on${K}`]?: (event: HTMLElementEventMap[K]) => void };

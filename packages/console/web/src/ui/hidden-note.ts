@@ -1,9 +1,9 @@
 /** Notes for the parts that this access key may not see. */
-import type { HiddenPart } from "../../../src/api.js";
+import { computed } from "alien-signals";
+import type { HiddenPart } from "../../../src/api/index.js";
 import { hidden } from "../store.js";
 import { slot } from "./dynamic.js";
 import { h } from "./h.js";
-import { computed } from "./reactive.js";
 import { shape } from "./state.js";
 
 const names: Readonly<Record<HiddenPart, string>> = {
@@ -27,8 +27,8 @@ function eitherOf(
   build: () => HTMLElement,
   instead: () => HTMLElement | undefined,
 ): DocumentFragment {
-  const isHidden = computed(() => hidden.get().includes(part));
-  return slot(() => (isHidden.get() ? instead() : build()));
+  const isHidden = computed(() => hidden().includes(part));
+  return slot(() => (isHidden() ? instead() : build()));
 }
 
 function hiddenNote(part: HiddenPart): HTMLElement {

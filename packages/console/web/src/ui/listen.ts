@@ -1,4 +1,4 @@
-import { onEnd } from "./reactive.js";
+import { onEnd } from "./scope.js";
 
 /** Listens on the window until the surrounding scope ends. */
 export function listen<K extends keyof WindowEventMap>(name: K, listener: (event: WindowEventMap[K]) => void): void {

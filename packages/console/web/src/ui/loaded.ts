@@ -1,6 +1,7 @@
 /** The state of a request: loading, loaded or failed. A reload keeps the old value until the new one arrives. */
+import { signal } from "alien-signals";
 import { retriedFailure } from "./failure.js";
-import { onEnd, signal } from "./reactive.js";
+import { onEnd } from "./scope.js";
 
 export interface Loaded<T> {
   readonly value: () => T | undefined;
@@ -18,9 +19,9 @@ export function loaded<T>(ask: (abort: AbortSignal) => Promise<T>): Loaded<T> {
   let current: AbortController | undefined;
   onEnd(() => current?.abort());
   const result: Loaded<T> = {
-    value: () => value.get(),
+    value: () => value(),
     fault: failure.text,
-    set: (next) => value.set(next),
+    set: (next) => value(next),
     load() {
       current?.abort();
       const mine = new AbortController();
@@ -29,7 +30,7 @@ export function loaded<T>(ask: (abort: AbortSignal) => Promise<T>): Loaded<T> {
         (answer) => {
           if (mine.signal.aborted) return;
           failure.set(undefined);
-          value.set(answer);
+          value(answer);
         },
         (error: unknown) => {
           if (mine.signal.aborted) return;

@@ -1,6 +1,6 @@
 /** A segmented control. It is made of radio buttons, so that arrow keys and screen readers work. */
 import { type Child, h } from "./h.js";
-import type { Signal } from "./reactive.js";
+import type { Signal } from "./scope.js";
 
 export interface Choice<T extends string | number> {
   readonly value: T;
@@ -36,9 +36,9 @@ export function segmented<T extends string | number>(options: {
             type: "radio",
             name,
             value: choice.value,
-            checked: () => value.get() === choice.value,
+            checked: () => value() === choice.value,
             "aria-label": choice.title,
-            onchange: () => value.set(choice.value),
+            onchange: () => value(choice.value),
           }),
           choice.label,
         ),

@@ -1,5 +1,5 @@
 /** States and severities always have a shape and a word; colour only reinforces them. */
-import type { ConditionLevel, NodeState, Severity } from "../../../src/api.js";
+import type { ConditionLevel, NodeState, Severity } from "../../../src/api/index.js";
 import { type Child, h, svg } from "./h.js";
 
 export type Tone = "good" | "info" | "warning" | "error";

@@ -1,7 +1,8 @@
 /** The light, dark or system theme, saved in the browser. */
+import { effect, signal } from "alien-signals";
 import { h } from "./h.js";
 import { icon, type IconName } from "./icons.js";
-import { effect, type Signal, signal } from "./reactive.js";
+import { type Signal, untracked } from "./scope.js";
 
 type Theme = "auto" | "light" | "dark";
 
@@ -21,13 +22,13 @@ export const themeChanges = signal(0);
 
 export function startTheme(): void {
   effect(() => {
-    const theme = chosen.get();
+    const theme = chosen();
     if (theme === "auto") delete document.documentElement.dataset["theme"];
     else document.documentElement.dataset["theme"] = theme;
     remember(theme);
-    themeChanges.set(themeChanges.peek() + 1);
+    themeChanges(untracked(themeChanges) + 1);
   });
-  systemIsDark.addEventListener("change", () => themeChanges.set(themeChanges.peek() + 1));
+  systemIsDark.addEventListener("change", () => themeChanges(untracked(themeChanges) + 1));
 }
 
 export function themeToggle(): HTMLFieldSetElement {
@@ -44,8 +45,8 @@ export function themeToggle(): HTMLFieldSetElement {
           name: "theme",
           value: theme,
           "aria-label": label,
-          checked: () => chosen.get() === theme,
-          onchange: () => chosen.set(theme),
+          checked: () => chosen() === theme,
+          onchange: () => chosen(theme),
         }),
         icon(name),
       ),

@@ -1,6 +1,6 @@
 /** Whether the page is visible. A hidden tab skips drawing. */
-import { signal } from "./reactive.js";
+import { signal } from "alien-signals";
 
 export const isVisible = signal(!document.hidden);
 
-document.addEventListener("visibilitychange", () => isVisible.set(!document.hidden));
+document.addEventListener("visibilitychange", () => isVisible(!document.hidden));

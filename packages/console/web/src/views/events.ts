@@ -1,5 +1,6 @@
 /** The cluster's events, live and past. */
-import type { EventPage, EventView, Severity } from "../../../src/api.js";
+import { computed, effect, signal } from "alien-signals";
+import type { EventPage, EventView, Severity } from "../../../src/api/index.js";
 import { api, describeError } from "../api.js";
 import { connection, events } from "../store.js";
 import { each, slot } from "../ui/dynamic.js";
@@ -8,7 +9,7 @@ import { formatCount, formatTime } from "../ui/format.js";
 import { h } from "../ui/h.js";
 import { unlessHidden } from "../ui/hidden-note.js";
 import { shownName } from "../ui/shown-name.js";
-import { computed, effect, signal, untracked } from "../ui/reactive.js";
+import { untracked } from "../ui/scope.js";
 import { loaded } from "../ui/loaded.js";
 import { segmented } from "../ui/segmented.js";
 import { severityTone, shape } from "../ui/state.js";
@@ -31,19 +32,19 @@ export function eventsView(): HTMLElement {
 }
 
 function eventPanel(): HTMLElement {
-  const isLive = computed(() => connection.get() === "live");
+  const isLive = computed(() => connection() === "live");
   const page = loaded<EventPage>((abort) => api.events(query(), abort));
   // Reload when the filter changes, and after a disconnect, since the stream may not replay everything that was missed.
   effect(() => {
-    severity.get();
-    kind.get();
-    if (isLive.get() || page.value() === undefined) untracked(page.load);
+    severity();
+    kind();
+    if (isLive() || page.value() === undefined) untracked(page.load);
   });
   const shown = (): readonly EventView[] => {
     const base = page.value();
     if (!base) return [];
     const newestId = base.events[0]?.id ?? 0;
-    const fresh = events.get().filter((event) => event.id > newestId && passes(event));
+    const fresh = events().filter((event) => event.id > newestId && passes(event));
     return [...fresh, ...base.events].slice(0, shownMax);
   };
   const more = async (): Promise<void> => {
@@ -59,9 +60,9 @@ function eventPanel(): HTMLElement {
   };
   const select: HTMLSelectElement = h(
     "select",
-    { id: "event-kind", onchange: () => kind.set(select.value) },
+    { id: "event-kind", onchange: () => kind(select.value) },
     h("option", { value: "" }, "everything"),
-    kinds.map((name) => h("option", { value: name, selected: kind.peek() === name }, name)),
+    kinds.map((name) => h("option", { value: name, selected: untracked(kind) === name }, name)),
   );
   return h(
     "section",
@@ -87,7 +88,7 @@ function eventPanel(): HTMLElement {
       parent: h("ol", { class: "events" }),
       items: shown,
       key: ({ id }) => id,
-      build: (event) => eventRow(event.peek()),
+      build: (event) => eventRow(untracked(event)),
     }),
     slot(() => (page.value() && shown().length === 0 ? h("p", { class: "empty" }, "No matching events.") : undefined)),
     slot(() =>
@@ -106,14 +107,14 @@ function eventPanel(): HTMLElement {
 function query(): { severity?: Severity; kinds?: string; limit: number } {
   return {
     limit: pageLimit,
-    ...(severity.peek() === "info" ? {} : { severity: severity.peek() }),
-    ...(kind.peek() === "" ? {} : { kinds: kind.peek() }),
+    ...(untracked(severity) === "info" ? {} : { severity: untracked(severity) }),
+    ...(untracked(kind) === "" ? {} : { kinds: untracked(kind) }),
   };
 }
 
 function passes(event: EventView): boolean {
-  const isBadEnough = severities.indexOf(event.severity) >= severities.indexOf(severity.get());
-  return isBadEnough && (kind.get() === "" || event.kind.startsWith(`${kind.get()}.`));
+  const isBadEnough = severities.indexOf(event.severity) >= severities.indexOf(severity());
+  return isBadEnough && (kind() === "" || event.kind.startsWith(`${kind()}.`));
 }
 
 function newestWords(event: EventView | undefined): string {

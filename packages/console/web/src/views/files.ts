@@ -3,9 +3,8 @@
  * `#/files/BUCKET/PATH`.
  */
 import { route } from "../router.js";
-import { slot } from "../ui/dynamic.js";
+import { keyed } from "../ui/dynamic.js";
 import { h } from "../ui/h.js";
-import { untracked } from "../ui/reactive.js";
 import { bucketChoice } from "./files/bucket-choice.js";
 import { filePage } from "./files/file-page.js";
 import { folderPage } from "./files/folder.js";
@@ -14,14 +13,16 @@ export function filesView(): HTMLElement {
   return h(
     "div",
     { class: "view" },
-    slot(() => {
-      const { view, segments, isFile } = route.get();
-      if (view !== "files") return undefined;
-      const [bucket, ...path] = segments;
-      if (bucket === undefined || bucket === "") return bucketChoice();
-      return path.length === 0 || (path.at(-1) === "" && !isFile)
-        ? untracked(() => folderPage({ bucket, prefix: path.join("/") }))
-        : filePage({ bucket, path: path.join("/") });
-    }),
+    keyed(
+      () => route(),
+      ({ view, segments, isFile }) => {
+        if (view !== "files") return undefined;
+        const [bucket, ...path] = segments;
+        if (bucket === undefined || bucket === "") return bucketChoice();
+        return path.length === 0 || (path.at(-1) === "" && !isFile)
+          ? folderPage({ bucket, prefix: path.join("/") })
+          : filePage({ bucket, path: path.join("/") });
+      },
+    ),
   );
 }

@@ -1,5 +1,6 @@
 /** The frame around every view: navigation, cluster health, and whether the data is live. */
-import type { ConditionLevel } from "../../../src/api.js";
+import { computed, effect } from "alien-signals";
+import type { ConditionLevel } from "../../../src/api/index.js";
 import { api, loginNeeded } from "../api.js";
 import { linkTo, route, type ViewName, viewNames } from "../router.js";
 import { about, cluster, connection, heardAtMs } from "../store.js";
@@ -7,7 +8,7 @@ import { slot } from "../ui/dynamic.js";
 import { formatClock } from "../ui/format.js";
 import { type Child, h, svg } from "../ui/h.js";
 import { icon } from "../ui/icons.js";
-import { computed, effect, onEnd } from "../ui/reactive.js";
+import { onEnd } from "../ui/scope.js";
 import { levelTone, shape } from "../ui/state.js";
 import { themeToggle } from "../ui/theme.js";
 import { bucketsView } from "./buckets.js";
@@ -43,13 +44,13 @@ const builders: Readonly<Record<ViewName, () => HTMLElement>> = {
 };
 
 export function appFrame(): HTMLElement {
-  const view = computed(() => route.get().view);
-  const isLost = computed(() => connection.get() === "lost" || cluster.get()?.connected === false);
+  const view = computed(() => route().view);
+  const isLost = computed(() => connection() === "lost" || cluster()?.connected === false);
   const main = h("main", { class: "main", id: "main", tabindex: -1 });
-  main.append(slot(() => builders[view.get()]()));
-  const level = computed(() => cluster.get()?.headline.level);
+  main.append(slot(() => builders[view()]()));
+  const level = computed(() => cluster()?.headline.level);
   effect(() => {
-    document.title = `${titleSigns[level.get() ?? "good"]}${titles[view.get()]} · QuorumFS`;
+    document.title = `${titleSigns[level() ?? "good"]}${titles[view()]} · QuorumFS`;
   });
   const toTheTop = (): void => {
     main.focus({ preventScroll: true });
@@ -57,14 +58,14 @@ export function appFrame(): HTMLElement {
   };
   let first = true;
   effect(() => {
-    route.get();
+    route();
     // Scroll to the top on navigation. On the first load, leave the focus where the browser put it.
     if (!first) queueMicrotask(toTheTop);
     first = false;
   });
   return h(
     "div",
-    { class: "app", "data-stale": () => isLost.get() },
+    { class: "app", "data-stale": () => isLost() },
     h(
       "a",
       {
@@ -93,7 +94,7 @@ export function appFrame(): HTMLElement {
               {},
               h(
                 "a",
-                { href: linkTo(name), "aria-current": () => (view.get() === name ? "page" : undefined) },
+                { href: linkTo(name), "aria-current": () => (view() === name ? "page" : undefined) },
                 icon(name),
                 titles[name],
               ),
@@ -116,10 +117,10 @@ export function appFrame(): HTMLElement {
         h(
           "header",
           { class: "top" },
-          h("h1", {}, () => titles[view.get()]),
+          h("h1", {}, () => titles[view()]),
           h("p", { class: "status", role: "status" }, healthLine(), connectionWord()),
         ),
-        slot(() => (isLost.get() ? lostBanner() : undefined)),
+        slot(() => (isLost() ? lostBanner() : undefined)),
       ),
       main,
       uploadTray(),
@@ -148,30 +149,30 @@ function mark(): SVGSVGElement {
 }
 
 function buildLine(): string {
-  const { clusterId, version } = cluster.get() ?? {};
+  const { clusterId, version } = cluster() ?? {};
   return [version && `version ${version}`, clusterId && `cluster ${clusterId.slice(0, 8)}`].filter(Boolean).join(" · ");
 }
 
 /** The cluster's headline. It is rebuilt only when its level changes. */
 function healthLine(): DocumentFragment {
-  const level = computed(() => cluster.get()?.headline.level);
-  const text = computed(() => cluster.get()?.headline.text ?? "");
+  const level = computed(() => cluster()?.headline.level);
+  const text = computed(() => cluster()?.headline.text ?? "");
   return slot(() => {
-    const known = level.get();
+    const known = level();
     if (!known) return undefined;
     const tone = levelTone(known);
     return h(
       "span",
       { class: `state tone-${tone} health live` },
       shape(tone),
-      h("span", { class: "health-text" }, () => text.get()),
+      h("span", { class: "health-text" }, () => text()),
     );
   });
 }
 
 function connectionWord(): HTMLElement {
   return h("span", { class: "tag" }, () => {
-    switch (connection.get()) {
+    switch (connection()) {
       case "connecting":
         return "connecting";
       case "live":
@@ -184,23 +185,22 @@ function connectionWord(): HTMLElement {
 
 function lostBanner(): HTMLElement {
   const since = (): string => {
-    const at = heardAtMs.get();
+    const at = heardAtMs();
     return at === undefined ? "There is no data yet." : `The data shown is from ${formatClock(at)}.`;
   };
-  const who =
-    connection.get() === "lost" ? "The console server does not answer" : "The console cannot reach the SuperNode";
+  const who = connection() === "lost" ? "The console server does not answer" : "The console cannot reach the SuperNode";
   return h("div", { class: "banner", role: "alert" }, shape("warning"), h("span", {}, `${who}; retrying. `, since));
 }
 
 /** Shown only if the console needs a login. */
 function logoutButton(): HTMLElement | undefined {
-  const { tokenNeeded = false, keyNeeded = false } = about.get() ?? {};
+  const { tokenNeeded = false, keyNeeded = false } = about() ?? {};
   if (!tokenNeeded && !keyNeeded) return undefined;
   const logOut = async (): Promise<void> => {
     await api.logout().catch(() => undefined);
     // Reload, so that the next key does not see data that was fetched for this one.
     if (keyNeeded) location.reload();
-    else loginNeeded.set(true);
+    else loginNeeded(true);
   };
   return h("button", { class: "button plain", type: "button", onclick: () => void logOut() }, "Log out");
 }

@@ -1,8 +1,9 @@
 /** The login form: an access key in a cluster with TLS, otherwise a token. */
+import { signal } from "alien-signals";
 import { api, describeError, loginNeeded, RequestError } from "../api.js";
 import { about } from "../store.js";
 import { h } from "../ui/h.js";
-import { signal } from "../ui/reactive.js";
+import { untracked } from "../ui/scope.js";
 
 interface LoginWords {
   readonly hint: string;
@@ -22,15 +23,15 @@ const keyWords: LoginWords = {
 };
 
 export function loginForm(): HTMLElement {
-  return about.peek()?.keyNeeded ? keyForm() : tokenForm();
+  return untracked(about)?.keyNeeded ? keyForm() : tokenForm();
 }
 
 function tokenForm(): HTMLElement {
   const token = field({ name: "token", label: "Token", type: "password", autocomplete: "current-password" });
   return form(tokenWords, [token], async () => {
     await api.login({ token: token.input.value });
-    about.set(await api.about());
-    loginNeeded.set(false);
+    about(await api.about());
+    loginNeeded(false);
   });
 }
 
@@ -76,7 +77,7 @@ function form(words: LoginWords, fields: readonly [Field, ...Field[]], logIn: ()
       await logIn();
     } catch (error) {
       const refused = error instanceof RequestError && (error.status === 401 || error.status === 403);
-      fault.set(refused ? words.refusal : describeError(error));
+      fault(refused ? words.refusal : describeError(error));
       fields.at(-1)?.input.select();
     }
   };
@@ -98,7 +99,7 @@ function form(words: LoginWords, fields: readonly [Field, ...Field[]], logIn: ()
         "div",
         { class: "field" },
         h("p", { class: "hint", id: "login-hint" }, words.hint),
-        h("p", { class: "fault", id: "login-fault", role: "alert" }, () => fault.get()),
+        h("p", { class: "fault", id: "login-fault", role: "alert" }, () => fault()),
       ),
       h("button", { class: "button primary", type: "submit" }, "Log in"),
     ),

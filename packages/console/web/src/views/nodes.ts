@@ -1,10 +1,10 @@
 /** Cluster administration: all nodes at `#/nodes`, one of them at `#/nodes/ID`. */
+import { signal } from "alien-signals";
 import { route } from "../router.js";
 import { button } from "../ui/button.js";
 import { slot } from "../ui/dynamic.js";
 import { h } from "../ui/h.js";
 import { icon } from "../ui/icons.js";
-import { signal } from "../ui/reactive.js";
 import { changeUnderWay } from "./layout/change.js";
 import { addNode } from "./nodes/add-node.js";
 import { capacityPanel } from "./nodes/capacity.js";
@@ -24,7 +24,7 @@ export function nodesView(): HTMLElement {
       const {
         view,
         segments: [id = ""],
-      } = route.get();
+      } = route();
       if (view !== "nodes") return undefined;
       return id === "" ? allNodes() : nodePage(id, seconds);
     }),

@@ -1,7 +1,7 @@
 /** The cluster's health at a glance, and its recent activity. */
+import { signal } from "alien-signals";
 import { h } from "../ui/h.js";
 import { onlyIfSeen, unlessHidden } from "../ui/hidden-note.js";
-import { signal } from "../ui/reactive.js";
 import { segmented } from "../ui/segmented.js";
 import { capacityPanel } from "./nodes/capacity.js";
 import { nodeTable } from "./nodes/table.js";

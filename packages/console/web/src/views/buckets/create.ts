@@ -1,11 +1,12 @@
 /** The form that creates a bucket: its name, R, W and durability, with an explanation of the choice. */
-import type { BucketList, Durability, QuorumChoice } from "../../../../src/api.js";
+import { computed, signal } from "alien-signals";
+import type { BucketList, Durability, QuorumChoice } from "../../../../src/api/index.js";
 import { api, describeError } from "../../api.js";
 import { slot } from "../../ui/dynamic.js";
 import { h } from "../../ui/h.js";
 import { icon } from "../../ui/icons.js";
 import type { Loaded } from "../../ui/loaded.js";
-import { computed, signal } from "../../ui/reactive.js";
+import { untracked } from "../../ui/scope.js";
 import { segmented } from "../../ui/segmented.js";
 import { shape } from "../../ui/state.js";
 import { toast } from "../../ui/toast.js";
@@ -21,9 +22,7 @@ export function createPanel(list: Loaded<BucketList>): HTMLElement {
     "section",
     { class: "panel", "aria-labelledby": "create" },
     h("header", {}, h("h2", { id: "create" }, "Create a bucket")),
-    slot(() =>
-      replicas.get() === 0 ? h("p", { class: "muted" }, "Loading the choices …") : form(list, replicas.get()),
-    ),
+    slot(() => (replicas() === 0 ? h("p", { class: "muted" }, "Loading the choices …") : form(list, replicas()))),
   );
 }
 
@@ -36,7 +35,7 @@ function form(list: Loaded<BucketList>, replicas: number): HTMLElement {
   const durability = signal<Durability>(usual?.durability ?? "fsync");
   const fault = signal("");
   const numbers = Array.from({ length: replicas }, (_, index) => index + 1);
-  const overlaps = computed(() => read.get() + write.get() > replicas);
+  const overlaps = computed(() => read() + write() > replicas);
   const name = h("input", {
     type: "text",
     id: "bucket-name",
@@ -46,30 +45,30 @@ function form(list: Loaded<BucketList>, replicas: number): HTMLElement {
     maxlength: 63,
     required: true,
     "aria-describedby": "bucket-hint bucket-fault",
-    "aria-invalid": () => fault.get() !== "",
-    oninput: () => fault.set(""),
+    "aria-invalid": () => fault() !== "",
+    oninput: () => fault(""),
   });
 
   const create = async (): Promise<void> => {
     if (!namePattern.test(name.value)) {
-      fault.set("Use 3 to 63 characters: a-z, 0-9 and, except at the ends, - and .");
+      fault("Use 3 to 63 characters: a-z, 0-9 and, except at the ends, - and .");
       name.focus();
       return;
     }
-    if (!overlaps.peek()) return;
+    if (!untracked(overlaps)) return;
     try {
       const request = {
         name: name.value,
-        readQuorum: read.peek(),
-        writeQuorum: write.peek(),
-        durability: durability.peek(),
+        readQuorum: untracked(read),
+        writeQuorum: untracked(write),
+        durability: untracked(durability),
       };
       const made = await api.createBucket(request);
       toast("good", `Created bucket ${made.name}`);
       name.value = "";
       list.load();
     } catch (error) {
-      fault.set(describeError(error));
+      fault(describeError(error));
     }
   };
 
@@ -92,11 +91,11 @@ function form(list: Loaded<BucketList>, replicas: number): HTMLElement {
         h("label", { for: "bucket-name" }, "Name"),
         name,
         h("p", { class: "hint", id: "bucket-hint" }, "3 to 63 characters: a-z, 0-9 and, except at the ends, - and ."),
-        h("p", { class: "fault", id: "bucket-fault", role: "alert" }, () => fault.get()),
+        h("p", { class: "fault", id: "bucket-fault", role: "alert" }, () => fault()),
       ),
       presets(replicas, (r, w) => {
-        read.set(r);
-        write.set(w);
+        read(r);
+        write(w);
       }),
       segmented({
         label: "R: replicas that must answer a read",
@@ -124,7 +123,7 @@ function form(list: Loaded<BucketList>, replicas: number): HTMLElement {
         {
           type: "submit",
           class: "button primary create",
-          "aria-disabled": () => (overlaps.get() ? undefined : "true"),
+          "aria-disabled": () => (overlaps() ? undefined : "true"),
         },
         icon("plus"),
         "Create bucket",
@@ -133,17 +132,15 @@ function form(list: Loaded<BucketList>, replicas: number): HTMLElement {
     h(
       "div",
       { class: "stack chosen", role: "status", "aria-label": "What this choice means" },
-      slot(() => quorumPicture({ replicas, read: read.get(), write: write.get() })),
+      slot(() => quorumPicture({ replicas, read: read(), write: write() })),
       slot(() => {
         const found = choices.find(
           (choice: QuorumChoice) =>
-            choice.readQuorum === read.get() &&
-            choice.writeQuorum === write.get() &&
-            choice.durability === durability.get(),
+            choice.readQuorum === read() && choice.writeQuorum === write() && choice.durability === durability(),
         );
-        return overlaps.get()
-          ? choiceMeaning({ replicas, read: read.get(), write: write.get(), found })
-          : noOverlap(replicas, read.get(), write.get());
+        return overlaps()
+          ? choiceMeaning({ replicas, read: read(), write: write(), found })
+          : noOverlap(replicas, read(), write());
       }),
     ),
   );

@@ -1,5 +1,5 @@
 /** All buckets: what their quorums are and mean. */
-import type { BucketList, BucketView } from "../../../../src/api.js";
+import type { BucketList, BucketView } from "../../../../src/api/index.js";
 import { api, describeError } from "../../api.js";
 import { linkTo } from "../../router.js";
 import { confirm } from "../../ui/confirm.js";
@@ -11,6 +11,7 @@ import { icon } from "../../ui/icons.js";
 import type { Loaded } from "../../ui/loaded.js";
 import { toast } from "../../ui/toast.js";
 import { outageNote } from "./outage.js";
+import { untracked } from "../../ui/scope.js";
 
 export function bucketTable(list: Loaded<BucketList>): HTMLElement {
   return h(
@@ -42,7 +43,7 @@ export function bucketTable(list: Loaded<BucketList>): HTMLElement {
           parent: h("tbody"),
           items: () => list.value()?.buckets ?? [],
           key: ({ name, id }) => `${name} ${id}`,
-          build: (bucket) => bucketRow(bucket.peek(), list.load),
+          build: (bucket) => bucketRow(untracked(bucket), list.load),
         }),
       ),
     ),

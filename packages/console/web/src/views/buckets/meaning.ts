@@ -1,5 +1,5 @@
 /** What a valid choice of R and W means, in words. */
-import type { QuorumChoice } from "../../../../src/api.js";
+import type { QuorumChoice } from "../../../../src/api/index.js";
 import { figure } from "../../ui/figure.js";
 import { plural } from "../../ui/format.js";
 import { h } from "../../ui/h.js";

@@ -1,5 +1,5 @@
 /** Filters and sorts the entries of a folder. */
-import type { FileEntry } from "../../../../src/api.js";
+import type { FileEntry } from "../../../../src/api/index.js";
 
 export interface Order {
   readonly by: "name" | "size" | "modifiedAtMs";

@@ -1,5 +1,6 @@
 /** Counts the files of a selection, asks for confirmation, and deletes exactly the versions that it counted. */
-import type { DeleteReport, FileEntry, FilePage, FileView } from "../../../../src/api.js";
+import { signal } from "alien-signals";
+import type { DeleteReport, FileEntry, FilePage, FileView } from "../../../../src/api/index.js";
 import { api, describeError } from "../../api.js";
 import { button } from "../../ui/button.js";
 import { dialogButtons, openDialog } from "../../ui/dialog.js";
@@ -7,7 +8,7 @@ import { faultNote } from "../../ui/failure.js";
 import { formatBytes, formatCount, plural } from "../../ui/format.js";
 import { type Child, h } from "../../ui/h.js";
 import { loaded } from "../../ui/loaded.js";
-import { onEnd, signal } from "../../ui/reactive.js";
+import { onEnd } from "../../ui/scope.js";
 import { shownName } from "../../ui/shown-name.js";
 import { toast } from "../../ui/toast.js";
 import type { FolderState } from "./folder-state.js";
@@ -34,12 +35,12 @@ function question(state: FolderState, entries: readonly FileEntry[], close: () =
   const closed = new AbortController();
   onEnd(() => closed.abort());
   const start = async (): Promise<void> => {
-    done.set(0);
+    done(0);
     await deleteInBatches({
       bucket,
       files: files.value() ?? [],
       stop: closed.signal,
-      onProgress: (count) => done.set(count),
+      onProgress: (count) => done(count),
     });
     close();
     state.selectNone();
@@ -64,12 +65,12 @@ function question(state: FolderState, entries: readonly FileEntry[], close: () =
     h("progress", {
       "aria-label": "Deleted files",
       max: () => files.value()?.length,
-      value: () => done.get(),
-      hidden: () => done.get() === undefined,
+      value: () => done(),
+      hidden: () => done() === undefined,
     }),
     dialogButtons(
-      () => (done.get() === undefined ? "Cancel" : "Stop"),
-      button("Delete", start, { class: "button danger", disabled: () => !files.value() || done.get() !== undefined }),
+      () => (done() === undefined ? "Cancel" : "Stop"),
+      button("Delete", start, { class: "button danger", disabled: () => !files.value() || done() !== undefined }),
     ),
   ];
 }

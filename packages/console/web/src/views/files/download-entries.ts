@@ -1,4 +1,4 @@
-import type { FileEntry } from "../../../../src/api.js";
+import type { FileEntry } from "../../../../src/api/index.js";
 import { api, describeError } from "../../api.js";
 import { h } from "../../ui/h.js";
 import { toast } from "../../ui/toast.js";

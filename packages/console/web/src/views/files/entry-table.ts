@@ -1,5 +1,6 @@
 /** The rows of a folder. Tab stops at one row only, and the arrow keys move between rows, as in a file manager. */
-import type { FileEntry } from "../../../../src/api.js";
+import { computed, effect } from "alien-signals";
+import type { FileEntry } from "../../../../src/api/index.js";
 import { api } from "../../api.js";
 import { linkTo, linkToFile } from "../../router.js";
 import { button, iconButton } from "../../ui/button.js";
@@ -7,7 +8,7 @@ import { each } from "../../ui/dynamic.js";
 import { formatBytes, formatCount, formatTime } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
 import { icon } from "../../ui/icons.js";
-import { type Computed, computed, effect, onEnd } from "../../ui/reactive.js";
+import { type Computed, onEnd, untracked } from "../../ui/scope.js";
 import { shownName } from "../../ui/shown-name.js";
 import type { Order } from "./arrange.js";
 import { deleteEntries } from "./delete-entries.js";
@@ -28,13 +29,13 @@ export function entryTable(state: FolderState): HTMLElement {
   let index = 0;
   // If the current row is deleted, the one that moves up takes its place.
   const tabStop = computed(() => {
-    const found = shown.get().findIndex(({ path }) => path === current.get());
-    if (found >= 0 || current.get() === undefined) index = Math.max(0, found);
-    return (shown.get()[index] ?? shown.get().at(-1))?.path;
+    const found = shown().findIndex(({ path }) => path === current());
+    if (found >= 0 || current() === undefined) index = Math.max(0, found);
+    return (shown()[index] ?? shown().at(-1))?.path;
   });
   return h(
     "table",
-    { class: "files", hidden: () => shown.get().length === 0 },
+    { class: "files", hidden: () => shown().length === 0 },
     h(
       "thead",
       {},
@@ -51,9 +52,9 @@ export function entryTable(state: FolderState): HTMLElement {
     ),
     each({
       parent: h("tbody"),
-      items: () => shown.get(),
+      items: () => shown(),
       key: (entry) => `${entry.kind === "file" ? entry.version : ""} ${entry.path}`,
-      build: (entry) => entryRow(state, entry.peek(), tabStop),
+      build: (entry) => entryRow(state, untracked(entry), tabStop),
     }),
   );
 }
@@ -70,16 +71,15 @@ function selectAllBox({ selected, matches, selectAll, selectNone }: FolderState)
     onchange: () => (box.checked ? selectAll() : selectNone()),
   });
   effect(() => {
-    const { length } = selected.get();
-    box.checked = length > 0 && length === matches.get().length;
+    const { length } = selected();
+    box.checked = length > 0 && length === matches().length;
     box.indeterminate = length > 0 && !box.checked;
   });
   return h("label", {}, box);
 }
 
 function sortHeading({ order, sortBy }: FolderState, by: Order["by"], title: string, classes: string): HTMLElement {
-  const direction = (): string | false =>
-    order.get().by === by && (order.get().isDescending ? "descending" : "ascending");
+  const direction = (): string | false => order().by === by && (order().isDescending ? "descending" : "ascending");
   return h(
     "th",
     { scope: "col", class: classes, "aria-sort": direction },
@@ -94,8 +94,8 @@ function entryRow(state: FolderState, entry: FileEntry, tabStop: Computed<string
   // Object stores mark a folder with a file that has the folder's own name.
   const name = shownName(path.slice(prefix.length)) || "(the folder itself)";
   const href = file ? linkToFile({ bucket, path }) : linkTo("files", bucket, ...path.split("/"));
-  const isTabStop = computed(() => tabStop.get() === path);
-  const tabindex = (): number => (isTabStop.get() ? 0 : -1);
+  const isTabStop = computed(() => tabStop() === path);
+  const tabindex = (): number => (isTabStop() ? 0 : -1);
   const download = `Download ${shownName(path)}`;
   const box: HTMLInputElement = h("input", {
     type: "checkbox",
@@ -107,7 +107,7 @@ function entryRow(state: FolderState, entry: FileEntry, tabStop: Computed<string
   const row: HTMLTableRowElement = h(
     "tr",
     {
-      onfocusin: () => state.current.set(path),
+      onfocusin: () => state.current(path),
       onkeydown: (event) => {
         if (moveByKey(state, row, event) || actByKey(state, entry, event)) event.preventDefault();
       },
@@ -143,7 +143,7 @@ function entryRow(state: FolderState, entry: FileEntry, tabStop: Computed<string
   );
   onEnd(() => {
     const hadFocus =
-      row.contains(document.activeElement) || (isTabStop.peek() && document.activeElement === document.body);
+      row.contains(document.activeElement) || (untracked(isTabStop) && document.activeElement === document.body);
     if (hadFocus) queueMicrotask(focusCurrentRow);
   });
   return row;
@@ -157,7 +157,7 @@ function moveByKey(
 ): boolean {
   const step = steps[key];
   if (step === undefined) return false;
-  const entries = shown.peek();
+  const entries = untracked(shown);
   const index = Math.max(0, Math.min(entries.length - 1, row.sectionRowIndex + step));
   const [from, to] = [entries[row.sectionRowIndex], entries[index]];
   if (shiftKey && from && to) {
@@ -172,7 +172,7 @@ function moveByKey(
 
 /** @returns whether the key was handled */
 function actByKey(state: FolderState, entry: FileEntry, { key, target, ctrlKey, metaKey }: KeyboardEvent): boolean {
-  const selected = state.selected.peek();
+  const selected = untracked(state.selected);
   if (key === " " && target instanceof HTMLAnchorElement) state.select(entry, { isSelected: !state.isSelected(entry) });
   else if (key === "a" && (ctrlKey || metaKey)) state.selectAll();
   else if (key === "Escape") state.selectNone();

@@ -1,5 +1,6 @@
 /** The current vote on one file: a diagram, the verdict with its reasons, and the exact figures. */
-import type { Explanation, ReplicaVoteView, Verdict } from "../../../../src/api.js";
+import { computed, effect, signal } from "alien-signals";
+import type { Explanation, ReplicaVoteView, Verdict } from "../../../../src/api/index.js";
 import { api, type FileName } from "../../api.js";
 import { ballotText, votePicture } from "../../charts/vote-picture.js";
 import { slot } from "../../ui/dynamic.js";
@@ -8,7 +9,7 @@ import { formatBytes, formatCount, formatMs, noFigure, plural } from "../../ui/f
 import { checkbox } from "../../ui/checkbox.js";
 import { type Child, h } from "../../ui/h.js";
 import { loaded } from "../../ui/loaded.js";
-import { computed, effect, onEnd, type Signal, signal } from "../../ui/reactive.js";
+import { onEnd, type Signal, untracked } from "../../ui/scope.js";
 import { stateBadge, type StateLook } from "../../ui/state.js";
 
 /** The auto-refresh interval. Each refresh queries all replicas. */
@@ -34,7 +35,7 @@ export function explainPanel(file: FileName): HTMLElement {
   };
   explanation.load();
   effect(() => {
-    if (!repeat.get()) return;
+    if (!repeat()) return;
     const timer = setInterval(explanation.load, againMs);
     onEnd(() => clearInterval(timer));
   });
@@ -54,7 +55,7 @@ export function explainPanel(file: FileName): HTMLElement {
     ),
     faultNote(explanation.fault),
     slot(() => {
-      const known = verdict.get();
+      const known = verdict();
       const look = known && verdicts[known];
       return (
         look &&
@@ -182,7 +183,7 @@ const headings = [
 function figuresTable(votes: readonly ReplicaVoteView[], isOpen: Signal<boolean>): HTMLElement {
   const details: HTMLDetailsElement = h(
     "details",
-    { open: isOpen.peek(), ontoggle: () => isOpen.set(details.open) },
+    { open: untracked(isOpen), ontoggle: () => isOpen(details.open) },
     h("summary", {}, "Exact figures"),
     h(
       "div",

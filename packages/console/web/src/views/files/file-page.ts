@@ -1,5 +1,5 @@
 /** One file's metadata and the vote on it. */
-import type { FileStat } from "../../../../src/api.js";
+import type { FileStat } from "../../../../src/api/index.js";
 import { api, describeError, type FileName, RequestError } from "../../api.js";
 import { linkTo } from "../../router.js";
 import { confirm } from "../../ui/confirm.js";

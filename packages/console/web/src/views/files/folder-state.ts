@@ -1,6 +1,7 @@
 /** What is shown of a folder, and what is selected in it. */
-import type { FileEntry } from "../../../../src/api.js";
-import { batch, computed, effect, signal } from "../../ui/reactive.js";
+import { computed, effect, signal } from "alien-signals";
+import type { FileEntry } from "../../../../src/api/index.js";
+import { batch, untracked } from "../../ui/scope.js";
 import { arrange, type Order } from "./arrange.js";
 import { type Folder, folderListing } from "./listing.js";
 import type { Place } from "./places.js";
@@ -20,30 +21,28 @@ export function folderState(folder: Folder, place: Place | undefined) {
   let anchor: string | undefined;
 
   // The cluster lists by name. Any other order, a filter or "select all" needs the whole folder.
-  const needsAll = computed(
-    () => filter.get() !== "" || order.get().by !== "name" || order.get().isDescending || isSelectingAll.get(),
-  );
-  const wanted = computed(() => (needsAll.get() || paths.get().size > rows.get() ? Infinity : rows.get()));
-  const listing = folderListing(folder, () => wanted.get());
-  const matches = computed(() => arrange(listing.entries(), { ...folder, filter: filter.get(), order: order.get() }));
-  const shown = computed(() => matches.get().slice(0, rows.get()));
+  const needsAll = computed(() => filter() !== "" || order().by !== "name" || order().isDescending || isSelectingAll());
+  const wanted = computed(() => (needsAll() || paths().size > rows() ? Infinity : rows()));
+  const listing = folderListing(folder, () => wanted());
+  const matches = computed(() => arrange(listing.entries(), { ...folder, filter: filter(), order: order() }));
+  const shown = computed(() => matches().slice(0, rows()));
   /** Never includes what the filter hides. */
-  const selected = computed(() => matches.get().filter(({ path }) => paths.get().has(path)));
+  const selected = computed(() => matches().filter(({ path }) => paths().has(path)));
 
   effect(() => {
-    if (!isSelectingAll.get() || wanted.get() !== Infinity || listing.isLoading()) return;
+    if (!isSelectingAll() || wanted() !== Infinity || listing.isLoading()) return;
     // Wait until the matches include the last page.
     queueMicrotask(() => {
-      paths.set(new Set(matches.peek().map(({ path }) => path)));
-      isSelectingAll.set(false);
+      paths(new Set(untracked(matches).map(({ path }) => path)));
+      isSelectingAll(false);
     });
   });
 
   const fromTheTop = (change: () => void): void => {
     batch(() => {
       change();
-      current.set(undefined);
-      rows.set(rowsAtOnce);
+      current(undefined);
+      rows(rowsAtOnce);
     });
     scrollTo(0, 0);
   };
@@ -58,31 +57,31 @@ export function folderState(folder: Folder, place: Place | undefined) {
     matches,
     shown,
     selected,
-    filterBy: (text: string): void => fromTheTop(() => filter.set(text)),
+    filterBy: (text: string): void => fromTheTop(() => filter(text)),
     /** Sorting by the same column again reverses the order. Sizes and times start with the largest and the newest. */
     sortBy: (by: Order["by"]): void =>
       fromTheTop(() =>
-        order.set({ by, isDescending: order.peek().by === by ? !order.peek().isDescending : by !== "name" }),
+        order({ by, isDescending: untracked(order).by === by ? !untracked(order).isDescending : by !== "name" }),
       ),
-    showMore: (): void => rows.set(shown.peek().length + rowsAtOnce),
-    isSelected: ({ path }: FileEntry): boolean => paths.get().has(path),
-    selectAll: (): void => isSelectingAll.set(true),
+    showMore: (): void => rows(untracked(shown).length + rowsAtOnce),
+    isSelected: ({ path }: FileEntry): boolean => paths().has(path),
+    selectAll: (): void => isSelectingAll(true),
     selectNone: (): void => {
-      isSelectingAll.set(false);
-      paths.set(new Set());
+      isSelectingAll(false);
+      paths(new Set());
     },
     /** @param options.isRange also affects the entries between this one and the previously selected one */
     select: ({ path }: FileEntry, options: { readonly isSelected: boolean; readonly isRange?: boolean }): void => {
-      const all = shown.peek().map((entry) => entry.path);
+      const all = untracked(shown).map((entry) => entry.path);
       const to = all.indexOf(path);
       const from = options.isRange && anchor !== undefined && all.includes(anchor) ? all.indexOf(anchor) : to;
-      const next = new Set(paths.peek());
+      const next = new Set(untracked(paths));
       for (const one of all.slice(Math.min(from, to), Math.max(from, to) + 1)) {
         if (options.isSelected) next.add(one);
         else next.delete(one);
       }
       anchor = path;
-      paths.set(next);
+      paths(next);
     },
   };
 }

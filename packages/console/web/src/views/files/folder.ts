@@ -1,11 +1,12 @@
 /** A folder: find files in it, select them, and add more. */
+import { computed, effect } from "alien-signals";
 import { button, iconButton } from "../../ui/button.js";
 import { faultNote } from "../../ui/failure.js";
 import { formatCount, plural } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
 import { icon } from "../../ui/icons.js";
 import { listen } from "../../ui/listen.js";
-import { computed, effect, onEnd } from "../../ui/reactive.js";
+import { onEnd, untracked } from "../../ui/scope.js";
 import { outageNote } from "../buckets/outage.js";
 import { totals } from "../uploads/queue.js";
 import { dropTarget, uploadButtons } from "../uploads/sources.js";
@@ -41,10 +42,10 @@ export function folderPage(folder: Folder): HTMLElement {
 }
 
 function refreshAfterUploads({ listing }: FolderState): void {
-  let seen = totals.peek().stored;
+  let seen = untracked(totals).stored;
   const timer = setInterval(() => {
-    if (seen !== totals.peek().stored) listing.refresh();
-    seen = totals.peek().stored;
+    if (seen !== untracked(totals).stored) listing.refresh();
+    seen = untracked(totals).stored;
   }, refreshEveryMs);
   onEnd(() => clearInterval(timer));
 }
@@ -58,14 +59,14 @@ function keepPlace({ folder, listing, filter, order, rows, current }: FolderStat
     // Scroll only after the rows have been added.
     queueMicrotask(() => {
       scrollTo(0, earlierY);
-      if (current.peek() !== undefined || document.activeElement?.id === "main") focusCurrentRow();
+      if (untracked(current) !== undefined || document.activeElement?.id === "main") focusCurrentRow();
     });
   });
   rememberPlace(folder, () => ({
-    filter: filter.peek(),
-    order: order.peek(),
-    rows: rows.peek(),
-    current: current.peek(),
+    filter: untracked(filter),
+    order: untracked(order),
+    rows: untracked(rows),
+    current: untracked(current),
     scrollY: isRestored ? scrollY : earlierY,
   }));
 }
@@ -78,7 +79,7 @@ function toolbar(state: FolderState): HTMLElement {
     "aria-label": "Filter by name",
     "aria-keyshortcuts": "/",
     spellcheck: "false",
-    value: state.filter.peek(),
+    value: untracked(state.filter),
     oninput: () => state.filterBy(filter.value),
     onkeydown: (event) => {
       if (event.isComposing || (event.key !== "ArrowDown" && event.key !== "Enter")) return;
@@ -107,13 +108,13 @@ function toolbar(state: FolderState): HTMLElement {
         class: "row end selection",
         role: "group",
         "aria-label": "Selection",
-        hidden: () => selected.get().length === 0,
+        hidden: () => selected().length === 0,
       },
-      h("strong", { role: "status" }, () => `${formatCount(selected.get().length)} selected`),
-      button([icon("download"), "Download"], () => downloadEntries(state.folder, selected.peek()), {
+      h("strong", { role: "status" }, () => `${formatCount(selected().length)} selected`),
+      button([icon("download"), "Download"], () => downloadEntries(state.folder, untracked(selected)), {
         class: "button end",
       }),
-      button([icon("trash"), "Delete"], () => deleteEntries(state, selected.peek()), { class: "button danger" }),
+      button([icon("trash"), "Delete"], () => deleteEntries(state, untracked(selected)), { class: "button danger" }),
       iconButton("close", "Clear the selection", clear),
     ),
   );
@@ -124,32 +125,32 @@ function countText({ listing, matches, filter }: FolderState): string {
   const { length } = listing.entries();
   const part = length >= entriesMax ? "only the first " : "more than ";
   const all = `${listing.isComplete() ? "" : part}${plural(length, "item")}`;
-  return filter.get() === "" ? all : `${formatCount(matches.get().length)} of ${all}`;
+  return filter() === "" ? all : `${formatCount(matches().length)} of ${all}`;
 }
 
 /** The end of the table. More rows are loaded before it scrolls into view. */
 function tableEnd({ listing, matches, shown, showMore }: FolderState): HTMLElement {
   const hasMore = computed(
-    () => shown.get().length < matches.get().length || (!listing.isComplete() && listing.entries().length < entriesMax),
+    () => shown().length < matches().length || (!listing.isComplete() && listing.entries().length < entriesMax),
   );
   const end = h(
     "div",
     { class: "table-end" },
-    h("p", { class: "empty", hidden: () => listing.isLoading() || shown.get().length > 0 }, () =>
+    h("p", { class: "empty", hidden: () => listing.isLoading() || shown().length > 0 }, () =>
       listing.entries().length === 0
         ? "This folder is empty. Drop files or folders here to upload them."
         : "No name in this folder matches the filter.",
     ),
     h(
       "p",
-      { class: "muted small more wide-only", hidden: () => hasMore.get() || shown.get().length === 0 },
+      { class: "muted small more wide-only", hidden: () => hasMore() || shown().length === 0 },
       Object.entries({ "/": "filter", "↑ ↓": "move", Space: "select", Enter: "open", Del: "delete" }).map(
         ([key, action]) => [h("kbd", {}, key), action],
       ),
     ),
   );
   effect(() => {
-    if (!hasMore.get() || shown.get().length === 0 || listing.isLoading()) return;
+    if (!hasMore() || shown().length === 0 || listing.isLoading()) return;
     const observer = new IntersectionObserver(
       (changes) => {
         if (changes.some(({ isIntersecting }) => isIntersecting)) showMore();

@@ -1,8 +1,9 @@
 /** The entries of a folder, fetched page by page on demand. */
-import type { FileEntry } from "../../../../src/api.js";
+import { effect, signal } from "alien-signals";
+import type { FileEntry } from "../../../../src/api/index.js";
 import { api } from "../../api.js";
 import { retriedFailure } from "../../ui/failure.js";
-import { effect, onEnd, signal } from "../../ui/reactive.js";
+import { onEnd, untracked } from "../../ui/scope.js";
 
 /** The most that the server sends at once. */
 export const pageEntries = 1000;
@@ -52,13 +53,13 @@ export function folderListing(folder: Folder, wanted: () => number): Listing {
     if (isFetching) return;
     isFetching = true;
     try {
-      while (isStale || lacksMore(pages.peek())) {
+      while (isStale || lacksMore(untracked(pages))) {
         const isRefresh = isStale;
         isStale = false;
-        let next = await withNextPage(isRefresh ? nothingYet : pages.peek());
+        let next = await withNextPage(isRefresh ? nothingYet : untracked(pages));
         while (isRefresh && lacksMore(next)) next = await withNextPage(next);
         failure.set(undefined);
-        pages.set(next);
+        pages(next);
       }
     } catch (error) {
       if (!abort.signal.aborted) failure.set(error);
@@ -73,13 +74,13 @@ export function folderListing(folder: Folder, wanted: () => number): Listing {
   }
 
   effect(() => {
-    if (lacksMore(pages.get())) void fetchWanted();
+    if (lacksMore(pages())) void fetchWanted();
   });
   onEnd(() => abort.abort());
   return {
-    entries: () => pages.get().entries,
-    isComplete: () => pages.get().nextAfter === null,
-    isLoading: () => lacksMore(pages.get()),
+    entries: () => pages().entries,
+    isComplete: () => pages().nextAfter === null,
+    isLoading: () => lacksMore(pages()),
     fault: failure.text,
     refresh,
   };

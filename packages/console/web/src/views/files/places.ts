@@ -1,6 +1,6 @@
 /** The view state of each visited folder, so that Back and reload restore it. */
 import { listen } from "../../ui/listen.js";
-import { onEnd } from "../../ui/reactive.js";
+import { onEnd } from "../../ui/scope.js";
 import type { Order } from "./arrange.js";
 import type { Folder } from "./listing.js";
 

@@ -2,7 +2,7 @@
  * Shows an image, or the beginning of a text. The content is untrusted, so it is never parsed as HTML: text is set as
  * text, and an image gets a data URL, which has no access to the console even if opened in its own tab.
  */
-import type { FileStat } from "../../../../src/api.js";
+import type { FileStat } from "../../../../src/api/index.js";
 import { api } from "../../api.js";
 import { slot } from "../../ui/dynamic.js";
 import { faultNote } from "../../ui/failure.js";

@@ -1,5 +1,6 @@
 /** The current layout change, or the last one. */
-import type { LayoutChangeState, LayoutChangeView } from "../../../../src/api.js";
+import { computed } from "alien-signals";
+import type { LayoutChangeState, LayoutChangeView } from "../../../../src/api/index.js";
 import { api, describeError } from "../../api.js";
 import { layout } from "../../store.js";
 import { button } from "../../ui/button.js";
@@ -7,7 +8,6 @@ import { confirm } from "../../ui/confirm.js";
 import { slot } from "../../ui/dynamic.js";
 import { formatBytes, formatCount, formatDuration, formatTime, plural } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
-import { computed } from "../../ui/reactive.js";
 import { shape, stateBadge, type StateLook } from "../../ui/state.js";
 import { toast } from "../../ui/toast.js";
 
@@ -20,26 +20,26 @@ const looks: Readonly<Record<LayoutChangeState, StateLook>> = {
 };
 
 export function changePanel(): HTMLElement {
-  const state = computed(() => layout.get()?.change?.state);
+  const state = computed(() => layout()?.change?.state);
   return h(
     "section",
     { class: "panel", "aria-labelledby": "change" },
     h(
       "header",
       {},
-      h("h2", { id: "change" }, () => (isUnderWay(state.get()) ? "Change in progress" : "Last change")),
+      h("h2", { id: "change" }, () => (isUnderWay(state()) ? "Change in progress" : "Last change")),
       h(
         "span",
         { class: "end", role: "status" },
         slot(() => {
-          const known = state.get();
+          const known = state();
           return known && stateBadge(looks[known]);
         }),
       ),
-      button("Stop", stopChange, { hidden: () => state.get() !== "moving" }),
+      button("Stop", stopChange, { hidden: () => state() !== "moving" }),
     ),
     slot(() => {
-      const change = layout.get()?.change;
+      const change = layout()?.change;
       return change
         ? changeBody(change)
         : h("p", { class: "muted" }, "The layout has not changed since the cluster was created.");
@@ -49,8 +49,8 @@ export function changePanel(): HTMLElement {
 
 /** The same panel, shown only while a change is in progress. */
 export function changeUnderWay(): DocumentFragment {
-  const isShown = computed(() => isUnderWay(layout.get()?.change?.state));
-  return slot(() => (isShown.get() ? changePanel() : undefined));
+  const isShown = computed(() => isUnderWay(layout()?.change?.state));
+  return slot(() => (isShown() ? changePanel() : undefined));
 }
 
 async function stopChange(): Promise<void> {

@@ -1,12 +1,13 @@
 /** The partition map, with controls for its colouring and its filter. */
-import type { PartitionView } from "../../../../src/api.js";
+import { computed, signal } from "alien-signals";
+import type { PartitionView } from "../../../../src/api/index.js";
 import { nthColour } from "../../charts/palette.js";
 import { type CellLook, partitionMap } from "../../charts/partition-map.js";
 import { cluster, layout } from "../../store.js";
 import { each, slot } from "../../ui/dynamic.js";
 import { plural } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
-import { computed, signal } from "../../ui/reactive.js";
+import { untracked } from "../../ui/scope.js";
 import { segmented } from "../../ui/segmented.js";
 import { nodeLook, shape, stateBadge } from "../../ui/state.js";
 
@@ -23,23 +24,23 @@ export function mapPanel(): HTMLElement {
   /** The name of the highlighted group; undefined shows all. */
   const only = signal<string | undefined>(undefined);
   const chosen = signal<number | undefined>(undefined);
-  const groups = computed(() => (colouredBy.get() === "node" ? nodeGroups() : zoneGroups()));
+  const groups = computed(() => (colouredBy() === "node" ? nodeGroups() : zoneGroups()));
   const down = computed(
-    () => new Set((cluster.get()?.nodes ?? []).filter(({ state }) => state === "down").map(({ id }) => id)),
+    () => new Set((cluster()?.nodes ?? []).filter(({ state }) => state === "down").map(({ id }) => id)),
   );
 
   const look = (partition: PartitionView): CellLook => {
     const [first = 0] = partition.nodes;
-    const all = groups.get();
+    const all = groups();
     const index = all.findIndex(({ nodes }) => nodes.has(first));
-    const wanted = all.find(({ name }) => name === only.get());
+    const wanted = all.find(({ name }) => name === only());
     const holders = [...partition.nodes, ...partition.joining];
     return {
       colour: nthColour(Math.max(0, index)),
       label: all[index]?.label ?? "?",
       dim: wanted !== undefined && !holders.some((node) => wanted.nodes.has(node)),
       moving: partition.joining.length > 0,
-      impaired: partition.nodes.some((node) => down.get().has(node)),
+      impaired: partition.nodes.some((node) => down().has(node)),
     };
   };
 
@@ -57,11 +58,11 @@ export function mapPanel(): HTMLElement {
     }),
     each({
       parent: h("ul", { class: "map-legend", "aria-label": "Show only partitions of" }),
-      items: () => groups.get().map((group, index) => ({ ...group, index })),
+      items: () => groups().map((group, index) => ({ ...group, index })),
       key: ({ name, index }) => `${name} ${index}`,
       build: (item) => {
-        const { name, index } = item.peek();
-        const isOnly = () => only.get() === name;
+        const { name, index } = untracked(item);
+        const isOnly = () => only() === name;
         return h(
           "li",
           {},
@@ -71,28 +72,28 @@ export function mapPanel(): HTMLElement {
               type: "button",
               class: "map-key",
               "aria-pressed": () => String(isOnly()),
-              onclick: () => only.set(isOnly() ? undefined : name),
+              onclick: () => only(isOnly() ? undefined : name),
             },
-            h("span", { class: `swatch ${nthColour(index).slice(2)}`, "aria-hidden": "true" }, () => item.get().label),
+            h("span", { class: `swatch ${nthColour(index).slice(2)}`, "aria-hidden": "true" }, () => item().label),
             name,
-            slot(() => groupState(item.get())),
+            slot(() => groupState(item())),
           ),
         );
       },
     }),
-    partitionMap({ layout: () => layout.get(), look, chosen, describe: describePartition }),
+    partitionMap({ layout: () => layout(), look, chosen, describe: describePartition }),
     h(
       "p",
       { class: "map-signs small second" },
       h("span", {}, h("i", { class: "sign stripes", "aria-hidden": "true" }), "striped: moving"),
       h("span", {}, h("i", { class: "sign crossed", "aria-hidden": "true" }, "✕"), "crossed: a replica is down"),
     ),
-    slot(() => partitionDetail(chosen.get())),
+    slot(() => partitionDetail(chosen())),
   );
 }
 
 function nodeGroups(): readonly Group[] {
-  return (cluster.get()?.machines ?? []).map(({ id, name, members }) => ({
+  return (cluster()?.machines ?? []).map(({ id, name, members }) => ({
     name,
     label: String(id),
     nodes: new Set(members),
@@ -101,7 +102,7 @@ function nodeGroups(): readonly Group[] {
 
 function zoneGroups(): readonly Group[] {
   const zones = new Map<string, Set<number>>();
-  for (const { id, zone } of cluster.get()?.nodes ?? []) {
+  for (const { id, zone } of cluster()?.nodes ?? []) {
     const nodes = zones.get(zone);
     if (nodes) nodes.add(id);
     else zones.set(zone, new Set([id]));
@@ -113,33 +114,33 @@ function zoneGroups(): readonly Group[] {
 
 /** A badge for a group in which not every node is up. */
 function groupState({ nodes }: Group): HTMLElement | undefined {
-  const states = (cluster.get()?.nodes ?? []).filter(({ id }) => nodes.has(id)).map(({ state }) => state);
+  const states = (cluster()?.nodes ?? []).filter(({ id }) => nodes.has(id)).map(({ state }) => state);
   const worst = (["down", "suspect"] as const).find((state) => states.includes(state));
   return worst && stateBadge(nodeLook(worst));
 }
 
 function summary(): string {
-  const view = layout.get();
+  const view = layout();
   if (!view || view.number === null) return "the cluster is still forming";
   const moving = view.partitions.filter(({ joining }) => joining.length > 0).length;
   return `${plural(view.partitions.length, "partition")} on ${plural(view.replicas, "DataNode")} each; layout ${view.number}${moving === 0 ? "" : `; ${moving} moving`}`;
 }
 
 function describePartition(partition: number | undefined): string {
-  const found = partition === undefined ? undefined : layout.get()?.partitions[partition];
+  const found = partition === undefined ? undefined : layout()?.partitions[partition];
   if (!found) return "";
   const moves = found.joining.length > 0 ? `; moves to nodes ${found.joining.join(", ")}` : "";
   return `Partition ${partition}: nodes ${found.nodes.map(nodeWords).join(", ")}${moves}`;
 }
 
 function nodeWords(id: number): string {
-  const node = cluster.get()?.nodes.find((known) => known.id === id);
+  const node = cluster()?.nodes.find((known) => known.id === id);
   if (!node) return String(id);
   return `${id}${node.zone === "" ? "" : ` in zone ${node.zone}`}${node.state === "up" ? "" : `, ${node.state}`}`;
 }
 
 function partitionDetail(partition: number | undefined): HTMLElement {
-  const found = partition === undefined ? undefined : layout.get()?.partitions[partition];
+  const found = partition === undefined ? undefined : layout()?.partitions[partition];
   if (!found) {
     return h("p", { class: "partition-detail muted" }, "Point at a partition, or select one with the arrow keys.");
   }
@@ -154,7 +155,7 @@ function partitionDetail(partition: number | undefined): HTMLElement {
 }
 
 function holder(id: number, note: string | undefined): HTMLElement {
-  const node = cluster.get()?.nodes.find((known) => known.id === id);
+  const node = cluster()?.nodes.find((known) => known.id === id);
   return h(
     "span",
     { class: "tag" },

@@ -1,10 +1,11 @@
 /** How evenly the partitions are spread. */
-import type { NodeShareView } from "../../../../src/api.js";
+import { computed } from "alien-signals";
+import type { NodeShareView } from "../../../../src/api/index.js";
 import { cluster, layout } from "../../store.js";
 import { each } from "../../ui/dynamic.js";
 import { formatCount, formatShort } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
-import { computed, type Signal } from "../../ui/reactive.js";
+import { type Signal, untracked } from "../../ui/scope.js";
 
 export function sharesPanel(): HTMLElement {
   const max = computed(() =>
@@ -43,8 +44,8 @@ export function sharesPanel(): HTMLElement {
 }
 
 function machineShares(): readonly NodeShareView[] {
-  return (cluster.get()?.machines ?? []).map(({ id, members }) => {
-    const shares = (layout.get()?.shares ?? []).filter(({ node }) => members.includes(node));
+  return (cluster()?.machines ?? []).map(({ id, members }) => {
+    const shares = (layout()?.shares ?? []).filter(({ node }) => members.includes(node));
     const sum = (field: keyof NodeShareView): number => shares.reduce((total, share) => total + share[field], 0);
     return {
       node: id,
@@ -55,9 +56,9 @@ function machineShares(): readonly NodeShareView[] {
   });
 }
 
-function shareRow(share: Signal<NodeShareView>, max: { get(): number }): HTMLElement {
-  const { node } = share.peek();
-  const machine = () => cluster.get()?.machines.find(({ id }) => id === node);
+function shareRow(share: Signal<NodeShareView>, max: () => number): HTMLElement {
+  const { node } = untracked(share);
+  const machine = () => cluster()?.machines.find(({ id }) => id === node);
   return h(
     "tr",
     {},
@@ -71,13 +72,13 @@ function shareRow(share: Signal<NodeShareView>, max: { get(): number }): HTMLEle
       "td",
       { class: "share-bar" },
       h("progress", {
-        max: () => max.get(),
-        value: () => share.get().partitions,
-        "aria-label": () => `${share.get().partitions} partitions`,
+        max: () => max(),
+        value: () => share().partitions,
+        "aria-label": () => `${share().partitions} partitions`,
       }),
     ),
-    h("td", { class: "number" }, () => formatCount(share.get().partitions)),
-    h("td", { class: "number" }, () => formatShort(share.get().idealPartitions)),
-    h("td", { class: "number" }, () => formatCount(share.get().preferred)),
+    h("td", { class: "number" }, () => formatCount(share().partitions)),
+    h("td", { class: "number" }, () => formatShort(share().idealPartitions)),
+    h("td", { class: "number" }, () => formatCount(share().preferred)),
   );
 }

@@ -1,5 +1,6 @@
 /** Adding a node: the command that starts it, and once it has joined, the plan that gives it files. */
-import type { JoinView } from "../../../../src/api.js";
+import { computed, signal } from "alien-signals";
+import type { JoinView } from "../../../../src/api/index.js";
 import { api } from "../../api.js";
 import { cluster } from "../../store.js";
 import { button } from "../../ui/button.js";
@@ -9,7 +10,7 @@ import { faultNote } from "../../ui/failure.js";
 import { enumerate } from "../../ui/format.js";
 import { type Child, h } from "../../ui/h.js";
 import { loaded } from "../../ui/loaded.js";
-import { computed, signal } from "../../ui/reactive.js";
+import { untracked } from "../../ui/scope.js";
 import { note } from "../../ui/state.js";
 import { rebalance } from "./plan.js";
 
@@ -24,7 +25,7 @@ function steps(): Child {
   join.load();
   const joined = computed(() =>
     enumerate(
-      (cluster.get()?.machines ?? [])
+      (cluster()?.machines ?? [])
         .filter(({ role, state, partitions }) => role === "active" && state !== "down" && partitions === 0)
         .map(({ name }) => name),
     ),
@@ -43,13 +44,11 @@ function steps(): Child {
     h(
       "div",
       { role: "status" },
-      slot(() =>
-        joined.get() === "" ? note("info", "Waiting for a new node …") : note("good", `${joined.get()} joined.`),
-      ),
+      slot(() => (joined() === "" ? note("info", "Waiting for a new node …") : note("good", `${joined()} joined.`))),
     ),
     dialogButtons(
       "Close",
-      h("button", { class: "button primary", value: "plan", disabled: () => joined.get() === "" }, "Show the plan"),
+      h("button", { class: "button primary", value: "plan", disabled: () => joined() === "" }, "Show the plan"),
     ),
   ];
 }
@@ -59,8 +58,8 @@ function commandBox(join: JoinView): HTMLElement {
   const label = signal("Copy");
   const copy = (): Promise<void> =>
     navigator.clipboard.writeText(command).then(
-      () => label.set("Copied"),
-      () => label.set("Could not copy"),
+      () => label("Copied"),
+      () => label("Could not copy"),
     );
   return h(
     "div",
@@ -75,7 +74,7 @@ function commandBox(join: JoinView): HTMLElement {
         "Fill in the words in capitals.",
         join.token !== null && " The token is secret, and valid for an hour.",
       ),
-      isSecureContext && button(() => label.get(), copy, { class: "button end" }),
+      isSecureContext && button(() => label(), copy, { class: "button end" }),
     ),
   );
 }
@@ -83,7 +82,7 @@ function commandBox(join: JoinView): HTMLElement {
 /** The console may reach the SuperNode over loopback, which is useless on another machine. */
 function joinCommand({ endpoints: [endpoint = ""], token }: JoinView): string {
   const isLocal =
-    cluster.peek()?.nodes.every(({ address }) => loopback.test(address)) === true && loopback.test(endpoint);
+    untracked(cluster)?.nodes.every(({ address }) => loopback.test(address)) === true && loopback.test(endpoint);
   const address = isLocal ? endpoint : endpoint.replace(loopback, "SUPERNODE_HOST");
   const way = token === null ? `--supernode ${address}` : `--join ${token}@${address}`;
   return `quorumfs-datanode ${way} ${isLocal ? "--port PORT" : "--host OWN_ADDRESS"} --data-dir DIRECTORY`;

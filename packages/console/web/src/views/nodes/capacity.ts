@@ -1,14 +1,14 @@
 /** Disk space used and free, and when it runs out. */
-import type { MachineView } from "../../../../src/api.js";
+import { computed } from "alien-signals";
+import type { MachineView } from "../../../../src/api/index.js";
 import { cluster, hidden } from "../../store.js";
 import { figure } from "../../ui/figure.js";
 import { formatBytes, formatPercent, formatRoughly, noFigure, plural } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
-import { computed } from "../../ui/reactive.js";
 
 /** @param only this machine; default: all that take files */
 export function capacityPanel(only?: () => MachineView): HTMLElement {
-  const machines = () => (only ? [only()] : (cluster.get()?.machines ?? []).filter(({ role }) => role === "active"));
+  const machines = () => (only ? [only()] : (cluster()?.machines ?? []).filter(({ role }) => role === "active"));
   const sum = (field: "diskUsedBytes" | "diskFreeBytes"): number =>
     machines().reduce((total, { load }) => total + (load?.[field] ?? 0), 0);
   const used = () => sum("diskUsedBytes");
@@ -16,7 +16,7 @@ export function capacityPanel(only?: () => MachineView): HTMLElement {
   const share = () => used() / Math.max(1, used() + free());
   const end = computed(() => outlook(machines()));
   const room = (): string => {
-    const replicas = cluster.get()?.replicas || 1;
+    const replicas = cluster()?.replicas || 1;
     return `for at most ${formatBytes(free() / replicas)} of files, with ${plural(replicas, "copy", "copies")}`;
   };
   return h(
@@ -40,8 +40,8 @@ export function capacityPanel(only?: () => MachineView): HTMLElement {
       figure("Free", () => formatBytes(free()), only ? undefined : room),
       figure(
         "Runs out",
-        () => end.get().when,
-        () => end.get().why,
+        () => end().when,
+        () => end().why,
       ),
     ),
   );
@@ -51,7 +51,7 @@ export function capacityPanel(only?: () => MachineView): HTMLElement {
 function outlook(machines: readonly MachineView[]): { readonly when: string; readonly why: string } {
   const full = machines.find(({ load }) => load?.full);
   if (full) return { when: "now", why: `${full.name} is full` };
-  if (hidden.get().includes("activity")) return { when: noFigure, why: "takes a key with the right observe:*" };
+  if (hidden().includes("activity")) return { when: noFigure, why: "takes a key with the right observe:*" };
   const [first] = machines
     .flatMap(({ name, forecast }) => (forecast ? [{ name, ...forecast }] : []))
     .sort((a, b) => (a.fullInMs ?? Number.MAX_VALUE) - (b.fullInMs ?? Number.MAX_VALUE));

@@ -1,5 +1,6 @@
 /** The checks of `quorumfs doctor`, run from the SuperNode's machine. */
-import type { DoctorFinding, DoctorReport } from "../../../../src/api.js";
+import { signal } from "alien-signals";
+import type { DoctorFinding, DoctorReport } from "../../../../src/api/index.js";
 import { api } from "../../api.js";
 import { button } from "../../ui/button.js";
 import { checkbox } from "../../ui/checkbox.js";
@@ -8,7 +9,7 @@ import { faultNote } from "../../ui/failure.js";
 import { formatClock } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
 import { loaded } from "../../ui/loaded.js";
-import { signal } from "../../ui/reactive.js";
+import { untracked } from "../../ui/scope.js";
 import { shownName } from "../../ui/shown-name.js";
 import { stateBadge } from "../../ui/state.js";
 
@@ -16,12 +17,12 @@ export function doctorPanel(): HTMLElement {
   const withDisks = signal(true);
   const isRunning = signal(false);
   const report = loaded(() => {
-    isRunning.set(true);
-    return api.doctor(withDisks.peek()).finally(() => isRunning.set(false));
+    isRunning(true);
+    return api.doctor(untracked(withDisks)).finally(() => isRunning(false));
   });
   const status = (): string => {
     const known = report.value();
-    if (isRunning.get()) return "checking …";
+    if (isRunning()) return "checking …";
     return known ? known.summary : "finds problems, and says what to do about them";
   };
   return h(
@@ -40,8 +41,8 @@ export function doctorPanel(): HTMLElement {
           value: withDisks,
           title: "Each DataNode writes and removes 20 files of 4 KiB",
         }),
-        button("Run checks", () => isRunning.peek() || report.load(), {
-          "aria-disabled": () => isRunning.get() && "true",
+        button("Run checks", () => untracked(isRunning) || report.load(), {
+          "aria-disabled": () => isRunning() && "true",
         }),
       ),
     ),

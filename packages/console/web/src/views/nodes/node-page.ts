@@ -1,5 +1,6 @@
 /** The page of one DataNode or its machine: a one-sentence status, recent charts, and the available actions. */
-import type { MachineView, NodeRole } from "../../../../src/api.js";
+import { computed } from "alien-signals";
+import type { MachineView, NodeRole } from "../../../../src/api/index.js";
 import type { Colour } from "../../charts/palette.js";
 import { type ChartLine, dashes, timeChart } from "../../charts/time-chart.js";
 import { linkTo } from "../../router.js";
@@ -18,7 +19,7 @@ import {
 import { type Child, h } from "../../ui/h.js";
 import { onlyIfSeen, unlessHidden } from "../../ui/hidden-note.js";
 import { icon } from "../../ui/icons.js";
-import { type Computed, computed, type Signal } from "../../ui/reactive.js";
+import { type Computed, type Signal, untracked } from "../../ui/scope.js";
 import { nodeLook, note, stateBadge } from "../../ui/state.js";
 import { changeUnderWay } from "../layout/change.js";
 import { newestEvents } from "../overview/newest-events.js";
@@ -28,13 +29,13 @@ import { cpuOf, errorsOf, operationsOf, p50Of, p99Of, type Reading, stallOf } fr
 import { replicationLine } from "./table.js";
 
 export function nodePage(id: string, seconds: Signal<number>): HTMLElement {
-  const found = () => cluster.get()?.machines.filter(({ members }) => members.includes(Number(id))) ?? [];
-  const isUnknown = computed(() => cluster.get()?.connected === true && found().length === 0);
+  const found = () => cluster()?.machines.filter(({ members }) => members.includes(Number(id))) ?? [];
+  const isUnknown = computed(() => cluster()?.connected === true && found().length === 0);
   return h(
     "div",
     {},
     slot(() =>
-      isUnknown.get()
+      isUnknown()
         ? note(
             "info",
             `DataNode ${id} is not a member of the cluster. `,
@@ -47,7 +48,7 @@ export function nodePage(id: string, seconds: Signal<number>): HTMLElement {
 }
 
 function panels(machine: Computed<MachineView>, seconds: Signal<number>): HTMLElement {
-  const level = computed(() => machine.get().summary.level);
+  const level = computed(() => machine().summary.level);
   return h(
     "div",
     { class: "stack" },
@@ -65,7 +66,7 @@ function panels(machine: Computed<MachineView>, seconds: Signal<number>): HTMLEl
             "li",
             {},
             icon("chevron"),
-            h("h2", { id: "node" }, () => machine.get().name),
+            h("h2", { id: "node" }, () => machine().name),
           ),
         ),
         h("div", { class: "row end" }, actions(machine)),
@@ -76,23 +77,23 @@ function panels(machine: Computed<MachineView>, seconds: Signal<number>): HTMLEl
         h(
           "div",
           { class: "node-summary", role: "status" },
-          slot(() => note(level.get(), () => machine.get().summary.text)),
+          slot(() => note(level(), () => machine().summary.text)),
         ),
         facts(machine),
       ),
     ),
     changeUnderWay(),
-    capacityPanel(() => machine.get()),
+    capacityPanel(() => machine()),
     unlessHidden("activity", () => charts(machine, seconds)),
-    onlyIfSeen("events", () => newestEvents(() => machine.get().members)),
+    onlyIfSeen("events", () => newestEvents(() => machine().members)),
   );
 }
 
 function actions(machine: Computed<MachineView>): Child {
   const action = (label: string, role: NodeRole, isOffered: (machine: MachineView) => boolean): Child =>
-    button(label, () => changeRole(machine.peek(), role), {
+    button(label, () => changeRole(untracked(machine), role), {
       class: role === "leaving" || role === "lost" ? "button danger" : "button",
-      hidden: () => machine.get().role === "lost" || !isOffered(machine.get()),
+      hidden: () => machine().role === "lost" || !isOffered(machine()),
     });
   return [
     action("Activate", "active", ({ role, partitions }) => role !== "active" || partitions === 0),
@@ -103,20 +104,20 @@ function actions(machine: Computed<MachineView>): Child {
 }
 
 function membersOf({ members }: MachineView) {
-  return cluster.get()?.nodes.filter(({ id }) => members.includes(id)) ?? [];
+  return cluster()?.nodes.filter(({ id }) => members.includes(id)) ?? [];
 }
 
 function facts(machine: Computed<MachineView>): HTMLElement {
   const fact = (name: string, read: (machine: MachineView) => string | null): Child => [
     h("dt", {}, name),
-    h("dd", {}, () => read(machine.get()) || noFigure),
+    h("dd", {}, () => read(machine()) || noFigure),
   ];
   const processes = each({
     parent: h("ul"),
-    items: () => membersOf(machine.get()),
+    items: () => membersOf(machine()),
     key: ({ id, address, state }) => `${id} ${address} ${state}`,
     build: (node) => {
-      const { id, address, state, stateSinceMs } = node.peek();
+      const { id, address, state, stateSinceMs } = untracked(node);
       return h(
         "li",
         { class: "row" },
@@ -144,7 +145,7 @@ function charts(machine: Computed<MachineView>, seconds: Signal<number>): HTMLEl
     label,
     colour,
     dash,
-    value: (sample) => read(sample, machine.peek().members),
+    value: (sample) => read(sample, untracked(machine).members),
   });
   return h(
     "div",

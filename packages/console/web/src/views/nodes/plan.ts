@@ -1,5 +1,6 @@
 /** Layout changes: shows the plan that the terminal shows, and applies it unless the layout has changed since. */
-import type { LayoutRequest, MachineView, NodeRole, PlanView } from "../../../../src/api.js";
+import { signal } from "alien-signals";
+import type { LayoutRequest, MachineView, NodeRole, PlanView } from "../../../../src/api/index.js";
 import { api, describeError } from "../../api.js";
 import { button } from "../../ui/button.js";
 import { checkbox } from "../../ui/checkbox.js";
@@ -9,7 +10,6 @@ import { faultNote } from "../../ui/failure.js";
 import { capitalized } from "../../ui/format.js";
 import { type Child, h } from "../../ui/h.js";
 import { loaded } from "../../ui/loaded.js";
-import { signal } from "../../ui/reactive.js";
 import { note } from "../../ui/state.js";
 import { toast } from "../../ui/toast.js";
 
@@ -70,14 +70,14 @@ function review(request: LayoutRequest, { verb, meaning, command }: Wording, clo
   const hasEffect = (): boolean =>
     plan.value() !== undefined && (role !== undefined || plan.value()?.rows.length !== 0);
   const apply = async (): Promise<void> => {
-    isApplying.set(true);
+    isApplying(true);
     try {
       await api.changeLayout({ ...request, baseLayout: plan.value()?.baseLayout ?? 0 });
       close();
       toast("good", "The change has started. It continues if you close this page.");
     } catch (error) {
-      refusal.set(describeError(error));
-      isApplying.set(false);
+      refusal(describeError(error));
+      isApplying(false);
       plan.load();
     }
   };
@@ -88,14 +88,14 @@ function review(request: LayoutRequest, { verb, meaning, command }: Wording, clo
       if (plan.fault() !== "") return undefined;
       return known ? planBody(known) : h("p", { class: "muted", role: "status" }, "Planning …");
     }),
-    faultNote(() => plan.fault() || refusal.get()),
+    faultNote(() => plan.fault() || refusal()),
     role === "lost" && checkbox({ label: "Neither its process nor its disk will ever come back", value: isConfirmed }),
     h("p", { class: "muted small" }, "In a terminal: ", h("code", {}, `quorumfs ${command}`)),
     dialogButtons(
       "Cancel",
       button(verb, apply, {
         class: `button ${role === "leaving" || role === "lost" ? "danger" : "primary"}`,
-        disabled: () => !hasEffect() || plan.fault() !== "" || !isConfirmed.get() || isApplying.get(),
+        disabled: () => !hasEffect() || plan.fault() !== "" || !isConfirmed() || isApplying(),
       }),
     ),
   ];

@@ -1,5 +1,5 @@
 /** Combines the one-second samples of a machine's DataNodes into figures for the machine. */
-import type { LiveSample, NodeSample } from "../../../../src/api.js";
+import type { LiveSample, NodeSample } from "../../../../src/api/index.js";
 
 /** Null: none of them reported it. */
 export type Reading = (sample: LiveSample, members: readonly number[]) => number | null;

@@ -1,5 +1,6 @@
 /** The machines by zone: state, load, and sparklines of the last few minutes on a shared scale. */
-import type { LiveSample, MachineView, NodeRole } from "../../../../src/api.js";
+import { computed } from "alien-signals";
+import type { LiveSample, MachineView, NodeRole } from "../../../../src/api/index.js";
 import { sparkline } from "../../charts/sparkline.js";
 import { roundUp } from "../../charts/scale.js";
 import { linkTo } from "../../router.js";
@@ -16,7 +17,7 @@ import {
   plural,
 } from "../../ui/format.js";
 import { type Child, h } from "../../ui/h.js";
-import { type Computed, computed, type Signal } from "../../ui/reactive.js";
+import { type Computed, type Signal, untracked } from "../../ui/scope.js";
 import { nodeLook, stateBadge } from "../../ui/state.js";
 import { operationsOf, p99Of, type Reading } from "./readings.js";
 
@@ -34,15 +35,15 @@ const headings = [
 
 export function nodeTable(seconds: Signal<number>, actions?: Child): HTMLElement {
   const visible = computed(() => {
-    const all = samples.get();
-    const sinceMs = (all.at(-1)?.atMs ?? 0) - seconds.get() * 1000;
+    const all = samples();
+    const sinceMs = (all.at(-1)?.atMs ?? 0) - seconds() * 1000;
     return all.filter(({ atMs }) => atMs >= sinceMs);
   });
-  const operationsMax = computed(() => largest(visible.get(), operationsOf));
-  const latencyMax = computed(() => largest(visible.get(), p99Of));
+  const operationsMax = computed(() => largest(visible(), operationsOf));
+  const latencyMax = computed(() => largest(visible(), p99Of));
   const body = each({
     parent: h("tbody"),
-    items: () => byZone(cluster.get()?.machines ?? []),
+    items: () => byZone(cluster()?.machines ?? []),
     key: ({ id }) => id,
     build: (node) => nodeRow({ node, visible, seconds, operationsMax, latencyMax }),
   });
@@ -53,7 +54,7 @@ export function nodeTable(seconds: Signal<number>, actions?: Child): HTMLElement
       "header",
       {},
       h("h2", { id: "nodes" }, "DataNodes"),
-      h("span", { class: "muted" }, () => zoneSummary(cluster.get()?.machines ?? [])),
+      h("span", { class: "muted" }, () => zoneSummary(cluster()?.machines ?? [])),
       h("div", { class: "row end" }, actions),
     ),
     h(
@@ -90,7 +91,7 @@ function zoneSummary(nodes: readonly MachineView[]): string {
 
 function largest(visible: readonly LiveSample[], read: Reading): number {
   let max = 0;
-  for (const { members } of cluster.get()?.machines ?? []) {
+  for (const { members } of cluster()?.machines ?? []) {
     for (const sample of visible) max = Math.max(max, read(sample, members) ?? 0);
   }
   return roundUp(max);
@@ -104,13 +105,13 @@ function nodeRow(options: {
   latencyMax: Computed<number>;
 }): HTMLTableRowElement {
   const { node, visible, seconds, operationsMax, latencyMax } = options;
-  const { id } = node.peek();
+  const { id } = untracked(node);
   const now = (read: Reading): number | undefined => {
-    const last = visible.get().at(-1);
-    return (last && read(last, node.get().members)) ?? undefined;
+    const last = visible().at(-1);
+    return (last && read(last, node().members)) ?? undefined;
   };
-  const load = () => node.get().load;
-  const role = computed(() => node.get().role);
+  const load = () => node().load;
+  const role = computed(() => node().role);
   return h(
     "tr",
     {},
@@ -120,38 +121,36 @@ function nodeRow(options: {
       h(
         "div",
         {},
-        h("a", { href: linkTo("nodes", String(id)) }, () => node.get().name),
-        slot(() => roleTag(role.get())),
+        h("a", { href: linkTo("nodes", String(id)) }, () => node().name),
+        slot(() => roleTag(role())),
       ),
-      h("div", { class: "muted small address", title: () => `version ${node.get().version}` }, () =>
-        nodeLine(node.get()),
-      ),
+      h("div", { class: "muted small address", title: () => `version ${node().version}` }, () => nodeLine(node())),
     ),
     cell(
       "State",
       machineBadge(node),
-      h("div", { class: "muted small" }, () => since(node.get())),
+      h("div", { class: "muted small" }, () => since(node())),
     ),
     cell(
       "Operations/s",
       h("span", {}, () => short(now(operationsOf))),
       sparkline({
-        samples: () => visible.get(),
+        samples: () => visible(),
         seconds,
-        max: () => operationsMax.get(),
+        max: () => operationsMax(),
         colour: "--series-1",
-        value: (sample) => operationsOf(sample, node.peek().members),
+        value: (sample) => operationsOf(sample, untracked(node).members),
       }),
     ),
     cell(
       "p99",
       h("span", {}, () => formatMs(now(p99Of))),
       sparkline({
-        samples: () => visible.get(),
+        samples: () => visible(),
         seconds,
-        max: () => latencyMax.get(),
+        max: () => latencyMax(),
         colour: "--series-4",
-        value: (sample) => p99Of(sample, node.peek().members),
+        value: (sample) => p99Of(sample, untracked(node).members),
       }),
     ),
     cell(
@@ -168,11 +167,11 @@ function nodeRow(options: {
     cell(
       "Files",
       h("div", {}, () => count(load()?.records)),
-      h("div", { class: "muted small" }, () => chunkLine(node.get())),
+      h("div", { class: "muted small" }, () => chunkLine(node())),
     ),
     cell(
       "Replication",
-      h("div", {}, () => replicationLine(node.get())),
+      h("div", {}, () => replicationLine(node())),
     ),
   );
 }
@@ -183,9 +182,9 @@ function cell(column: (typeof headings)[number], ...children: readonly Child[]):
 }
 
 function machineBadge(machine: Computed<MachineView>): DocumentFragment {
-  const state = computed(() => machine.get().state);
-  const isSlow = computed(() => machine.get().isSlow && state.get() === "up");
-  return slot(() => stateBadge(isSlow.get() ? { tone: "warning", word: "slow" } : nodeLook(state.get())));
+  const state = computed(() => machine().state);
+  const isSlow = computed(() => machine().isSlow && state() === "up");
+  return slot(() => stateBadge(isSlow() ? { tone: "warning", word: "slow" } : nodeLook(state())));
 }
 
 function nodeLine({ zone, address, members }: MachineView): string {
@@ -199,16 +198,16 @@ function roleTag(role: NodeRole): HTMLElement | undefined {
 
 /** How long the machine has been suspect or down. */
 function since({ state, stateSinceMs }: MachineView): string {
-  const nowMs = cluster.get()?.atMs;
+  const nowMs = cluster()?.atMs;
   if (state === "up" || nowMs === undefined) return "";
   return `for ${formatDuration(Math.max(0, Math.round((nowMs - stateSinceMs) / 1000) * 1000))}`;
 }
 
 function disk(node: Signal<MachineView>): HTMLElement {
-  const used = () => node.get().load?.diskUsedBytes ?? 0;
-  const free = () => node.get().load?.diskFreeBytes ?? 0;
+  const used = () => node().load?.diskUsedBytes ?? 0;
+  const free = () => node().load?.diskFreeBytes ?? 0;
   const total = () => used() + free();
-  const isFull = computed(() => node.get().load?.full === true);
+  const isFull = computed(() => node().load?.full === true);
   return h(
     "div",
     { class: "disk-use" },
@@ -220,8 +219,8 @@ function disk(node: Signal<MachineView>): HTMLElement {
       optimum: 0,
       "aria-label": () => `${formatBytes(used())} used, ${formatBytes(free())} free`,
     }),
-    h("div", { class: "small nowrap" }, () => (node.get().load ? `${formatBytes(free())} free` : noFigure)),
-    slot(() => (isFull.get() ? h("span", { class: "tag tone-warning" }, "full") : undefined)),
+    h("div", { class: "small nowrap" }, () => (node().load ? `${formatBytes(free())} free` : noFigure)),
+    slot(() => (isFull() ? h("span", { class: "tag tone-warning" }, "full") : undefined)),
   );
 }
 

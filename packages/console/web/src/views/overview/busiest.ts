@@ -1,11 +1,12 @@
 /** Where the traffic goes: buckets and files, in the last second. */
-import type { BucketTraffic, HotFile } from "../../../../src/api.js";
+import type { BucketTraffic, HotFile } from "../../../../src/api/index.js";
 import { linkTo, linkToFile } from "../../router.js";
 import { latest } from "../../store.js";
 import { each, slot } from "../../ui/dynamic.js";
 import { formatShort } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
 import { shownName } from "../../ui/shown-name.js";
+import { untracked } from "../../ui/scope.js";
 
 /** The rest have little traffic. */
 const rowsMax = 6;
@@ -21,7 +22,7 @@ export function busiest(): HTMLElement {
       table({
         name: "Buckets",
         columns: ["Bucket", "reads", "writes", "lists"],
-        rows: () => (latest.get()?.buckets ?? []).slice(0, rowsMax),
+        rows: () => (latest()?.buckets ?? []).slice(0, rowsMax),
         key: ({ bucket }) => bucket,
         cells: ({ bucket, readsPerSecond, writesPerSecond, listsPerSecond }: BucketTraffic) => ({
           link: { href: linkTo("files", bucket, ""), text: bucket },
@@ -31,7 +32,7 @@ export function busiest(): HTMLElement {
       table({
         name: "Files",
         columns: ["File (estimate)", "reads", "writes"],
-        rows: () => (latest.get()?.hotFiles ?? []).slice(0, rowsMax),
+        rows: () => (latest()?.hotFiles ?? []).slice(0, rowsMax),
         key: ({ bucket, path }) => `${bucket}/${path}`,
         cells: ({ bucket, path, readsPerSecond, writesPerSecond }: HotFile) => ({
           link: { href: linkToFile({ bucket, path }), text: `${bucket}/${shownName(path)}` },
@@ -61,14 +62,12 @@ function table<T>(options: {
     items: rows,
     key,
     build: (row) => {
-      const { link, figures } = cells(row.peek());
+      const { link, figures } = cells(untracked(row));
       return h(
         "tr",
         {},
         h("td", { class: "break" }, h("a", { href: link.href }, link.text)),
-        figures.map((_, index) =>
-          h("td", { class: "number" }, () => formatShort(cells(row.get()).figures[index] ?? 0)),
-        ),
+        figures.map((_, index) => h("td", { class: "number" }, () => formatShort(cells(row()).figures[index] ?? 0))),
       );
     },
   });

@@ -1,9 +1,9 @@
 /** The four charts of client activity. */
-import type { LiveSample, OperationKind } from "../../../../src/api.js";
+import type { LiveSample, OperationKind } from "../../../../src/api/index.js";
 import { type ChartLine, dashes, timeChart } from "../../charts/time-chart.js";
 import { formatBytes, formatMs, formatShort } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
-import type { Signal } from "../../ui/reactive.js";
+import type { Signal } from "../../ui/scope.js";
 
 const kindLines: readonly (Omit<ChartLine, "value"> & { kind: OperationKind })[] = [
   { kind: "get", label: "get", colour: "--series-1", dash: dashes.solid, area: true },

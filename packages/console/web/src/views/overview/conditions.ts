@@ -1,10 +1,11 @@
 /** The cluster's conditions, worst first. Hidden if all is well. */
-import type { Condition } from "../../../../src/api.js";
+import type { Condition } from "../../../../src/api/index.js";
 import { linkTo } from "../../router.js";
 import { cluster } from "../../store.js";
 import { each, slot } from "../../ui/dynamic.js";
 import { h } from "../../ui/h.js";
 import { levelTone, shape } from "../../ui/state.js";
+import { untracked } from "../../ui/scope.js";
 
 export function conditionList(): HTMLElement {
   const list = each({
@@ -12,7 +13,7 @@ export function conditionList(): HTMLElement {
     items: notable,
     key: ({ level, text }) => `${level} ${text}`,
     build: (condition) => {
-      const { level, text, node } = condition.peek();
+      const { level, text, node } = untracked(condition);
       const tone = levelTone(level);
       return h(
         "li",
@@ -25,12 +26,12 @@ export function conditionList(): HTMLElement {
   });
   return h(
     "section",
-    { "aria-label": "Health", class: "live", hidden: () => cluster.get() !== undefined && notable().length === 0 },
-    slot(() => (cluster.get() ? undefined : h("p", { class: "note" }, "Connecting to the cluster …"))),
+    { "aria-label": "Health", class: "live", hidden: () => cluster() !== undefined && notable().length === 0 },
+    slot(() => (cluster() ? undefined : h("p", { class: "note" }, "Connecting to the cluster …"))),
     list,
   );
 }
 
 function notable(): readonly Condition[] {
-  return cluster.get()?.conditions.filter(({ level }) => level !== "good") ?? [];
+  return cluster()?.conditions.filter(({ level }) => level !== "good") ?? [];
 }

@@ -5,7 +5,7 @@ import { formatBytes, formatMs, formatShort, noFigure } from "../../ui/format.js
 import { h } from "../../ui/h.js";
 
 export function figures(): HTMLElement {
-  const last = () => latest.get() ?? samples.get().at(-1);
+  const last = () => latest() ?? samples().at(-1);
   const ofLast = (read: (sample: NonNullable<ReturnType<typeof last>>) => string): (() => string) => {
     return () => {
       const sample = last();
@@ -40,12 +40,12 @@ export function figures(): HTMLElement {
       ofLast(({ bytesWrittenPerSecond }) => formatBytes(bytesWrittenPerSecond)),
       "per second",
     ),
-    figure("DataNodes", nodesUp, () => `up; each file on ${cluster.get()?.replicas ?? noFigure}`),
+    figure("DataNodes", nodesUp, () => `up; each file on ${cluster()?.replicas ?? noFigure}`),
   );
 }
 
 function nodesUp(): string {
-  const nodes = cluster.get()?.nodes;
+  const nodes = cluster()?.nodes;
   if (!nodes) return noFigure;
   return `${nodes.filter(({ state }) => state === "up").length} of ${nodes.length}`;
 }

@@ -6,18 +6,19 @@ import { formatClock, formatTime } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
 import { shownName } from "../../ui/shown-name.js";
 import { severityTone, shape } from "../../ui/state.js";
+import { untracked } from "../../ui/scope.js";
 
 const rowsMax = 10;
 
 /** @param nodes only events about these */
 export function newestEvents(nodes?: () => readonly number[]): HTMLElement {
-  const shown = () => events.get().filter(({ node }) => !nodes || nodes().includes(node ?? 0));
+  const shown = () => events().filter(({ node }) => !nodes || nodes().includes(node ?? 0));
   const list = each({
     parent: h("ol", { class: "event-lines live" }),
     items: () => shown().slice(0, rowsMax),
     key: ({ id }) => id,
     build: (event) => {
-      const { atMs, severity, message } = event.peek();
+      const { atMs, severity, message } = untracked(event);
       return h(
         "li",
         {},

@@ -1,6 +1,7 @@
 /** Upload progress, rate and time left. */
+import { effect, signal } from "alien-signals";
 import { formatBytes, formatRoughly } from "../../ui/format.js";
-import { effect, onEnd, signal } from "../../ui/reactive.js";
+import { onEnd, untracked } from "../../ui/scope.js";
 import { totals, type Upload, uploads } from "./queue.js";
 
 /** The per-file overhead, in bytes' worth of time. Without it, estimates for small files would be far off. */
@@ -30,9 +31,9 @@ export function fractionDone(all: readonly Upload[]): number {
 /** `12 MiB/s · 3 minutes left`, measured over the last seconds. */
 export function paceText(isRunning: () => boolean): () => string {
   const text = signal("");
-  const read = () => ({ atMs: performance.now(), ...totals.peek() });
+  const read = () => ({ atMs: performance.now(), ...untracked(totals) });
   effect(() => {
-    text.set("");
+    text("");
     if (!isRunning()) return;
     let readings = [read()];
     const timer = setInterval(() => {
@@ -44,11 +45,11 @@ export function paceText(isRunning: () => boolean): () => string {
       const work = bytes + (now.stored - first.stored) * overheadBytes;
       const left =
         work > 0
-          ? `${formatRoughly((sum(uploads.peek(), workLeft) / work) * elapsedMs)} left`
+          ? `${formatRoughly((sum(untracked(uploads), workLeft) / work) * elapsedMs)} left`
           : "waiting for the server";
-      text.set(`${formatBytes((bytes * 1000) / elapsedMs)}/s · ${left}`);
+      text(`${formatBytes((bytes * 1000) / elapsedMs)}/s · ${left}`);
     }, measureEveryMs);
     onEnd(() => clearInterval(timer));
   });
-  return () => text.get();
+  return () => text();
 }

@@ -5,8 +5,8 @@
  * something. If so, that file waits for the user's decision while the others continue. There can be many thousands of
  * uploads, so they are plain objects, and views are notified only a few times a second.
  */
+import { signal } from "alien-signals";
 import { api, describeError, type FileName, RequestError, uploadFile } from "../../api.js";
-import { signal } from "../../ui/reactive.js";
 
 /** A browser opens six connections to a host. The stream and the open view need the other two. */
 const uploadsAtOnce = 4;
@@ -172,6 +172,6 @@ function publishSoon(): void {
 function publish(): void {
   clearTimeout(publishTimer);
   publishTimer = undefined;
-  totals.set({ ...counts });
-  uploads.set([...all]);
+  totals({ ...counts });
+  uploads([...all]);
 }

@@ -1,11 +1,12 @@
 /** Where uploads come from: files and folders that are dropped on the page or chosen in a dialog. */
+import { signal } from "alien-signals";
 import { describeError } from "../../api.js";
 import { button } from "../../ui/button.js";
 import { formatCount } from "../../ui/format.js";
 import { type Child, h } from "../../ui/h.js";
 import { icon } from "../../ui/icons.js";
 import { listen } from "../../ui/listen.js";
-import { signal } from "../../ui/reactive.js";
+import { untracked } from "../../ui/scope.js";
 import { shownName } from "../../ui/shown-name.js";
 import { toast } from "../../ui/toast.js";
 import type { Folder } from "../files/listing.js";
@@ -45,13 +46,13 @@ export function uploadButtons(folder: Folder): Child {
 export function dropTarget(folder: Folder): HTMLElement {
   const depth = signal(0);
   const hasFiles = ({ dataTransfer }: DragEvent): boolean => dataTransfer?.types.includes("Files") === true;
-  listen("dragenter", (event) => depth.set(depth.peek() + Number(hasFiles(event))));
-  listen("dragleave", () => depth.set(Math.max(0, depth.peek() - 1)));
+  listen("dragenter", (event) => depth(untracked(depth) + Number(hasFiles(event))));
+  listen("dragleave", () => depth(Math.max(0, untracked(depth) - 1)));
   listen("dragover", (event) => {
     if (hasFiles(event)) event.preventDefault();
   });
   listen("drop", (event) => {
-    depth.set(0);
+    depth(0);
     if (!hasFiles(event)) return;
     event.preventDefault();
     // The items are only valid until this handler returns.
@@ -62,7 +63,7 @@ export function dropTarget(folder: Folder): HTMLElement {
   });
   return h(
     "div",
-    { class: "drop-target", hidden: () => depth.get() === 0 },
+    { class: "drop-target", hidden: () => depth() === 0 },
     h("p", { class: "break" }, icon("upload"), `Drop to upload into ${folder.bucket}/${shownName(folder.prefix)}`),
   );
 }

@@ -1,11 +1,12 @@
 /** The uploads, at the bottom of the window in every view. */
+import { computed, effect, signal } from "alien-signals";
 import { linkToFile } from "../../router.js";
 import { button, iconButton } from "../../ui/button.js";
 import { each, slot } from "../../ui/dynamic.js";
 import { formatBytes, formatCount, plural } from "../../ui/format.js";
 import { type Child, h } from "../../ui/h.js";
 import { listen } from "../../ui/listen.js";
-import { computed, effect, signal } from "../../ui/reactive.js";
+import { untracked } from "../../ui/scope.js";
 import { shownName } from "../../ui/shown-name.js";
 import { stateBadge, type Tone } from "../../ui/state.js";
 import { fractionDone, paceText } from "./progress.js";
@@ -31,25 +32,25 @@ const tones: Partial<Record<UploadState, Tone>> = {
   stored: "good",
 };
 
-const inState = (wanted: UploadState): readonly Upload[] => uploads.get().filter(({ state }) => state === wanted);
+const inState = (wanted: UploadState): readonly Upload[] => uploads().filter(({ state }) => state === wanted);
 
 export function uploadTray(): HTMLElement {
   const isExpanded = signal(true);
-  const hasOpen = computed(() => uploads.get().some(isOpen));
+  const hasOpen = computed(() => uploads().some(isOpen));
   const isRunning = computed(() => inState("sending").length > 0);
-  const pace = paceText(() => isRunning.get());
+  const pace = paceText(() => isRunning());
   effect(() => {
-    if (hasOpen.get()) listen("beforeunload", (event) => event.preventDefault());
+    if (hasOpen()) listen("beforeunload", (event) => event.preventDefault());
   });
-  const toggle = iconButton("chevron", "Show each file", () => isExpanded.set(!isExpanded.peek()), {
-    "aria-expanded": () => String(isExpanded.get()),
+  const toggle = iconButton("chevron", "Show each file", () => isExpanded(!untracked(isExpanded)), {
+    "aria-expanded": () => String(isExpanded()),
   });
   return h(
     "section",
     {
       class: "tray",
       "aria-labelledby": "uploads",
-      hidden: () => uploads.get().length === 0,
+      hidden: () => uploads().length === 0,
       // Most buttons here disappear when they are pressed, and would take the keyboard focus with them.
       onclick: ({ target }) => {
         if (target instanceof Element && target.closest("button")) toggle.focus();
@@ -62,38 +63,38 @@ export function uploadTray(): HTMLElement {
       h(
         "div",
         { class: "row end" },
-        button("Retry all", retryUploads, { hidden: () => !uploads.get().some(canRetry) }),
-        button("Cancel all", cancelUploads, { hidden: () => !hasOpen.get() }),
+        button("Retry all", retryUploads, { hidden: () => !uploads().some(canRetry) }),
+        button("Cancel all", cancelUploads, { hidden: () => !hasOpen() }),
         toggle,
-        iconButton("close", "Clear finished", clearEndedUploads, { hidden: () => hasOpen.get() }),
+        iconButton("close", "Clear finished", clearEndedUploads, { hidden: () => hasOpen() }),
       ),
     ),
     h("progress", {
       max: 1,
-      value: () => fractionDone(uploads.get()),
+      value: () => fractionDone(uploads()),
       "aria-label": "All uploads",
-      hidden: () => !isRunning.get(),
+      hidden: () => !isRunning(),
     }),
     h(
       "p",
       { class: "row small second" },
-      h("span", { role: "status", "aria-busy": () => String(isRunning.get()) }, summary),
+      h("span", { role: "status", "aria-busy": () => String(isRunning()) }, summary),
       h("span", { class: "end" }, pace),
     ),
     replaceQuestion(),
     h(
       "div",
-      { class: "tray-files", hidden: () => !isExpanded.get() },
+      { class: "tray-files", hidden: () => !isExpanded() },
       each({
         parent: h("ul"),
         items: () => order.flatMap((state) => inState(state).slice(0, rowsMax)).slice(0, rowsMax),
         key: ({ id, state }) => `${id} ${state}`,
-        build: (item) => uploadRow(item.peek()),
+        build: (item) => uploadRow(untracked(item)),
       }),
       h(
         "p",
-        { class: "muted small", hidden: () => uploads.get().length <= rowsMax },
-        () => `and ${formatCount(uploads.get().length - rowsMax)} more`,
+        { class: "muted small", hidden: () => uploads().length <= rowsMax },
+        () => `and ${formatCount(uploads().length - rowsMax)} more`,
       ),
     ),
   );
@@ -104,21 +105,18 @@ function summary(): string {
     const { length } = inState(state);
     return length === 0 ? [] : [`${formatCount(length)} ${state}`];
   });
-  return [
-    `${formatCount(inState("stored").length)} of ${plural(uploads.get().length, "file")} uploaded`,
-    ...others,
-  ].join(", ");
+  return [`${formatCount(inState("stored").length)} of ${plural(uploads().length, "file")} uploaded`, ...others].join(
+    ", ",
+  );
 }
 
 function replaceQuestion(): DocumentFragment {
   const count = computed(() => inState("exists").length);
-  const isAsked = computed(() => count.get() > 0);
+  const isAsked = computed(() => count() > 0);
   const question = (): string =>
-    count.get() === 1
-      ? "1 file already exists. Replace it?"
-      : `${formatCount(count.get())} files already exist. Replace them?`;
+    count() === 1 ? "1 file already exists. Replace it?" : `${formatCount(count())} files already exist. Replace them?`;
   return slot(() =>
-    isAsked.get()
+    isAsked()
       ? h(
           "div",
           { class: "note tone-warning row" },
@@ -143,7 +141,7 @@ function uploadRow(upload: Upload): HTMLElement {
   const { file, content, state, message } = upload;
   const name = shownName(file.path);
   const sentBytes = (): number => {
-    uploads.get();
+    uploads();
     return upload.sentBytes;
   };
   return h(

@@ -1,5 +1,6 @@
 /** The form that configures a run. */
-import type { Distribution, WorkloadMode, WorkloadRequest } from "../../../../src/api.js";
+import { computed, effect, signal } from "alien-signals";
+import type { Distribution, WorkloadMode, WorkloadRequest } from "../../../../src/api/index.js";
 import { api, describeError } from "../../api.js";
 import { workload } from "../../store.js";
 import { checkbox } from "../../ui/checkbox.js";
@@ -7,7 +8,7 @@ import { slot } from "../../ui/dynamic.js";
 import { h } from "../../ui/h.js";
 import { icon } from "../../ui/icons.js";
 import { loaded } from "../../ui/loaded.js";
-import { computed, effect, signal } from "../../ui/reactive.js";
+import { untracked } from "../../ui/scope.js";
 import { type Choice, segmented } from "../../ui/segmented.js";
 
 const modes: readonly Choice<WorkloadMode>[] = [
@@ -31,7 +32,7 @@ const verify = signal(false);
 
 export function workloadForm(): HTMLElement {
   const fault = signal("");
-  const isBusy = computed(() => Boolean(workload.get()?.current));
+  const isBusy = computed(() => Boolean(workload()?.current));
   const buckets = loaded((abort) => api.buckets(abort));
   buckets.load();
   const bucket = h("select", { id: "run-bucket" });
@@ -54,24 +55,24 @@ export function workloadForm(): HTMLElement {
   });
 
   const request = (): WorkloadRequest => ({
-    mode: mode.peek(),
-    distribution: distribution.peek(),
+    mode: untracked(mode),
+    distribution: untracked(distribution),
     bucket: bucket.value,
     size: size.value.trim(),
-    ...(ends.peek() === "operations"
+    ...(untracked(ends) === "operations"
       ? { operations: operations.valueAsNumber }
       : { durationSeconds: duration.valueAsNumber }),
     ...(rate.value.trim() === "" ? {} : { ratePerSecond: rate.valueAsNumber }),
     concurrency: concurrency.valueAsNumber,
     files: files.valueAsNumber,
-    ...(verify.peek() && mode.peek() !== "state-query" ? { verify: true } : {}),
+    ...(untracked(verify) && untracked(mode) !== "state-query" ? { verify: true } : {}),
   });
   const run = async (): Promise<void> => {
-    fault.set("");
+    fault("");
     try {
       await api.startWorkload(request());
     } catch (error) {
-      fault.set(describeError(error));
+      fault(describeError(error));
     }
   };
 
@@ -82,7 +83,7 @@ export function workloadForm(): HTMLElement {
       "aria-labelledby": "run",
       onsubmit: (event) => {
         event.preventDefault();
-        if (!isBusy.peek()) void run();
+        if (!untracked(isBusy)) void run();
       },
     },
     h("header", {}, h("h2", { id: "run" }, "Run a workload")),
@@ -99,7 +100,7 @@ export function workloadForm(): HTMLElement {
     h(
       "div",
       { class: "fields" },
-      slot(() => (ends.get() === "operations" ? field("Operations", operations) : field("Seconds", duration))),
+      slot(() => (ends() === "operations" ? field("Operations", operations) : field("Seconds", duration))),
       field("Rate per second", rate, "empty: as fast as possible"),
       field("Concurrent operations", concurrency),
       field("Files", files),
@@ -108,17 +109,17 @@ export function workloadForm(): HTMLElement {
     ),
     segmented({ label: "Which files are used", labelled: true, value: distribution, choices: distributions }),
     checkbox({ label: "Check the results for linearizability", value: verify }),
-    h("p", { class: "fault tone-error", role: "alert" }, () => fault.get()),
+    h("p", { class: "fault tone-error", role: "alert" }, () => fault()),
     h(
       "div",
       { class: "row" },
       h(
         "button",
-        { type: "submit", class: "button primary", "aria-disabled": () => (isBusy.get() ? "true" : undefined) },
+        { type: "submit", class: "button primary", "aria-disabled": () => (isBusy() ? "true" : undefined) },
         icon("play"),
         "Run",
       ),
-      h("span", { class: "muted small" }, () => (isBusy.get() ? "A workload is already running." : "")),
+      h("span", { class: "muted small" }, () => (isBusy() ? "A workload is already running." : "")),
     ),
   );
 }

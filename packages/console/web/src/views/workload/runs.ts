@@ -1,5 +1,6 @@
 /** The current run and earlier ones. */
-import type { WorkloadGroup, WorkloadRun, WorkloadState } from "../../../../src/api.js";
+import { computed } from "alien-signals";
+import type { WorkloadGroup, WorkloadRun, WorkloadState } from "../../../../src/api/index.js";
 import { api, describeError } from "../../api.js";
 import { workload } from "../../store.js";
 import { each, slot } from "../../ui/dynamic.js";
@@ -15,7 +16,7 @@ import {
 } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
 import { icon } from "../../ui/icons.js";
-import { computed, type Signal } from "../../ui/reactive.js";
+import { type Signal, untracked } from "../../ui/scope.js";
 import { shape, stateBadge, type StateLook } from "../../ui/state.js";
 import { toast } from "../../ui/toast.js";
 
@@ -36,7 +37,7 @@ export function currentRun(): HTMLElement {
     { class: "panel", "aria-labelledby": "current-run" },
     h("header", {}, h("h2", { id: "current-run" }, "Running now")),
     slot(() =>
-      isRunning.get()
+      isRunning()
         ? undefined
         : h(
             "p",
@@ -46,18 +47,18 @@ export function currentRun(): HTMLElement {
     ),
     each({
       parent: h("div", { class: "live" }),
-      items: () => [workload.get()?.current ?? []].flat(),
+      items: () => [workload()?.current ?? []].flat(),
       key: ({ id }) => id,
       build: runningNow,
     }),
   );
 }
 
-const isRunning = { get: () => Boolean(workload.get()?.current) };
+const isRunning = (): boolean => Boolean(workload()?.current);
 
 function runningNow(run: Signal<WorkloadRun>): HTMLElement {
-  const state = computed(() => run.get().state);
-  const progress = () => run.get().progress;
+  const state = computed(() => run().state);
+  const progress = () => run().progress;
   const stop = async (): Promise<void> => {
     try {
       await api.stopWorkload();
@@ -74,15 +75,15 @@ function runningNow(run: Signal<WorkloadRun>): HTMLElement {
       h(
         "span",
         { role: "status" },
-        slot(() => stateBadge(looks[state.get()])),
+        slot(() => stateBadge(looks[state()])),
       ),
-      h("span", { class: "second" }, title(run.peek())),
+      h("span", { class: "second" }, title(untracked(run))),
       h(
         "button",
         {
           type: "button",
           class: "button end",
-          "aria-disabled": () => (state.get() === "stopping" ? "true" : undefined),
+          "aria-disabled": () => (state() === "stopping" ? "true" : undefined),
           onclick: () => void stop(),
         },
         icon("stop"),
@@ -124,14 +125,12 @@ export function finishedRuns(): HTMLElement {
     "section",
     { class: "panel", "aria-labelledby": "finished-runs" },
     h("header", {}, h("h2", { id: "finished-runs" }, "Results")),
-    slot(() =>
-      (workload.get()?.finished.length ?? 0) > 0 ? undefined : h("p", { class: "muted" }, "No results yet."),
-    ),
+    slot(() => ((workload()?.finished.length ?? 0) > 0 ? undefined : h("p", { class: "muted" }, "No results yet."))),
     each({
       parent: h("ol", { class: "results" }),
-      items: () => workload.get()?.finished ?? [],
+      items: () => workload()?.finished ?? [],
       key: ({ id }) => id,
-      build: (run) => finishedRun(run.peek()),
+      build: (run) => finishedRun(untracked(run)),
     }),
   );
 }

@@ -1,5 +1,5 @@
 /** The API's enumerations as values, for validating requests. */
-import type { Distribution, Durability, NodeRole, OperationKind, Severity, WorkloadMode } from "./api.js";
+import type { Distribution, Durability, NodeRole, OperationKind, Severity, WorkloadMode } from "./index.js";
 
 export const operationKinds = ["get", "stat", "put", "delete", "list"] as const satisfies readonly OperationKind[];
 export const severities = ["info", "warning", "error"] as const satisfies readonly Severity[];

@@ -1,0 +1,65 @@
+/**
+ * Buckets.
+ *
+ * | request | body | answer |
+ * |---|---|---|
+ * | `GET /api/buckets` | | {@link BucketList} |
+ * | `POST /api/buckets` | {@link CreateBucketRequest} | 201 {@link BucketView} |
+ * | `DELETE /api/buckets?bucket` | | 204 |
+ */
+
+export type Durability = "fsync" | "memory";
+
+export interface BucketList {
+  /** N. */
+  readonly replicas: number;
+  /** By name. */
+  readonly buckets: readonly BucketView[];
+  /** Every valid R and W for a new bucket, with its meaning, for the form. */
+  readonly choices: readonly QuorumChoice[];
+}
+
+export interface BucketView {
+  readonly name: string;
+  readonly id: number;
+  /** N, R and W. */
+  readonly replicas: number;
+  readonly readQuorum: number;
+  readonly writeQuorum: number;
+  readonly durability: Durability;
+  readonly createdAtMs: number;
+  /** The failures that these quorums tolerate, and their cost. */
+  readonly meaning: QuorumMeaning;
+}
+
+/** Quorums default to majorities. The name has 3 to 63 characters: a-z, 0-9 and, except at the ends, `-`. */
+export interface CreateBucketRequest {
+  readonly name: string;
+  readonly readQuorum?: number;
+  readonly writeQuorum?: number;
+  /** Default `fsync`. */
+  readonly durability?: Durability;
+}
+
+export interface QuorumChoice {
+  readonly readQuorum: number;
+  readonly writeQuorum: number;
+  readonly durability: Durability;
+  /** Whether this is the default. */
+  readonly isDefault: boolean;
+  readonly meaning: QuorumMeaning;
+}
+
+/** What a choice of R, W and durability means, in words. */
+export interface QuorumMeaning {
+  /** How many of a file's N DataNodes can be down while it stays readable, and writable. */
+  readonly readsTolerate: number;
+  readonly writesTolerate: number;
+  /** One line: `Reads and writes go on with one of three DataNodes down`. */
+  readonly summary: string;
+  /** Sentences: what it tolerates, what it costs, what to beware of. */
+  readonly tolerates: string;
+  readonly costs: string;
+  /** Null if there is nothing to warn about. */
+  readonly warning: string | null;
+}

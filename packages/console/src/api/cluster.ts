@@ -1,0 +1,149 @@
+/**
+ * The cluster and its machines.
+ *
+ * | request | body | answer |
+ * |---|---|---|
+ * | `GET /api/cluster` | | {@link ClusterView} |
+ * | `POST /api/join` | | {@link JoinView} |
+ * | `POST /api/doctor` | `{ "disks": true }` also measures the disks | {@link DoctorReport} |
+ */
+import type { NodeState, SampledLoad } from "./activity.js";
+
+/** The cluster and its nodes, as they are now. */
+export interface ClusterView {
+  readonly atMs: number;
+  /** False if the console cannot reach the SuperNode; the other fields then hold the last known state. */
+  readonly connected: boolean;
+  readonly clusterId: string | null;
+  readonly version: string | null;
+  readonly startedAtMs: number | null;
+  /** Every file of every bucket can be read and written. */
+  readonly ready: boolean;
+  /** N. */
+  readonly replicas: number;
+  /** Number of the layout; null while the cluster is forming. */
+  readonly layout: number | null;
+  /** Health messages, worst first; at least one. */
+  readonly conditions: readonly Condition[];
+  /** By id. */
+  readonly nodes: readonly NodeView[];
+  /** A summary for the cluster's users. It is an error only if the cluster as a whole is failing. */
+  readonly headline: Condition;
+  /** The same nodes, with those of one machine combined. */
+  readonly machines: readonly MachineView[];
+  /** The buckets in which some files cannot be read or written now. */
+  readonly outages: readonly BucketOutage[];
+}
+
+export interface BucketOutage {
+  readonly bucket: string;
+  /** Fractions of its files, from 0 to 1. */
+  readonly unreadable: number;
+  readonly unwritable: number;
+  /** Follows the bucket's name: `can be read but not written`. */
+  readonly text: string;
+}
+
+/** One DataNode, or all that share a machine, with their summed figures, worst state and lowest id. */
+export interface MachineView extends NodeView {
+  /** `Node 3`, or `Machine rack-7`. */
+  readonly name: string;
+  readonly members: readonly number[];
+  /** Partitions that it holds or is taking over. */
+  readonly partitions: number;
+  readonly isSlow: boolean;
+  /** Its state in one sentence. */
+  readonly summary: Condition;
+  /** Null until it has been observed for long enough. */
+  readonly forecast: DiskForecast | null;
+}
+
+export interface DiskForecast {
+  /** The time until it stops accepting content; null if its disk is not filling up. */
+  readonly fullInMs: number | null;
+  /** How far back the growth was measured. */
+  readonly observedMs: number;
+}
+
+/** What a new DataNode needs in order to join. */
+export interface JoinView {
+  /** `host:port` of the SuperNodes, as the console reaches them. */
+  readonly endpoints: readonly string[];
+  /** Secret, and valid for an hour; null in a cluster without TLS. */
+  readonly token: string | null;
+}
+
+/** What `quorumfs doctor` prints. */
+export interface DoctorReport {
+  readonly summary: string;
+  readonly findings: readonly DoctorFinding[];
+}
+
+export interface DoctorFinding {
+  readonly check: string;
+  readonly level: "ok" | "warning" | "error";
+  readonly node?: number;
+  readonly message: string;
+  readonly advice?: string;
+}
+
+export type ConditionLevel = "good" | "info" | "warning" | "error";
+
+/** A health message of one sentence. */
+export interface Condition {
+  readonly level: ConditionLevel;
+  readonly text: string;
+  /** The DataNode that it is about. */
+  readonly node?: number;
+}
+
+/**
+ * `draining`: hands over its files and stays a member. `leaving`: hands them over and leaves. `lost`: never votes
+ * again.
+ */
+export type NodeRole = "active" | "draining" | "leaving" | "lost";
+
+export interface NodeView {
+  readonly id: number;
+  /** `host:port`. */
+  readonly address: string;
+  readonly zone: string;
+  readonly state: NodeState;
+  readonly stateSinceMs: number;
+  readonly role: NodeRole;
+  readonly version: string;
+  /** How many times it has started. */
+  readonly incarnation: number;
+  /** Null until its first heartbeat. */
+  readonly load: NodeLoad | null;
+  /** Null: not known. */
+  readonly sync: NodeSync | null;
+}
+
+export interface NodeLoad extends SampledLoad {
+  readonly operationsPerSecond: number;
+  /** The size of its volume. */
+  readonly capacityBytes: number;
+  /** Too little space is free, so it accepts no new content. */
+  readonly full: boolean;
+  /** The number of file records and of chunks that it holds. */
+  readonly records: number;
+  readonly chunks: number;
+  readonly chunkBytes: number;
+  /** Records and chunks that were found damaged so far and are not known to be repaired. */
+  readonly damaged: number;
+}
+
+/** How far a DataNode is behind the other replicas of what it holds. */
+export interface NodeSync {
+  readonly state: "comparing" | "catching_up" | "in_sync";
+  readonly behindRecords: number;
+  readonly behindBytes: number;
+  readonly behindChunks: number;
+  readonly remainingMs: number | null;
+  /** The partitions that it is still taking over, and those that it is handing over. */
+  readonly joiningPartitions: number;
+  readonly leavingPartitions: number;
+  /** What blocks its progress, for people. */
+  readonly obstacle: string | null;
+}
