@@ -1942,6 +1942,30 @@ interface BucketInfo {
   /** With a quota: whether it has been reached, so that writes are refused. */
   readonly full?: boolean;
 }
+/** A bucket's size at one time. Each file counts once, however many replicas it has. */
+interface BucketUsage {
+  readonly at: WallDate;
+  readonly files: number;
+  readonly bytes: number;
+  /** Older versions, which `files` and `bytes` leave out. */
+  readonly olderVersions: number;
+  readonly olderBytes: number;
+}
+/** How far a copy of a bucket is behind. */
+interface ReplicationReport {
+  /** The part of the bucket that is replicated. */
+  readonly prefix: string;
+  /** Where to, for people. */
+  readonly target: string;
+  /** The target has every change that is older than this. */
+  readonly lagMs: number;
+  /** Files that are known to need work, and those of them whose last attempt failed. */
+  readonly pending: number;
+  readonly failing: number;
+}
+interface ReplicationInfo extends ReplicationReport {
+  readonly reportedAt: WallDate;
+}
 interface BucketSettingsInfo {
   /** The bucket's id. */
   readonly id: number;
@@ -2135,6 +2159,11 @@ interface ClusterStatus {
   readonly change: LayoutChange | undefined;
   readonly nodes: readonly NodeInfo[];
   readonly buckets: readonly BucketInfo[];
+  /** This client's own access key, with its rules. Absent without TLS, and if the SuperNode runs an earlier release. */
+  readonly key?: {
+    readonly name: string;
+    readonly allow: readonly string[];
+  };
 }
 /** What the DataNodes say about one file. */
 interface FileState {
@@ -2806,6 +2835,17 @@ interface Buckets {
         readonly ifRevision?: number;
       },
   ): Promise<BucketSettingsInfo>;
+  /**
+   * A bucket's size over time, oldest first: hourly for two days, and daily for 90. The last sample is of now, unless the
+   * bucket takes seconds to count or was just counted. Empty until the first count has ended.
+   *
+   * @throws QuorumError as {@link settings}, but the right `observe` is enough too
+   */
+  usage(name: string, options?: OperationOptions): Promise<readonly BucketUsage[]>;
+  /** The replications of a bucket that have reported to the current leader within a day. @throws QuorumError as {@link settings} */
+  replications(name: string, options?: OperationOptions): Promise<readonly ReplicationInfo[]>;
+  /** For programs that replicate a bucket. Needs the right `read` for the report's prefix. */
+  reportReplication(name: string, report: ReplicationReport, options?: OperationOptions): Promise<void>;
   /** Whether all DataNodes encrypt what they store, according to this client's cached view. */
   areEncrypted(): boolean;
   /** @throws QuorumError `not_found`, `precondition_failed` unless it is empty and every DataNode is up */
@@ -2959,6 +2999,7 @@ export {
   type BucketSettings,
   type BucketSettingsChange,
   type BucketSettingsInfo,
+  type BucketUsage,
   type BucketVersioning,
   type Buckets,
   type ChangeBatch,
@@ -3070,6 +3111,8 @@ export {
   type RenewUploadOptions,
   type ReplicaCopy,
   type ReplicaVote,
+  type ReplicationInfo,
+  type ReplicationReport,
   type RestoreOptions,
   type RevocationResult,
   type Right,

@@ -46,7 +46,13 @@ export {
   operationKinds,
 } from "./model/activity.js";
 export type { NodeDisk, NodeProcess, ProcessInfo } from "./model/process.js";
-export type { BucketInfo, BucketSettingsInfo } from "./model/bucket.js";
+export type {
+  BucketInfo,
+  BucketSettingsInfo,
+  BucketUsage,
+  ReplicationInfo,
+  ReplicationReport,
+} from "./model/bucket.js";
 export type { Lifecycle, RunLifecycleOptions } from "./lifecycle/lifecycle.js";
 export type { LifecycleAction, LifecyclePass, LifecycleStatus } from "./model/lifecycle.js";
 export type { NotificationTargets } from "./admin/notification-targets.js";

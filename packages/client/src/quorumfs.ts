@@ -9,7 +9,13 @@ import type { AccessKeys } from "./admin/access-keys.js";
 import type { ActivitySample } from "./model/activity.js";
 import type { NodeDisk, NodeProcess, ProcessInfo } from "./model/process.js";
 import type { AuditSetting } from "./model/audit.js";
-import type { BucketInfo, BucketSettingsInfo } from "./model/bucket.js";
+import type {
+  BucketInfo,
+  BucketSettingsInfo,
+  BucketUsage,
+  ReplicationInfo,
+  ReplicationReport,
+} from "./model/bucket.js";
 import type { ClusterStatus } from "./model/cluster.js";
 import type { NodeInfo } from "./model/node.js";
 import type { NodeScrub } from "./model/scrub.js";
@@ -498,6 +504,17 @@ export interface Buckets {
     change: BucketSettingsChange,
     options?: OperationOptions & Pick<CreateBucketOptions, "actsFor"> & { readonly ifRevision?: number },
   ): Promise<BucketSettingsInfo>;
+  /**
+   * A bucket's size over time, oldest first: hourly for two days, and daily for 90. The last sample is of now, unless the
+   * bucket takes seconds to count or was just counted. Empty until the first count has ended.
+   *
+   * @throws QuorumError as {@link settings}, but the right `observe` is enough too
+   */
+  usage(name: string, options?: OperationOptions): Promise<readonly BucketUsage[]>;
+  /** The replications of a bucket that have reported to the current leader within a day. @throws QuorumError as {@link settings} */
+  replications(name: string, options?: OperationOptions): Promise<readonly ReplicationInfo[]>;
+  /** For programs that replicate a bucket. Needs the right `read` for the report's prefix. */
+  reportReplication(name: string, report: ReplicationReport, options?: OperationOptions): Promise<void>;
   /** Whether all DataNodes encrypt what they store, according to this client's cached view. */
   areEncrypted(): boolean;
   /** @throws QuorumError `not_found`, `precondition_failed` unless it is empty and every DataNode is up */

@@ -1,4 +1,12 @@
-import { type CallContext, describePrincipal, maySee, type Principal, type Route, unaryRoute } from "@quorumfs/core";
+import {
+  type CallContext,
+  describePrincipal,
+  formatAccessRule,
+  maySee,
+  type Principal,
+  type Route,
+  unaryRoute,
+} from "@quorumfs/core";
 import {
   AdminServiceService,
   type CreateBucketRequest,
@@ -131,6 +139,8 @@ class AdminService {
       ready,
       change: change && driver.describe(change),
       process: process(),
+      caller:
+        principal?.kind === "key" ? { name: principal.name, rules: principal.rules.map(formatAccessRule) } : undefined,
     };
   }
 }

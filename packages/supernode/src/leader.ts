@@ -31,6 +31,8 @@ import { Deletion, recoverDeletions } from "./buckets/deletion.js";
 import { watchQuotas } from "./buckets/quotas.js";
 import { NotificationTargets } from "./buckets/notification-targets.js";
 import { parsedSettingsOf, settingsRoutes } from "./buckets/settings.js";
+import { replicationRoutes } from "./buckets/replications.js";
+import { BucketUsage } from "./buckets/usage.js";
 import { clusterRoutes } from "./cluster-service.js";
 import { ClusterState, type TlsSetting } from "./cluster/cluster-state.js";
 import { conditionOf } from "./cluster/condition.js";
@@ -149,6 +151,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   const upgradeGate = { state, roster, gateways, network, hasTls };
   const buckets = new Buckets({ ...upgradeGate, changes, requests, initialNodes, notice, clock, log });
   const quotas = { state, changes, queries, stopping: stopping.signal, notice, clock, log };
+  const usage = new BucketUsage({ ...quotas, disk });
   const settingsOf = (bucket: Bucket) => parsedSettingsOf(bucket, { state, log });
   const targets = new NotificationTargets({ state, changes, settingsOf, disk, log });
   const lifecycle = { state, changes, settingsOf, dayMs: config.lifecycleDayMs, disk, instruments, notice, clock, log };
@@ -178,6 +181,8 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
       process: () => ({ wallMs: clock.wallMs(), ...(options.processFacts?.() ?? nothingKnown) }),
     }),
     ...settingsRoutes({ ...upgradeGate, ...quotas, requests, targets, timeoutMs: config.deletionTimeoutMs }),
+    ...usage.routes,
+    ...replicationRoutes({ state, clock }),
     ...passes.routes,
     ...targets.routes,
     ...accessRoutes({ keys, gateways, clusterId, clock, stopping: stopping.signal }),
@@ -220,6 +225,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
       roster.start();
       driver.start();
       void watchQuotas(quotas);
+      void usage.record();
       schedule?.start();
       const { text: condition } = conditionOf(state, initialNodes);
       log.info(isTakeover ? "supernode.elected" : "supernode.started", { ...fields, cluster: clusterId, condition });

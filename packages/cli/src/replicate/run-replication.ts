@@ -39,6 +39,7 @@ export async function runReplication(context: Context, values: Arguments): Promi
       to.kind === "s3"
         ? { ...to, credentials: s3CredentialsOf(environment) }
         : { ...to, connect: () => context.connect(to.cluster) },
+    targetUrl: urlOf(to),
     stateFile,
     once: values.once,
     deletes: values.delete,

@@ -18,6 +18,7 @@ import {
   NodeRole,
   NodeState,
 } from "@quorumfs/proto";
+import { wallDate } from "../adapters/wall-date.js";
 import type { MaintainedNodes } from "../cluster/ask-nodes.js";
 import type { ClusterView } from "../cluster/cluster-view.js";
 import type { ControlPlane } from "../cluster/control-plane.js";
@@ -109,6 +110,7 @@ export function bucketsOf(parts: BucketsParts): Buckets {
         .catch((thrown: unknown) => explainEarlierRelease(control, QuorumError.from(thrown), options));
       return toBucketSettingsInfo(required(settings, "settings"));
     },
+    ...monitoringOf(control),
     infoFromDataNodes: (name, options = {}) => infoFromDataNodes(parts, checkBucketName(name), options),
     areEncrypted() {
       const nodes = [...(view()?.nodes.values() ?? [])].filter(({ role }) => role !== NodeRole.NODE_ROLE_LOST);
@@ -120,6 +122,23 @@ export function bucketsOf(parts: BucketsParts): Buckets {
       const title = `bucket delete ${name}`;
       const request = { name, actsFor: options.actsFor };
       await control.commandWithId(AdminServiceService.deleteBucket, request, { title, ...callWith(options) });
+    },
+  };
+}
+
+function monitoringOf(control: ControlPlane): Pick<Buckets, "usage" | "replications" | "reportReplication"> {
+  return {
+    async usage(name, options = {}) {
+      const { samples } = await control.ask(AdminServiceService.getBucketUsage, { name }, callWith(options));
+      return samples.map(({ atMs, ...sizes }) => ({ at: wallDate(atMs), ...sizes }));
+    },
+    async replications(name, options = {}) {
+      const { reports } = await control.ask(AdminServiceService.listReplications, { name }, callWith(options));
+      return reports.map(({ reportedAtMs, ...report }) => ({ ...report, reportedAt: wallDate(reportedAtMs) }));
+    },
+    async reportReplication(name, report, options = {}) {
+      const request = { name, report: { ...report, lagMs: Math.max(0, Math.round(report.lagMs)), reportedAtMs: 0 } };
+      await control.ask(AdminServiceService.reportReplication, request, callWith(options));
     },
   };
 }

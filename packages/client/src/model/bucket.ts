@@ -34,6 +34,33 @@ export interface BucketInfo {
   readonly full?: boolean;
 }
 
+/** A bucket's size at one time. Each file counts once, however many replicas it has. */
+export interface BucketUsage {
+  readonly at: WallDate;
+  readonly files: number;
+  readonly bytes: number;
+  /** Older versions, which `files` and `bytes` leave out. */
+  readonly olderVersions: number;
+  readonly olderBytes: number;
+}
+
+/** How far a copy of a bucket is behind. */
+export interface ReplicationReport {
+  /** The part of the bucket that is replicated. */
+  readonly prefix: string;
+  /** Where to, for people. */
+  readonly target: string;
+  /** The target has every change that is older than this. */
+  readonly lagMs: number;
+  /** Files that are known to need work, and those of them whose last attempt failed. */
+  readonly pending: number;
+  readonly failing: number;
+}
+
+export interface ReplicationInfo extends ReplicationReport {
+  readonly reportedAt: WallDate;
+}
+
 export interface BucketSettingsInfo {
   /** The bucket's id. */
   readonly id: number;

@@ -23,6 +23,8 @@ export interface ClusterStatus {
   readonly change: LayoutChange | undefined;
   readonly nodes: readonly NodeInfo[];
   readonly buckets: readonly BucketInfo[];
+  /** This client's own access key, with its rules. Absent without TLS, and if the SuperNode runs an earlier release. */
+  readonly key?: { readonly name: string; readonly allow: readonly string[] };
 }
 
 const tlsModes: Partial<Record<TlsMode, ClusterStatus["tls"]>> = {
@@ -44,5 +46,6 @@ export function toClusterStatus(response: GetStatusResponse): ClusterStatus {
     change: response.change && toLayoutChange(response.change),
     nodes: cluster.nodes.map(toNodeInfo).sort((a, b) => a.id - b.id),
     buckets: cluster.buckets.map((bucket) => toBucketInfo(bucket, cluster.replicas)).sort(byName),
+    ...(response.caller && { key: { name: response.caller.name, allow: response.caller.rules } }),
   };
 }

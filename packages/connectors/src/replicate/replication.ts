@@ -1,7 +1,7 @@
 /** Wires a replication together: connections, state file and status reports. */
 import { setMaxListeners } from "node:events";
 import type { OperationOptions, QuorumFs } from "@quorumfs/client";
-import { pause, QuorumError } from "@quorumfs/core";
+import { noop, pause, QuorumError } from "@quorumfs/core";
 import { systemRandom } from "@quorumfs/platform";
 import { S3Client } from "../s3/s3-client.js";
 import type { S3Credentials, S3Store } from "../s3/s3-settings.js";
@@ -16,6 +16,8 @@ import type { Target } from "./target.js";
 
 // After kill -9, up to this much work is repeated.
 const saveEveryMs = 1000;
+/** How often the source cluster is told the lag, which its console shows. */
+const publishEveryMs = 5000;
 
 export interface ReplicationOptions extends Pick<
   ReplicatorOptions,
@@ -29,6 +31,8 @@ export interface ReplicationOptions extends Pick<
       | { readonly kind: "cluster"; connect(): Promise<QuorumFs> }
       | (S3Store & { readonly kind: "s3"; readonly credentials: S3Credentials })
     );
+  /** How the source cluster's console names the target. */
+  readonly targetUrl: string;
   /** The caller holds its lock. */
   readonly stateFile: ReplicationFile;
   readonly overwrite: boolean;
@@ -47,6 +51,7 @@ export class Replication {
   readonly #startedAtMs: number;
   readonly #stored: Checkpoint | undefined;
   #replicator: Replicator | undefined;
+  #source: QuorumFs | undefined;
 
   /** Reads the state file. */
   static async open(options: ReplicationOptions): Promise<Replication> {
@@ -73,7 +78,11 @@ export class Replication {
     signal.addEventListener("abort", end, { once: true });
     if (signal.aborted) end();
     const report = (): Promise<void> => this.#options.onStatus(this.status);
-    const background = [this.#every(saveEveryMs, () => this.#save()), this.#every(this.#options.reportEveryMs, report)];
+    const background = [
+      this.#every(saveEveryMs, () => this.#save()),
+      this.#every(this.#options.reportEveryMs, report),
+      this.#every(publishEveryMs, () => this.#publish()),
+    ];
     try {
       await this.#replicate();
     } catch (thrown) {
@@ -91,7 +100,8 @@ export class Replication {
   async #replicate(): Promise<void> {
     const { from, overwrite, stateFile, clock } = this.#options;
     const retries = new Retries({ ...this.#options, signal: this.#stop.signal, random: this.#random });
-    const source = new ClusterBucket(await retries.outlast(() => from.connect()), from, this.#call);
+    this.#source = await retries.outlast(() => from.connect());
+    const source = new ClusterBucket(this.#source, from, this.#call);
     const target = await retries.outlast(() => this.#openTarget());
     try {
       const sides = { ...this.#options, source, target };
@@ -143,6 +153,14 @@ export class Replication {
 
   async #save(): Promise<void> {
     if (this.#replicator) await this.#options.stateFile.write(this.#replicator.checkpoint);
+  }
+
+  /** Ignores failures: a replication needs neither a SuperNode that is up, nor one that knows this call. */
+  async #publish(): Promise<void> {
+    const { from, targetUrl: target } = this.#options;
+    const { lagSeconds, pending, failing } = this.status;
+    const report = { prefix: from.prefix, target, lagMs: lagSeconds * 1000, pending, failing };
+    await this.#source?.buckets.reportReplication(from.bucket, report, this.#call).catch(noop);
   }
 
   async #every(intervalMs: number, action: () => Promise<void>): Promise<void> {

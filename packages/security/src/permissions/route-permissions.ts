@@ -122,6 +122,8 @@ export const routePermissions = {
   "/quorumfs.v1.AdminService/GetBucketSettings": { sees: ({ name }) => name },
   "/quorumfs.v1.AdminService/SetBucketSettings": { sees: ({ name }) => name },
   "/quorumfs.v1.AdminService/GetLifecycle": { sees: ({ name }) => name },
+  "/quorumfs.v1.AdminService/GetBucketUsage": { sees: ({ name }) => name },
+  "/quorumfs.v1.AdminService/ListReplications": { sees: ({ name }) => name },
   "/quorumfs.v1.AdminService/GetLayout": observe,
   "/quorumfs.v1.AdminService/GetStatus": "known",
   "/quorumfs.v1.AdminService/ListBuckets": "known",
@@ -132,6 +134,9 @@ export const routePermissions = {
   "/quorumfs.v1.AdminService/ListWorkloadReports": observe,
   "/quorumfs.v1.AdminService/PlanLayout": observe,
   "/quorumfs.v1.AdminService/ReportLifecyclePass": bucketAdmin,
+  "/quorumfs.v1.AdminService/ReportReplication": {
+    access: ({ name, report }) => ({ right: "read", bucket: name, path: report?.prefix }),
+  },
   "/quorumfs.v1.AdminService/SaveWorkloadReport": observe,
   // Not for the bucket's administrators, who could otherwise stop the log of their own actions.
   "/quorumfs.v1.AdminService/SetBucketAudit": operate,

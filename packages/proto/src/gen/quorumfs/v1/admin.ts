@@ -47,6 +47,52 @@ export namespace LayoutChangeState {
   export type UNRECOGNIZED = typeof LayoutChangeState.UNRECOGNIZED;
 }
 
+export interface GetBucketUsageRequest {
+  name: string;
+}
+
+/** Also the SuperNode's stored form. */
+export interface GetBucketUsageResponse {
+  /** Oldest first. */
+  samples: UsageSample[];
+}
+
+export interface UsageSample {
+  atMs: number;
+  files: number;
+  bytes: number;
+  olderVersions: number;
+  olderBytes: number;
+}
+
+export interface ReplicationReport {
+  /** The part of the bucket that is replicated. */
+  prefix: string;
+  /** Where to, for people. */
+  target: string;
+  lagMs: number;
+  pending: number;
+  failing: number;
+  /** Set by the SuperNode. */
+  reportedAtMs: number;
+}
+
+export interface ReportReplicationRequest {
+  name: string;
+  report: ReplicationReport | undefined;
+}
+
+export interface ReportReplicationResponse {
+}
+
+export interface ListReplicationsRequest {
+  name: string;
+}
+
+export interface ListReplicationsResponse {
+  reports: ReplicationReport[];
+}
+
 export interface CreateBucketRequest {
   name: string;
   /** 0: a majority of N. */
@@ -251,7 +297,17 @@ export interface GetStatusResponse {
     | LayoutChange
     | undefined;
   /** The SuperNode's process. */
-  process: ProcessFacts | undefined;
+  process:
+    | ProcessFacts
+    | undefined;
+  /** Absent unless the caller has an access key. */
+  caller: CallerKey | undefined;
+}
+
+export interface CallerKey {
+  name: string;
+  /** As `read,write:BUCKET/PREFIX`. */
+  rules: string[];
 }
 
 /** The requested role change for one DataNode. */
@@ -466,6 +522,556 @@ export interface StoredWorkloadReport {
   owner: string;
   report: string;
 }
+
+function createBaseGetBucketUsageRequest(): GetBucketUsageRequest {
+  return { name: "" };
+}
+
+export const GetBucketUsageRequest: MessageFns<GetBucketUsageRequest> = {
+  encode(message: GetBucketUsageRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetBucketUsageRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetBucketUsageRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<GetBucketUsageRequest>, I>>(base?: I): GetBucketUsageRequest {
+    return GetBucketUsageRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<GetBucketUsageRequest>, I>>(object: I): GetBucketUsageRequest {
+    const message = createBaseGetBucketUsageRequest();
+    message.name = object.name ?? "";
+    return message;
+  },
+};
+
+function createBaseGetBucketUsageResponse(): GetBucketUsageResponse {
+  return { samples: [] };
+}
+
+export const GetBucketUsageResponse: MessageFns<GetBucketUsageResponse> = {
+  encode(message: GetBucketUsageResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    for (const v of message.samples) {
+      UsageSample.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetBucketUsageResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetBucketUsageResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.samples.push(UsageSample.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<GetBucketUsageResponse>, I>>(base?: I): GetBucketUsageResponse {
+    return GetBucketUsageResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<GetBucketUsageResponse>, I>>(object: I): GetBucketUsageResponse {
+    const message = createBaseGetBucketUsageResponse();
+    message.samples = object.samples?.map((e) => UsageSample.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseUsageSample(): UsageSample {
+  return { atMs: 0, files: 0, bytes: 0, olderVersions: 0, olderBytes: 0 };
+}
+
+export const UsageSample: MessageFns<UsageSample> = {
+  encode(message: UsageSample, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.atMs !== 0) {
+      writer.uint32(8).uint64(message.atMs);
+    }
+    if (message.files !== 0) {
+      writer.uint32(16).uint64(message.files);
+    }
+    if (message.bytes !== 0) {
+      writer.uint32(24).uint64(message.bytes);
+    }
+    if (message.olderVersions !== 0) {
+      writer.uint32(32).uint64(message.olderVersions);
+    }
+    if (message.olderBytes !== 0) {
+      writer.uint32(40).uint64(message.olderBytes);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UsageSample {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUsageSample();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.atMs = reader.safeUint64();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.files = reader.safeUint64();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.bytes = reader.safeUint64();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.olderVersions = reader.safeUint64();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.olderBytes = reader.safeUint64();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<UsageSample>, I>>(base?: I): UsageSample {
+    return UsageSample.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<UsageSample>, I>>(object: I): UsageSample {
+    const message = createBaseUsageSample();
+    message.atMs = object.atMs ?? 0;
+    message.files = object.files ?? 0;
+    message.bytes = object.bytes ?? 0;
+    message.olderVersions = object.olderVersions ?? 0;
+    message.olderBytes = object.olderBytes ?? 0;
+    return message;
+  },
+};
+
+function createBaseReplicationReport(): ReplicationReport {
+  return { prefix: "", target: "", lagMs: 0, pending: 0, failing: 0, reportedAtMs: 0 };
+}
+
+export const ReplicationReport: MessageFns<ReplicationReport> = {
+  encode(message: ReplicationReport, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.prefix !== "") {
+      writer.uint32(10).string(message.prefix);
+    }
+    if (message.target !== "") {
+      writer.uint32(18).string(message.target);
+    }
+    if (message.lagMs !== 0) {
+      writer.uint32(24).uint64(message.lagMs);
+    }
+    if (message.pending !== 0) {
+      writer.uint32(32).uint64(message.pending);
+    }
+    if (message.failing !== 0) {
+      writer.uint32(40).uint64(message.failing);
+    }
+    if (message.reportedAtMs !== 0) {
+      writer.uint32(48).uint64(message.reportedAtMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReplicationReport {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReplicationReport();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.prefix = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.target = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.lagMs = reader.safeUint64();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.pending = reader.safeUint64();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.failing = reader.safeUint64();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.reportedAtMs = reader.safeUint64();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ReplicationReport>, I>>(base?: I): ReplicationReport {
+    return ReplicationReport.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ReplicationReport>, I>>(object: I): ReplicationReport {
+    const message = createBaseReplicationReport();
+    message.prefix = object.prefix ?? "";
+    message.target = object.target ?? "";
+    message.lagMs = object.lagMs ?? 0;
+    message.pending = object.pending ?? 0;
+    message.failing = object.failing ?? 0;
+    message.reportedAtMs = object.reportedAtMs ?? 0;
+    return message;
+  },
+};
+
+function createBaseReportReplicationRequest(): ReportReplicationRequest {
+  return { name: "", report: undefined };
+}
+
+export const ReportReplicationRequest: MessageFns<ReportReplicationRequest> = {
+  encode(message: ReportReplicationRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.report !== undefined) {
+      ReplicationReport.encode(message.report, writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReportReplicationRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReportReplicationRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.report = ReplicationReport.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ReportReplicationRequest>, I>>(base?: I): ReportReplicationRequest {
+    return ReportReplicationRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ReportReplicationRequest>, I>>(object: I): ReportReplicationRequest {
+    const message = createBaseReportReplicationRequest();
+    message.name = object.name ?? "";
+    message.report = (object.report !== undefined && object.report !== null)
+      ? ReplicationReport.fromPartial(object.report)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseReportReplicationResponse(): ReportReplicationResponse {
+  return {};
+}
+
+export const ReportReplicationResponse: MessageFns<ReportReplicationResponse> = {
+  encode(_: ReportReplicationResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReportReplicationResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReportReplicationResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ReportReplicationResponse>, I>>(base?: I): ReportReplicationResponse {
+    return ReportReplicationResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ReportReplicationResponse>, I>>(_: I): ReportReplicationResponse {
+    const message = createBaseReportReplicationResponse();
+    return message;
+  },
+};
+
+function createBaseListReplicationsRequest(): ListReplicationsRequest {
+  return { name: "" };
+}
+
+export const ListReplicationsRequest: MessageFns<ListReplicationsRequest> = {
+  encode(message: ListReplicationsRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListReplicationsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListReplicationsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ListReplicationsRequest>, I>>(base?: I): ListReplicationsRequest {
+    return ListReplicationsRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListReplicationsRequest>, I>>(object: I): ListReplicationsRequest {
+    const message = createBaseListReplicationsRequest();
+    message.name = object.name ?? "";
+    return message;
+  },
+};
+
+function createBaseListReplicationsResponse(): ListReplicationsResponse {
+  return { reports: [] };
+}
+
+export const ListReplicationsResponse: MessageFns<ListReplicationsResponse> = {
+  encode(message: ListReplicationsResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    for (const v of message.reports) {
+      ReplicationReport.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListReplicationsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListReplicationsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.reports.push(ReplicationReport.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ListReplicationsResponse>, I>>(base?: I): ListReplicationsResponse {
+    return ListReplicationsResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListReplicationsResponse>, I>>(object: I): ListReplicationsResponse {
+    const message = createBaseListReplicationsResponse();
+    message.reports = object.reports?.map((e) => ReplicationReport.fromPartial(e)) || [];
+    return message;
+  },
+};
 
 function createBaseCreateBucketRequest(): CreateBucketRequest {
   return {
@@ -2477,6 +3083,7 @@ function createBaseGetStatusResponse(): GetStatusResponse {
     ready: false,
     change: undefined,
     process: undefined,
+    caller: undefined,
   };
 }
 
@@ -2505,6 +3112,9 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
     }
     if (message.process !== undefined) {
       ProcessFacts.encode(message.process, writer.uint32(66).fork()).join();
+    }
+    if (message.caller !== undefined) {
+      CallerKey.encode(message.caller, writer.uint32(162).fork()).join();
     }
     return writer;
   },
@@ -2586,6 +3196,14 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
             message.process = ProcessFacts.decode(reader, reader.uint32());
             continue;
           }
+          case 20: {
+            if (tag !== 162) {
+              break;
+            }
+
+            message.caller = CallerKey.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2617,6 +3235,76 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
     message.process = (object.process !== undefined && object.process !== null)
       ? ProcessFacts.fromPartial(object.process)
       : undefined;
+    message.caller = (object.caller !== undefined && object.caller !== null)
+      ? CallerKey.fromPartial(object.caller)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseCallerKey(): CallerKey {
+  return { name: "", rules: [] };
+}
+
+export const CallerKey: MessageFns<CallerKey> = {
+  encode(message: CallerKey, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    for (const v of message.rules) {
+      writer.uint32(18).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CallerKey {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCallerKey();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.rules.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<CallerKey>, I>>(base?: I): CallerKey {
+    return CallerKey.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<CallerKey>, I>>(object: I): CallerKey {
+    const message = createBaseCallerKey();
+    message.name = object.name ?? "";
+    message.rules = object.rules?.map((e) => e) || [];
     return message;
   },
 };
@@ -5029,6 +5717,41 @@ export const AdminServiceService = {
       asBuffer(ReportLifecyclePassResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ReportLifecyclePassResponse => ReportLifecyclePassResponse.decode(value),
   },
+  /** The size of a bucket over time. It is measured anew first, if that is cheap. */
+  getBucketUsage: {
+    path: "/quorumfs.v1.AdminService/GetBucketUsage" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: GetBucketUsageRequest): Buffer =>
+      asBuffer(GetBucketUsageRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): GetBucketUsageRequest => GetBucketUsageRequest.decode(value),
+    responseSerialize: (value: GetBucketUsageResponse): Buffer =>
+      asBuffer(GetBucketUsageResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): GetBucketUsageResponse => GetBucketUsageResponse.decode(value),
+  },
+  /** A replication tells how far it is behind. The leader keeps the last report of each in memory. */
+  reportReplication: {
+    path: "/quorumfs.v1.AdminService/ReportReplication" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ReportReplicationRequest): Buffer =>
+      asBuffer(ReportReplicationRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ReportReplicationRequest => ReportReplicationRequest.decode(value),
+    responseSerialize: (value: ReportReplicationResponse): Buffer =>
+      asBuffer(ReportReplicationResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ReportReplicationResponse => ReportReplicationResponse.decode(value),
+  },
+  listReplications: {
+    path: "/quorumfs.v1.AdminService/ListReplications" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ListReplicationsRequest): Buffer =>
+      asBuffer(ListReplicationsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListReplicationsRequest => ListReplicationsRequest.decode(value),
+    responseSerialize: (value: ListReplicationsResponse): Buffer =>
+      asBuffer(ListReplicationsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListReplicationsResponse => ListReplicationsResponse.decode(value),
+  },
   listNotificationTargets: {
     path: "/quorumfs.v1.AdminService/ListNotificationTargets" as const,
     requestStream: false as const,
@@ -5208,6 +5931,11 @@ export interface AdminServiceServer extends UntypedServiceImplementation {
   getLifecycle: handleUnaryCall<GetLifecycleRequest, GetLifecycleResponse>;
   /** Idempotent. */
   reportLifecyclePass: handleUnaryCall<ReportLifecyclePassRequest, ReportLifecyclePassResponse>;
+  /** The size of a bucket over time. It is measured anew first, if that is cheap. */
+  getBucketUsage: handleUnaryCall<GetBucketUsageRequest, GetBucketUsageResponse>;
+  /** A replication tells how far it is behind. The leader keeps the last report of each in memory. */
+  reportReplication: handleUnaryCall<ReportReplicationRequest, ReportReplicationResponse>;
+  listReplications: handleUnaryCall<ListReplicationsRequest, ListReplicationsResponse>;
   listNotificationTargets: handleUnaryCall<ListNotificationTargetsRequest, ListNotificationTargetsResponse>;
   /** Idempotent. A target cannot be removed while a bucket has a rule for it. */
   setNotificationTarget: handleUnaryCall<SetNotificationTargetRequest, SetNotificationTargetResponse>;
@@ -5378,6 +6106,53 @@ export interface AdminServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ReportLifecyclePassResponse) => void,
+  ): ClientUnaryCall;
+  /** The size of a bucket over time. It is measured anew first, if that is cheap. */
+  getBucketUsage(
+    request: GetBucketUsageRequest,
+    callback: (error: ServiceError | null, response: GetBucketUsageResponse) => void,
+  ): ClientUnaryCall;
+  getBucketUsage(
+    request: GetBucketUsageRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: GetBucketUsageResponse) => void,
+  ): ClientUnaryCall;
+  getBucketUsage(
+    request: GetBucketUsageRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: GetBucketUsageResponse) => void,
+  ): ClientUnaryCall;
+  /** A replication tells how far it is behind. The leader keeps the last report of each in memory. */
+  reportReplication(
+    request: ReportReplicationRequest,
+    callback: (error: ServiceError | null, response: ReportReplicationResponse) => void,
+  ): ClientUnaryCall;
+  reportReplication(
+    request: ReportReplicationRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ReportReplicationResponse) => void,
+  ): ClientUnaryCall;
+  reportReplication(
+    request: ReportReplicationRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ReportReplicationResponse) => void,
+  ): ClientUnaryCall;
+  listReplications(
+    request: ListReplicationsRequest,
+    callback: (error: ServiceError | null, response: ListReplicationsResponse) => void,
+  ): ClientUnaryCall;
+  listReplications(
+    request: ListReplicationsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ListReplicationsResponse) => void,
+  ): ClientUnaryCall;
+  listReplications(
+    request: ListReplicationsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ListReplicationsResponse) => void,
   ): ClientUnaryCall;
   listNotificationTargets(
     request: ListNotificationTargetsRequest,

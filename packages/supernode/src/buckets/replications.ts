@@ -1,0 +1,40 @@
+/**
+ * What `quorumfs replicate` last reported of each replication. It is kept in memory only: every replication that still
+ * runs reports again within seconds.
+ */
+import { type Clock, dayMs, describePrincipal, invalidArgument, type Route, unaryRoute } from "@quorumfs/core";
+import { AdminServiceService, type ReplicationReport } from "@quorumfs/proto";
+import { checkCallersCluster } from "../caller.js";
+import type { ClusterState } from "../cluster/cluster-state.js";
+import { requireMayReadSettings } from "./settings.js";
+
+/** Beyond this many, the one that has been silent for longest is forgotten. */
+const replicationsMax = 1000;
+const textLengthMax = 2048;
+
+export function replicationRoutes(options: { readonly state: ClusterState; readonly clock: Clock }): readonly Route[] {
+  const { state, clock } = options;
+  const known = new Map<string, { readonly bucketId: number; readonly report: ReplicationReport }>();
+  return [
+    unaryRoute(AdminServiceService.reportReplication, async ({ name, report }, call) => {
+      checkCallersCluster(call, state.clusterId);
+      if (!report?.target || report.target.length + report.prefix.length > textLengthMax) {
+        throw invalidArgument(`a report needs a target, which with its prefix has at most ${textLengthMax} characters`);
+      }
+      const bucketId = state.requireBucket(name).id;
+      // The caller is part of the key, so that nobody can overwrite the report of another access key.
+      const key = JSON.stringify([bucketId, report.prefix, report.target, describePrincipal(call.principal)]);
+      known.delete(key);
+      known.set(key, { bucketId, report: { ...report, reportedAtMs: clock.wallMs() } });
+      for (const oldest of [...known.keys()].slice(0, -replicationsMax)) known.delete(oldest);
+      return {};
+    }),
+    unaryRoute(AdminServiceService.listReplications, async ({ name }, call) => {
+      checkCallersCluster(call, state.clusterId);
+      requireMayReadSettings(call.principal, name);
+      const { id } = state.requireBucket(name);
+      const reports = [...known.values()].flatMap(({ bucketId, report }) => (bucketId === id ? report : []));
+      return { reports: reports.filter(({ reportedAtMs }) => clock.wallMs() - reportedAtMs < dayMs) };
+    }),
+  ];
+}

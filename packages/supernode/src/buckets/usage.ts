@@ -1,0 +1,154 @@
+/**
+ * The size of each bucket over time. No counter keeps it, so a measurement is a state query over the whole bucket. To
+ * bound that cost, a bucket is measured again only after many times the duration of its last measurement.
+ */
+import {
+  type Clock,
+  dayMs,
+  type Disk,
+  isInternalBucket,
+  type Log,
+  mayInCluster,
+  pause,
+  QuorumError,
+  type Route,
+  unaryRoute,
+} from "@quorumfs/core";
+import { AdminServiceService, type Bucket, GetBucketUsageResponse, type UsageSample } from "@quorumfs/proto";
+import { SealedTable } from "@quorumfs/storage";
+import { checkCallersCluster } from "../caller.js";
+import type { ClusterState } from "../cluster/cluster-state.js";
+import type { StateQueries } from "../state/state-queries.js";
+import { requireMayReadSettings } from "./settings.js";
+
+export interface BucketUsageOptions {
+  readonly state: ClusterState;
+  readonly queries: Pick<StateQueries, "totals">;
+  readonly disk: Disk;
+  readonly stopping: AbortSignal;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+const tableName = "bucket-usage";
+const hourMs = 3_600_000;
+/** A bucket is being measured for at most a twentieth of the time on request, and a hundredth by the schedule. */
+const restFactors = { requested: 20, scheduled: 100 } as const;
+/** A request waits this long for a measurement, and then gets the earlier ones. */
+const waitMs = 2_000;
+/** One sample per hour for two days, and one per day for 90: about 3 kB for each bucket. */
+const kept = { hourlyMs: 2 * dayMs, dailyMs: 90 * dayMs } as const;
+
+interface Measurements {
+  latest?: UsageSample;
+  running?: Promise<void> | undefined;
+  /** By the monotonic clock. */
+  endedAtMs: number;
+  elapsedMs: number;
+}
+
+export class BucketUsage {
+  readonly #options: BucketUsageOptions;
+  /** The samples of each bucket, by its id in decimal. */
+  readonly #table: SealedTable;
+  readonly #measurements = new Map<number, Measurements>();
+
+  constructor(options: BucketUsageOptions) {
+    this.#options = options;
+    this.#table = new SealedTable(options.disk.table(tableName));
+  }
+
+  get routes(): readonly Route[] {
+    const { state, clock } = this.#options;
+    return [
+      unaryRoute(AdminServiceService.getBucketUsage, async ({ name }, call) => {
+        checkCallersCluster(call, state.clusterId);
+        if (!mayInCluster(call.principal, "observe")) requireMayReadSettings(call.principal, name);
+        const bucket = state.requireBucket(name);
+        const measured = new AbortController();
+        void this.#measure(bucket, restFactors.requested).then(() => measured.abort());
+        await pause(clock, waitMs, measured.signal);
+        return { samples: this.#samplesOf(bucket) };
+      }),
+    ];
+  }
+
+  /** Stores a sample of every bucket once an hour, until the leader stops. Never throws. */
+  async record(): Promise<void> {
+    const { state, clock, stopping, log } = this.#options;
+    for (;;) {
+      await pause(clock, hourMs, stopping);
+      for (const bucket of state.buckets) {
+        if (!stopping.aborted && !isInternalBucket(bucket.name)) await this.#measure(bucket, restFactors.scheduled);
+      }
+      if (stopping.aborted) return;
+      await this.#store().catch((error: unknown) => log.warn("bucket.usage-not-stored", { error }));
+    }
+  }
+
+  /** Never rejects: after a failure, the earlier samples stand. */
+  async #measure(bucket: Bucket, restFactor: number): Promise<void> {
+    const { state, queries, stopping, clock, log } = this.#options;
+    const known = this.#measurements.get(bucket.id) ?? { endedAtMs: -Infinity, elapsedMs: 0 };
+    this.#measurements.set(bucket.id, known);
+    const beganMs = clock.nowMs();
+    if (beganMs - known.endedAtMs < known.elapsedMs * restFactor) return;
+    known.running ??= queries
+      .totals(bucket, stopping)
+      .then(({ files, bytes, olderVersions = 0, olderBytes = 0, unreachable }) => {
+        // With N nodes unreachable, some files may not have been counted.
+        if (unreachable.length >= state.replicas) return;
+        known.latest = { atMs: clock.wallMs(), files, bytes, olderVersions, olderBytes };
+      })
+      .catch((thrown: unknown) => {
+        if (stopping.aborted) return;
+        log.warn("bucket.not-measured", { bucket: bucket.name, reason: QuorumError.from(thrown).message });
+      })
+      .finally(() => {
+        known.endedAtMs = clock.nowMs();
+        known.elapsedMs = known.endedAtMs - beganMs;
+        known.running = undefined;
+      });
+    await known.running;
+  }
+
+  #samplesOf({ id }: Bucket): UsageSample[] {
+    const latest = this.#measurements.get(id)?.latest;
+    const stored = this.#stored(id);
+    return latest ? [...stored.filter(({ atMs }) => atMs < latest.atMs), latest] : stored;
+  }
+
+  /** A damaged row counts as empty: the next sample replaces it. */
+  #stored(id: number): UsageSample[] {
+    try {
+      const row = this.#table.get(Buffer.from(String(id)));
+      return row ? GetBucketUsageResponse.decode(row).samples : [];
+    } catch (thrown) {
+      if (QuorumError.from(thrown).code === "corrupt") return [];
+      throw thrown;
+    }
+  }
+
+  async #store(): Promise<void> {
+    const { state, disk, clock } = this.#options;
+    const ids = new Set(state.buckets.map(({ id }) => id));
+    for (const id of this.#measurements.keys()) if (!ids.has(id)) this.#measurements.delete(id);
+    const keys = Array.from(disk.table(tableName).range({ start: new Uint8Array(1) }), ({ key }) => Buffer.from(key));
+    const gone = keys.filter((key) => !ids.has(Number(key.toString())));
+    if (gone.length > 0) await disk.commit(gone.map((key) => this.#table.write(key, undefined)));
+    // One commit per bucket, to keep each entry of the SuperNodes' log small.
+    for (const bucket of state.buckets.filter(({ id }) => this.#measurements.has(id))) {
+      const row = GetBucketUsageResponse.encode({ samples: thinned(this.#samplesOf(bucket), clock.wallMs()) }).finish();
+      await disk.commit([this.#table.write(Buffer.from(String(bucket.id)), row)]);
+    }
+  }
+}
+
+/** Keeps all recent samples, and of older ones the last of each day. */
+function thinned(samples: readonly UsageSample[], nowMs: number): UsageSample[] {
+  const dayOf = (atMs: number): number => Math.floor(atMs / dayMs);
+  return samples.filter(({ atMs }, index) => {
+    const isLastOfDay = dayOf(samples[index + 1]?.atMs ?? Infinity) > dayOf(atMs);
+    return nowMs - atMs <= (isLastOfDay ? kept.dailyMs : kept.hourlyMs);
+  });
+}
