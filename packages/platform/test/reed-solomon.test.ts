@@ -63,12 +63,12 @@ test("the widest scheme survives the loss of any eight shards in a row", () => {
   expect(losses.filter((lost) => !rebuilds(scheme, shards, lost))).toEqual([]);
 });
 
-test.each([0, 1, 63, 65, 16_384, 16_385, 4 << 20])("with one data shard of %i bytes, each shard is a copy", (bytes) => {
+test.each([0, 1, 63, 65, 32_768, 32_769, 4 << 20])("with one data shard of %i bytes, each shard is a copy", (bytes) => {
   const content = noise(bytes + 3, 0).subarray(3);
   expect(encode(parseScheme("3x"), [content]).map((shard) => isEqual(shard, content))).toEqual([true, true, true]);
 });
 
-test.each([0, 1, 16_384, 39_999])("an input of %i bytes counts as padded with zeros", (bytes) => {
+test.each([0, 1, 32_768, 39_999])("an input of %i bytes counts as padded with zeros", (bytes) => {
   const scheme = parseScheme("2+2");
   const [first, last] = [noise(40_000, 0), noise(bytes, 1)];
   const shards = encode(scheme, [first, last]);

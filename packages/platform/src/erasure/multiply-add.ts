@@ -18,7 +18,10 @@ export interface Workspace {
 
 // The memory begins with a table for each factor: its products with 0x00 to 0x0f, then with 0x00, 0x10 to 0xf0.
 const tableBytes = 32;
-export const firstFreeByte = 256 * tableBytes;
+
+// Large buffers begin at or just after the start of a page. On AMD Zen, memcpy is several times slower if source and
+// target are nearly aligned like that, which doubled the codec's cost. So the caller's part begins in mid-page.
+export const firstFreeByte = 256 * tableBytes + 2048;
 
 const wasmPageBytes = 64 * 1024;
 

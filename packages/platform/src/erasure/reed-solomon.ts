@@ -10,7 +10,7 @@ import { divide, multiply } from "./galois.js";
 import { createWorkspace, firstFreeByte, type Workspace } from "./multiply-add.js";
 
 // Shards are processed in slices that stay in the CPU's cache: one of each input, and one of the output.
-const sliceBytes = 16 * 1024;
+const sliceBytes = 32 * 1024;
 const inputsMax = 16;
 const outputAt = firstFreeByte + inputsMax * sliceBytes;
 
