@@ -1,18 +1,25 @@
 import {
   type BucketId,
+  type BucketStore,
   bucketId,
   chunkAssignmentOf,
   chunkPartition,
+  type ChunkPiece,
   filePartition,
   firstQuorumsOf,
   quorumsFor,
   type PartitionTable,
   QuorumError,
   replicasOf,
+  schemeOfChunk,
+  shardHolders,
+  type ShardTable,
+  tableOf,
 } from "@quorumfs/core";
 import type { Bucket, Cluster, Node, Partition } from "@quorumfs/proto";
 import { type BucketInfo, byName, toBucketInfo } from "../model/bucket.js";
 import type { ChunkPlaces } from "./chunk-places.js";
+import { shardRoute, type ShardRoute } from "./shard-route.js";
 
 /** Nodes that may have a chunk, in the order in which to ask them. */
 export interface ChunkReaders {
@@ -31,6 +38,9 @@ export class ClusterView {
   readonly nodes: ReadonlyMap<number, Node>;
   readonly #table: PartitionTable<Partition> | undefined;
   readonly #buckets: ReadonlyMap<string, Bucket>;
+  /** By bucket id. */
+  readonly #stores: ReadonlyMap<number, BucketStore | undefined>;
+  readonly #shardTables: readonly ShardTable[];
   /** Sorted by name. */
   readonly buckets: readonly BucketInfo[];
 
@@ -42,6 +52,8 @@ export class ClusterView {
     this.nodes = new Map(cluster.nodes.map((node) => [node.id, node]));
     this.#table = cluster.layout;
     this.#buckets = new Map(cluster.buckets.map((bucket) => [bucket.name, bucket]));
+    this.#stores = new Map(cluster.buckets.map(({ id, store }) => [id, store]));
+    this.#shardTables = cluster.shardTables?.tables ?? [];
     this.buckets = cluster.buckets.map((bucket) => toBucketInfo(bucket, cluster.replicas)).sort(byName);
   }
 
@@ -73,6 +85,23 @@ export class ClusterView {
     const next = joining.filter((node) => !nodes.includes(node));
     const others = [...this.nodes.keys()].filter((node) => !nodes.includes(node) && !next.includes(node));
     return { replicas: [nodes, next], others };
+  }
+
+  /**
+   * Where the bytes of a chunk lie from `offset` on; undefined if it is probably stored as N copies.
+   *
+   * @param file.ageMs the time since the file was written
+   */
+  shardRoute(
+    file: { readonly bucket: number; readonly ageMs: number },
+    piece: ChunkPiece,
+    offset: number,
+  ): ShardRoute | undefined {
+    const store = this.#stores.get(file.bucket);
+    const scheme = store && file.ageMs >= store.afterMs ? schemeOfChunk(store, piece) : undefined;
+    const table = scheme && tableOf(this.#shardTables, scheme);
+    if (!table || table.crowded) return undefined;
+    return shardRoute(scheme, shardHolders(table, piece), { chunkBytes: piece.bytes, offset });
   }
 
   partitionOfChunk(upload: Uint8Array, index: number): number {

@@ -1,8 +1,10 @@
 /**
- * Delivers a range of a file in order. Chunks are prefetched, each from one of its replicas, as far as the client's
+ * Delivers a range of a file in order. Chunks are prefetched, each from one of its replicas or shard by shard, as far as the client's
  * read-ahead memory allows.
  */
 import { blockBytes, type ChunkPiece, chunksOf, type Extent, noop } from "@quorumfs/core";
+import type { ShardRoute } from "../cluster/shard-route.js";
+import type { ChunkSpan } from "./block-check.js";
 import { CachedSpanRead } from "./chunk-cache.js";
 import type { Lifetime } from "./lifetime.js";
 import type { ReadAhead } from "./read-ahead.js";
@@ -16,6 +18,8 @@ export interface DownloadOptions {
   readonly owner: ChunkOwner;
   readonly extents: readonly Extent[];
   readonly range: { readonly offset: number; readonly length: number };
+  /** When the file was written, which tells whether its chunks are still copies. Absent: assume that they are. */
+  readonly modifiedAtMs?: number;
   readonly timeoutMs: number;
   readonly lifetime: Lifetime;
 }
@@ -85,7 +89,9 @@ export class Download {
       const rest = this.#rest ?? this.#nextRest();
       if (!rest) return;
       this.#rest = rest;
-      const granted = this.#readAhead.take(rest.end - rest.offset, {
+      const route = this.#routeOf(rest);
+      const wantedEnd = Math.min(rest.end, route?.end ?? rest.end);
+      const granted = this.#readAhead.take(wantedEnd - rest.offset, {
         held: this.#held,
         isIdle: this.#spans.length === 0,
       });
@@ -93,13 +99,22 @@ export class Download {
       this.#held += granted;
       // Reads cost whole blocks, so cut at a block boundary to avoid reading a block twice.
       const cut = rest.offset + granted;
-      const end = cut === rest.end ? cut : cut - (cut % blockBytes);
+      const end = cut === wantedEnd ? cut : cut - (cut % blockBytes);
       this.#readAhead.free(cut - end);
       this.#held -= cut - end;
-      this.#ask(rest.piece, { offset: rest.offset, end });
+      this.#ask(rest.piece, { offset: rest.offset, end }, route);
       if (end === rest.end) this.#rest = undefined;
       else rest.offset = end;
     }
+  }
+
+  #routeOf({ piece, offset }: Rest): ShardRoute | undefined {
+    const { clock, view } = this.#context;
+    const { owner, modifiedAtMs } = this.#options;
+    if (modifiedAtMs === undefined) return undefined;
+    // The coordinator's clock may be ahead of ours.
+    const ageMs = Math.max(0, clock.wallMs() - modifiedAtMs);
+    return view().shardRoute({ bucket: owner.bucket, ageMs }, piece, offset);
   }
 
   #nextRest(): Rest | undefined {
@@ -114,7 +129,7 @@ export class Download {
     };
   }
 
-  #ask(piece: ChunkPiece, span: { readonly offset: number; readonly end: number }): void {
+  #ask(piece: ChunkPiece, span: ChunkSpan, route: ShardRoute | undefined): void {
     const { name, owner, timeoutMs } = this.#options;
     const { chunkCache } = this.#context;
     const options = {
@@ -122,6 +137,7 @@ export class Download {
       owner,
       piece,
       span,
+      route,
       timeoutMs,
       onChange: (): void => {
         if (this.#spans[0] === read) this.#wake();

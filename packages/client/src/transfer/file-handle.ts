@@ -120,7 +120,8 @@ class ChunkReader {
         const wanted = missing + readAheadFactor * (run.position - run.start);
         const range = rangeOf(this.#file, { offset: run.position, length: wanted });
         run.lifetime.check();
-        run.download = new Download(this.#context, { ...this.#chunks, range, lifetime: run.lifetime });
+        const modifiedAtMs = this.#file.modifiedAt.getTime();
+        run.download = new Download(this.#context, { ...this.#chunks, range, modifiedAtMs, lifetime: run.lifetime });
         continue;
       }
       const taken = piece.subarray(0, missing);

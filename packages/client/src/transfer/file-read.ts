@@ -71,7 +71,8 @@ async function chunkReader(
   const { name, size } = file;
   const owner = await ownerOf(context, name, lifetime);
   const extents = await extentsOf(context, { name, owner, size, manifest }, { timeoutMs, lifetime });
-  const download = new Download(context, { name, owner, extents, range, timeoutMs, lifetime });
+  const modifiedAtMs = file.modifiedAt.getTime();
+  const download = new Download(context, { name, owner, extents, range, modifiedAtMs, timeoutMs, lifetime });
   const renewal = new LeaseRenewal(context, { name, owner, extents, lifetime });
   let next: NextPiece | undefined;
   return () => {

@@ -1,9 +1,9 @@
 /**
- * Reads a byte range of one chunk from any of its replicas. If one dies, stalls or sends corrupt data, another takes
- * over after the last verified byte.
+ * Reads a byte range of one chunk from any of its replicas, or from the holders of its shards. If one dies, stalls or
+ * sends corrupt data, another takes over after the last verified byte.
  */
 import { assert, type CancelTimer, type ChunkPiece, type NodeFailure, QuorumError } from "@quorumfs/core";
-import type { ChunkReaders } from "../cluster/cluster-view.js";
+import type { ShardRoute } from "../cluster/shard-route.js";
 import { backoffMs } from "../retry/backoff.js";
 import type { Target } from "../routing/target.js";
 import type { ChunkSpan } from "./block-check.js";
@@ -17,6 +17,8 @@ const roundsWithoutMax = 3;
 // cancelled for stalling, since our own link may be slow; for the same reason the delay doubles for each further
 // replica.
 const stallMs = 2_000;
+// Assembling costs the cluster several reads. A shard's holder is passed over only if it is much slower than this.
+const assemblyMs = 25;
 
 export interface SpanReadOptions {
   /** For messages: `files/x`. */
@@ -24,6 +26,8 @@ export interface SpanReadOptions {
   readonly owner: ChunkOwner;
   readonly piece: ChunkPiece;
   readonly span: ChunkSpan;
+  /** Undefined: the chunk is probably stored as N copies. */
+  readonly route: ShardRoute | undefined;
   /** The longest time without a byte. */
   readonly timeoutMs: number;
   /** Called when {@link SpanRead.take} has more bytes, or the read has ended or failed. */
@@ -85,30 +89,41 @@ export class SpanRead {
   }
 
   #pick(): Target | undefined {
-    const { replicas, others } = this.#readers;
-    for (const nodes of [...replicas, others]) {
-      const target = this.#best(nodes);
+    const { piece, route } = this.#options;
+    const { replicas, others } = this.#context.view().chunkReaders(piece.upload, piece.index);
+    const stages = route ? [[route.direct, ...route.assembling, ...replicas]] : replicas.map((nodes) => [nodes]);
+    for (const groups of [...stages, [others]]) {
+      const target = this.#best(groups);
       if (target) return target;
     }
     return undefined;
   }
 
-  get #readers(): ChunkReaders {
-    const { upload, index } = this.#options.piece;
-    return this.#context.view().chunkReaders(upload, index);
+  /** The nodes that are not expected to have any part of the chunk. */
+  get #others(): readonly number[] {
+    const { piece, route } = this.#options;
+    const holders = route ? [route.direct, ...route.assembling].flat() : [];
+    const { others } = this.#context.view().chunkReaders(piece.upload, piece.index);
+    return others.filter((node) => !holders.includes(node));
   }
 
-  #best(nodes: readonly number[]): Target | undefined {
+  /** @param groups in order of preference, among nodes that are equally healthy */
+  #best(groups: readonly (readonly number[])[]): Target | undefined {
     const { clock, dataNodes, random, hedging } = this.#context;
     const nowMs = clock.nowMs();
-    const targets = nodes.flatMap((node) => (this.#tried.includes(node) ? [] : (dataNodes.target(node) ?? [])));
-    const quickestMs = Math.min(...targets.map(({ bulk }) => bulk.firstBytes.expectedMs(nowMs)));
+    const targets = groups.flat().flatMap((node) => (this.#tried.includes(node) ? [] : (dataNodes.target(node) ?? [])));
+    const quickestMs = Math.max(
+      this.#options.route ? assemblyMs : 0,
+      Math.min(...targets.map(({ bulk }) => bulk.firstBytes.expectedMs(nowMs))),
+    );
     let best: { readonly target: Target; readonly rank: number } | undefined;
     for (const target of targets) {
-      // Rank by health, then slowness, then outstanding bytes; break ties at random.
+      // Rank by health, then slowness, then group, then outstanding bytes; break ties at random.
       const health = target.bulk.restMs(nowMs) > 0 ? 3 : target.tier;
       const slow = hedging.isSlow(target.bulk, quickestMs, nowMs) ? 1 : 0;
-      const rank = (2 * health + slow) * 2 ** 40 + target.bulk.readingBytes + random.fraction();
+      const group = groups.findIndex((nodes) => nodes.includes(target.id));
+      const rank =
+        ((2 * health + slow) * groups.length + group) * 2 ** 36 + target.bulk.readingBytes + random.fraction();
       if (!best || rank < best.rank) best = { target, rank };
     }
     return best?.target;
@@ -133,11 +148,13 @@ export class SpanRead {
   #onBytes(stream: ChunkStream, bytes: Uint8Array): void {
     const { clock, hedging } = this.#context;
     const nowMs = clock.nowMs();
-    if (!stream.hasBegun) hedging.answered(stream.peer, nowMs - stream.askedAtMs, nowMs);
+    // The time that a node takes to assemble a range says little about how fast it serves its own shards.
+    const isDirect = ({ peer }: ChunkStream): boolean => this.#options.route?.direct.includes(peer.id) ?? true;
+    if (!stream.hasBegun && isDirect(stream)) hedging.answered(stream.peer, nowMs - stream.askedAtMs, nowMs);
     stream.hasBegun = true;
     for (const other of [...this.#streams]) {
       if (other === stream) continue;
-      if (!other.hasBegun) hedging.outrun(other.peer, nowMs - other.askedAtMs, nowMs);
+      if (!other.hasBegun && isDirect(other)) hedging.outrun(other.peer, nowMs - other.askedAtMs, nowMs);
       this.#drop(other);
     }
     stream.peer.worked();
@@ -156,8 +173,7 @@ export class SpanRead {
   #turnAway({ peer }: ChunkStream, error: QuorumError): void {
     const { clock, log } = this.#context;
     const { name, piece } = this.#options;
-    // A node that is not a replica is not expected to have the chunk.
-    if (!this.#readers.others.includes(peer.id)) this.#failures.set(peer.id, error);
+    if (!this.#others.includes(peer.id)) this.#failures.set(peer.id, error);
     log.debug("chunk.read-failed", {
       file: name,
       chunk: piece.index,
@@ -235,7 +251,7 @@ export class SpanRead {
   }
 
   get #isGone(): boolean {
-    const { others } = this.#readers;
+    const others = this.#others;
     const tried = this.#tried.filter((node) => !others.includes(node)).map((node) => this.#failures.get(node)?.code);
     return tried.length > 0 && tried.every((code) => code === "not_found");
   }
@@ -248,8 +264,11 @@ export class SpanRead {
     const { name, piece } = this.#options;
     const waitedMs = this.#context.clock.nowMs() - this.#progressedAtMs;
     const failures = [...this.#failures];
+    // A node that has yet to answer may have the chunk, or reach shards that the others could not.
+    const others = this.#others;
+    const isAnswered = [...this.#streams].every(({ peer }) => this.#failures.has(peer.id) || others.includes(peer.id));
     const isDamaged =
-      failures.length > 0 && failures.every(([, { code }]) => code === "corrupt" || code === "not_found");
+      isAnswered && failures.length > 0 && failures.every(([, { code }]) => code === "corrupt" || code === "not_found");
     const nodes: NodeFailure[] = failures.map(([node, { message }]) => ({ node, reason: message }));
     const what = isDamaged ? "has an undamaged copy of" : "can deliver";
     return new QuorumError({

@@ -1,0 +1,35 @@
+/**
+ * Which nodes to ask for a chunk that is stored as shards. In such a bucket any node can serve any range, so a wrong
+ * guess costs only time: a node that does not hold the bytes assembles them from others.
+ */
+import { blockBytes, type Scheme, shardBytes } from "@quorumfs/core";
+
+/** The way to the part of a chunk that one data shard holds. */
+export interface ShardRoute {
+  /** Where that part ends in the chunk: at the end of a block, or of the chunk. */
+  readonly end: number;
+  /** The nodes that can send it straight from their disks. */
+  readonly direct: readonly number[];
+  /**
+   * The other holders. Those of parity come first: they have a shard that is needed to rebuild the part, and reads of
+   * intact chunks leave them idle.
+   */
+  readonly assembling: readonly (readonly number[])[];
+}
+
+/** @param holders by shard number */
+export function shardRoute(
+  scheme: Scheme,
+  holders: readonly number[],
+  { chunkBytes, offset }: { readonly chunkBytes: number; readonly offset: number },
+): ShardRoute {
+  if (scheme.data === 1) return { end: chunkBytes, direct: holders, assembling: [] };
+  const bytes = shardBytes(scheme, chunkBytes);
+  // Blocks are verified whole. One that spans several shards goes to the holder of its first byte.
+  const number = Math.floor((offset - (offset % blockBytes)) / bytes);
+  return {
+    end: Math.min(chunkBytes, Math.ceil(((number + 1) * bytes) / blockBytes) * blockBytes),
+    direct: holders.slice(number, number + 1),
+    assembling: [holders.slice(scheme.data), holders.slice(0, scheme.data)],
+  };
+}
