@@ -616,12 +616,19 @@ importers:
       '@quorumfs/storage':
         specifier: workspace:*
         version: link:../storage
+      aws4:
+        specifier: 1.13.2
+        version: 1.13.2
       grpc-health-check:
         specifier: 2.1.0
         version: 2.1.0
       reflect-metadata:
         specifier: 0.2.2
         version: 0.2.2
+    devDependencies:
+      '@types/aws4':
+        specifier: 1.11.6
+        version: 1.11.6
 
   packages/testkit:
     dependencies:

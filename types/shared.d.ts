@@ -279,6 +279,10 @@ declare const eventKinds: {
     readonly severity: "info";
     readonly meaning: "An access key was created.";
   };
+  readonly "key.changed": {
+    readonly severity: "info";
+    readonly meaning: "The rules, the expiry or the secret of an access key were changed.";
+  };
   readonly "key.disabled": {
     readonly severity: "info";
     readonly meaning: "An access key was disabled: requests that are signed with it are refused.";
@@ -784,6 +788,8 @@ interface BucketSettings {
 }
 /** Each document that is named is replaced as a whole; `null` removes it. */
 type BucketSettingsChange = { readonly [Kind in keyof BucketSettings]?: BucketSettings[Kind] | null };
+/** Only for displaying times. Nothing here reads the current time. */
+type WallDate = Date;
 declare class BinaryWriter extends BinaryWriter$1 {
   #private;
   /** Returns the idle writer, or a new one. `finish` makes it available again. */
@@ -859,8 +865,6 @@ interface MessageFns<T> {
   create<I extends Exact<DeepPartial<T>, I>>(base?: I): T;
   fromPartial<I extends Exact<DeepPartial<T>, I>>(object: I): T;
 }
-/** Only for displaying times. Nothing here reads the current time. */
-type WallDate = Date;
 /**
  * What the audit log records for a bucket. `writes`: writes, deletes and all requests that were denied permission.
  * `all`: reads and listings too.
@@ -1432,6 +1436,12 @@ interface AccessKeyInfo {
   readonly createdAt: WallDate;
   /** Newest first. `anonymous` has none: its rules are for requests without a key. */
   readonly pairs: readonly AccessKeyPairInfo[];
+  /** From then on it is refused, but stays listed and can be extended. Absent: never. */
+  readonly expiresAt?: WallDate;
+  /** Through S3 or the SDK, where an open connection counts; a few seconds behind. Absent: no use is known. */
+  readonly lastUsedAt?: WallDate;
+  /** The key belongs to an S3 gateway, whose certificate depends on it. */
+  readonly isGateway?: true;
 }
 interface AccessKeyPairInfo {
   readonly accessKey: string;
@@ -1454,6 +1464,7 @@ interface ExportedAccessKey {
   readonly createdAtMs: number;
   /** Secrets and certificates issued before this time are revoked; 0 if none are. */
   readonly revokedAtMs: number;
+  readonly expiresAtMs?: number | undefined;
   /** Newest first. */
   readonly pairs: readonly {
     readonly accessKey: string;
@@ -1473,6 +1484,26 @@ interface CreateAccessKeyOptions extends OperationOptions {
     readonly accessKey: string;
     readonly secretKey: string;
   };
+  /** From then on the key is refused, and calls in progress end within a second. Default: never. */
+  readonly expiresAt?: WallDate | "never" | undefined;
+}
+/** What is left out stays as it is. */
+interface SetAccessKeyOptions extends OperationOptions {
+  /** Replaces all rules, for calls in progress too. */
+  readonly allow?: readonly string[] | undefined;
+  /** An expired key works again if this is in the future. */
+  readonly expiresAt?: WallDate | "never" | undefined;
+  /**
+   * Replaces all pairs, unless the key has this one. Connections that were opened with the same access key stay open;
+   * for a secret that has leaked, use {@link AccessKeys.revoke}.
+   */
+  readonly pair?: CreateAccessKeyOptions["pair"] | undefined;
+  /** Only reports what would change. */
+  readonly dryRun?: boolean;
+}
+interface ChangedAccessKey extends AccessKeyInfo {
+  /** The options that differed from what the key had. */
+  readonly changed: readonly ("allow" | "expiresAt" | "pair")[];
 }
 interface RotateAccessKeyOptions extends OperationOptions {
   /** How long the present pairs keep working, in milliseconds; at most a year. Default: 24 hours. 0: they stop at once. */
@@ -1496,6 +1527,8 @@ interface AccessKeys {
   create(name: string, options: CreateAccessKeyOptions): Promise<NewAccessKey>;
   /** All keys, sorted by name, without secrets. */
   list(options?: OperationOptions): Promise<readonly AccessKeyInfo[]>;
+  /** Changes a key in place. @throws QuorumError `precondition_failed` if the pair is taken, or the key was ever revoked */
+  set(name: string, options: SetAccessKeyOptions): Promise<ChangedAccessKey>;
   enable(name: string, options?: OperationOptions): Promise<AccessKeyInfo>;
   /** Requests with the key are refused until it is enabled. */
   disable(name: string, options?: OperationOptions): Promise<AccessKeyInfo>;
@@ -1523,6 +1556,52 @@ interface AccessKeys {
 interface RevocationResult {
   /** Ids of DataNodes; 0: the SuperNode. */
   readonly unreached: readonly number[];
+}
+/** An S3 gateway. */
+interface GatewayInfo {
+  /** `host:port`. A gateway that listens on all addresses gives its machine's name. */
+  readonly address: string;
+  /** The endpoint for S3 clients. Gateways behind a load balancer have the same one. */
+  readonly url: string;
+  readonly version: string;
+  /** `down`: it has not reported for 10 seconds. */
+  readonly state: "up" | "down";
+  readonly lastSeenAt: WallDate;
+}
+interface GatewayReport extends Pick<GatewayInfo, "address" | "url" | "version"> {
+  /** The names of the access keys that were used since the last report. */
+  readonly usedKeys: readonly string[];
+  /** Removes the gateway from the list. */
+  readonly stopping: boolean;
+}
+/** The S3 gateways of the cluster. */
+interface Gateways {
+  /**
+   * Sorted by address. A gateway is left out once it has been stopped, or has been down for an hour. After a SuperNode
+   * has started or taken over, the list takes a few seconds to fill. Gateways of earlier releases are not listed.
+   */
+  list(options?: OperationOptions): Promise<readonly GatewayInfo[]>;
+  /** For gateways, which call it every 3 seconds. It is not retried. */
+  report(report: GatewayReport, options?: OperationOptions): Promise<void>;
+}
+interface ShareOptions extends OperationOptions {
+  /** How long the link works, in milliseconds: 1 second to 7 days. Default: 24 hours. */
+  readonly validMs?: number;
+  /** The link creates or overwrites the file with an HTTP PUT, as often as it is used. */
+  readonly upload?: boolean;
+  /** Default: whichever version is current when the link is used. */
+  readonly versionId?: string | undefined;
+  /** Like `https://s3.example.com`. Default: the URL of a running gateway. */
+  readonly gatewayUrl?: string | undefined;
+}
+interface ShareLink {
+  /** Anybody who has it can use it. */
+  readonly url: string;
+  readonly method: "GET" | "PUT";
+  /** Earlier than asked for if the key expires first. */
+  readonly expiresAt: WallDate;
+  /** The name of the access key that has signed it. Disabling or revoking that key ends the link. */
+  readonly key: string;
 }
 /**
  * The log of operations on files in the buckets that are audited (`buckets.setAudit`).
@@ -2467,6 +2546,7 @@ interface QuorumFs extends AsyncDisposable {
   readonly notificationTargets: NotificationTargets;
   readonly uploads: Uploads;
   readonly keys: AccessKeys;
+  readonly gateways: Gateways;
   readonly security: Security;
   readonly audit: Audit;
   readonly scrub: Scrub;
@@ -2474,6 +2554,13 @@ interface QuorumFs extends AsyncDisposable {
   readonly superNodes: SuperNodes;
   readonly workloadReports: WorkloadReports;
   readonly checkup: Checkup;
+  /**
+   * Creates a link with which anybody can download or upload one file through an S3 gateway, until it expires. The
+   * SuperNode signs it with this client's access key; in a cluster without TLS, with the key `share-links`.
+   *
+   * @throws QuorumError `not_found`, `permission_denied`; `precondition_failed` if no gateway is running
+   */
+  share(name: string, options?: ShareOptions): Promise<ShareLink>;
   /**
    * Stores a file, replacing what was there, and resolves once W of its N replicas have it as durably as the bucket
    * promises. All or nothing: no reader ever sees half of it. Writes to one file that run at the same time take effect
@@ -3003,6 +3090,7 @@ export {
   type BucketVersioning,
   type Buckets,
   type ChangeBatch,
+  type ChangedAccessKey,
   type Checkup,
   type ChunkCacheOptions,
   type ChunkHolder,
@@ -3042,6 +3130,9 @@ export {
   type FileLock,
   type FileRetention,
   type FileState,
+  type GatewayInfo,
+  type GatewayReport,
+  type Gateways,
   type GetOptions,
   type GetResult,
   type HotFile,
@@ -3121,7 +3212,10 @@ export {
   type Scrub,
   type ScrubInfo,
   type Security,
+  type SetAccessKeyOptions,
   type SetAttributesOptions,
+  type ShareLink,
+  type ShareOptions,
   type StartScrubOptions,
   type StatResult,
   type StateOptions,

@@ -44,6 +44,7 @@ const advice: Readonly<Record<EventKind, string>> = {
   "key.exported": "If no backup ran at that time, revoke the keys that may `operate`, and rotate all others.",
   "key.revoked": "Give its users a new secret with `quorumfs key rotate`, once you know how the old one got out.",
   "key.rotated": "Give clients the new secret before the old one expires; `quorumfs key list` shows when.",
+  "key.changed": "",
   "key.certified": "",
   "token.created": "",
   "repair.started": "",

@@ -5,6 +5,7 @@ import {
   type Clock,
   type Log,
   type Network,
+  parseFileName,
   QuorumError,
   type Random,
   type Tracer,
@@ -16,6 +17,7 @@ import type { ActivitySample } from "./model/activity.js";
 import { type Audit, auditOf } from "./admin/audit.js";
 import { bucketsOf } from "./admin/buckets.js";
 import { checkupOf } from "./admin/checkup.js";
+import { createLink, type Gateways, gatewaysOf, type ShareLink, type ShareOptions } from "./admin/gateways.js";
 import { type Security, securityOf } from "./admin/security.js";
 import type { ClusterCache } from "./cluster/cluster-cache.js";
 import { ClusterWatch } from "./cluster/cluster-watch.js";
@@ -119,6 +121,7 @@ export class Client implements QuorumFs {
   readonly notificationTargets: NotificationTargets;
   readonly uploads: Uploads;
   readonly keys: AccessKeys;
+  readonly gateways: Gateways;
   readonly security: Security;
   readonly audit: Audit;
   readonly scrub: Scrub;
@@ -199,6 +202,7 @@ export class Client implements QuorumFs {
     this.workloadReports = workloadReportsOf(this.#control);
     this.audit = auditOf({ control: this.#control, nodes });
     this.keys = accessKeysOf({ control: this.#control, nodes, clock, random });
+    this.gateways = gatewaysOf(this.#control);
     const clusterId = () => this.#watch.view?.clusterId ?? "";
     this.security = securityOf({ control: this.#control, endpoints: options.endpoints, clusterId, nodes, clock });
   }
@@ -248,6 +252,12 @@ export class Client implements QuorumFs {
     const checked = this.#checkPut(to, { attributes: source.file.attributes, ...options });
     const copying = this.#transfers.copy(source, to, checked);
     return checked.tracer ? checked.tracer.record(copying) : copying;
+  }
+
+  async share(name: string, options: ShareOptions = {}): Promise<ShareLink> {
+    if (options.upload) await this.buckets.info(parseFileName(name).bucket, options);
+    else await this.stat(name, options);
+    return createLink(this.#control, name, options);
   }
 
   async get(name: string, options: GetOptions = {}): Promise<GetResult> {

@@ -29,7 +29,10 @@ export type {
   CreateAccessKeyOptions,
   RevocationResult,
   RotateAccessKeyOptions,
+  ChangedAccessKey,
+  SetAccessKeyOptions,
 } from "./admin/access-keys.js";
+export type { GatewayInfo, GatewayReport, Gateways, ShareLink, ShareOptions } from "./admin/gateways.js";
 export type { Audit } from "./admin/audit.js";
 export type { AcceptedAuditFinding, AuditCheck, AuditEntry, AuditFinding, AuditSetting } from "./model/audit.js";
 export type { AccessKeyInfo, AccessKeyPairInfo, ExportedAccessKey, NewAccessKey } from "./model/access-key.js";

@@ -2,6 +2,7 @@ import type { BucketSettingsChange } from "@quorumfs/core";
 import type { Audit } from "./admin/audit.js";
 import type { NotificationTargets } from "./admin/notification-targets.js";
 import type { Lifecycle } from "./lifecycle/lifecycle.js";
+import type { Gateways, ShareLink, ShareOptions } from "./admin/gateways.js";
 import type { Security } from "./admin/security.js";
 import type { SuperNodes } from "./admin/super-nodes.js";
 import type { WorkloadReports } from "./admin/workload-reports.js";
@@ -95,6 +96,7 @@ export interface QuorumFs extends AsyncDisposable {
   readonly notificationTargets: NotificationTargets;
   readonly uploads: Uploads;
   readonly keys: AccessKeys;
+  readonly gateways: Gateways;
   readonly security: Security;
   readonly audit: Audit;
   readonly scrub: Scrub;
@@ -102,6 +104,14 @@ export interface QuorumFs extends AsyncDisposable {
   readonly superNodes: SuperNodes;
   readonly workloadReports: WorkloadReports;
   readonly checkup: Checkup;
+
+  /**
+   * Creates a link with which anybody can download or upload one file through an S3 gateway, until it expires. The
+   * SuperNode signs it with this client's access key; in a cluster without TLS, with the key `share-links`.
+   *
+   * @throws QuorumError `not_found`, `permission_denied`; `precondition_failed` if no gateway is running
+   */
+  share(name: string, options?: ShareOptions): Promise<ShareLink>;
 
   /**
    * Stores a file, replacing what was there, and resolves once W of its N replicas have it as durably as the bucket

@@ -103,6 +103,7 @@ async function serve(config: BinaryConfig, log: ProcessLog): Promise<Running> {
     credentials: keys,
     settingsFile: privateFile(join(dataDirectory, "bucket-settings")),
     tls: tls.served,
+    tlsNames: config.tls.names,
     clock,
     random,
     log,

@@ -3,7 +3,7 @@ import type { ChunkCacheOptions } from "@quorumfs/client";
 import { invalidArgument, parseBytes, parseDuration } from "@quorumfs/core";
 import { parseJoin, parseTlsNames } from "@quorumfs/security";
 import { type FlagValues, type LogConfig, logConfigOf, logFlags, Secret } from "@quorumfs/service/flags";
-import { parsePortOrOff } from "@quorumfs/service/http";
+import { parseGatewayUrl, parsePortOrOff } from "@quorumfs/service/http";
 import type { GatewayTlsSettings } from "./adapters/gateway-tls.js";
 
 /** The gateway's settings. */
@@ -11,6 +11,8 @@ export interface S3GatewayConfig {
   readonly host: string;
   /** 0 takes any free port. */
   readonly port: number;
+  /** The URL in share links and in the console. Default: made from the host and the port. */
+  readonly publicUrl?: string | undefined;
   /** Base domains for virtual-hosted requests, as in `BUCKET.s3.example.com`. */
   readonly domains: readonly string[];
   /** Origins whose scripts may use the gateway; `*` allows all, and an empty list none. */
@@ -105,6 +107,12 @@ export const flags = {
   },
   host: { type: "string", default: "127.0.0.1", describe: "Address to listen on" },
   port: { type: "number", default: portDefault, describe: "Port to listen on; 0: any free port" },
+  "public-url": {
+    type: "string",
+    default: "",
+    defaultDescription: "made from --host, or the first --tls-name or the host name if that is 0.0.0.0",
+    describe: "URL under which clients reach this gateway, for share links and the console",
+  },
   processes: { type: "number", default: 1, describe: "Number of processes that share the port; one uses one core" },
   domain: {
     type: "string",
@@ -180,6 +188,7 @@ export function binaryConfigOf(values: FlagValues<typeof flags>): BinaryConfig {
     gateway: s3GatewayConfig({
       host: values.host,
       port: values.port,
+      ...(values["public-url"] !== "" && { publicUrl: parseGatewayUrl(values["public-url"]) }),
       domains: values.domain.map(String),
       uploadsAbandonedAfterMs: parseDuration(values["abandon-uploads"]),
       publicAcls: values["public-acls"],

@@ -14,6 +14,7 @@ import { gatewayMetrics, type GatewayReadings } from "./metrics.js";
 import { UploadRecords } from "./multipart/upload-records.js";
 import { UploadUpkeep } from "./multipart/upload-upkeep.js";
 import { RequestHandler } from "./operations/request-handler.js";
+import { gatewayIdentity, Reports } from "./reports.js";
 
 export interface S3GatewayOptions {
   readonly config: S3GatewayConfig;
@@ -25,6 +26,8 @@ export interface S3GatewayOptions {
   readonly settingsFile?: PrivateFile;
   /** If set, the gateway also serves HTTPS. */
   readonly tls?: TlsSource | undefined;
+  /** Further names of this gateway in its certificate. */
+  readonly tlsNames?: readonly string[];
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
@@ -53,9 +56,11 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
   let readings: () => GatewayReadings | undefined = () => undefined;
   const instruments = gatewayMetrics(metrics, () => readings());
   const refusals = new RefusalAudit(context);
+  const reports = new Reports(parts);
   const handler = new RequestHandler({
     context,
     refusals,
+    reports,
     credentials,
     config,
     needsTls: tls !== undefined && !config.allowsHttp,
@@ -73,11 +78,14 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
   const abandonedAfterMs = config.uploadsAbandonedAfterMs;
   const upkeep = new UploadUpkeep({ fs, buckets, uploads, abandonedAfterMs, clock, random, log });
   const address = addressOf(host, server.port);
+  const served = { port: server.port, hasTls: tls !== undefined, names: options.tlsNames ?? [] };
+  await reports.start(gatewayIdentity(config, served));
   log.info("s3.started", { address });
   return {
     address,
     close: async () => {
       await server.close();
+      await reports.close();
       await settings.close();
       await refusals.close();
       await upkeep.close();

@@ -41,6 +41,8 @@ import { RequestLog } from "./cluster/request-log.js";
 import type { SuperNodeConfig } from "./config.js";
 import { EventLog, type Notice } from "./events/event-log.js";
 import { eventRoutes } from "./events/event-routes.js";
+import { GatewayList } from "./gateways/gateway-list.js";
+import { gatewayRoutes } from "./gateways/gateway-routes.js";
 import { Roster } from "./group/roster.js";
 import { rosterRoutes } from "./group/roster-routes.js";
 import type { Term } from "./group/term.js";
@@ -186,6 +188,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     ...passes.routes,
     ...targets.routes,
     ...accessRoutes({ keys, gateways, clusterId, clock, stopping: stopping.signal }),
+    ...gatewayRoutes({ keys, running: new GatewayList(clock), clusterId, clock, log }),
     ...auditRoutes({
       heads: new AuditHeads({ disk, clock, log }),
       gaps: new AcceptedGaps({ disk, notice, clock, log }),
@@ -235,6 +238,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
       stop();
       await schedule?.ended();
       await changes.settled();
+      await keys.close();
       await events.close();
       dataNodes.close();
     },

@@ -30,6 +30,7 @@ import { restore, undelete } from "./restore.js";
 import { rm } from "./rm.js";
 import { scrub } from "./scrub.js";
 import { cert, token } from "./security.js";
+import { share } from "./share.js";
 import { stat } from "./stat.js";
 import { state } from "./state.js";
 import { sync } from "./sync.js";
@@ -59,6 +60,7 @@ export const commands: readonly Command[] = [
   du,
   stat,
   explain,
+  share,
   rm,
   undelete,
   restore,

@@ -3,10 +3,17 @@ import { invalidArgument, parseDuration } from "@quorumfs/core";
 import { readSecret } from "../adapters/read-text.js";
 import { command, group } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
+import { parseExpiry } from "../options/moment.js";
 import { tableText } from "../output/table.js";
 import { printable, timeText } from "../output/wording.js";
 
 const secretVariable = "AWS_SECRET_ACCESS_KEY";
+
+const expiresOption = {
+  type: "string",
+  describe: "When the key stops working: a duration like 1h, a time, or never",
+  requiresArg: true,
+} as const;
 
 const create = command({
   names: ["create"],
@@ -28,6 +35,7 @@ const create = command({
       describe: "What the key may do, as RIGHTS:BUCKET/PREFIX; repeatable",
       requiresArg: true,
     },
+    expires: expiresOption,
     "access-key": {
       type: "string",
       describe: "Take over this access key instead of making a new one",
@@ -41,6 +49,7 @@ const create = command({
   },
   examples: [
     ["$0 key create ci --allow read,write,list:builds/ci/", "Work with the files below builds/ci/"],
+    ["$0 key create guest --allow read,list:photos --expires 1h", "A key for one hour"],
     ["$0 key create anonymous --allow read:site", "Let everybody read the files in bucket site"],
   ],
   async run({ operands: [name = ""], values }, context) {
@@ -49,8 +58,9 @@ const create = command({
       throw invalidArgument("--secret-key-file needs the --access-key that the secret belongs to");
     }
     const given = accessKey === undefined ? {} : { pair: { accessKey, secretKey: await secretOf(context, file) } };
+    const expiresAt = parseExpiry(values.expires ?? "never", context.clock);
     const cluster = await context.cluster();
-    const key = await cluster.keys.create(name, { ...operationOptions(context), allow, ...given });
+    const key = await cluster.keys.create(name, { ...operationOptions(context), allow, expiresAt, ...given });
     // The user supplied the secret, and may not want it in a log.
     await printNew(context, accessKey === undefined ? key : { ...key, secretKey: "" });
   },
@@ -63,6 +73,34 @@ async function secretOf({ environment, terminal }: Context, file: string | undef
   throw invalidArgument(`--access-key needs its secret; set ${secretVariable}, or name a file with --secret-key-file`);
 }
 
+const set = command({
+  names: ["set"],
+  operands: "<name>",
+  shape: "NAME",
+  describe: "Change the rules or the expiry of an access key; its secret stays the same",
+  options: {
+    allow: {
+      type: "string",
+      array: true,
+      describe: "Replace all rules with these, as RIGHTS:BUCKET/PREFIX; repeatable",
+      requiresArg: true,
+    },
+    expires: expiresOption,
+  },
+  canBeSilent: true,
+  examples: [
+    ["$0 key set ci --allow read,list:builds", "From now on it can only read"],
+    ["$0 key set guest --expires 1d", "Another day from now, even if it has expired"],
+  ],
+  async run({ operands: [name = ""], values: { allow, expires } }, context) {
+    if (allow === undefined && expires === undefined) throw invalidArgument("key set needs --allow or --expires");
+    const expiresAt = expires === undefined ? undefined : parseExpiry(expires, context.clock);
+    const cluster = await context.cluster();
+    const key = await cluster.keys.set(name, { ...operationOptions(context), allow, expiresAt });
+    await context.printer.one(key, keyBlock(key));
+  },
+});
+
 const list = command({
   names: ["list", "ls"],
   operands: "",
@@ -73,22 +111,23 @@ const list = command({
   async run(_input, context) {
     const cluster = await context.cluster();
     const keys = await cluster.keys.list(operationOptions(context));
-    if (context.printer.format === "table") return context.printer.one({}, keyTable(keys));
+    if (context.printer.format === "table") return context.printer.one({}, keyTable(keys, context.clock.wallMs()));
     const rows = context.printer.rows<AccessKeyInfo>({ line: () => "" });
     for (const key of keys) await rows.add(key);
     await rows.end();
   },
 });
 
-function keyTable(keys: readonly AccessKeyInfo[]): string {
+function keyTable(keys: readonly AccessKeyInfo[], wallMs: number): string {
   return tableText(
-    ["NAME", "ACCESS KEY", "STATE", "CREATED", "ALLOWED"],
+    ["NAME", "ACCESS KEY", "STATE", "CREATED", "LAST USED", "ALLOWED"],
     keys.flatMap((key) => {
       const row = (pair: AccessKeyPairInfo | undefined): readonly string[] => [
         key.name,
         pair?.accessKey ?? "none",
-        stateText(key, pair),
+        stateText(key, pair, wallMs),
         timeText((pair ?? key).createdAt),
+        key.lastUsedAt ? timeText(key.lastUsedAt) : "-",
         key.allow.join("  "),
       ];
       return key.pairs.length === 0 ? [row(undefined)] : key.pairs.map(row);
@@ -96,8 +135,9 @@ function keyTable(keys: readonly AccessKeyInfo[]): string {
   );
 }
 
-function stateText({ enabled }: AccessKeyInfo, pair: AccessKeyPairInfo | undefined): string {
+function stateText({ enabled, expiresAt }: AccessKeyInfo, pair: AccessKeyPairInfo | undefined, wallMs: number): string {
   if (!enabled) return "disabled";
+  if (expiresAt && expiresAt.getTime() <= wallMs) return "expired";
   return pair?.expiresAt ? `until ${timeText(pair.expiresAt)}` : "enabled";
 }
 
@@ -198,18 +238,23 @@ const rotate = command({
 async function printNew(context: Context, key: NewAccessKey): Promise<void> {
   const { name, accessKey, secretKey, ...info } = key;
   const pair = { ...(accessKey !== "" && { accessKey }), ...(secretKey !== "" && { secretKey }) };
+  await context.printer.one({ name, ...pair, ...info }, keyBlock(key));
+  if (secretKey !== "") context.printer.note("Save the secret key now: it is not shown again.");
+}
+
+function keyBlock(key: AccessKeyInfo & Partial<NewAccessKey>): string {
+  const { name, accessKey = "", secretKey = "", expiresAt } = key;
   const facts: readonly (readonly [string, string])[] = [
     ...(accessKey === "" ? [] : [["access key", accessKey] as const]),
     ...(secretKey === "" ? [] : [["secret key", secretKey] as const]),
     ...key.allow.map((rule) => ["allowed", printable(rule)] as const),
+    ...(expiresAt ? [["expires", timeText(expiresAt)] as const] : []),
   ];
-  const block = [name, ...facts.map(([what, is]) => `  ${what.padEnd(13)} ${is}`)].join("\n");
-  await context.printer.one({ name, ...pair, ...info }, block);
-  if (secretKey !== "") context.printer.note("Save the secret key now: it is not shown again.");
+  return [name, ...facts.map(([what, is]) => `  ${what.padEnd(13)} ${is}`)].join("\n");
 }
 
 export const key = group({
   name: "key",
-  describe: "Create, list, disable, rotate, revoke and delete access keys",
-  commands: [create, list, disable, enable, rotate, revoke, remove],
+  describe: "Create, list, change, disable, rotate, revoke and delete access keys",
+  commands: [create, list, set, disable, enable, rotate, revoke, remove],
 });

@@ -1,5 +1,5 @@
 import { type Clock, invalidArgument, parseDuration } from "@quorumfs/core";
-import { parseTimeMs } from "../adapters/parse-time.js";
+import { dateAt, parseTimeMs } from "../adapters/parse-time.js";
 
 /**
  * Parses an age (`10m`) or a time (`2026-11-20T16:00:00Z`) into ms since 1970.
@@ -12,6 +12,20 @@ export function parseMoment(flag: string, text: string, clock: Clock): number {
   if (!Number.isNaN(atMs)) return atMs;
   throw invalidArgument(
     `--${flag} ${JSON.stringify(text)} is not a duration like 2h or a time like 2026-11-20T16:00:00Z`,
+  );
+}
+
+/**
+ * Parses when something expires: a duration from now (`1h`), a time, or `never`.
+ *
+ * @throws QuorumError `invalid_argument`
+ */
+export function parseExpiry(text: string, clock: Clock): ReturnType<typeof dateAt> | "never" {
+  if (text === "never") return text;
+  const atMs = /^\d{4}-/.test(text) ? parseTimeMs(text) : clock.wallMs() + parseDuration(text);
+  if (!Number.isNaN(atMs)) return dateAt(atMs);
+  throw invalidArgument(
+    `${JSON.stringify(text)} is not a duration like 2h, a time like 2026-11-20T16:00:00Z, or never`,
   );
 }
 

@@ -1,6 +1,7 @@
 import { type AccessKeySet, checkKeyName, invalidArgument, QuorumError } from "@quorumfs/core";
 import { AccessServiceService } from "@quorumfs/proto";
 import { accessKeySetOf } from "@quorumfs/security";
+import { isWallDate, type WallDate } from "../adapters/wall-date.js";
 import { askNodes, type MaintainedNodes } from "../cluster/ask-nodes.js";
 import type { ControlPlane } from "../cluster/control-plane.js";
 import { resumed, type ResumedStreamOptions } from "../cluster/resumed-stream.js";
@@ -25,6 +26,28 @@ export interface CreateAccessKeyOptions extends OperationOptions {
   readonly allow: readonly string[];
   /** An existing pair to import, for clients that already use it with another store. Default: a new one. */
   readonly pair?: { readonly accessKey: string; readonly secretKey: string };
+  /** From then on the key is refused, and calls in progress end within a second. Default: never. */
+  readonly expiresAt?: WallDate | "never" | undefined;
+}
+
+/** What is left out stays as it is. */
+export interface SetAccessKeyOptions extends OperationOptions {
+  /** Replaces all rules, for calls in progress too. */
+  readonly allow?: readonly string[] | undefined;
+  /** An expired key works again if this is in the future. */
+  readonly expiresAt?: WallDate | "never" | undefined;
+  /**
+   * Replaces all pairs, unless the key has this one. Connections that were opened with the same access key stay open;
+   * for a secret that has leaked, use {@link AccessKeys.revoke}.
+   */
+  readonly pair?: CreateAccessKeyOptions["pair"] | undefined;
+  /** Only reports what would change. */
+  readonly dryRun?: boolean;
+}
+
+export interface ChangedAccessKey extends AccessKeyInfo {
+  /** The options that differed from what the key had. */
+  readonly changed: readonly ("allow" | "expiresAt" | "pair")[];
 }
 
 export interface RotateAccessKeyOptions extends OperationOptions {
@@ -50,6 +73,8 @@ export interface AccessKeys {
   create(name: string, options: CreateAccessKeyOptions): Promise<NewAccessKey>;
   /** All keys, sorted by name, without secrets. */
   list(options?: OperationOptions): Promise<readonly AccessKeyInfo[]>;
+  /** Changes a key in place. @throws QuorumError `precondition_failed` if the pair is taken, or the key was ever revoked */
+  set(name: string, options: SetAccessKeyOptions): Promise<ChangedAccessKey>;
   enable(name: string, options?: OperationOptions): Promise<AccessKeyInfo>;
   /** Requests with the key are refused until it is enabled. */
   disable(name: string, options?: OperationOptions): Promise<AccessKeyInfo>;
@@ -87,15 +112,8 @@ type AccessKeyWatch = Pick<ResumedStreamOptions<never>, "control" | "clock" | "r
 export function accessKeysOf(watch: AccessKeyWatch & { readonly nodes: MaintainedNodes }): AccessKeys {
   const { control, nodes, clock } = watch;
   return {
-    async create(name, options) {
-      const { allow, pair = { accessKey: "", secretKey: "" } } = options;
-      checkKeyName(name);
-      const title = `key create ${name}`;
-      const request = { name, rules: [...allow], accessKey: pair.accessKey, secretKey: pair.secretKey };
-      return toNewAccessKey(
-        await control.command(AccessServiceService.createAccessKey, request, { title, ...callWith(options) }),
-      );
-    },
+    create: (name, options) => create(control, name, options),
+    set: (name, options) => set(control, name, options),
     async list(options = {}) {
       const { keys } = await control.ask(AccessServiceService.listAccessKeys, {}, callWith(options));
       return keys.map(toAccessKeyInfo);
@@ -128,6 +146,38 @@ export function accessKeysOf(watch: AccessKeyWatch & { readonly nodes: Maintaine
     revoke: (name, options) => revoke({ control, nodes, request: { name, revokedAtMs: clock.wallMs() } }, options),
     watch: (options = {}) => watchKeys(watch, options),
   };
+}
+
+const noPair = { accessKey: "", secretKey: "" };
+
+async function create(control: ControlPlane, name: string, options: CreateAccessKeyOptions): Promise<NewAccessKey> {
+  const { allow, pair: { accessKey, secretKey } = noPair } = options;
+  checkKeyName(name);
+  const call = { title: `key create ${name}`, ...callWith(options) };
+  const request = { name, rules: [...allow], accessKey, secretKey, expiresAtMs: expiryMs(options.expiresAt) };
+  const key = toNewAccessKey(await control.command(AccessServiceService.createAccessKey, request, call));
+  if (!request.expiresAtMs || key.expiresAt) return key;
+  // A SuperNode of an earlier release ignores the expiry.
+  await control.command(AccessServiceService.deleteAccessKey, { name }, call);
+  const message = "this cluster's SuperNode cannot make keys that expire; upgrade it first";
+  throw new QuorumError({ code: "precondition_failed", message });
+}
+
+async function set(control: ControlPlane, name: string, options: SetAccessKeyOptions): Promise<ChangedAccessKey> {
+  const { allow, pair: { accessKey, secretKey } = noPair, expiresAt, dryRun = false } = options;
+  if (allow?.length === 0) throw invalidArgument(`access key ${name} needs a rule; to allow nothing, disable it`);
+  const request = { name, rules: [...(allow ?? [])], accessKey, secretKey, expiresAtMs: expiryMs(expiresAt), dryRun };
+  const answer = await control.ask(AccessServiceService.setAccessKey, request, callWith(options));
+  const differs = { allow: answer.rulesChanged, expiresAt: answer.expiryChanged, pair: answer.pairChanged };
+  const changed = (["allow", "expiresAt", "pair"] as const).filter((option) => differs[option]);
+  return { ...toAccessKeyInfo(required(answer.key, "key")), changed };
+}
+
+function expiryMs(expiresAt: WallDate | "never" | undefined): number | undefined {
+  if (expiresAt === undefined) return undefined;
+  if (expiresAt === "never") return 0;
+  if (isWallDate(expiresAt) && expiresAt.getTime() > 0) return expiresAt.getTime();
+  throw invalidArgument('expiresAt must be a Date in the future, or "never"');
 }
 
 /** Retried until it is answered, which is safe because it is idempotent. */

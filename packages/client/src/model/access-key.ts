@@ -12,6 +12,12 @@ export interface AccessKeyInfo {
   readonly createdAt: WallDate;
   /** Newest first. `anonymous` has none: its rules are for requests without a key. */
   readonly pairs: readonly AccessKeyPairInfo[];
+  /** From then on it is refused, but stays listed and can be extended. Absent: never. */
+  readonly expiresAt?: WallDate;
+  /** Through S3 or the SDK, where an open connection counts; a few seconds behind. Absent: no use is known. */
+  readonly lastUsedAt?: WallDate;
+  /** The key belongs to an S3 gateway, whose certificate depends on it. */
+  readonly isGateway?: true;
 }
 
 export interface AccessKeyPairInfo {
@@ -37,6 +43,7 @@ export interface ExportedAccessKey {
   readonly createdAtMs: number;
   /** Secrets and certificates issued before this time are revoked; 0 if none are. */
   readonly revokedAtMs: number;
+  readonly expiresAtMs?: number | undefined;
   /** Newest first. */
   readonly pairs: readonly {
     readonly accessKey: string;
@@ -58,7 +65,8 @@ export function fromExportedAccessKey({ allow, pairs, ...rest }: ExportedAccessK
   return { key: { ...rest, rules: [...allow], pairs: [...pairs] }, secrets };
 }
 
-export function toAccessKeyInfo({ name, rules, enabled, createdAtMs, pairs }: AccessKey): AccessKeyInfo {
+export function toAccessKeyInfo(key: AccessKey): AccessKeyInfo {
+  const { name, rules, enabled, createdAtMs, pairs, expiresAtMs, lastUsedAtMs, gateway } = key;
   return {
     name,
     allow: rules,
@@ -69,6 +77,9 @@ export function toAccessKeyInfo({ name, rules, enabled, createdAtMs, pairs }: Ac
       createdAt: wallDate(pair.createdAtMs),
       expiresAt: pair.expiresAtMs === 0 ? undefined : wallDate(pair.expiresAtMs),
     })),
+    ...(expiresAtMs !== undefined && { expiresAt: wallDate(expiresAtMs) }),
+    ...(lastUsedAtMs !== undefined && { lastUsedAt: wallDate(lastUsedAtMs) }),
+    ...(gateway && { isGateway: true }),
   };
 }
 

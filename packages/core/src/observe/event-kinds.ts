@@ -79,6 +79,7 @@ export const eventKinds = {
     meaning: "An operator has accepted that a part of an audit log is missing or was changed.",
   },
   "key.created": { severity: "info", meaning: "An access key was created." },
+  "key.changed": { severity: "info", meaning: "The rules, the expiry or the secret of an access key were changed." },
   "key.disabled": {
     severity: "info",
     meaning: "An access key was disabled: requests that are signed with it are refused.",

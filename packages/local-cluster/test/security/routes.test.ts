@@ -181,6 +181,7 @@ describe("every route of every service", () => {
   test("shows a reader of another prefix the cluster, but no forbidden names", async () => {
     const answers = await walk(reader);
     expect(letIn(answers)).toEqual([
+      "supernode AccessService/ListGateways",
       "supernode AdminService/GetStatus",
       "supernode AdminService/ListBuckets",
       "supernode AdminService/ListNodes",
@@ -283,4 +284,36 @@ test("the status names a bucket without a quorum only to callers that may see it
   while ((await admin.status()).ready) await setTimeout(100);
   expect((await admin.status()).condition).toContain("of bucket hidden have no quorum");
   expect((await client.status()).condition).toContain("of a bucket have no quorum");
+});
+
+test("a key that expires ends its open connections, and works again once it is extended", async () => {
+  await admin.buckets.create("lent");
+  await admin.put("lent/plans", "for a while");
+  const { accessKey, secretKey } = await admin.keys.create("brief", { allow: ["read:lent"] });
+  const brief = await cluster.client({ ...login, key: { accessKey, secretKey } });
+  const until = async (wanted) => {
+    const outcome = () =>
+      brief.stat("lent/plans").then(
+        () => "read",
+        ({ code }) => code,
+      );
+    for (let tries = 0; tries < 400 && (await outcome()) !== wanted; tries += 1) await setTimeout(50);
+    expect(await outcome()).toBe(wanted);
+  };
+  await until("read");
+  const { lastUsedAt } = await admin.keys.set("brief", { expiresAt: new Date(Date.now() + 2_500) });
+  expect(lastUsedAt).toBeDefined();
+  await until("permission_denied");
+  await admin.keys.set("brief", { expiresAt: "never" });
+  await until("read");
+}, 60_000);
+
+test("a link is signed with the caller's key, within its rights and its lifetime", async () => {
+  const expiresAt = new Date(Math.ceil(Date.now() / 1000) * 1000 + 3_600_000);
+  await admin.buckets.create("drop");
+  await admin.keys.create("sharer", { allow: ["write:drop/inbox/"], expiresAt });
+  const sharer = await cluster.client(await admin.security.createCertificate("sharer"));
+  const options = { upload: true, gatewayUrl: "https://s3.example.com" };
+  expect(await sharer.share("drop/inbox/a", options)).toMatchObject({ key: "sharer", method: "PUT", expiresAt });
+  await expect(sharer.share("drop/plans", options)).rejects.toMatchObject({ code: "permission_denied" });
 });

@@ -25,6 +25,7 @@ import type { GatewayInstruments } from "../metrics.js";
 import { S3Error } from "../s3-error.js";
 import { Call, type GatewayContext } from "./call.js";
 import { FailureLog } from "./failure-log.js";
+import type { Reports } from "../reports.js";
 import { Health } from "./health.js";
 import { type Operation, operationOf } from "./operations.js";
 import { checkHeaders, withoutEmptyHeaders } from "./request-headers.js";
@@ -34,6 +35,7 @@ export interface RequestHandlerOptions {
   readonly context: GatewayContext;
   readonly credentials: Credentials;
   readonly refusals: RefusalAudit;
+  readonly reports: Pick<Reports, "keyUsed">;
   readonly config: Pick<S3GatewayConfig, "domains" | "corsOrigins">;
   /** Other machines are not served over plain HTTP. */
   readonly needsTls?: boolean;
@@ -118,7 +120,7 @@ export class RequestHandler {
 
   async #answer(exchange: Exchange, requestId: string, served: Served): Promise<Answer> {
     const { request, response } = exchange;
-    const { context, credentials, config, instruments } = this.#options;
+    const { context, credentials, config, instruments, reports } = this.#options;
     const { remoteAddress = "" } = request.socket;
     const head = requestHeadOf(request);
     // Runs before the TLS check, because load balancers often probe over plain HTTP.
@@ -155,6 +157,7 @@ export class RequestHandler {
     const operation = chosenOperation(head, address, headers);
     served.operation = operation.name;
     if (authentication.identity.accessKey !== undefined) attempt.key = authentication.identity.name;
+    if (attempt.key) reports.keyUsed(attempt.key);
     const wanted = { operation, identity: authentication.identity, address, head };
     const needsAcl = !isAllowedByKey(wanted) && (await context.authorizer.admit(wanted, requestId)) === "object";
     if (head.query.length > 0) checkParameters(operation, head, authentication.isPresigned);
@@ -185,7 +188,11 @@ export class RequestHandler {
         wantBody();
         return readForm(request, head, { clock });
       },
-      checkPolicy: (fields) => checkPostPolicy(fields, { credentials, nowMs, bucket }),
+      checkPolicy: (fields) => {
+        const allowed = checkPostPolicy(fields, { credentials, nowMs, bucket });
+        if (allowed.identity.accessKey !== undefined) reports.keyUsed(allowed.identity.name);
+        return allowed;
+      },
       refuse: ({ right, bucket: name, path = "" }, identity) => {
         served.attempt = undefined;
         const key = identity.accessKey === undefined ? "" : identity.name;

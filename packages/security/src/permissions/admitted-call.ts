@@ -62,9 +62,9 @@ export class AdmittedCall implements CallContext {
     return ending;
   }
 
-  /** Cuts the call off if its caller may not make it any more. */
-  recheck(): void {
-    if (this.#refusal) return;
+  /** Cuts the call off if its caller may not make it any more. @returns whether it may go on */
+  recheck(): boolean {
+    if (this.#refusal) return false;
     try {
       this.#principal = this.#currentPrincipal();
       this.#allow(this.#principal);
@@ -73,6 +73,7 @@ export class AdmittedCall implements CallContext {
       this.#ending?.abort(this.#refusal);
       this.#onCut(this.#refusal);
     }
+    return !this.#refusal;
   }
 
   /** @throws QuorumError `permission_denied` once it was cut off */

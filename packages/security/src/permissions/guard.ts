@@ -21,6 +21,9 @@ import { permissionOf, type RoutePermission } from "./route-permissions.js";
 /** Called when a request for a bucket or its files is denied. */
 export type OnRefused = (path: string, access: AccessRequest, call: CallContext) => void;
 
+/** Keys expire without any change that would announce it, so calls in progress are checked this often. */
+const keyCheckEveryMs = 1000;
+
 type RouteOf<Kind extends Route["kind"]> = Extract<Route, { kind: Kind }>;
 
 /**
@@ -28,14 +31,19 @@ type RouteOf<Kind extends Route["kind"]> = Extract<Route, { kind: Kind }>;
  * stops being valid.
  */
 export class Guard {
+  /** Called with a key's name when a call with it is admitted, and every second while the call lasts. */
+  onKeyUsed: ((name: string) => void) | undefined;
   readonly #callers: Callers;
+  readonly #clock: Clock;
   readonly #plaintext: PlaintextCallers;
   readonly #onRefused: OnRefused | undefined;
   /** Calls under way, and the path of each. */
   readonly #open = new Map<AdmittedCall, string>();
+  #isKeyCheckDue = false;
 
   constructor(callers: Callers, clock: Clock, onRefused?: OnRefused) {
     this.#callers = callers;
+    this.#clock = clock;
     this.#plaintext = new PlaintextCallers(clock);
     this.#onRefused = onRefused;
   }
@@ -155,7 +163,19 @@ export class Guard {
     const { allow, onCut = () => undefined } = terms;
     const call = new AdmittedCall(context, { currentPrincipal: this.#callers.identify(context), allow, onCut });
     this.#open.set(call, path);
+    this.#watchKey(call);
     return call;
+  }
+
+  #watchKey({ principal }: AdmittedCall): void {
+    if (principal.kind !== "key") return;
+    this.onKeyUsed?.(principal.name);
+    if (this.#isKeyCheckDue) return;
+    this.#isKeyCheckDue = true;
+    this.#clock.after(keyCheckEveryMs, () => {
+      this.#isKeyCheckDue = false;
+      for (const call of this.#open.keys()) if (call.principal.kind === "key" && call.recheck()) this.#watchKey(call);
+    });
   }
 }
 

@@ -104,13 +104,19 @@ const stateOf = {
 
 export const routePermissions = {
   "/quorumfs.v1.AccessService/CreateAccessKey": operate,
+  "/quorumfs.v1.AccessService/CreateLink": {
+    access: ({ upload, bucket, path }) => ({ right: upload ? "write" : "read", bucket, path }),
+  },
   "/quorumfs.v1.AccessService/DeleteAccessKey": operate,
   // Grants nothing new: this right can also create a token for a gateway, which receives the secrets.
   "/quorumfs.v1.AccessService/ExportAccessKeys": operate,
   "/quorumfs.v1.AccessService/ImportAccessKey": operate,
   "/quorumfs.v1.AccessService/ListAccessKeys": operate,
+  "/quorumfs.v1.AccessService/ListGateways": "known",
+  "/quorumfs.v1.AccessService/ReportGateway": { nodes: ["gateway"] },
   "/quorumfs.v1.AccessService/RevokeAccessKey": "each request",
   "/quorumfs.v1.AccessService/RotateAccessKey": operate,
+  "/quorumfs.v1.AccessService/SetAccessKey": operate,
   "/quorumfs.v1.AccessService/SetAccessKeyEnabled": operate,
   "/quorumfs.v1.AccessService/WatchAccessKeys": { nodes: ["gateway", "datanode"] },
 

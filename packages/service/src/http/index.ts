@@ -14,3 +14,4 @@ export { Query } from "./query.js";
 export { Refusal } from "./refusal.js";
 export { httpStatusOf, sendError, sendJson } from "./replies.js";
 export { healthRoute, type HttpHandler, metricsRoute } from "./routes.js";
+export { parseGatewayUrl } from "./gateway-url.js";

@@ -32,10 +32,13 @@ import {
   type RotateAccessKeyRequest,
   type RotateAccessKeyResponse,
   type SetAccessKeyEnabledRequest,
+  type SetAccessKeyRequest,
+  type SetAccessKeyResponse,
 } from "@quorumfs/proto";
 import type { Notice } from "../events/event-log.js";
 import { News } from "../news.js";
 import { KeyStore } from "./key-store.js";
+import { KeyUse } from "./key-use.js";
 
 /** Watchers get all keys in one message, which is limited to 4 MiB. This is enough for about 10,000 keys. */
 const keysBytesMax = 3 * 1024 * 1024;
@@ -58,12 +61,14 @@ export class AccessKeys {
   readonly changed = new News();
   readonly #options: AccessKeysOptions;
   readonly #store: KeyStore;
+  readonly #use: KeyUse;
   readonly #keys: Map<string, StoredKey>;
   #revision: number;
 
   constructor(options: AccessKeysOptions) {
     this.#options = options;
     this.#store = new KeyStore(options);
+    this.#use = new KeyUse(options);
     const { keys, revision } = this.#store.read();
     this.#keys = new Map(
       keys.flatMap(({ key, secrets }) => (key ? [[key.name, { key: withRulesSpelledOut(key), secrets }]] : [])),
@@ -79,12 +84,33 @@ export class AccessKeys {
 
   /** Sorted by name, without secrets. */
   list(): AccessKey[] {
-    return this.withSecrets().flatMap(({ key }) => key ?? []);
+    return this.withSecrets().map(({ key }) => ({ ...key, lastUsedAtMs: this.#use.lastUsedAtMs(key) }));
   }
 
-  /** Sorted by name, without expired pairs. */
+  has(name: string): boolean {
+    return this.#keys.has(name);
+  }
+
+  /** Without replaced pairs that have expired. @throws QuorumError `not_found` */
+  get(name: string): StoredKey {
+    const key = this.#keys.get(name);
+    if (key) return withoutExpired(key, this.#options.clock.wallMs());
+    const message = `there is no access key ${JSON.stringify(name.slice(0, 80))}; \`quorumfs key list\` shows all`;
+    throw new QuorumError({ code: "not_found", message });
+  }
+
+  noteUse(name: string): void {
+    if (this.has(name)) this.#use.note(name);
+  }
+
+  /** Stores the last uses. Idempotent. */
+  close(): Promise<void> {
+    return this.#use.close();
+  }
+
+  /** Sorted by name. */
   withSecrets(): StoredKey[] {
-    return [...this.#keys.keys()].sort().map((name) => this.#require(name));
+    return [...this.#keys.keys()].sort().map((name) => this.get(name));
   }
 
   /** @throws QuorumError `invalid_argument`; `precondition_failed` if the name or the pair is taken; `resource_exhausted` */
@@ -94,12 +120,14 @@ export class AccessKeys {
   ): Promise<CreateAccessKeyResponse> {
     const name = checkKeyName(request.name);
     const rules = checkRules(name, request.rules);
-    const pair = this.#pairFor(name, request);
+    const pair = givenPair(name, request) ?? (name === anonymousName ? undefined : newKeyPair(this.#options.random));
+    const { expiresAtMs = 0 } = request;
+    this.#checkExpiry(name, expiresAtMs);
     return this.#options.changes.run(async () => {
       this.#requireNewName(name);
       if (pair) this.#requireNew(pair.accessKey);
       const createdAtMs = this.#options.clock.wallMs();
-      const pairs = pair ? [{ accessKey: pair.accessKey, createdAtMs, expiresAtMs: 0 }] : [];
+      const pairs = pair ? [{ accessKey: pair.accessKey, createdAtMs, expiresAtMs }] : [];
       const key: AccessKey = {
         name,
         rules,
@@ -108,6 +136,7 @@ export class AccessKeys {
         pairs,
         revokedAtMs: 0,
         gateway: request.gateway,
+        expiresAtMs: expiresAtMs || undefined,
       };
       await this.#put({ key, secrets: new Map(pair && [[pair.accessKey, pair.secretKey]]) });
       this.#tell("key.created", name, "was created", by);
@@ -142,7 +171,7 @@ export class AccessKeys {
       const pairs = key.pairs
         .map((pair) => ({ ...pair, createdAtMs: Math.min(pair.createdAtMs, wallMs) }))
         .filter(({ createdAtMs }) => createdAtMs > key.revokedAtMs);
-      await this.#put(withoutExpired({ key: { ...key, rules, pairs }, secrets }, wallMs));
+      await this.#put(withoutExpired({ key: { ...key, rules, pairs, lastUsedAtMs: undefined }, secrets }, wallMs));
       this.#tell("key.created", name, "was imported", by);
     });
   }
@@ -155,8 +184,9 @@ export class AccessKeys {
    */
   async createOperator(keep?: (pair: KeyPair) => Promise<void>): Promise<KeyPair | undefined> {
     const keys = this.list();
+    const isLive = (pair: AccessKeyPair): boolean => this.#options.clock.wallMs() < expiryOf(pair);
     const canOperate = ({ enabled, rules, pairs }: AccessKey): boolean =>
-      enabled && pairs.length > 0 && isAllowedInCluster(rules.map(parseAccessRule), "operate");
+      enabled && pairs.some(isLive) && isAllowedInCluster(rules.map(parseAccessRule), "operate");
     if (keys.some(canOperate)) return undefined;
     const isTaken = (wanted: string): boolean => keys.some(({ name }) => name === wanted);
     const names = Array.from({ length: keys.length + 1 }, (_, index) => `admin${index === 0 ? "" : `-${index + 1}`}`);
@@ -167,10 +197,44 @@ export class AccessKeys {
     return pair;
   }
 
+  /** @throws QuorumError `not_found`; `invalid_argument`; `precondition_failed` if the key cannot be given the pair */
+  async set(request: SetAccessKeyRequest, by: string): Promise<SetAccessKeyResponse> {
+    const { name } = request;
+    const pair = givenPair(name, request);
+    return this.#options.changes.run(async () => {
+      const stored = this.get(name);
+      const { expiresAtMs: oldExpiryMs = 0, rules: oldRules } = stored.key;
+      const { expiresAtMs = oldExpiryMs } = request;
+      const rules = request.rules.length === 0 ? oldRules : checkRules(name, request.rules);
+      const rulesChanged = rules.toSorted().join("\n") !== oldRules.toSorted().join("\n");
+      const expiryChanged = expiresAtMs !== oldExpiryMs;
+      const pairChanged = pair !== undefined && stored.secrets.get(pair.accessKey) !== pair.secretKey;
+      if (expiryChanged) this.#checkExpiry(name, expiresAtMs);
+      const { key: paired, secrets } = pairChanged ? this.#withOnlyPair(stored, pair) : stored;
+      const key = withExpiry({ ...paired, rules }, expiresAtMs);
+      const changed = [rulesChanged && "rules", expiryChanged && "expiry", pairChanged && "secret"].filter(Boolean);
+      if (changed.length > 0 && !request.dryRun) {
+        await this.#put({ key, secrets });
+        this.#tell("key.changed", name, `had its ${changed.join(" and ")} changed`, by);
+      }
+      return { key: { ...key, lastUsedAtMs: this.#use.lastUsedAtMs(key) }, rulesChanged, expiryChanged, pairChanged };
+    });
+  }
+
+  #withOnlyPair({ key, secrets }: StoredKey, { accessKey, secretKey }: KeyPair): StoredKey {
+    // Revoked secrets are not kept, so a file that is applied again could bring one back unnoticed.
+    if (key.revokedAtMs !== 0) {
+      throw refused(`access key ${key.name} was revoked, perhaps with this very secret; if not, delete the key first`);
+    }
+    if (!secrets.has(accessKey)) this.#requireNew(accessKey);
+    const pairs = [{ accessKey, createdAtMs: this.#options.clock.wallMs(), expiresAtMs: 0 }];
+    return { key: { ...key, pairs }, secrets: new Map([[accessKey, secretKey]]) };
+  }
+
   /** @throws QuorumError `not_found` */
   setEnabled({ name, enabled }: SetAccessKeyEnabledRequest, by: string): Promise<AccessKey> {
     return this.#options.changes.run(async () => {
-      const { key, secrets } = this.#require(name);
+      const { key, secrets } = this.get(name);
       if (key.enabled === enabled) return key;
       const changed = { ...key, enabled };
       await this.#put({ key: changed, secrets });
@@ -183,8 +247,9 @@ export class AccessKeys {
   /** @throws QuorumError `not_found` */
   delete(name: string, by: string): Promise<void> {
     return this.#options.changes.run(async () => {
-      this.#require(name);
+      this.get(name);
       await this.#commit(name, undefined);
+      this.#use.forget(name);
       this.#tell("key.deleted", name, "was deleted", by);
     });
   }
@@ -195,14 +260,17 @@ export class AccessKeys {
     if (graceMs > graceMsMax) throw invalidArgument("the old secret can keep working for at most a year");
     return this.#options.changes.run(async () => {
       const { clock, random } = this.#options;
-      const { key, secrets } = this.#require(name);
+      const { key, secrets } = this.get(name);
       // A pair created in the same millisecond as a revocation would be revoked from the start.
       const wallMs = Math.max(clock.wallMs(), key.revokedAtMs + 1);
+      if (wallMs >= (key.expiresAtMs ?? Infinity)) {
+        throw refused(`access key ${name} has expired; extend it first with \`quorumfs key set ${name} --expires\``);
+      }
       const expiresAtMs = wallMs + graceMs;
       const kept = key.pairs.map((pair) => ({ ...pair, expiresAtMs: Math.min(expiryOf(pair), expiresAtMs) }));
       const { accessKey, secretKey } = newKeyPair(random);
       this.#requireNew(accessKey);
-      const pairs = [{ accessKey, createdAtMs: wallMs, expiresAtMs: 0 }, ...kept];
+      const pairs = [{ accessKey, createdAtMs: wallMs, expiresAtMs: key.expiresAtMs ?? 0 }, ...kept];
       const rotated = withoutExpired(
         { key: { ...key, pairs }, secrets: new Map([...secrets, [accessKey, secretKey]]) },
         wallMs,
@@ -225,7 +293,7 @@ export class AccessKeys {
    */
   revoke(name: string, atMs: number, by: string): Promise<void> {
     return this.#options.changes.run(async () => {
-      const { key, secrets } = this.#require(name);
+      const { key, secrets } = this.get(name);
       const revokedAtMs = Math.min(atMs, this.#options.clock.wallMs());
       if (revokedAtMs <= key.revokedAtMs) return;
       const pairs = key.pairs.filter(({ createdAtMs }) => createdAtMs > revokedAtMs);
@@ -238,18 +306,9 @@ export class AccessKeys {
   /** Records a gateway's new certificate. @throws QuorumError `not_found` */
   setGateway(name: string, gateway: GatewayRecord): Promise<void> {
     return this.#options.changes.run(async () => {
-      const { key, secrets } = this.#require(name);
+      const { key, secrets } = this.get(name);
       await this.#put({ key: { ...key, gateway }, secrets });
     });
-  }
-
-  #pairFor(name: string, { accessKey, secretKey }: CreateAccessKeyRequest): KeyPair | undefined {
-    const isGiven = accessKey !== "" || secretKey !== "";
-    if (name === anonymousName) {
-      if (isGiven) throw invalidArgument(`${anonymousName} is for requests without a key, so it cannot have one`);
-      return undefined;
-    }
-    return isGiven ? checkKeyPair({ accessKey, secretKey }) : newKeyPair(this.#options.random);
   }
 
   #requireNewName(name: string): void {
@@ -262,11 +321,12 @@ export class AccessKeys {
     if (owner) throw refused(`${accessKey} already belongs to access key ${owner.key.name}`);
   }
 
-  #require(name: string): StoredKey {
-    const key = this.#keys.get(name);
-    if (key) return withoutExpired(key, this.#options.clock.wallMs());
-    const message = `there is no access key ${JSON.stringify(name.slice(0, 80))}; \`quorumfs key list\` shows all`;
-    throw new QuorumError({ code: "not_found", message });
+  #checkExpiry(name: string, expiresAtMs: number | undefined): void {
+    if (!expiresAtMs) return;
+    if (name === anonymousName) throw invalidArgument(`${anonymousName} has no secret that could expire`);
+    if (expiresAtMs <= this.#options.clock.wallMs()) {
+      throw invalidArgument(`the expiry of access key ${name} is in the past; to stop a key now, disable it`);
+    }
   }
 
   async #put(stored: StoredKey): Promise<void> {
@@ -300,6 +360,12 @@ export interface StoredKey extends AccessKeySecrets {
   key: AccessKey;
 }
 
+function givenPair(name: string, { accessKey, secretKey }: KeyPair): KeyPair | undefined {
+  if (accessKey === "" && secretKey === "") return undefined;
+  if (name !== anonymousName) return checkKeyPair({ accessKey, secretKey });
+  throw invalidArgument(`${anonymousName} is for requests without a key, so it cannot have one`);
+}
+
 function checkRules(name: string, texts: readonly string[]): string[] {
   if (texts.length === 0) {
     throw invalidArgument(`access key ${name} needs a rule that says what it may do, for example read,write:BUCKET`);
@@ -323,8 +389,20 @@ function withRulesSpelledOut(key: AccessKey): AccessKey {
   return { ...key, rules: key.rules.flatMap(spelledOut) };
 }
 
+/** The newest pair expires with the key, and the replaced ones no later. 0: never. */
+function withExpiry(key: AccessKey, expiresAtMs: number): AccessKey {
+  const pairs = key.pairs.map((pair, index) => ({
+    ...pair,
+    expiresAtMs: index === 0 ? expiresAtMs : Math.min(pair.expiresAtMs, expiresAtMs || Infinity),
+  }));
+  return { ...key, pairs, expiresAtMs: expiresAtMs || undefined };
+}
+
+/** An expired key keeps its newest pair, so that it can be extended. */
 function withoutExpired({ key, secrets }: StoredKey, wallMs: number): StoredKey {
-  const pairs = key.pairs.filter((pair) => wallMs < expiryOf(pair));
+  const isKept = (pair: AccessKeyPair, index: number): boolean =>
+    wallMs < expiryOf(pair) || (index === 0 && pair.expiresAtMs === key.expiresAtMs);
+  const pairs = key.pairs.filter(isKept);
   const kept = pairs.flatMap(({ accessKey }) => {
     const secret = secrets.get(accessKey);
     return secret === undefined ? [] : [[accessKey, secret] as const];

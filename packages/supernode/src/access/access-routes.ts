@@ -59,6 +59,10 @@ export function accessRoutes({ keys, gateways, clusterId, clock, stopping }: Acc
       admitted(() => ({ keys: keys.list() })),
     ),
     unaryRoute(
+      AccessServiceService.setAccessKey,
+      admitted((request, by) => keys.set(request, by)),
+    ),
+    unaryRoute(
       setAccessKeyEnabled,
       admitted(async (request, by) => ({ key: await keys.setEnabled(request, by) })),
     ),

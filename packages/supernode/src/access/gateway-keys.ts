@@ -3,8 +3,9 @@
  * long as the key is.
  *
  * A gateway that has lost its data directory joins as a new one, and cannot prove which key was its own. Whenever a
- * gateway joins, keys that are evidently left over are therefore disabled. They are not deleted, so that an operator
- * can undo a wrong guess.
+ * gateway joins, the key of the one that ran in its place is therefore disabled. It is deleted only when the next one
+ * joins there, so that an operator can undo a wrong guess. Keys whose certificates have expired are of no use to
+ * anybody, and are deleted.
  */
 import type { CallContext, CancelSignal } from "@quorumfs/core";
 import type { GatewayRecord } from "@quorumfs/proto";
@@ -49,16 +50,23 @@ export class GatewayKeys {
   ): Promise<void> {
     const name = gatewayKeyName(certificateId);
     const keys = this.#keys.list();
-    if (!keys.some((key) => key.name === name)) {
-      await this.#keys.create({ name, rules: ["all:*"], accessKey: "", secretKey: "", gateway }, by);
-    }
+    if (this.#keys.has(name)) return;
+    await this.#keys.create({ name, rules: ["all:*"], accessKey: "", secretKey: "", gateway }, by);
     const running = new Set([name, ...this.#streams.values()]);
     for (const { name: other, enabled, gateway: old } of keys) {
-      if (!old || !enabled || running.has(other)) continue;
+      if (!old || running.has(other)) continue;
       const isReplaced = old.place !== "" && old.place === gateway.place;
       if (!isReplaced && wallMs < old.certificateExpiresAtMs) continue;
       const reason = isReplaced ? `${name} has replaced its gateway` : "its gateway's certificate has expired";
-      await this.#keys.setEnabled({ name: other, enabled: false }, `the SuperNode, because ${reason}`);
+      const because = `the SuperNode, because ${reason}`;
+      const retiring =
+        enabled && wallMs < old.certificateExpiresAtMs
+          ? this.#keys.setEnabled({ name: other, enabled: false }, because)
+          : this.#keys.delete(other, because);
+      await retiring.catch((thrown: unknown) => {
+        // A gateway that joins at the same time may have deleted it.
+        if (this.#keys.has(other)) throw thrown;
+      });
     }
   }
 

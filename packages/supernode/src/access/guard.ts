@@ -17,6 +17,7 @@ export function guardSuperNode(
     clock,
   });
   const guard = new Guard(callers, clock);
+  guard.onKeyUsed = (name) => keys.noteUse(name);
   keys.onChange(() => guard.recheck());
   return guard.protect(routes);
 }

@@ -31,7 +31,11 @@ export class KnownKeys implements KeyLookup {
   }
 
   has(name: string): boolean {
-    return this.#keys.list().some((key) => key.name === name);
+    return this.#keys.has(name);
+  }
+
+  noteUse(name: string): void {
+    this.#keys.noteUse(name);
   }
 
   /** Calls the listener after each change, from now on. */

@@ -4,6 +4,7 @@ import {
   type AccessKeySecrets,
   AccessServiceService,
   AdminServiceService,
+  SetAccessKeyRequest,
   type WatchAccessKeysResponse,
 } from "@quorumfs/proto";
 import { settle } from "../support/virtual-clock.js";
@@ -85,6 +86,45 @@ test("after a rotation, the old pair works exactly until its grace period ends",
   expect(await secrets()).toEqual({ [second.accessKey]: second.secretKey, [third.accessKey]: third.secretKey });
   const last = await rotate("ci", 0);
   expect(await secrets()).toEqual({ [last.accessKey]: last.secretKey });
+});
+
+const set = (change) =>
+  fixture.channel.unary(AccessServiceService.setAccessKey, SetAccessKeyRequest.fromPartial(change), {});
+
+test("no pair outlives its key, which keeps its newest secret and can be extended", async () => {
+  await create("ci");
+  const expiresAtMs = fixture.clock.wallMs() + hourMs;
+  await set({ name: "ci", expiresAtMs });
+  const { accessKey, secretKey } = await rotate("ci", 10 * hourMs);
+  expect(await list()).toMatchObject([{ expiresAtMs, pairs: [{ expiresAtMs }, { expiresAtMs }] }]);
+  await fixture.clock.advance(hourMs);
+  await expect(rotate("ci", 0)).rejects.toThrow("has expired");
+  await set({ name: "ci", expiresAtMs: 0 });
+  expect(await list()).toMatchObject([{ pairs: [{ accessKey, expiresAtMs: 0 }] }]);
+  expect(await secrets()).toEqual({ [accessKey]: secretKey });
+});
+
+test("a key is changed in place, but a revoked secret cannot be given back to it", async () => {
+  const { accessKey, secretKey } = await create("ci");
+  const change = { name: "ci", rules: ["list:logs"], accessKey, secretKey };
+  expect(await set(change)).toMatchObject({ key: { rules: ["list:logs"] }, rulesChanged: true, pairChanged: false });
+  expect(await set(change)).toMatchObject({ rulesChanged: false });
+  await fixture.channel.unary(AccessServiceService.revokeAccessKey, { name: "ci", revokedAtMs: 0 }, {});
+  await expect(set(change)).rejects.toThrow("was revoked");
+});
+
+test("a silent gateway is down, then forgotten; the uses that it reported survive a restart", async () => {
+  await create("ci");
+  const gateways = async () => (await fixture.channel.unary(AccessServiceService.listGateways, {}, {})).gateways;
+  const report = { address: "g:9000", url: "http://g:9000", version: "1", usedKeys: ["ci"], stopping: false };
+  await fixture.channel.unary(AccessServiceService.reportGateway, report, {});
+  const lastUsedAtMs = fixture.clock.wallMs();
+  await fixture.clock.advance(10_000);
+  expect(await gateways()).toMatchObject([{ address: "g:9000", up: false }]);
+  await fixture.clock.advance(hourMs);
+  expect(await gateways()).toEqual([]);
+  await fixture.restart();
+  expect(await list()).toMatchObject([{ lastUsedAtMs }]);
 });
 
 test("refuses a rotation while five pairs are still valid, unless it has no grace period", async () => {

@@ -46,12 +46,27 @@ test("a rule that an earlier release stored as `all` with a prefix is shown with
   expect(keysOn(disk).list()[0]?.rules).toEqual(["read,write,delete,list:builds/ci/", "purge:builds/ci/", "all:logs"]);
 });
 
-test("a gateway that joins disables the keys of gateways whose certificates have expired", async () => {
+test("a gateway that joins deletes the keys of gateways whose certificates have expired", async () => {
   const keys = keysOn(new MemoryDisk());
   const gateways = new GatewayKeys(keys);
   await gateways.add("expired", { place: "a", certificateExpiresAtMs: 100 }, { by: "test", wallMs: 0 });
   await gateways.add("renewed", { place: "b", certificateExpiresAtMs: 100 }, { by: "test", wallMs: 0 });
   await gateways.renewed("renewed", { place: "b", certificateExpiresAtMs: 200 });
   await gateways.add("new", { place: "c", certificateExpiresAtMs: 300 }, { by: "test", wallMs: 150 });
-  expect(keys.list().flatMap(({ name, enabled }) => (enabled ? [] : [name]))).toEqual(["gateway-expired"]);
+  expect(keys.list().map(({ name, enabled }) => [name, enabled])).toEqual([
+    ["gateway-new", true],
+    ["gateway-renewed", true],
+  ]);
+});
+
+test("a gateway that keeps losing its data directory leaves only one disabled key behind", async () => {
+  const keys = keysOn(new MemoryDisk());
+  const gateways = new GatewayKeys(keys);
+  for (const id of ["1", "2", "3", "4", "4"]) {
+    await gateways.add(id, { place: "a", certificateExpiresAtMs: 100 }, { by: "test", wallMs: 0 });
+  }
+  expect(keys.list().map(({ name, enabled }) => [name, enabled])).toEqual([
+    ["gateway-3", false],
+    ["gateway-4", true],
+  ]);
 });

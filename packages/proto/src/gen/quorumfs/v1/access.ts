@@ -32,7 +32,15 @@ export interface AccessKey {
   /** Secrets and certificates issued before this time are invalid; 0: never revoked. */
   revokedAtMs: number;
   /** Only on the key of an S3 gateway, and not if an earlier release has issued its certificate. */
-  gateway?: GatewayRecord | undefined;
+  gateway?:
+    | GatewayRecord
+    | undefined;
+  /** No pair expires later than this, so nodes that do not know the field enforce it too. Absent: never. */
+  expiresAtMs?:
+    | number
+    | undefined;
+  /** Only in ListAccessKeys and SetAccessKey. Absent: no use is known. */
+  lastUsedAtMs?: number | undefined;
 }
 
 /** Used to decide when a gateway's key is no longer needed. */
@@ -78,6 +86,8 @@ export interface CreateAccessKeyRequest {
   /** An existing pair to use; if both are empty, a new one is generated. */
   accessKey: string;
   secretKey: string;
+  /** Absent: never. */
+  expiresAtMs?: number | undefined;
 }
 
 export interface CreateAccessKeyResponse {
@@ -93,6 +103,28 @@ export interface ListAccessKeysRequest {
 
 export interface ListAccessKeysResponse {
   keys: AccessKey[];
+}
+
+/** What is empty or absent stays as it is. */
+export interface SetAccessKeyRequest {
+  name: string;
+  rules: string[];
+  /** 0: never. */
+  expiresAtMs?:
+    | number
+    | undefined;
+  /** Replaces all pairs, unless the key already has this one. */
+  accessKey: string;
+  secretKey: string;
+  /** Only reports what would change. */
+  dryRun: boolean;
+}
+
+export interface SetAccessKeyResponse {
+  key: AccessKey | undefined;
+  rulesChanged: boolean;
+  expiryChanged: boolean;
+  pairChanged: boolean;
 }
 
 export interface SetAccessKeyEnabledRequest {
@@ -167,8 +199,70 @@ export interface WatchAccessKeysResponse {
   dayKeys: DayKeys[];
 }
 
+export interface ReportGatewayRequest {
+  /** host:port, which identifies the gateway. */
+  address: string;
+  /** The endpoint for S3 clients: scheme, host and port. */
+  url: string;
+  version: string;
+  /** The names of the keys that were used since the last report. */
+  usedKeys: string[];
+  /** Removes the gateway from the list. */
+  stopping: boolean;
+}
+
+export interface ReportGatewayResponse {
+}
+
+export interface ListGatewaysRequest {
+}
+
+export interface ListGatewaysResponse {
+  gateways: Gateway[];
+}
+
+export interface Gateway {
+  address: string;
+  url: string;
+  version: string;
+  /** It has reported within 10 seconds. */
+  up: boolean;
+  lastSeenAtMs: number;
+}
+
+export interface CreateLinkRequest {
+  bucket: string;
+  path: string;
+  /** A link for PUT instead of GET. */
+  upload: boolean;
+  /** 1 second to 7 days. */
+  validMs: number;
+  /** Empty: the current version. */
+  versionId: string;
+  /** Empty: the URL of a running gateway. */
+  gatewayUrl: string;
+}
+
+export interface CreateLinkResponse {
+  url: string;
+  /** No later than the key's expiry. */
+  expiresAtMs: number;
+  /** The name of the key that has signed it. */
+  key: string;
+}
+
 function createBaseAccessKey(): AccessKey {
-  return { name: "", rules: [], enabled: false, createdAtMs: 0, pairs: [], revokedAtMs: 0, gateway: undefined };
+  return {
+    name: "",
+    rules: [],
+    enabled: false,
+    createdAtMs: 0,
+    pairs: [],
+    revokedAtMs: 0,
+    gateway: undefined,
+    expiresAtMs: undefined,
+    lastUsedAtMs: undefined,
+  };
 }
 
 export const AccessKey: MessageFns<AccessKey> = {
@@ -193,6 +287,12 @@ export const AccessKey: MessageFns<AccessKey> = {
     }
     if (message.gateway !== undefined) {
       GatewayRecord.encode(message.gateway, writer.uint32(58).fork()).join();
+    }
+    if (message.expiresAtMs !== undefined) {
+      writer.uint32(64).uint64(message.expiresAtMs);
+    }
+    if (message.lastUsedAtMs !== undefined) {
+      writer.uint32(72).uint64(message.lastUsedAtMs);
     }
     return writer;
   },
@@ -266,6 +366,22 @@ export const AccessKey: MessageFns<AccessKey> = {
             message.gateway = GatewayRecord.decode(reader, reader.uint32());
             continue;
           }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.expiresAtMs = reader.safeUint64();
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.lastUsedAtMs = reader.safeUint64();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -292,6 +408,8 @@ export const AccessKey: MessageFns<AccessKey> = {
     message.gateway = (object.gateway !== undefined && object.gateway !== null)
       ? GatewayRecord.fromPartial(object.gateway)
       : undefined;
+    message.expiresAtMs = object.expiresAtMs ?? undefined;
+    message.lastUsedAtMs = object.lastUsedAtMs ?? undefined;
     return message;
   },
 };
@@ -669,7 +787,7 @@ export const DayKeys: MessageFns<DayKeys> = {
 };
 
 function createBaseCreateAccessKeyRequest(): CreateAccessKeyRequest {
-  return { name: "", rules: [], accessKey: "", secretKey: "" };
+  return { name: "", rules: [], accessKey: "", secretKey: "", expiresAtMs: undefined };
 }
 
 export const CreateAccessKeyRequest: MessageFns<CreateAccessKeyRequest> = {
@@ -685,6 +803,9 @@ export const CreateAccessKeyRequest: MessageFns<CreateAccessKeyRequest> = {
     }
     if (message.secretKey !== "") {
       writer.uint32(34).string(message.secretKey);
+    }
+    if (message.expiresAtMs !== undefined) {
+      writer.uint32(40).uint64(message.expiresAtMs);
     }
     return writer;
   },
@@ -734,6 +855,14 @@ export const CreateAccessKeyRequest: MessageFns<CreateAccessKeyRequest> = {
             message.secretKey = reader.string();
             continue;
           }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.expiresAtMs = reader.safeUint64();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -755,6 +884,7 @@ export const CreateAccessKeyRequest: MessageFns<CreateAccessKeyRequest> = {
     message.rules = object.rules?.map((e) => e) || [];
     message.accessKey = object.accessKey ?? "";
     message.secretKey = object.secretKey ?? "";
+    message.expiresAtMs = object.expiresAtMs ?? undefined;
     return message;
   },
 };
@@ -920,6 +1050,212 @@ export const ListAccessKeysResponse: MessageFns<ListAccessKeysResponse> = {
   fromPartial<I extends Exact<DeepPartial<ListAccessKeysResponse>, I>>(object: I): ListAccessKeysResponse {
     const message = createBaseListAccessKeysResponse();
     message.keys = object.keys?.map((e) => AccessKey.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseSetAccessKeyRequest(): SetAccessKeyRequest {
+  return { name: "", rules: [], expiresAtMs: undefined, accessKey: "", secretKey: "", dryRun: false };
+}
+
+export const SetAccessKeyRequest: MessageFns<SetAccessKeyRequest> = {
+  encode(message: SetAccessKeyRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    for (const v of message.rules) {
+      writer.uint32(18).string(v!);
+    }
+    if (message.expiresAtMs !== undefined) {
+      writer.uint32(24).uint64(message.expiresAtMs);
+    }
+    if (message.accessKey !== "") {
+      writer.uint32(34).string(message.accessKey);
+    }
+    if (message.secretKey !== "") {
+      writer.uint32(42).string(message.secretKey);
+    }
+    if (message.dryRun !== false) {
+      writer.uint32(48).bool(message.dryRun);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SetAccessKeyRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSetAccessKeyRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.rules.push(reader.string());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.expiresAtMs = reader.safeUint64();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.accessKey = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.secretKey = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<SetAccessKeyRequest>, I>>(base?: I): SetAccessKeyRequest {
+    return SetAccessKeyRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SetAccessKeyRequest>, I>>(object: I): SetAccessKeyRequest {
+    const message = createBaseSetAccessKeyRequest();
+    message.name = object.name ?? "";
+    message.rules = object.rules?.map((e) => e) || [];
+    message.expiresAtMs = object.expiresAtMs ?? undefined;
+    message.accessKey = object.accessKey ?? "";
+    message.secretKey = object.secretKey ?? "";
+    message.dryRun = object.dryRun ?? false;
+    return message;
+  },
+};
+
+function createBaseSetAccessKeyResponse(): SetAccessKeyResponse {
+  return { key: undefined, rulesChanged: false, expiryChanged: false, pairChanged: false };
+}
+
+export const SetAccessKeyResponse: MessageFns<SetAccessKeyResponse> = {
+  encode(message: SetAccessKeyResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.key !== undefined) {
+      AccessKey.encode(message.key, writer.uint32(10).fork()).join();
+    }
+    if (message.rulesChanged !== false) {
+      writer.uint32(16).bool(message.rulesChanged);
+    }
+    if (message.expiryChanged !== false) {
+      writer.uint32(24).bool(message.expiryChanged);
+    }
+    if (message.pairChanged !== false) {
+      writer.uint32(32).bool(message.pairChanged);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SetAccessKeyResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSetAccessKeyResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = AccessKey.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.rulesChanged = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.expiryChanged = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.pairChanged = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<SetAccessKeyResponse>, I>>(base?: I): SetAccessKeyResponse {
+    return SetAccessKeyResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SetAccessKeyResponse>, I>>(object: I): SetAccessKeyResponse {
+    const message = createBaseSetAccessKeyResponse();
+    message.key = (object.key !== undefined && object.key !== null) ? AccessKey.fromPartial(object.key) : undefined;
+    message.rulesChanged = object.rulesChanged ?? false;
+    message.expiryChanged = object.expiryChanged ?? false;
+    message.pairChanged = object.pairChanged ?? false;
     return message;
   },
 };
@@ -1732,6 +2068,547 @@ export const WatchAccessKeysResponse: MessageFns<WatchAccessKeysResponse> = {
   },
 };
 
+function createBaseReportGatewayRequest(): ReportGatewayRequest {
+  return { address: "", url: "", version: "", usedKeys: [], stopping: false };
+}
+
+export const ReportGatewayRequest: MessageFns<ReportGatewayRequest> = {
+  encode(message: ReportGatewayRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.address !== "") {
+      writer.uint32(10).string(message.address);
+    }
+    if (message.url !== "") {
+      writer.uint32(18).string(message.url);
+    }
+    if (message.version !== "") {
+      writer.uint32(26).string(message.version);
+    }
+    for (const v of message.usedKeys) {
+      writer.uint32(34).string(v!);
+    }
+    if (message.stopping !== false) {
+      writer.uint32(40).bool(message.stopping);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReportGatewayRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReportGatewayRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.address = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.url = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.version = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.usedKeys.push(reader.string());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.stopping = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ReportGatewayRequest>, I>>(base?: I): ReportGatewayRequest {
+    return ReportGatewayRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ReportGatewayRequest>, I>>(object: I): ReportGatewayRequest {
+    const message = createBaseReportGatewayRequest();
+    message.address = object.address ?? "";
+    message.url = object.url ?? "";
+    message.version = object.version ?? "";
+    message.usedKeys = object.usedKeys?.map((e) => e) || [];
+    message.stopping = object.stopping ?? false;
+    return message;
+  },
+};
+
+function createBaseReportGatewayResponse(): ReportGatewayResponse {
+  return {};
+}
+
+export const ReportGatewayResponse: MessageFns<ReportGatewayResponse> = {
+  encode(_: ReportGatewayResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReportGatewayResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReportGatewayResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ReportGatewayResponse>, I>>(base?: I): ReportGatewayResponse {
+    return ReportGatewayResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ReportGatewayResponse>, I>>(_: I): ReportGatewayResponse {
+    const message = createBaseReportGatewayResponse();
+    return message;
+  },
+};
+
+function createBaseListGatewaysRequest(): ListGatewaysRequest {
+  return {};
+}
+
+export const ListGatewaysRequest: MessageFns<ListGatewaysRequest> = {
+  encode(_: ListGatewaysRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListGatewaysRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListGatewaysRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ListGatewaysRequest>, I>>(base?: I): ListGatewaysRequest {
+    return ListGatewaysRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListGatewaysRequest>, I>>(_: I): ListGatewaysRequest {
+    const message = createBaseListGatewaysRequest();
+    return message;
+  },
+};
+
+function createBaseListGatewaysResponse(): ListGatewaysResponse {
+  return { gateways: [] };
+}
+
+export const ListGatewaysResponse: MessageFns<ListGatewaysResponse> = {
+  encode(message: ListGatewaysResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    for (const v of message.gateways) {
+      Gateway.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListGatewaysResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListGatewaysResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.gateways.push(Gateway.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ListGatewaysResponse>, I>>(base?: I): ListGatewaysResponse {
+    return ListGatewaysResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListGatewaysResponse>, I>>(object: I): ListGatewaysResponse {
+    const message = createBaseListGatewaysResponse();
+    message.gateways = object.gateways?.map((e) => Gateway.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseGateway(): Gateway {
+  return { address: "", url: "", version: "", up: false, lastSeenAtMs: 0 };
+}
+
+export const Gateway: MessageFns<Gateway> = {
+  encode(message: Gateway, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.address !== "") {
+      writer.uint32(10).string(message.address);
+    }
+    if (message.url !== "") {
+      writer.uint32(18).string(message.url);
+    }
+    if (message.version !== "") {
+      writer.uint32(26).string(message.version);
+    }
+    if (message.up !== false) {
+      writer.uint32(32).bool(message.up);
+    }
+    if (message.lastSeenAtMs !== 0) {
+      writer.uint32(40).uint64(message.lastSeenAtMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Gateway {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGateway();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.address = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.url = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.version = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.up = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.lastSeenAtMs = reader.safeUint64();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<Gateway>, I>>(base?: I): Gateway {
+    return Gateway.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<Gateway>, I>>(object: I): Gateway {
+    const message = createBaseGateway();
+    message.address = object.address ?? "";
+    message.url = object.url ?? "";
+    message.version = object.version ?? "";
+    message.up = object.up ?? false;
+    message.lastSeenAtMs = object.lastSeenAtMs ?? 0;
+    return message;
+  },
+};
+
+function createBaseCreateLinkRequest(): CreateLinkRequest {
+  return { bucket: "", path: "", upload: false, validMs: 0, versionId: "", gatewayUrl: "" };
+}
+
+export const CreateLinkRequest: MessageFns<CreateLinkRequest> = {
+  encode(message: CreateLinkRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.bucket !== "") {
+      writer.uint32(10).string(message.bucket);
+    }
+    if (message.path !== "") {
+      writer.uint32(18).string(message.path);
+    }
+    if (message.upload !== false) {
+      writer.uint32(24).bool(message.upload);
+    }
+    if (message.validMs !== 0) {
+      writer.uint32(32).uint64(message.validMs);
+    }
+    if (message.versionId !== "") {
+      writer.uint32(42).string(message.versionId);
+    }
+    if (message.gatewayUrl !== "") {
+      writer.uint32(50).string(message.gatewayUrl);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CreateLinkRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCreateLinkRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.bucket = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.path = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.upload = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.validMs = reader.safeUint64();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.versionId = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.gatewayUrl = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<CreateLinkRequest>, I>>(base?: I): CreateLinkRequest {
+    return CreateLinkRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<CreateLinkRequest>, I>>(object: I): CreateLinkRequest {
+    const message = createBaseCreateLinkRequest();
+    message.bucket = object.bucket ?? "";
+    message.path = object.path ?? "";
+    message.upload = object.upload ?? false;
+    message.validMs = object.validMs ?? 0;
+    message.versionId = object.versionId ?? "";
+    message.gatewayUrl = object.gatewayUrl ?? "";
+    return message;
+  },
+};
+
+function createBaseCreateLinkResponse(): CreateLinkResponse {
+  return { url: "", expiresAtMs: 0, key: "" };
+}
+
+export const CreateLinkResponse: MessageFns<CreateLinkResponse> = {
+  encode(message: CreateLinkResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.url !== "") {
+      writer.uint32(10).string(message.url);
+    }
+    if (message.expiresAtMs !== 0) {
+      writer.uint32(16).uint64(message.expiresAtMs);
+    }
+    if (message.key !== "") {
+      writer.uint32(26).string(message.key);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CreateLinkResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCreateLinkResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.url = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.expiresAtMs = reader.safeUint64();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<CreateLinkResponse>, I>>(base?: I): CreateLinkResponse {
+    return CreateLinkResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<CreateLinkResponse>, I>>(object: I): CreateLinkResponse {
+    const message = createBaseCreateLinkResponse();
+    message.url = object.url ?? "";
+    message.expiresAtMs = object.expiresAtMs ?? 0;
+    message.key = object.key ?? "";
+    return message;
+  },
+};
+
 /**
  * Access keys and their rules. A key has a name, rules, and the pairs of access key and secret that clients sign with.
  *
@@ -1762,6 +2639,20 @@ export const AccessServiceService = {
     responseSerialize: (value: ListAccessKeysResponse): Buffer =>
       asBuffer(ListAccessKeysResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListAccessKeysResponse => ListAccessKeysResponse.decode(value),
+  },
+  /**
+   * Changes a key in place. Idempotent. Fails with `precondition_failed` if the pair belongs to another key, or is given
+   * to a key that was revoked.
+   */
+  setAccessKey: {
+    path: "/quorumfs.v1.AccessService/SetAccessKey" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: SetAccessKeyRequest): Buffer => asBuffer(SetAccessKeyRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): SetAccessKeyRequest => SetAccessKeyRequest.decode(value),
+    responseSerialize: (value: SetAccessKeyResponse): Buffer =>
+      asBuffer(SetAccessKeyResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): SetAccessKeyResponse => SetAccessKeyResponse.decode(value),
   },
   setAccessKeyEnabled: {
     path: "/quorumfs.v1.AccessService/SetAccessKeyEnabled" as const,
@@ -1851,6 +2742,38 @@ export const AccessServiceService = {
       asBuffer(WatchAccessKeysResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): WatchAccessKeysResponse => WatchAccessKeysResponse.decode(value),
   },
+  /** Each S3 gateway calls this every 3 seconds. */
+  reportGateway: {
+    path: "/quorumfs.v1.AccessService/ReportGateway" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ReportGatewayRequest): Buffer => asBuffer(ReportGatewayRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ReportGatewayRequest => ReportGatewayRequest.decode(value),
+    responseSerialize: (value: ReportGatewayResponse): Buffer =>
+      asBuffer(ReportGatewayResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ReportGatewayResponse => ReportGatewayResponse.decode(value),
+  },
+  /** The gateways that have reported to this leader within an hour, in order of address. */
+  listGateways: {
+    path: "/quorumfs.v1.AccessService/ListGateways" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ListGatewaysRequest): Buffer => asBuffer(ListGatewaysRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListGatewaysRequest => ListGatewaysRequest.decode(value),
+    responseSerialize: (value: ListGatewaysResponse): Buffer =>
+      asBuffer(ListGatewaysResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListGatewaysResponse => ListGatewaysResponse.decode(value),
+  },
+  /** Presigns an S3 URL with the caller's key. Fails with `precondition_failed` if it needs a gateway and none is running. */
+  createLink: {
+    path: "/quorumfs.v1.AccessService/CreateLink" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: CreateLinkRequest): Buffer => asBuffer(CreateLinkRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): CreateLinkRequest => CreateLinkRequest.decode(value),
+    responseSerialize: (value: CreateLinkResponse): Buffer => asBuffer(CreateLinkResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): CreateLinkResponse => CreateLinkResponse.decode(value),
+  },
 } as const;
 
 export interface AccessServiceServer extends UntypedServiceImplementation {
@@ -1858,6 +2781,11 @@ export interface AccessServiceServer extends UntypedServiceImplementation {
   createAccessKey: handleUnaryCall<CreateAccessKeyRequest, CreateAccessKeyResponse>;
   /** In order of name. */
   listAccessKeys: handleUnaryCall<ListAccessKeysRequest, ListAccessKeysResponse>;
+  /**
+   * Changes a key in place. Idempotent. Fails with `precondition_failed` if the pair belongs to another key, or is given
+   * to a key that was revoked.
+   */
+  setAccessKey: handleUnaryCall<SetAccessKeyRequest, SetAccessKeyResponse>;
   setAccessKeyEnabled: handleUnaryCall<SetAccessKeyEnabledRequest, SetAccessKeyEnabledResponse>;
   deleteAccessKey: handleUnaryCall<DeleteAccessKeyRequest, DeleteAccessKeyResponse>;
   /** Gives the key a new pair. Its existing pairs keep working for a grace period. */
@@ -1876,6 +2804,12 @@ export interface AccessServiceServer extends UntypedServiceImplementation {
    * DataNodes get only the signing keys for a few days.
    */
   watchAccessKeys: handleServerStreamingCall<WatchAccessKeysRequest, WatchAccessKeysResponse>;
+  /** Each S3 gateway calls this every 3 seconds. */
+  reportGateway: handleUnaryCall<ReportGatewayRequest, ReportGatewayResponse>;
+  /** The gateways that have reported to this leader within an hour, in order of address. */
+  listGateways: handleUnaryCall<ListGatewaysRequest, ListGatewaysResponse>;
+  /** Presigns an S3 URL with the caller's key. Fails with `precondition_failed` if it needs a gateway and none is running. */
+  createLink: handleUnaryCall<CreateLinkRequest, CreateLinkResponse>;
 }
 
 export interface AccessServiceClient extends Client {
@@ -1910,6 +2844,25 @@ export interface AccessServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ListAccessKeysResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Changes a key in place. Idempotent. Fails with `precondition_failed` if the pair belongs to another key, or is given
+   * to a key that was revoked.
+   */
+  setAccessKey(
+    request: SetAccessKeyRequest,
+    callback: (error: ServiceError | null, response: SetAccessKeyResponse) => void,
+  ): ClientUnaryCall;
+  setAccessKey(
+    request: SetAccessKeyRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: SetAccessKeyResponse) => void,
+  ): ClientUnaryCall;
+  setAccessKey(
+    request: SetAccessKeyRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: SetAccessKeyResponse) => void,
   ): ClientUnaryCall;
   setAccessKeyEnabled(
     request: SetAccessKeyEnabledRequest,
@@ -2021,6 +2974,54 @@ export interface AccessServiceClient extends Client {
     metadata?: Metadata,
     options?: Partial<CallOptions>,
   ): ClientReadableStream<WatchAccessKeysResponse>;
+  /** Each S3 gateway calls this every 3 seconds. */
+  reportGateway(
+    request: ReportGatewayRequest,
+    callback: (error: ServiceError | null, response: ReportGatewayResponse) => void,
+  ): ClientUnaryCall;
+  reportGateway(
+    request: ReportGatewayRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ReportGatewayResponse) => void,
+  ): ClientUnaryCall;
+  reportGateway(
+    request: ReportGatewayRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ReportGatewayResponse) => void,
+  ): ClientUnaryCall;
+  /** The gateways that have reported to this leader within an hour, in order of address. */
+  listGateways(
+    request: ListGatewaysRequest,
+    callback: (error: ServiceError | null, response: ListGatewaysResponse) => void,
+  ): ClientUnaryCall;
+  listGateways(
+    request: ListGatewaysRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ListGatewaysResponse) => void,
+  ): ClientUnaryCall;
+  listGateways(
+    request: ListGatewaysRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ListGatewaysResponse) => void,
+  ): ClientUnaryCall;
+  /** Presigns an S3 URL with the caller's key. Fails with `precondition_failed` if it needs a gateway and none is running. */
+  createLink(
+    request: CreateLinkRequest,
+    callback: (error: ServiceError | null, response: CreateLinkResponse) => void,
+  ): ClientUnaryCall;
+  createLink(
+    request: CreateLinkRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: CreateLinkResponse) => void,
+  ): ClientUnaryCall;
+  createLink(
+    request: CreateLinkRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: CreateLinkResponse) => void,
+  ): ClientUnaryCall;
 }
 
 export const AccessServiceClient = makeGenericClientConstructor(

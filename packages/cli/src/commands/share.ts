@@ -1,0 +1,33 @@
+import { parseDuration } from "@quorumfs/core";
+import { command } from "../command.js";
+import { operationOptions } from "../context.js";
+import { timeText } from "../output/wording.js";
+
+export const share = command({
+  names: ["share"],
+  operands: "<remote>",
+  shape: "BUCKET/PATH",
+  describe: "Print a link with which anybody can download a file, or upload it, until it expires",
+  details:
+    "The link is a presigned URL of a running S3 gateway. It is signed with your access key, and ends early if that key is\n" +
+    "disabled, revoked or deleted. In a cluster without TLS, that is the key share-links.",
+  options: {
+    expires: { type: "string", default: "1d", describe: "How long the link works; at most 7d", requiresArg: true },
+    upload: { type: "boolean", default: false, describe: "Make a link that creates or overwrites the file" },
+    "version-id": { type: "string", describe: "Share this version, not the current one", requiresArg: true },
+    url: { type: "string", describe: "The gateway's URL; default: that of a running one", requiresArg: true },
+  },
+  examples: [
+    ["$0 share files/report.pdf --expires 2h", "A link for two hours"],
+    ["$0 share files/inbox/scan.pdf --upload", "A link for curl -T scan.pdf LINK"],
+  ],
+  async run({ operands: [name = ""], values }, context) {
+    const { expires, upload, "version-id": versionId, url: gatewayUrl } = values;
+    const options = { ...operationOptions(context), validMs: parseDuration(expires), upload, versionId, gatewayUrl };
+    const link = await (await context.cluster()).share(name, options);
+    await context.printer.one(link, link.url);
+    context.printer.note(
+      `Works until ${timeText(link.expiresAt)}.${upload ? " Upload with: curl -T FILE 'LINK'" : ""}`,
+    );
+  },
+});

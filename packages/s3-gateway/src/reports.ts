@@ -1,0 +1,74 @@
+/** Tells the SuperNode that this gateway runs, where clients reach it, and which access keys they have used. */
+import { hostname } from "node:os";
+import type { GatewayReport, QuorumFs } from "@quorumfs/client";
+import { addressOf, type Clock, type Log, pause, QuorumError } from "@quorumfs/core";
+import { installedVersion } from "@quorumfs/platform";
+import type { S3GatewayConfig } from "./config.js";
+
+const reportEveryMs = 3_000;
+/** The first and the last report delay the gateway's start and stop by this much at most. */
+const timeoutMs = 1_000;
+
+type Identity = Pick<GatewayReport, "address" | "url" | "version">;
+
+export class Reports {
+  readonly #options: { readonly fs: Pick<QuorumFs, "gateways">; readonly clock: Clock; readonly log: Log };
+  readonly #closing = new AbortController();
+  #usedKeys = new Set<string>();
+  #running: Promise<void> | undefined;
+
+  constructor(options: { readonly fs: Pick<QuorumFs, "gateways">; readonly clock: Clock; readonly log: Log }) {
+    this.#options = options;
+  }
+
+  keyUsed(name: string): void {
+    this.#usedKeys.add(name);
+  }
+
+  /** Resolves after the first report, even if it has failed. */
+  async start(identity: Identity): Promise<void> {
+    await this.#send(identity);
+    this.#running = this.#repeat(identity);
+  }
+
+  /** Idempotent. */
+  async close(): Promise<void> {
+    this.#closing.abort();
+    await this.#running;
+  }
+
+  async #repeat(identity: Identity): Promise<void> {
+    const { signal } = this.#closing;
+    for (let stopping = false; !stopping;) {
+      await pause(this.#options.clock, reportEveryMs, signal);
+      stopping = signal.aborted;
+      await this.#send(identity, stopping);
+    }
+  }
+
+  async #send(identity: Identity, stopping = false): Promise<void> {
+    const { fs, log } = this.#options;
+    const usedKeys = [...this.#usedKeys];
+    this.#usedKeys = new Set();
+    try {
+      await fs.gateways.report({ ...identity, usedKeys, stopping }, { timeoutMs });
+    } catch (thrown) {
+      for (const name of usedKeys) this.#usedKeys.add(name);
+      log.debug("s3.not-reported", { reason: QuorumError.from(thrown).message });
+    }
+  }
+}
+
+/** @param served the real port, whether it speaks HTTPS, and the names that were given for its certificate */
+export function gatewayIdentity(
+  { host, publicUrl }: S3GatewayConfig,
+  served: { readonly port: number; readonly hasTls: boolean; readonly names: readonly string[] },
+): Identity {
+  const { port, hasTls, names } = served;
+  const isEverywhere = host === "0.0.0.0" || host === "::";
+  const address = addressOf(isEverywhere ? hostname() : host, port);
+  const name = names.find((one) => !one.startsWith("*"));
+  const reachedAt = isEverywhere && name !== undefined ? addressOf(name, port) : address;
+  const url = publicUrl ?? `${hasTls ? "https" : "http"}://${reachedAt}`;
+  return { address, url, version: installedVersion() };
+}

@@ -1,0 +1,25 @@
+import { type Route, unaryRoute } from "@quorumfs/core";
+import { AccessServiceService } from "@quorumfs/proto";
+import { checkCallersCluster } from "../caller.js";
+import { createLink, type ShareLinkOptions } from "./share-links.js";
+
+/** The routes of AccessService that concern running gateways. */
+export function gatewayRoutes(options: ShareLinkOptions & { readonly clusterId: string }): readonly Route[] {
+  const { running, keys, clusterId } = options;
+  return [
+    unaryRoute(AccessServiceService.reportGateway, async (report, call) => {
+      checkCallersCluster(call, clusterId);
+      running.heard(report);
+      for (const name of report.usedKeys) keys.noteUse(name);
+      return {};
+    }),
+    unaryRoute(AccessServiceService.listGateways, async (_request, call) => {
+      checkCallersCluster(call, clusterId);
+      return { gateways: running.list() };
+    }),
+    unaryRoute(AccessServiceService.createLink, async (request, call) => {
+      checkCallersCluster(call, clusterId);
+      return createLink(request, call, options);
+    }),
+  ];
+}

@@ -1,0 +1,90 @@
+/**
+ * Share links are presigned S3 URLs. The SuperNode signs them with the caller's key, so a caller that has logged in with
+ * a certificate needs no secret, and a link stops working when that key does.
+ */
+import {
+  type CallContext,
+  type Clock,
+  formatFileName,
+  invalidArgument,
+  isAllowed,
+  type Log,
+  notAllowed,
+  parseAccessRule,
+  parseFileName,
+  type Principal,
+  QuorumError,
+} from "@quorumfs/core";
+import type { CreateLinkRequest, CreateLinkResponse } from "@quorumfs/proto";
+import { parseGatewayUrl } from "@quorumfs/service/http";
+import aws4 from "aws4";
+import type { AccessKeys, StoredKey } from "../access/access-keys.js";
+import { signatureTime } from "./adapters/signature-time.js";
+import type { GatewayList } from "./gateway-list.js";
+
+/** The limit of Signature Version 4. */
+const validMsMax = 7 * 24 * 60 * 60 * 1000;
+/** Signs for callers that need no key, as in a cluster without TLS. Created on first use. */
+const commonKey = { name: "share-links", rules: ["read,write:*"], accessKey: "", secretKey: "" };
+
+export interface ShareLinkOptions {
+  readonly keys: AccessKeys;
+  readonly running: GatewayList;
+  readonly log: Log;
+  readonly clock: Clock;
+}
+
+/** @throws QuorumError `invalid_argument`, `permission_denied`; `precondition_failed` without a gateway */
+export async function createLink(
+  request: CreateLinkRequest,
+  { principal, signal }: CallContext,
+  { keys, running, log, clock }: ShareLinkOptions,
+): Promise<CreateLinkResponse> {
+  const { upload, validMs, versionId } = request;
+  const file = parseFileName(formatFileName(request));
+  if (validMs < 1000 || validMs > validMsMax) throw invalidArgument("a link can be valid for 1 second to 7 days");
+  if (upload && versionId !== "") throw invalidArgument("a link for an upload cannot name a version");
+  const segments = [file.bucket, ...file.path.split("/")];
+  if (segments.some((segment) => segment === "." || segment === "..")) {
+    throw invalidArgument("a path with . or .. between slashes cannot be shared, because browsers remove them");
+  }
+  const gateway = new URL(request.gatewayUrl ? parseGatewayUrl(request.gatewayUrl) : await running.runningUrl(signal));
+  const { key, secrets } = await signingKey(principal, keys);
+  const right = upload ? "write" : "read";
+  const [pair] = key.pairs;
+  // Signatures count in whole seconds.
+  const signedAtMs = Math.floor(clock.wallMs() / 1000) * 1000;
+  const seconds = Math.floor(Math.min(validMs, (pair?.expiresAtMs || Infinity) - signedAtMs) / 1000);
+  if (!pair || !key.enabled || seconds < 1 || !isAllowed(key.rules.map(parseAccessRule), { right, ...file })) {
+    const message = `access key ${key.name} is not allowed to ${right} ${formatFileName(file)}, so it cannot sign this link`;
+    throw new QuorumError({ code: "permission_denied", message });
+  }
+  const query = new URLSearchParams({ "X-Amz-Date": signatureTime(signedAtMs), "X-Amz-Expires": String(seconds) });
+  if (versionId !== "") query.set("versionId", versionId);
+  const { path } = aws4.sign(
+    {
+      service: "s3",
+      method: upload ? "PUT" : "GET",
+      host: gateway.host,
+      path: `/${segments.map(encodeURIComponent).join("/")}?${query.toString()}`,
+      signQuery: true,
+    },
+    { accessKeyId: pair.accessKey, secretAccessKey: secrets.get(pair.accessKey) ?? "" },
+  );
+  const expiresAtMs = signedAtMs + seconds * 1000;
+  // Not an event: any key may create links, and could push all other events out.
+  log.info("link.created", { ...file, right, key: key.name, expiresAtMs });
+  return { url: gateway.origin + path, expiresAtMs, key: key.name };
+}
+
+async function signingKey(principal: Principal | undefined, keys: AccessKeys): Promise<StoredKey> {
+  if (principal?.kind === "key") return keys.get(principal.name);
+  if (principal?.kind !== "trusted") throw notAllowed(principal, "to create links; log in with an access key");
+  if (!keys.has(commonKey.name)) {
+    await keys.create(commonKey, "the SuperNode, to sign links").catch((thrown: unknown) => {
+      // Another call may have created it first.
+      if (!keys.has(commonKey.name)) throw thrown;
+    });
+  }
+  return keys.get(commonKey.name);
+}
