@@ -222,6 +222,9 @@ importers:
       '@quorumfs/platform':
         specifier: workspace:*
         version: link:../platform
+      '@quorumfs/security':
+        specifier: workspace:*
+        version: link:../security
       '@quorumfs/service':
         specifier: workspace:*
         version: link:../service
@@ -529,6 +532,54 @@ importers:
         specifier: workspace:*
         version: link:../rpc
 
+  packages/server:
+    dependencies:
+      '@grpc/reflection':
+        specifier: 1.0.4
+        version: 1.0.4(@grpc/grpc-js@1.14.7)
+      '@quorumfs/client':
+        specifier: workspace:*
+        version: link:../client
+      '@quorumfs/connectors':
+        specifier: workspace:*
+        version: link:../connectors
+      '@quorumfs/console':
+        specifier: workspace:*
+        version: link:../console
+      '@quorumfs/core':
+        specifier: workspace:*
+        version: link:../core
+      '@quorumfs/datanode':
+        specifier: workspace:*
+        version: link:../datanode
+      '@quorumfs/diagnostics':
+        specifier: workspace:*
+        version: link:../diagnostics
+      '@quorumfs/platform':
+        specifier: workspace:*
+        version: link:../platform
+      '@quorumfs/rpc':
+        specifier: workspace:*
+        version: link:../rpc
+      '@quorumfs/s3-gateway':
+        specifier: workspace:*
+        version: link:../s3-gateway
+      '@quorumfs/security':
+        specifier: workspace:*
+        version: link:../security
+      '@quorumfs/service':
+        specifier: workspace:*
+        version: link:../service
+      '@quorumfs/storage':
+        specifier: workspace:*
+        version: link:../storage
+      '@quorumfs/supernode':
+        specifier: workspace:*
+        version: link:../supernode
+      grpc-health-check:
+        specifier: 2.1.0
+        version: 2.1.0
+
   packages/service:
     dependencies:
       '@quorumfs/core':
@@ -589,12 +640,6 @@ importers:
       '@peculiar/x509':
         specifier: 3.1.0
         version: 3.1.0(@peculiar/asn1-schema@3.1.1(asn1js@4.1.0))(asn1js@4.1.0)
-      '@quorumfs/connectors':
-        specifier: workspace:*
-        version: link:../connectors
-      '@quorumfs/console':
-        specifier: workspace:*
-        version: link:../console
       '@quorumfs/core':
         specifier: workspace:*
         version: link:../core

@@ -20,7 +20,7 @@ const commands = [
   { name: "quorumfs-datanode", home: "packages/datanode" },
   { name: "quorumfs-local", home: "packages/local-cluster" },
   { name: "quorumfs-s3", home: "packages/s3-gateway" },
-  { name: "quorumfs-supernode", home: "packages/supernode" },
+  { name: "quorumfs-server", home: "packages/server", forks: { "quorumfs-supernode": "supernode/bin.js" } },
   { name: "quorumfs-workload", home: "packages/workload-generator", forks: { worker: "adapters/worker.js" } },
 ];
 

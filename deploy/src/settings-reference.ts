@@ -11,7 +11,8 @@ export interface Setting {
 }
 
 const scripts = {
-  "quorumfs-supernode": "packages/supernode/bin/quorumfs-supernode.js",
+  "quorumfs-server": "packages/server/bin/quorumfs-server.js",
+  "quorumfs-supernode": "packages/server/bin/quorumfs-supernode.js",
   "quorumfs-datanode": "packages/datanode/bin/quorumfs-datanode.js",
   "quorumfs-s3": "packages/s3-gateway/bin/quorumfs-s3.js",
 } as const;

@@ -3,3 +3,4 @@ export { type Facts, gatherFacts } from "./doctor/facts.js";
 export type { Finding, FindingLevel } from "./doctor/finding.js";
 export { summaryOf, summaryText } from "./doctor/summary.js";
 export { describePlan, evennessText, percentText } from "./plan-description.js";
+export { behindText, goneNodes, type Obstacle, obstacleOf } from "./sync-obstacles.js";

@@ -1,3 +1,4 @@
+export { describeExit, type Exit } from "@quorumfs/service/process";
 export { type ClusterConsoleOptions, startCluster, type StartClusterOptions } from "./cluster/start-cluster.js";
 export type {
   AddNodeOptions,
@@ -12,7 +13,6 @@ export type { DelayOptions, Direction, DropOptions, Fault } from "./faults/fault
 export type { Party, SuperNodeParty } from "./faults/party.js";
 export { freePorts } from "./adapters/free-ports.js";
 export { temporaryDirectory, type TemporaryDirectory } from "./adapters/temporary-directory.js";
-export { type Exit, describeExit } from "./adapters/child.js";
 export { copyDirectory, removeDirectory } from "./adapters/directories.js";
 export { waitUntil } from "./cluster/wait-until.js";
 export { partyName, superNodeParty } from "./faults/party.js";

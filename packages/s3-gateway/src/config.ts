@@ -216,7 +216,7 @@ function endpointsOf({ endpoint, join: joining }: { readonly endpoint: readonly 
   const isDefault = endpoint.length === 1 && String(endpoint[0]) === superNodeDefault;
   return joining === "" || !isDefault
     ? endpoint.flatMap((text) => String(text).split(","))
-    : [parseJoin(joining).address];
+    : parseJoin(joining).address.split(",");
 }
 
 function chunkCacheOf(values: FlagValues<typeof flags>): ChunkCacheOptions | undefined {

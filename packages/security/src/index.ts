@@ -22,6 +22,7 @@ export {
   enrol,
   type EnrolOptions,
   fetchSharedAuthority,
+  firstAnswer,
   knownAuthority,
   type NetworkFor,
   renewCertificate,
@@ -39,6 +40,7 @@ export {
 export { type CertificateKeys, fingerprintOf, newCertificateKeys } from "./certificates/key-pair.js";
 export { accessKeySetOf } from "./credentials/access-key-set.js";
 export { accessHeader, proveAccess } from "./credentials/access-proof.js";
+export { ClusterSecret } from "./credentials/cluster-secret.js";
 export { dayKeyOf, dayOf, signingKeyFor } from "./credentials/day-keys.js";
 export { formatLogin, type Login, parseLogin } from "./credentials/login.js";
 export { Callers, type CallersOptions, gatewayKeyName, type KeyLookup } from "./permissions/callers.js";

@@ -4,7 +4,6 @@ import { parseTlsNames } from "@quorumfs/security";
 import { type FlagValues, type LogConfig, logConfigOf, logFlags } from "@quorumfs/service/flags";
 import type { TlsSettings } from "./authority/adapters/open-tls.js";
 import { tlsFlags } from "./authority/tls-setting.js";
-import type { ConsoleSettings } from "./console-settings.js";
 
 /** A SuperNode's settings. */
 export interface SuperNodeConfig {
@@ -163,43 +162,6 @@ export const flags = {
     defaultDescription: "none",
     describe: "With --reseed-from, after losing a majority of several SuperNodes: the number of the new group",
   },
-  "console-port": {
-    type: "string",
-    default: "7080",
-    describe: "Port of the console and /metrics, or the next free one; 0: any free port, off: no console",
-  },
-  "console-host": {
-    type: "string",
-    default: "127.0.0.1",
-    describe: "Address the console listens on; requires a token or a cluster with TLS unless it is loopback",
-  },
-  "console-token": {
-    type: "string",
-    describe: "Token for logging in to the console; safer in a file or the environment, because others can see flags",
-    defaultDescription: "none",
-  },
-  "console-token-file": {
-    type: "string",
-    describe: "File that contains the console token",
-    defaultDescription: "none",
-  },
-  "console-name": {
-    type: "string",
-    array: true,
-    default: [],
-    defaultDescription: "none",
-    describe: "Host name that browsers use to reach the console through a proxy; localhost always works",
-  },
-  "console-cert": {
-    type: "string",
-    describe: "File with a certificate that browsers know, for the console; read again when it changes",
-    defaultDescription: "the cluster's, if it has TLS",
-  },
-  "console-key": {
-    type: "string",
-    describe: "File with the private key of --console-cert",
-    defaultDescription: "none",
-  },
   tls: {
     choices: tlsFlags,
     default: "auto",
@@ -224,6 +186,11 @@ export const flags = {
     defaultDescription: "authority, in --data-dir",
     describe: "Directory with the certificate and key that sign the certificates of this cluster",
   },
+  "secret-file": {
+    type: "string",
+    describe: "File with a secret from `quorumfs secret`: the first administrator's key is the one that it stands for",
+    defaultDescription: "a random key",
+  },
   "data-dir": { type: "string", default: "data/supernode", describe: "Directory of the store" },
   ...logFlags,
 } as const;
@@ -233,20 +200,13 @@ export type SuperNodeFlags = FlagValues<typeof flags>;
 /** The settings of the process, as `--print-config` shows them. */
 export interface BinaryConfig extends LogConfig {
   readonly superNode: SuperNodeConfig;
-  /** Undefined: no console, and no metrics either. */
-  readonly console: ConsoleSettings | undefined;
   readonly tls: TlsSettings;
+  readonly secretFile: string | undefined;
   readonly dataDirectory: string;
 }
 
-/**
- * @param consoleOf passed in so that the SuperNode as a library does not load the console
- * @throws QuorumError `invalid_argument`
- */
-export function binaryConfigOf(
-  values: SuperNodeFlags,
-  consoleOf: (values: SuperNodeFlags) => ConsoleSettings | undefined,
-): BinaryConfig {
+/** @throws QuorumError `invalid_argument` */
+export function binaryConfigOf(values: SuperNodeFlags): BinaryConfig {
   return {
     superNode: superNodeConfig({
       host: values.host,
@@ -261,16 +221,16 @@ export function binaryConfigOf(
       lifecycleDayMs: parseDuration(values["lifecycle-day"]),
       reseedFrom: values["reseed-from"].flatMap((text) => String(text).split(",")).filter((address) => address !== ""),
     }),
-    console: consoleOf(values),
     tls: {
       flag: values.tls,
-      join: values.join.includes("@") ? values.join.split(",")[0] : undefined,
+      join: values.join.includes("@") ? values.join : undefined,
       insecure: values.insecure,
       directory: resolve(
         values["authority-dir"] === "" ? joinPath(values["data-dir"], "authority") : values["authority-dir"],
       ),
       names: parseTlsNames(values["tls-name"]),
     },
+    secretFile: values["secret-file"],
     dataDirectory: resolve(values["data-dir"]),
     ...logConfigOf(values),
   };

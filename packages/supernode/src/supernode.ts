@@ -88,6 +88,8 @@ export interface SuperNodeSecurity {
   readonly openKnown: () => Promise<boolean>;
   /** Stores the first administrator's login durably. Its key is created afterwards. */
   readonly keepLogin?: (login: Login) => Promise<void>;
+  /** The first administrator's key, if one has to be created. Default: a random one. */
+  readonly operatorKey?: KeyPair | undefined;
 }
 
 export interface StartedSecurity {
@@ -315,7 +317,10 @@ class Server {
     const authority = await security.open(this.#voter.clusterId);
     const login = { endpoints: [listening], clusterId: this.#voter.clusterId, authority: authority.certificate };
     return {
-      operatorKey: await this.#leader?.keys.createOperator(async (key) => security.keepLogin?.({ ...login, key })),
+      operatorKey: await this.#leader?.keys.createOperator(
+        async (key) => security.keepLogin?.({ ...login, key }),
+        security.operatorKey,
+      ),
       joinToken: authority.joinToken(joinTokenMs).joinToken,
       authority: authority.certificate,
     };

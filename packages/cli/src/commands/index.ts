@@ -29,7 +29,7 @@ import { replicate } from "./replicate.js";
 import { restore, undelete } from "./restore.js";
 import { rm } from "./rm.js";
 import { scrub } from "./scrub.js";
-import { cert, token } from "./security.js";
+import { cert, secret, token } from "./security.js";
 import { share } from "./share.js";
 import { stat } from "./stat.js";
 import { state } from "./state.js";
@@ -83,6 +83,7 @@ export const commands: readonly Command[] = [
   wait,
   node,
   supernode,
+  secret,
   token,
   cert,
   layout,

@@ -1,5 +1,6 @@
 import { connect, logIn, type Login, parseLogin } from "@quorumfs/client";
-import { invalidArgument, type KeyPair, parseEndpoint, QuorumError } from "@quorumfs/core";
+import { invalidArgument, type KeyPair, parseEndpoint, pause, QuorumError } from "@quorumfs/core";
+import { ClusterSecret, firstAnswer } from "@quorumfs/security";
 import { forgetLogin, saveLogin, useCluster } from "../adapters/logins.js";
 import { readSecret, readText } from "../adapters/read-text.js";
 import { command } from "../command.js";
@@ -7,11 +8,12 @@ import type { Context } from "../context.js";
 
 const keyVariable = "QUORUMFS_ACCESS_KEY";
 const secretVariable = "QUORUMFS_SECRET_KEY";
+const retryMs = 500;
 
 export const login = command({
   names: ["login"],
   operands: "[address]",
-  shape: "[HOST:PORT]",
+  shape: "[HOST[:PORT]]",
   describe: "Log in to a cluster with TLS, for all quorumfs commands and programs of this user",
   details:
     "Asks for an access key and its secret, checks that the server belongs to the cluster of that key, and stores the login in\n" +
@@ -22,6 +24,11 @@ export const login = command({
     file: {
       type: "string",
       describe: "Take the login and address from a file, - for standard input",
+      requiresArg: true,
+    },
+    "secret-file": {
+      type: "string",
+      describe: "Log in as the administrator with the secret of quorumfs-server; waits up to --timeout for the cluster",
       requiresArg: true,
     },
     "access-key": { type: "string", describe: `Access key; default: ${keyVariable}, or asked for`, requiresArg: true },
@@ -35,16 +42,22 @@ export const login = command({
   canBeSilent: true,
   examples: [
     ["$0 login s1:7000", "Log in with an access key"],
+    ["$0 login s1 --secret-file secret", "Log in as the administrator, with the secret that the machines share"],
     ["$0 login --file data/supernode/admin-login.json", "Log in as the administrator, on the SuperNode's machine"],
   ],
   async run({ operands: [address], values }, context) {
     const { config, environment, printer, terminal } = context;
     const { file, "access-key": accessKey, "secret-key-file": secretFile } = values;
-    const given = address?.split(",").map(parseEndpoint) ?? (config.isClusterNamed ? config.endpoints : undefined);
-    const found =
-      file === undefined
-        ? await logInAtAny(given ?? config.endpoints, await askForKey({ accessKey, secretFile }, context))
-        : parseLogin(await readText(file, terminal), file === "-" ? "standard input" : file);
+    const { "secret-file": clusterSecretFile } = values;
+    if (clusterSecretFile !== undefined && (file ?? accessKey ?? secretFile) !== undefined) {
+      throw invalidArgument("--secret-file cannot be used together with --file, --access-key or --secret-key-file");
+    }
+    const given = address === undefined ? (config.isClusterNamed ? config.endpoints : undefined) : endpointsOf(address);
+    const asked = given ?? config.endpoints;
+    let found: Login;
+    if (file !== undefined) found = parseLogin(await readText(file, terminal), file === "-" ? "standard input" : file);
+    else if (clusterSecretFile !== undefined) found = await logInWithSecret(asked, clusterSecretFile, context);
+    else found = await logInAtAny(asked, await askForKey({ accessKey, secretFile }, context));
     // This checks the login, and fetches the addresses of the other SuperNodes.
     const client = await connect({ endpoints: given ?? found.endpoints, login: found, timeoutMs: config.timeoutMs });
     const endpoints = client.superNodes.known();
@@ -63,13 +76,13 @@ export const login = command({
 export const logout = command({
   names: ["logout"],
   operands: "[address]",
-  shape: "[HOST:PORT]",
+  shape: "[HOST[:PORT]]",
   describe: "Remove the stored login for a cluster, and the context that login has added",
   options: {},
   canBeSilent: true,
   examples: [["$0 logout s1:7000", "The access key stays valid; key disable or key revoke end it"]],
   async run({ operands: [address] }, context) {
-    const endpoints = address?.split(",").map(parseEndpoint) ?? context.config.endpoints;
+    const endpoints = address === undefined ? context.config.endpoints : endpointsOf(address);
     const removed = await forgetLogin(endpoints, context.environment);
     const where = endpoints.join(", ");
     await context.printer.one(
@@ -79,14 +92,29 @@ export const logout = command({
   },
 });
 
-/** Tries the next SuperNode if one is down. */
+/** A host without a port means the SuperNode's usual one. */
+function endpointsOf(address: string): readonly string[] {
+  const hasPort = (text: string) => /[:/]/.test(text.replace(/^\[.*\]/, ""));
+  return address.split(",").map((text) => parseEndpoint(hasPort(text) ? text : `${text}:7000`));
+}
+
 async function logInAtAny(endpoints: readonly string[], key: KeyPair): Promise<Login> {
-  const [first = "", ...others] = endpoints;
-  try {
-    return { ...(await logIn(first, key)), endpoints };
-  } catch (error) {
-    if (others.length === 0 || QuorumError.from(error).code !== "unavailable") throw error;
-    return logInAtAny(others, key);
+  return { ...(await firstAnswer(endpoints, (endpoint) => logIn(endpoint, key))), endpoints };
+}
+
+/** Waits for the cluster, since a script logs in right after it has started the machines. */
+async function logInWithSecret(endpoints: readonly string[], file: string, context: Context): Promise<Login> {
+  const { clock, config, printer, stopping, terminal } = context;
+  const { key } = new ClusterSecret(await readText(file, terminal), file === "-" ? "standard input" : file);
+  const untilMs = clock.nowMs() + config.timeoutMs;
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      return await logInAtAny(endpoints, key);
+    } catch (thrown) {
+      if (QuorumError.from(thrown).code !== "unavailable" || clock.nowMs() >= untilMs || stopping.aborted) throw thrown;
+      if (attempt === 1) printer.note(`quorumfs: waiting for a SuperNode at ${endpoints.join(", ")}`);
+    }
+    await pause(clock, retryMs, stopping);
   }
 }
 

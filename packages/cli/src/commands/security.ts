@@ -1,8 +1,38 @@
 import { formatLogin, type QuorumFs } from "@quorumfs/client";
 import { parseDuration } from "@quorumfs/core";
+import { systemRandom } from "@quorumfs/platform";
+import { ClusterSecret } from "@quorumfs/security";
 import { command, group } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
 import { timeText } from "../output/wording.js";
+
+export const secret = command({
+  names: ["secret"],
+  operands: "",
+  shape: "",
+  describe: "Make the secret that the machines of a cluster share, for quorumfs-server --secret-file",
+  details: "Whoever has the secret is the cluster's administrator. Without --key, this command needs no cluster.",
+  options: {
+    key: {
+      type: "string",
+      describe: "Make it valid for the current cluster, as a new access key of this name with all rights",
+      requiresArg: true,
+    },
+  },
+  examples: [
+    ["$0 secret > secret", "For a new cluster; copy the file to all machines"],
+    ["$0 secret --key admin-2 > new-secret", "To replace the secret of a running cluster"],
+  ],
+  async run({ values }, context) {
+    const text = ClusterSecret.generate(systemRandom());
+    if (values.key !== undefined) {
+      const { key: pair } = new ClusterSecret(text, "the secret");
+      const cluster = await context.cluster();
+      await cluster.keys.create(values.key, { ...operationOptions(context), allow: ["all,operate:*"], pair });
+    }
+    await context.printer.one({ secret: text }, text);
+  },
+});
 
 export const token = command({
   names: ["token"],

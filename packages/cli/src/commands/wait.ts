@@ -1,8 +1,8 @@
 import { invalidArgument, pause, QuorumError } from "@quorumfs/core";
-import type { ClusterStatus, NodeInfo } from "@quorumfs/client";
+import type { ClusterStatus } from "@quorumfs/client";
+import { goneNodes, type Obstacle, obstacleOf } from "@quorumfs/diagnostics";
 import { command } from "../command.js";
 import type { Context } from "../context.js";
-import { behindText } from "../output/node-table.js";
 import { nodesText } from "../output/wording.js";
 
 const lookEveryMs = 1000;
@@ -10,12 +10,6 @@ const lookEveryMs = 1000;
 const lookTimeoutMs = 5000;
 // A restarted node still shows its old state until its next heartbeat, half a second later.
 const looksInARow = 2;
-
-/** Something to wait for. `what` stays the same while the figures in `detail` change. */
-interface Obstacle {
-  readonly what: string;
-  readonly detail?: string;
-}
 
 type Look =
   | { readonly kind: "waiting"; readonly obstacles: readonly Obstacle[]; readonly cause?: QuorumError }
@@ -66,40 +60,20 @@ async function look(context: Context, timeoutMs: number): Promise<Look> {
   try {
     const cluster = await context.cluster();
     const status = await cluster.status(call);
-    const isAnyDown = status.nodes.some(({ state }) => state === "down");
-    // While files move, the old holder of a partition still votes on it, although the layout shows the new one.
-    const shares =
-      isAnyDown && !status.change && status.layout !== undefined ? (await cluster.layout.show(call)).shares : undefined;
-    const isGone = ({ id, state }: NodeInfo): boolean =>
-      state === "down" && shares?.find(({ node }) => node === id)?.partitions === 0;
-    const counted = status.nodes.filter((node) => !isGone(node));
+    const gone = await goneNodes(cluster, status, call);
+    const counted = status.nodes.filter((node) => !gone.includes(node));
     const obstacles = [...counted.flatMap((node) => obstacleOf(node) ?? []), ...changeObstacle(status)];
     if (obstacles.length > 0) return { kind: "waiting", obstacles };
     if (!status.ready) return { kind: "waiting", obstacles: [{ what: status.condition }] };
     return {
       kind: "in_sync",
       nodes: counted.map(({ id }) => id),
-      gone: status.nodes.filter(isGone).map(({ id }) => id),
+      gone: gone.map(({ id }) => id),
     };
   } catch (thrown) {
     const cause = QuorumError.from(thrown);
     if (!cause.retryable) throw cause;
     return { kind: "waiting", obstacles: [{ what: "the SuperNode does not answer" }], cause };
-  }
-}
-
-function obstacleOf({ id, state, load }: NodeInfo): Obstacle | undefined {
-  if (state === "down") return { what: `DataNode ${id} is down` };
-  if (state === "suspect") return { what: `DataNode ${id} is missing heartbeats` };
-  const sync = load?.sync;
-  if (!sync) return { what: `DataNode ${id} has just started` };
-  switch (sync.state) {
-    case "comparing":
-      return { what: `DataNode ${id} is comparing its files with the others'` };
-    case "catching_up":
-      return { what: `DataNode ${id} is catching up`, detail: `${behindText(sync)} to fetch` };
-    case "in_sync":
-      return sync.joiningPartitions > 0 ? { what: `DataNode ${id} is taking over files` } : undefined;
   }
 }
 

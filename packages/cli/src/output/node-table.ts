@@ -1,6 +1,7 @@
 /** DataNodes in tables. */
 import type { NodeInfo, NodeLoadInfo, SyncInfo } from "@quorumfs/client";
 import { byMachine, damagedCount, durationText, formatBytes, repairedCount } from "@quorumfs/core";
+import { behindText } from "@quorumfs/diagnostics";
 import { tableText } from "./table.js";
 import { totalLoad } from "./total-load.js";
 import { timeText } from "./wording.js";
@@ -80,16 +81,6 @@ function syncCells(sync: SyncInfo | undefined): readonly string[] {
     inSyncAt ? timeText(inSyncAt) : "-",
     obstacle ?? "-",
   ];
-}
-
-/** `120 records, 3 chunks (4.2 MiB)`; `?` while it is not known. */
-export function behindText({ state, behindRecords, behindBytes, behindChunks }: SyncInfo): string {
-  const parts = [
-    ...(behindRecords > 0 ? [`${behindRecords} records`] : []),
-    ...(behindChunks > 0 ? [`${behindChunks} chunks`] : []),
-  ];
-  if (parts.length > 0) return `${parts.join(", ")}${behindBytes > 0 ? ` (${formatBytes(behindBytes)})` : ""}`;
-  return state === "comparing" ? "?" : "nothing";
 }
 
 const spaceHeads = [

@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import { connect, type QuorumFs } from "@quorumfs/client";
-import { addressOf, type Clock, type ErrorCode, type KeyPair, QuorumError } from "@quorumfs/core";
-import { systemClock } from "@quorumfs/platform";
-import { describeExit, errorOfExit, type Exit } from "../adapters/child.js";
+import { addressOf, type Clock, type KeyPair, QuorumError } from "@quorumfs/core";
+import { systemClock, systemRandom } from "@quorumfs/platform";
+import { describeExit, errorOfExit, type Exit, type Supervised, Supervisor } from "@quorumfs/service/process";
 import { encryptionKeyFile, gatewayDirectory, prepareDataDirectory } from "../adapters/data-directory.js";
 import { isPortFree } from "../adapters/free-ports.js";
 import { checkSuperNodeCount } from "../adapters/super-node-ports.js";
@@ -56,9 +56,6 @@ const superNodePortsAbove = 60;
 
 /** The same offset that DataNodes use. */
 const metricsPortAbove = 100;
-
-/** A process that keeps crashing is restarted with growing delays; the delay is reset once it has run this long. */
-const restartDelayMs = { first: 1_000, most: 30_000, forgottenAfter: 60_000 } as const;
 
 /**
  * Starts a cluster of real processes on this machine, and resolves when it accepts writes. A process that dies is
@@ -120,10 +117,8 @@ async function firstFreePort(host: string, wanted: number | undefined): Promise<
   return 0;
 }
 
-interface RestartState {
-  /** The delay before its next restart. */
-  readonly delayMs: number;
-  readonly readyAtMs: number;
+interface MemberProcess extends Supervised {
+  readonly member: ProcessMember;
 }
 
 export class ProcessCluster implements AsyncDisposable {
@@ -134,7 +129,9 @@ export class ProcessCluster implements AsyncDisposable {
   readonly gateway: ProcessMember | undefined;
   readonly #options: ProcessClusterOptions;
   readonly #clock: Clock;
-  readonly #restarts = new Map<ProcessMember, RestartState>();
+  /** In the order in which they were started. */
+  readonly #supervisors: Supervisor<MemberProcess>[] = [];
+  readonly #exitListeners = new Map<ProcessMember, (exit: Exit) => void>();
   #onEndDuringStart: ((error: QuorumError) => void) | undefined;
   #closing: Promise<void> | undefined;
   #s3Key: KeyPair | undefined;
@@ -176,13 +173,13 @@ export class ProcessCluster implements AsyncDisposable {
       this.#onEndDuringStart = reject;
     });
     const started = async (): Promise<void> => {
-      await this.start(this.superNode);
-      await Promise.all([...this.superNodes.slice(1), ...this.dataNodes].map((node) => this.start(node)));
+      await this.#supervise([this.superNode]);
+      await Promise.all([this.#supervise(this.superNodes.slice(1)), this.#supervise(this.dataNodes)]);
       this.#tell({ kind: "checking" });
       await this.ready(timeoutMs);
       if (!this.gateway) return;
       this.#s3Key = await localAccessKey(this.endpoints);
-      await this.start(this.gateway);
+      await this.#supervise([this.gateway]);
     };
     await Promise.race([started(), ended]);
     this.#onEndDuringStart = undefined;
@@ -197,10 +194,7 @@ export class ProcessCluster implements AsyncDisposable {
     } catch (thrown) {
       throw startError(member, QuorumError.from(thrown));
     }
-    const readyAtMs = this.#clock.nowMs();
-    const delayMs = this.#restarts.get(member)?.delayMs ?? restartDelayMs.first;
-    this.#restarts.set(member, { delayMs, readyAtMs });
-    this.#tell({ kind: "started", member: member.party, tookMs: readyAtMs - startedMs, again });
+    this.#tell({ kind: "started", member: member.party, tookMs: this.#clock.nowMs() - startedMs, again });
   }
 
   /**
@@ -245,9 +239,7 @@ export class ProcessCluster implements AsyncDisposable {
 
   async #close(): Promise<void> {
     this.#tell({ kind: "stopping" });
-    await this.gateway?.stop();
-    await Promise.all(this.dataNodes.map((node) => node.stop()));
-    await Promise.all(this.superNodes.map((superNode) => superNode.stop()));
+    for (const supervisor of [...this.#supervisors].reverse()) await supervisor.close();
   }
 
   /** @param index the port offset from the first SuperNode */
@@ -285,7 +277,7 @@ export class ProcessCluster implements AsyncDisposable {
       script: binaryScript(component),
       args: [...args, ...own, "--log-level", logLevel, "--log-format", "none"],
       clock: this.#clock,
-      onUnexpectedExit: (member, exit, wasReady) => this.#onUnexpectedExit(member, exit, wasReady),
+      onUnexpectedExit: (member, exit) => this.#exitListeners.get(member)?.(exit),
     });
   }
 
@@ -305,46 +297,43 @@ export class ProcessCluster implements AsyncDisposable {
         ...["--log-dir", logDir, "--log-level", logLevel, "--log-format", "none"],
       ],
       clock: this.#clock,
-      onUnexpectedExit: (member, exit, wasReady) => this.#onUnexpectedExit(member, exit, wasReady),
+      onUnexpectedExit: (member, exit) => this.#exitListeners.get(member)?.(exit),
     });
   }
 
-  #onUnexpectedExit(member: ProcessMember, exit: Exit, wasReady: boolean): void {
+  /** Starts these members, and restarts one that dies unless it was stopped or killed through its own methods. */
+  async #supervise(members: readonly ProcessMember[]): Promise<void> {
     if (this.#closing) return;
-    if (this.#onEndDuringStart) {
-      this.#onEndDuringStart(startError(member, errorOfExit(exit)));
-      return;
-    }
-    const how = describeExit(exit);
-    const { code } = errorOfExit(exit);
-    if (!wasReady || (exit.signal === null && !mayPass(code))) {
-      this.#tell({ kind: "ended", member: member.party, how, next: { kind: "left", command: member.command } });
-      return;
-    }
-    const inMs = this.#nextRestartDelay(member);
-    this.#tell({ kind: "ended", member: member.party, how, next: { kind: "restart", inMs } });
-    this.#clock.after(inMs, () => {
-      // The exit handler reports a failed start.
-      if (!this.#closing) this.start(member, true).catch(() => undefined);
+    const supervisor = new Supervisor<MemberProcess>({
+      clock: this.#clock,
+      random: systemRandom(),
+      onExit: ({ member }, error, inMs) => this.#onExit(member, error, inMs),
     });
+    this.#supervisors.push(supervisor);
+    const spawnerOf = (member: ProcessMember) => (): MemberProcess => {
+      const again = this.#exitListeners.has(member);
+      const exited = new Promise<Exit>((resolve) => this.#exitListeners.set(member, resolve));
+      return {
+        member,
+        ready: this.start(member, again).then(() => member.address),
+        exited: exited.then((exit) => new QuorumError({ code: errorOfExit(exit).code, message: describeExit(exit) })),
+        stop: () => member.stop(),
+      };
+    };
+    await supervisor.startAll(members.map(spawnerOf));
   }
 
-  #nextRestartDelay(member: ProcessMember): number {
-    const { first, most, forgottenAfter } = restartDelayMs;
-    const state = this.#restarts.get(member) ?? { delayMs: first, readyAtMs: 0 };
-    const inMs = this.#clock.nowMs() - state.readyAtMs >= forgottenAfter ? first : state.delayMs;
-    this.#restarts.set(member, { ...state, delayMs: Math.min(inMs * 2, most) });
-    return inMs;
+  #onExit(member: ProcessMember, error: QuorumError, inMs: number | undefined): void {
+    if (this.#closing) return;
+    if (this.#onEndDuringStart) return this.#onEndDuringStart(startError(member, error));
+    const next =
+      inMs === undefined ? ({ kind: "left", command: member.command } as const) : ({ kind: "restart", inMs } as const);
+    this.#tell({ kind: "ended", member: member.party, how: error.message, next });
   }
 
   #tell(event: ProcessEvent): void {
     this.#options.onEvent?.(event);
   }
-}
-
-/** A crash, a full disk or an occupied port may be transient; rejection by the cluster is permanent. */
-function mayPass(code: ErrorCode): boolean {
-  return code === "internal" || code === "unavailable" || code === "resource_exhausted";
 }
 
 function startError(member: ProcessMember, cause: QuorumError): QuorumError {

@@ -1,6 +1,6 @@
 import { basename } from "node:path";
 import type { Clock } from "@quorumfs/core";
-import { type Child, type Exit, startChild } from "../adapters/child.js";
+import { type Child, type Exit, startChild } from "@quorumfs/service/process";
 import type { Party } from "../faults/party.js";
 
 export interface ProcessMemberOptions {
@@ -100,10 +100,7 @@ export class ProcessMember {
     if (!child?.running) return;
     // A paused process cannot handle SIGTERM.
     this.resume();
-    child.kill("SIGTERM");
-    const cancel = this.#options.clock.after(stopGraceMs, () => child.kill("SIGKILL"));
-    await child.exited;
-    cancel();
+    await child.stop(stopGraceMs);
   }
 
   /** Sends SIGKILL. The process is not restarted automatically. */

@@ -11,7 +11,8 @@ const commands = {
   "quorumfs-datanode": "datanode",
   "quorumfs-local": "local-cluster",
   "quorumfs-s3": "s3-gateway",
-  "quorumfs-supernode": "supernode",
+  "quorumfs-server": "server",
+  "quorumfs-supernode": "server",
   "quorumfs-workload": "workload-generator",
 } as const;
 

@@ -4,12 +4,11 @@
  */
 import cluster, { type Worker } from "node:cluster";
 import { type Log, QuorumError } from "@quorumfs/core";
+import { systemClock, systemRandom } from "@quorumfs/platform";
 import { mergeMetricsTexts } from "@quorumfs/service/metrics";
+import { type Supervised, Supervisor } from "@quorumfs/service/process";
 
-/** Without this delay, a worker that crashes on startup would restart about a thousand times a minute. */
-const restartAfterMs = 1_000;
 const metricsWithinMs = 2_000;
-const startWithinMs = 60_000;
 
 export interface WorkerProcesses {
   readonly port: number;
@@ -33,79 +32,69 @@ export async function startWorkers({
 }): Promise<WorkerProcesses> {
   cluster.setupPrimary({ stdio: ["ignore", "ignore", "inherit", "ipc"] });
   let isClosing = false;
-  const serving = new Set<number>();
-  /** Numbers workers from 1 to `count`. A replacement reuses its predecessor's number, to avoid new metric series. */
-  const numbers = new Map<number, number>();
-  const start = (number: number): Worker => {
-    const worker = cluster.fork();
-    numbers.set(worker.id, number);
-    return worker;
-  };
-  cluster.on("listening", ({ id }) => serving.add(id));
-  cluster.on("exit", (worker, code, signal) => {
-    const number = numbers.get(worker.id) ?? 0;
-    numbers.delete(worker.id);
-    serving.delete(worker.id);
-    if (isClosing) return;
-    log.warn("s3.worker-ended", { worker: number, code, signal });
-    setTimeout(() => {
-      if (!isClosing) start(number);
-    }, restartAfterMs);
+  /** By number, from 1 to `count`. A replacement reuses its predecessor's number, to avoid new metric series. */
+  const serving = new Map<number, Worker>();
+  const supervisor = new Supervisor<WorkerProcess>({
+    clock: systemClock(),
+    random: systemRandom(),
+    onExit: ({ number }, { message }) => log.warn("s3.worker-ended", { worker: number, reason: message }),
   });
-  const workers = Array.from({ length: count }, (_, index) => start(index + 1));
-  const ports = await Promise.all(workers.map(portOf));
+  const spawners = Array.from({ length: count }, (_, index) => () => forkWorker(index + 1, serving));
+  const [port] = await supervisor.startAll(spawners);
   return {
-    port: ports[0] ?? 0,
+    port: Number(port),
     get areServing() {
       return serving.size > 0 && !isClosing;
     },
     metricsText: async () => {
-      const pages = await Promise.all(
-        Array.from(numbers, async ([id, number]) => [String(number), await pageOf(cluster.workers?.[id])] as const),
-      );
-      return mergeMetricsTexts(new Map(pages), "worker");
+      const pages = Array.from(serving, async ([number, worker]) => [String(number), await pageOf(worker)] as const);
+      return mergeMetricsTexts(new Map(await Promise.all(pages)), "worker");
     },
-    close: async () => {
+    close: () => {
       isClosing = true;
-      await Promise.all(Object.values(cluster.workers ?? {}).map(ended));
+      return supervisor.close();
     },
   };
 }
 
-function portOf(worker: Worker): Promise<number> {
-  return new Promise((resolve, reject) => {
-    const fail = (): void => {
-      const message = "a worker process could not start; its own message stands above";
-      reject(new QuorumError({ code: "unavailable", message }));
-    };
-    const timer = setTimeout(fail, startWithinMs);
-    worker.once("exit", fail);
-    worker.once("listening", ({ port }) => {
-      clearTimeout(timer);
-      worker.off("exit", fail);
-      resolve(port);
-    });
-  });
+interface WorkerProcess extends Supervised {
+  readonly number: number;
 }
 
-function pageOf(worker: Worker | undefined): Promise<string> {
+/** Its `ready` resolves with its port. It is in `serving` while it listens. */
+function forkWorker(number: number, serving: Map<number, Worker>): WorkerProcess {
+  const worker = cluster.fork();
+  const exited = new Promise<QuorumError>((resolve) => {
+    worker.once("exit", (exitCode, signal) => {
+      serving.delete(number);
+      const message = `worker ${number} exited with ${signal ?? `code ${exitCode}`}; its own message stands above`;
+      resolve(new QuorumError({ code: "unavailable", message }));
+    });
+  });
+  const ready = new Promise<string>((resolve, reject) => {
+    void exited.then(reject);
+    worker.once("listening", ({ port }) => {
+      serving.set(number, worker);
+      resolve(String(port));
+    });
+  });
+  const stop = async (): Promise<void> => {
+    worker.process.kill("SIGTERM");
+    await exited;
+  };
+  return { number, ready, exited, stop };
+}
+
+function pageOf(worker: Worker): Promise<string> {
   return new Promise((resolve) => {
     const done = (page: unknown): void => {
       clearTimeout(timer);
-      worker?.off("message", done);
+      worker.off("message", done);
       resolve(typeof page === "string" ? page : "");
     };
     const timer = setTimeout(done, metricsWithinMs);
-    worker?.on("message", done);
-    worker?.send("metrics", (error) => error && done(undefined));
-  });
-}
-
-function ended(worker: Worker | undefined): Promise<void> {
-  if (!worker || worker.isDead()) return Promise.resolve();
-  return new Promise((resolve) => {
-    worker.once("exit", () => resolve());
-    worker.process.kill("SIGTERM");
+    worker.on("message", done);
+    worker.send("metrics", (error) => error && done(undefined));
   });
 }
 

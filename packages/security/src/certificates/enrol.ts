@@ -2,6 +2,7 @@ import {
   type Channel,
   type Log,
   type Network,
+  noop,
   type OwnCertificate,
   pause,
   QuorumError,
@@ -17,14 +18,13 @@ import { fingerprintOf, newCertificateKeys } from "./key-pair.js";
 
 const timeoutMs = 10_000;
 const retryMs = 500;
-/** Long enough for a busy SuperNode or one that is starting, short enough for a person who mistyped the address. */
-const retryForMs = 30_000;
+const warnEveryMs = 30_000;
 
 /** Creates a network that trusts the given authority. */
 export type NetworkFor = (tls: TlsSource) => Network;
 
 export interface EnrolOptions {
-  /** `TOKEN@HOST:PORT` */
+  /** `TOKEN@HOST:PORT,...` */
   readonly join: string;
   readonly kind: "datanode" | "gateway";
   /** DNS names and IP addresses for clients that check them. */
@@ -39,8 +39,8 @@ export interface EnrolOptions {
  * Gets a node's first certificate from the SuperNode. The token pins the cluster's authority, so nobody can impersonate
  * the SuperNode.
  *
- * @throws QuorumError `unavailable` after 30 s without an answer; `permission_denied` if the token has expired or is
- *   for another cluster
+ * @throws QuorumError `unavailable` if no SuperNode answers before the token expires; `permission_denied` if the token
+ *   has expired or is for another cluster
  */
 export async function enrol(options: EnrolOptions): Promise<StoredCertificate> {
   const { join, kind, hosts, place, log } = options;
@@ -63,36 +63,59 @@ export function fetchSharedAuthority(options: TokenOptions): Promise<ShareAuthor
 
 type TokenOptions = Pick<EnrolOptions, "join" | "networkFor" | "log">;
 
-/** Calls the SuperNode that the token names, and repeats the call if no answer arrives. */
+/** Calls the SuperNodes that the token names, and repeats the call until one answers or the token has expired. */
 async function callWithToken<Result>(
-  options: TokenOptions,
+  { join, networkFor, log }: TokenOptions,
   call: (channel: Channel, token: string) => Promise<Result>,
 ): Promise<Result> {
   const clock = systemClock();
-  const deadlineMs = clock.nowMs() + retryForMs;
-  for (let attempt = 1; ; attempt += 1) {
+  const { token, address } = parseJoin(join);
+  const { fingerprint, expiresAtMs } = readJoinToken(token);
+  let warnedAtMs = -Infinity;
+  for (;;) {
     try {
-      const { token, ...way } = await trustByToken(options);
-      return await withSuperNode(way, (channel) => call(channel, token));
+      const network = networkFor(knownAuthority(await pinnedAuthority(address.split(","), fingerprint)));
+      return await withSuperNode({ address, network }, (channel) => call(channel, token));
     } catch (thrown) {
       const { code, message: reason } = QuorumError.from(thrown);
-      if ((code !== "unavailable" && code !== "unknown_outcome") || clock.nowMs() >= deadlineMs) throw thrown;
-      if (attempt === 1) options.log.warn("tls.enrolment-delayed", { reason });
+      if ((code !== "unavailable" && code !== "unknown_outcome") || clock.wallMs() >= expiresAtMs) throw thrown;
+      if (clock.nowMs() - warnedAtMs >= warnEveryMs) {
+        log.warn("tls.enrolment-delayed", { reason });
+        warnedAtMs = clock.nowMs();
+      }
     }
     await pause(clock, retryMs);
   }
 }
 
-/** Creates a network that trusts only the authority that the token pins. */
-async function trustByToken({ join, networkFor }: TokenOptions) {
-  const { token, address } = parseJoin(join);
-  const { fingerprint } = readJoinToken(token);
-  const authority = (await fetchAuthorities(address)).find((pem) => fingerprintOf(pem).equals(fingerprint));
-  if (authority === undefined) {
+/** The authority with this fingerprint, from whichever SuperNode presents it first. */
+function pinnedAuthority(addresses: readonly string[], fingerprint: Uint8Array): Promise<string> {
+  return firstAnswer(addresses, async (address) => {
+    const authority = (await fetchAuthorities(address)).find((pem) => fingerprintOf(pem).equals(fingerprint));
+    if (authority !== undefined) return authority;
     const message = `${address} does not belong to the cluster that the join token is for`;
     throw new QuorumError({ code: "permission_denied", message });
+  });
+}
+
+/**
+ * Asks all addresses at once, and takes the first that succeeds.
+ *
+ * @throws QuorumError if all fail; a refusal takes precedence over `unavailable`, since it says more
+ */
+export async function firstAnswer<Answer>(
+  addresses: readonly string[],
+  ask: (address: string) => Promise<Answer>,
+): Promise<Answer> {
+  const attempts = addresses.map(ask);
+  try {
+    return await Promise.any(attempts);
+  } catch {
+    const errors = await Promise.all(
+      attempts.map((attempt) => attempt.then(noop, (thrown) => QuorumError.from(thrown))),
+    );
+    throw errors.find((error) => error?.code !== "unavailable") ?? QuorumError.from(errors[0]);
   }
-  return { token, address, network: networkFor(knownAuthority(authority)) };
 }
 
 /** Requests a replacement for the certificate that the network presents. */

@@ -62,7 +62,7 @@ export function checkJoinToken(authority: TokenAuthority, token: string, wallMs:
 }
 
 /**
- * Splits `TOKEN@HOST:PORT`.
+ * Splits `TOKEN@HOST:PORT`. Several addresses may follow the token, separated by commas.
  *
  * @throws QuorumError `invalid_argument`, without the token
  */
@@ -71,7 +71,14 @@ export function parseJoin(text: string): { readonly token: string; readonly addr
   if (sign <= 0) throw invalidArgument("a join token is written as TOKEN@HOST:PORT, with the address of the SuperNode");
   const token = text.slice(0, sign);
   decode(token);
-  return { token, address: parseEndpoint(text.slice(sign + 1)) };
+  return {
+    token,
+    address: text
+      .slice(sign + 1)
+      .split(",")
+      .map(parseEndpoint)
+      .join(","),
+  };
 }
 
 function codeOf({ privateKey, kind }: TokenAuthority, expiry: Uint8Array): Buffer {

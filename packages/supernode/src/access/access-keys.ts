@@ -180,9 +180,10 @@ export class AccessKeys {
    * Creates a key with all rights unless one exists: a cluster that requires keys needs a key that can create them.
    *
    * @param keep gets the secret before the key is stored, so that a crash cannot leave a key whose secret is lost
+   * @param given default: a random pair
    * @returns undefined if such a key already exists
    */
-  async createOperator(keep?: (pair: KeyPair) => Promise<void>): Promise<KeyPair | undefined> {
+  async createOperator(keep?: (pair: KeyPair) => Promise<void>, given?: KeyPair): Promise<KeyPair | undefined> {
     const keys = this.list();
     const isLive = (pair: AccessKeyPair): boolean => this.#options.clock.wallMs() < expiryOf(pair);
     const canOperate = ({ enabled, rules, pairs }: AccessKey): boolean =>
@@ -191,7 +192,7 @@ export class AccessKeys {
     const isTaken = (wanted: string): boolean => keys.some(({ name }) => name === wanted);
     const names = Array.from({ length: keys.length + 1 }, (_, index) => `admin${index === 0 ? "" : `-${index + 1}`}`);
     const name = names.find((free) => !isTaken(free)) ?? "admin";
-    const pair = newKeyPair(this.#options.random);
+    const pair = given ?? newKeyPair(this.#options.random);
     await keep?.(pair);
     await this.create({ name, rules: ["all,operate:*"], ...pair }, "the SuperNode");
     return pair;

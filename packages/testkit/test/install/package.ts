@@ -11,6 +11,7 @@ import { timeoutMs } from "./shell.js";
 const commands = [
   "quorumfs",
   "quorumfs-catalog",
+  "quorumfs-server",
   "quorumfs-datanode",
   "quorumfs-local",
   "quorumfs-s3",

@@ -2,8 +2,8 @@ import { readdirSync, readFileSync } from "node:fs";
 import { describe, expect, test } from "@jest/globals";
 
 // The dependencies that each package may have. DataNode, SuperNode and client do not depend on each other; they share
-// only protos/. The console and the lifecycle pass are ordinary clients, and only the SuperNode's binary knows that they
-// run in the same process.
+// only protos/. The console and the lifecycle pass are ordinary clients, and only the package `server` knows that they
+// run in the SuperNode's process.
 const allowed: Readonly<Record<string, readonly string[]>> = {
   proto: [],
   core: [],
@@ -16,13 +16,28 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   diagnostics: ["client", "core"],
   connectors: ["client", "core", "platform"],
   mount: ["client", "core", "platform"],
-  cli: ["client", "connectors", "core", "diagnostics", "mount", "platform", "service"],
+  cli: ["client", "connectors", "core", "diagnostics", "mount", "platform", "security", "service"],
   datanode: ["core", "platform", "proto", "rpc", "security", "service", "storage"],
   "workload-generator": ["client", "core", "platform", "service"],
   catalog: ["client", "core", "platform", "service"],
   "s3-gateway": ["client", "core", "platform", "rpc", "security", "service"],
   console: ["client", "core", "diagnostics", "platform", "service"],
-  supernode: ["connectors", "console", "core", "platform", "proto", "rpc", "security", "service", "storage"],
+  supernode: ["core", "platform", "proto", "rpc", "security", "service", "storage"],
+  server: [
+    "client",
+    "connectors",
+    "console",
+    "core",
+    "datanode",
+    "diagnostics",
+    "platform",
+    "rpc",
+    "s3-gateway",
+    "security",
+    "service",
+    "storage",
+    "supernode",
+  ],
   "local-cluster": [
     "client",
     "connectors",

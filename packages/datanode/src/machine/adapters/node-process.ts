@@ -9,11 +9,15 @@
  */
 import { fork } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type ErrorCode, errorCodes, exitCodeOf, type Log, noop, QuorumError } from "@quorumfs/core";
-import { commandScript } from "@quorumfs/platform";
-import type { Running } from "@quorumfs/service/process";
+import { type ErrorCode, type Log, type LogFields, noop, QuorumError } from "@quorumfs/core";
+import { commandScript, systemClock, systemRandom } from "@quorumfs/platform";
+import { errorCodeOfExit, type Running, type Supervised, Supervisor } from "@quorumfs/service/process";
 import type { DiskFacts, Siblings } from "../disks.js";
-import type { NodeProcess } from "../process-group.js";
+
+export interface NodeProcess extends Supervised {
+  /** Identifies it in the log. */
+  readonly fields: LogFields;
+}
 
 /** Which of a machine's processes this is. */
 export interface Slot {
@@ -39,6 +43,15 @@ const killAfterMs = 12_000;
 /** A process that waits for a hanging disk outlives SIGKILL. */
 const giveUpAfterMs = killAfterMs + 1000;
 
+export function nodeSupervisor(log: Log): Supervisor<NodeProcess> {
+  return new Supervisor({
+    clock: systemClock(),
+    random: systemRandom(),
+    onExit: ({ fields }, { message }, restartInMs) =>
+      log.error("machine.process-exited", { ...fields, reason: message, restarts: restartInMs !== undefined }),
+  });
+}
+
 /** @param admit decides whether the child for a disk may start */
 export function spawnNodeProcess(
   { number, count, machine = "", disk }: Slot,
@@ -57,7 +70,7 @@ export function spawnNodeProcess(
   const exit = new Promise<QuorumError>((resolve) => {
     child.on("error", (error) => resolve(QuorumError.from(error)));
     child.once("exit", (exitCode, signal) => {
-      const code = errorCodes.find((one) => exitCodeOf(one) === exitCode) ?? "unavailable";
+      const code = errorCodeOfExit(exitCode) ?? "unavailable";
       const message = `process ${disk ? `for ${disk.path}` : `${number} of ${count}`} exited with ${signal ?? `code ${exitCode}`}`;
       resolve(failure ?? new QuorumError({ code, message }));
     });

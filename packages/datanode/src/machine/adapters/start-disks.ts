@@ -1,14 +1,20 @@
 /** Runs `--disks`, as the main process or as the child for one disk. */
 import { type Log, QuorumError } from "@quorumfs/core";
-import { systemClock, systemRandom } from "@quorumfs/platform";
+import { systemClock } from "@quorumfs/platform";
 import type { ProcessLog } from "@quorumfs/service/log";
 import type { Running } from "@quorumfs/service/process";
 import { lockDirectory } from "@quorumfs/storage";
 import { diskFailure } from "../disk-watch.js";
 import { Disks, type RosterEntry, rosterFor } from "../disks.js";
-import { type NodeProcess, ProcessGroup } from "../process-group.js";
 import { hasStore, rosterFile, storedMachineName } from "./machine-directory.js";
-import { askToStart, reportFailure, type Slot, spawnNodeProcess } from "./node-process.js";
+import {
+  askToStart,
+  type NodeProcess,
+  nodeSupervisor,
+  reportFailure,
+  type Slot,
+  spawnNodeProcess,
+} from "./node-process.js";
 import { inspectDisk, joinTokenOn, probeDisk, removeJoinFile } from "./own-disk.js";
 
 export interface DisksOptions {
@@ -43,17 +49,16 @@ export async function startDisks(options: DisksOptions): Promise<Running> {
   await file.write(roster);
 
   const log = options.openLog();
-  const clock = systemClock();
-  const disks = new Disks(roster, clock);
+  const disks = new Disks(roster, systemClock());
   const save = () =>
     file.write(disks.roster).catch((thrown: unknown) => {
       log.error("machine.roster-not-saved", { reason: QuorumError.from(thrown).message });
     });
   const spawners = roster.map((entry) => () => spawnForDisk(entry, { count, machine, disks, save, log }));
-  const group = new ProcessGroup({ spawners, clock, random: systemRandom(), log });
-  const ready = await group.startAny();
+  const supervisor = nodeSupervisor(log);
+  const ready = await supervisor.startAny(spawners);
   log.info("machine.serving", { machine, disks: count });
-  return { ready, ended: group.ended(), close: () => group.close().then(() => log.close()) };
+  return { ready, ended: supervisor.ended(), close: () => supervisor.close().then(() => log.close()) };
 }
 
 function spawnForDisk(

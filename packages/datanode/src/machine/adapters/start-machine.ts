@@ -1,11 +1,9 @@
 import { availableParallelism } from "node:os";
 import { invalidArgument } from "@quorumfs/core";
-import { systemClock, systemRandom } from "@quorumfs/platform";
 import type { Running } from "@quorumfs/service/process";
 import { processCount, type ProcessesSetting } from "../process-count.js";
-import { ProcessGroup } from "../process-group.js";
 import { countStores, rosterFile, storedMachineName } from "./machine-directory.js";
-import { ownSlot, runAsChild, type Slot, spawnNodeProcess } from "./node-process.js";
+import { nodeSupervisor, ownSlot, runAsChild, type Slot, spawnNodeProcess } from "./node-process.js";
 import { type DisksOptions, startDisks, startOnDisk } from "./start-disks.js";
 
 export interface MachineOptions<Config> extends DisksOptions {
@@ -42,8 +40,11 @@ export async function startMachine<Config>(options: MachineOptions<Config>): Pro
     { length: count },
     (_, index) => () => spawnNodeProcess({ number: index + 1, count, machine }, log),
   );
-  const group = new ProcessGroup({ spawners, clock: systemClock(), random: systemRandom(), log });
-  const ready = await group.startAll(stores);
+  const supervisor = nodeSupervisor(log);
+  // The existing processes start first. That way the cluster learns that they share this machine before it assigns
+  // replicas to the new ones, and a start that fails for all of them leaves no new stores behind.
+  const [ready = ""] = await supervisor.startAll(spawners.slice(0, stores));
+  await supervisor.startAll(spawners.slice(stores));
   log.info("machine.serving", { machine, processes: count });
-  return { ready, ended: group.ended(), close: () => group.close().then(() => log.close()) };
+  return { ready, ended: supervisor.ended(), close: () => supervisor.close().then(() => log.close()) };
 }

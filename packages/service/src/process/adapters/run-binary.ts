@@ -14,6 +14,8 @@ export interface Running {
   readonly ended?: Promise<unknown>;
   /** Shuts the service down gracefully; called once. */
   close(): Promise<void>;
+  /** After this long, `close` counts as failed. Default: 15 s. */
+  readonly closeTimeoutMs?: number;
 }
 
 export interface Binary<S extends Settings, Config> extends ParseOptions<S> {
@@ -23,7 +25,7 @@ export interface Binary<S extends Settings, Config> extends ParseOptions<S> {
 }
 
 /** Longer than any server's own grace period; a process that still runs by then will not end by itself. */
-const closeTimeoutMs = 15_000;
+const closeTimeoutMsDefault = 15_000;
 
 /**
  * The lifecycle of all our binaries: parse settings, start, print `ready`, wait for SIGINT, SIGTERM or SIGHUP, close,
@@ -97,7 +99,9 @@ async function serve(running: Running, signalWatch: SignalWatch): Promise<void> 
   if (running.ready !== undefined) print(`ready ${running.ready}`);
   let failure: { readonly thrown: unknown } | undefined;
   try {
-    await (running.ended ? Promise.race([signalled, running.ended]) : signalled);
+    const hasEnded = await Promise.race([signalled.then(() => false), running.ended?.then(() => true) ?? signalled]);
+    // The exit code is 0 after a signal, too, and a parent restarts the process only then.
+    if (hasEnded && running.ready !== undefined && hasParent()) print("ended");
   } catch (thrown) {
     failure = { thrown };
   }
@@ -107,6 +111,7 @@ async function serve(running: Running, signalWatch: SignalWatch): Promise<void> 
 }
 
 async function closeInTime(running: Running): Promise<void> {
+  const { closeTimeoutMs = closeTimeoutMsDefault } = running;
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_resolve, reject) => {
     const message = `did not stop within ${closeTimeoutMs / 1000} s`;
@@ -123,12 +128,16 @@ function print(text: string): void {
   process.stdout.write(text.endsWith("\n") ? text : `${text}\n`);
 }
 
+function hasParent(): boolean {
+  return process.env[exitWithParentVariable] === "1";
+}
+
 /**
  * Exits with the parent process, if the parent asked for that. When the parent dies, even by kill -9, our stdin pipe
  * closes, which is treated as SIGTERM.
  */
 function exitWithParent(): void {
-  if (process.env[exitWithParentVariable] !== "1") return;
+  if (!hasParent()) return;
   const end = () => process.kill(process.pid, "SIGTERM");
   process.stdin.once("end", end).once("error", end).resume();
 }

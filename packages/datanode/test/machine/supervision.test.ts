@@ -1,14 +1,14 @@
 import { expect, test } from "@jest/globals";
-import { type ErrorCode, QuorumError, silentLog } from "@quorumfs/core";
+import { type ErrorCode, noop, QuorumError } from "@quorumfs/core";
 import { systemRandom } from "@quorumfs/platform";
-import { type NodeProcess, ProcessGroup } from "../../src/machine/process-group.js";
+import { type Supervised, Supervisor } from "@quorumfs/service/process";
 import { StepClock } from "../support/step-clock.js";
 
 type Attempt = "serves" | "hangs" | ErrorCode;
 
-function fakeProcess(attempt: Attempt, address: string): NodeProcess {
+function fakeProcess(attempt: Attempt, address: string): Supervised {
   const never = new Promise<never>(() => undefined);
-  const process = { fields: {}, ready: never, exited: never, stop: () => Promise.resolve() };
+  const process = { ready: never, exited: never, stop: () => Promise.resolve() };
   if (attempt === "hangs") return process;
   if (attempt === "serves") return { ...process, ready: Promise.resolve(address) };
   const error = new QuorumError({ code: attempt, message: attempt });
@@ -24,31 +24,36 @@ function groupOf(...disks: Attempt[][]) {
     starts[index] += 1;
     return fakeProcess(attempt, `node-${index}`);
   });
-  return { group: new ProcessGroup({ spawners, clock, random: systemRandom(), log: silentLog }), clock, starts };
+  return { supervisor: new Supervisor({ clock, random: systemRandom(), onExit: noop }), spawners, clock, starts };
 }
 
 test("a disk starts although the others hang or fail, and a failed one is tried until it serves", async () => {
-  const { group, clock, starts } = groupOf(["hangs"], ["corrupt", "permission_denied", "serves"], ["serves"]);
-  const started = group.startAny();
+  const { supervisor, spawners, clock, starts } = groupOf(
+    ["hangs"],
+    ["corrupt", "permission_denied", "serves"],
+    ["serves"],
+  );
+  const started = supervisor.startAny(spawners);
   await clock.pass(60_000);
   expect(await started).toBe("node-2");
   expect(starts).toEqual([1, 3, 1]);
 });
 
 test("a disk that serves at its second attempt starts the service while another hangs", async () => {
-  const { group, clock } = groupOf(["hangs"], ["unavailable", "serves"]);
-  const started = group.startAny();
+  const { supervisor, spawners, clock } = groupOf(["hangs"], ["unavailable", "serves"]);
+  const started = supervisor.startAny(spawners);
   await clock.pass(60_000);
   expect(await started).toBe("node-1");
 });
 
 test("if all disks fail, the start fails with an error that allows a restart, and nothing is retried", async () => {
-  const { group, clock, starts } = groupOf(["corrupt"], ["unavailable"]);
-  await expect(group.startAny()).rejects.toMatchObject({ code: "unavailable" });
+  const { supervisor, spawners, clock, starts } = groupOf(["corrupt"], ["unavailable"]);
+  await expect(supervisor.startAny(spawners)).rejects.toMatchObject({ code: "unavailable" });
   await clock.pass(60_000);
   expect(starts).toEqual([1, 1]);
 });
 
 test("processes that share a volume do not start if one of them fails", async () => {
-  await expect(groupOf(["serves"], ["corrupt"]).group.startAll(2)).rejects.toMatchObject({ code: "corrupt" });
+  const { supervisor, spawners } = groupOf(["serves"], ["corrupt"]);
+  await expect(supervisor.startAll(spawners)).rejects.toMatchObject({ code: "corrupt" });
 });

@@ -25,7 +25,18 @@ export interface Child {
   readonly running: boolean;
   /** The URL of a SuperNode's console. Set by the time the child is ready. */
   readonly consoleUrl: string | undefined;
+  /** Whether its service has ended by itself, as a node does that was removed from its cluster. */
+  readonly hasEnded: boolean;
   kill(signal: "SIGTERM" | "SIGKILL" | "SIGSTOP" | "SIGCONT"): void;
+  /** Asks it to stop, and kills it if that takes longer than `graceMs`. Resolves when it has exited. */
+  stop(graceMs: number): Promise<void>;
+}
+
+export interface ChildOptions {
+  /** Settings that must not appear on its command line. */
+  readonly environment?: Readonly<Record<string, string>>;
+  /** Gets each line that it writes to stderr. */
+  readonly onLine?: (line: string) => void;
 }
 
 /** Makes the child exit with its parent; see `runBinary`. */
@@ -41,11 +52,11 @@ function killAll(): void {
   for (const child of living) child.kill("SIGKILL");
 }
 
-export function startChild(script: string, args: readonly string[]): Child {
+export function startChild(script: string, args: readonly string[], options: ChildOptions = {}): Child {
   const child = spawn(process.execPath, [...serverRuntime.nodeOptions, script, ...args], {
     detached: true,
     stdio: ["pipe", "pipe", "pipe"],
-    env: { ...serverRuntime.environment, ...foreignEnvironment(), ...exitWithParent },
+    env: { ...serverRuntime.environment, ...foreignEnvironment(), ...options.environment, ...exitWithParent },
   });
   // The pipe breaks when the child exits.
   child.stdin.on("error", () => undefined);
@@ -55,6 +66,7 @@ export function startChild(script: string, args: readonly string[]): Child {
   let lastLine: string | undefined;
   createInterface({ input: child.stderr }).on("line", (line) => {
     if (line.trim() !== "") lastLine = line;
+    options.onLine?.(line);
   });
 
   const exited = new Promise<Exit>((resolve) => {
@@ -71,10 +83,12 @@ export function startChild(script: string, args: readonly string[]): Child {
     });
   });
   let consoleUrl: string | undefined;
+  let hasEnded = false;
   const said = new Promise<void>((resolve) => {
     createInterface({ input: child.stdout }).on("line", (line) => {
       if (line.startsWith(consolePrefix)) consoleUrl = line.slice(consolePrefix.length);
       if (line.startsWith("ready")) resolve();
+      if (line === "ended") hasEnded = true;
     });
   });
   const ready = Promise.race([said, exited.then((exit) => Promise.reject(errorOfExit(exit)))]);
@@ -91,8 +105,18 @@ export function startChild(script: string, args: readonly string[]): Child {
     get consoleUrl() {
       return consoleUrl;
     },
+    get hasEnded() {
+      return hasEnded;
+    },
     kill: (signal) => {
       if (running) child.kill(signal);
+    },
+    async stop(graceMs) {
+      if (!running) return;
+      child.kill("SIGTERM");
+      const timer = setTimeout(() => child.kill("SIGKILL"), graceMs);
+      await exited;
+      clearTimeout(timer);
     },
   };
 }
@@ -108,15 +132,23 @@ export function describeExit(exit: Exit): string {
   return exit.lastLine === undefined || exit.signal !== null ? how : `${how}: ${withoutName(exit.lastLine)}`;
 }
 
+/** The error that one of our binaries reports with this exit code; undefined if it reports none. */
+export function errorCodeOfExit(exitCode: number | null): ErrorCode | undefined {
+  return errorCodes.find((code) => exitCodeOf(code) === exitCode);
+}
+
 /** Builds an error from the exit code, with the last line of output as its message. */
 export function errorOfExit(exit: Exit): QuorumError {
   return new QuorumError({
-    code: errorCodes.find((code) => exitCodeOf(code) === exit.code) ?? ("internal" satisfies ErrorCode),
-    message: exit.lastLine === undefined ? `the process exited (${describeExit(exit)})` : withoutName(exit.lastLine),
+    code: errorCodeOfExit(exit.code) ?? "internal",
+    message:
+      exit.lastLine === undefined || exit.signal !== null || exit.code === 0
+        ? `the process exited (${describeExit(exit)})`
+        : withoutName(exit.lastLine),
   });
 }
 
 /** Strips the binary's name from the line, since the parent's message already names the process. */
 function withoutName(line: string): string {
-  return line.replace(/^quorumfs-[a-z]+: /, "");
+  return line.replace(/^quorumfs-\w+: /, "");
 }

@@ -1,7 +1,8 @@
 import { checkConsoleConfig, type ConsoleConfig } from "@quorumfs/console";
 import { invalidArgument, QuorumError } from "@quorumfs/core";
+import type { FlagValues } from "@quorumfs/service/flags";
 import { readTextFile, Secret } from "@quorumfs/service/settings";
-import type { SuperNodeFlags } from "./config.js";
+import type { consoleFlags } from "./console-flags.js";
 
 /** The console's settings, validated and with defaults filled in. */
 export interface ConsoleSettings {
@@ -52,7 +53,7 @@ export function consoleSettings(flags: ConsoleFlags): ConsoleSettings | undefine
 }
 
 /** {@link consoleSettings} from the command line. Reads the token file. */
-export function consoleSettingsOf(values: SuperNodeFlags): ConsoleSettings | undefined {
+export function consoleSettingsOf(values: FlagValues<typeof consoleFlags>): ConsoleSettings | undefined {
   return consoleSettings({
     host: values["console-host"],
     port: values["console-port"],

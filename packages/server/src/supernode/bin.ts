@@ -7,13 +7,13 @@ import { Metrics } from "@quorumfs/service/metrics";
 import { processFacts, runBinary } from "@quorumfs/service/process";
 import { openLmdbDisk } from "@quorumfs/storage";
 import { grpcNetwork } from "@quorumfs/rpc";
+import { ClusterSecret } from "@quorumfs/security";
+import { startSuperNode } from "@quorumfs/supernode";
+import { binaryConfigOf, flags } from "@quorumfs/supernode/config";
+import { ControlStore, demandedTls, keepAdminLogin, nextSteps, openTls, readVoter } from "@quorumfs/supernode/process";
 import { consoleCertificate, consoleHosts, openConsole, reachable } from "./adapters/open-console.js";
-import { demandedTls, keepAdminLogin, nextSteps, openTls } from "./authority/adapters/open-tls.js";
-import { ControlStore } from "./cluster/control-store.js";
-import { binaryConfigOf, flags } from "./config.js";
+import { consoleFlags } from "./console-flags.js";
 import { consoleSettingsOf } from "./console-settings.js";
-import { readVoter } from "./group/voter-record.js";
-import { startSuperNode } from "./supernode.js";
 
 const version = installedVersion();
 
@@ -21,7 +21,7 @@ await runBinary({
   name: "quorumfs-supernode",
   description: "Keeps track of a cluster's DataNodes and buckets, and decides which DataNodes hold which files.",
   version,
-  settings: flags,
+  settings: { ...flags, ...consoleFlags },
   examples: [
     ["$0", "Start a SuperNode on this machine, for three or more DataNodes"],
     ["$0 --port 7010 --data-dir data/supernode-2 --join 127.0.0.1:7000", "Add a SuperNode to a running cluster"],
@@ -30,8 +30,9 @@ await runBinary({
       "Keep five copies of each file, and accept connections from other machines",
     ],
   ],
-  configOf: (values) => binaryConfigOf(values, consoleSettingsOf),
+  configOf: (values) => ({ ...binaryConfigOf(values), console: consoleSettingsOf(values) }),
   start: async (config) => {
+    const secret = config.secretFile === undefined ? undefined : ClusterSecret.read(config.secretFile);
     const log = createLog({
       component: "supernode",
       id: config.superNode.port,
@@ -81,6 +82,7 @@ await runBinary({
         open: (clusterId) => security.tls.open(clusterId),
         openKnown: () => security.tls.openKnown(),
         keepLogin: (login) => keepAdminLogin(login, config.dataDirectory),
+        operatorKey: secret?.key,
       },
       runLifecycle: async ({ address, clusterId }, bucket, pass) => {
         const { runLifecycle } = await import("@quorumfs/connectors");

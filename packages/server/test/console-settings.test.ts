@@ -1,5 +1,5 @@
 import { describe, expect, test } from "@jest/globals";
-import { consoleConfig, type ConsoleFlags, consoleSettings } from "../src/console-settings.js";
+import { consoleConfig, type ConsoleFlags, consoleSettings } from "../src/supernode/console-settings.js";
 
 const token = "a-token-of-some-length";
 const flags: ConsoleFlags = {

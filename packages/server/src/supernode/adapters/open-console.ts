@@ -4,7 +4,7 @@ import { addressOf, type Clock, type Log } from "@quorumfs/core";
 import { type CertificateFromFiles, certificateFromFiles } from "@quorumfs/platform";
 import { isLoopback } from "@quorumfs/service/http";
 import { type Metrics, processMetrics } from "@quorumfs/service/metrics";
-import type { DemandedTls } from "../authority/adapters/open-tls.js";
+import type { DemandedTls } from "@quorumfs/supernode/process";
 import { consoleConfig, type ConsoleSettings } from "../console-settings.js";
 
 /**

@@ -1,0 +1,48 @@
+/** What keeps DataNodes from being up and in sync, and so keeps the next machine from being restarted. */
+import type { ClusterStatus, NodeInfo, OperationOptions, QuorumFs, SyncInfo } from "@quorumfs/client";
+import { formatBytes } from "@quorumfs/core";
+
+/** Something to wait for. `what` stays the same while the figures in `detail` change. */
+export interface Obstacle {
+  readonly what: string;
+  readonly detail?: string;
+}
+
+/** The DataNodes that are down and hold no files, like one whose disk was replaced. Nobody needs to wait for them. */
+export async function goneNodes(
+  cluster: QuorumFs,
+  { nodes, change, layout }: ClusterStatus,
+  call: OperationOptions,
+): Promise<readonly NodeInfo[]> {
+  const down = nodes.filter(({ state }) => state === "down");
+  // While files move, the old holder of a partition still votes on it, although the layout shows the new one.
+  if (down.length === 0 || change || layout === undefined) return [];
+  const { shares } = await cluster.layout.show(call);
+  return down.filter(({ id }) => shares.find(({ node }) => node === id)?.partitions === 0);
+}
+
+/** Undefined if the node is up and in sync. */
+export function obstacleOf({ id, state, load }: NodeInfo): Obstacle | undefined {
+  if (state === "down") return { what: `DataNode ${id} is down` };
+  if (state === "suspect") return { what: `DataNode ${id} is missing heartbeats` };
+  const sync = load?.sync;
+  if (!sync) return { what: `DataNode ${id} has just started` };
+  switch (sync.state) {
+    case "comparing":
+      return { what: `DataNode ${id} is comparing its files with the others'` };
+    case "catching_up":
+      return { what: `DataNode ${id} is catching up`, detail: `${behindText(sync)} to fetch` };
+    case "in_sync":
+      return sync.joiningPartitions > 0 ? { what: `DataNode ${id} is taking over files` } : undefined;
+  }
+}
+
+/** `120 records, 3 chunks (4.2 MiB)`; `?` while it is not known. */
+export function behindText({ state, behindRecords, behindBytes, behindChunks }: SyncInfo): string {
+  const parts = [
+    ...(behindRecords > 0 ? [`${behindRecords} records`] : []),
+    ...(behindChunks > 0 ? [`${behindChunks} chunks`] : []),
+  ];
+  if (parts.length > 0) return `${parts.join(", ")}${behindBytes > 0 ? ` (${formatBytes(behindBytes)})` : ""}`;
+  return state === "comparing" ? "?" : "nothing";
+}

@@ -1,0 +1,57 @@
+/**
+ * The secret that the machines of a cluster share. It stands for the administrator's access key, with which a machine
+ * makes its own join tokens, and it authenticates the machines to each other before there is a cluster.
+ */
+import { createHmac } from "node:crypto";
+import { invalidArgument, type KeyPair, QuorumError, type Random } from "@quorumfs/core";
+import { readSmallFileSync } from "@quorumfs/platform";
+
+/** Anybody who reaches a machine can test guesses offline, so a password that a person chose would not do. */
+const charsMin = 32;
+const fileBytesMax = 4096;
+
+export class ClusterSecret {
+  readonly #text: string;
+
+  /**
+   * @param source where the text is from, for messages
+   * @throws QuorumError `invalid_argument`
+   */
+  constructor(text: string, source: string) {
+    this.#text = text.trim();
+    if (this.#text.length >= charsMin && !this.#text.includes("\n")) return;
+    throw invalidArgument(
+      `${source} must hold one line of at least ${charsMin} characters; \`quorumfs secret\` makes one`,
+    );
+  }
+
+  /** The text of a new secret. */
+  static generate(random: Random): string {
+    return `qfs-secret-${Buffer.from(random.bytes(32)).toString("hex")}`;
+  }
+
+  /** @throws QuorumError `invalid_argument` */
+  static read(path: string): ClusterSecret {
+    let text: string;
+    try {
+      text = Buffer.from(readSmallFileSync(path, fileBytesMax)).toString("utf8");
+    } catch (cause) {
+      const reason = cause instanceof Error ? cause.message : String(cause);
+      throw new QuorumError({ code: "invalid_argument", message: `cannot read the secret: ${reason}`, cause });
+    }
+    return new ClusterSecret(text, path);
+  }
+
+  /** The access key that it stands for. Clusters store this key, so its derivation must never change. */
+  get key(): KeyPair {
+    return {
+      accessKey: `QFS${this.sign("access key").slice(0, 17).toUpperCase()}`,
+      secretKey: this.sign("secret key").slice(0, 40),
+    };
+  }
+
+  /** HMAC-SHA-256 of these fields, in hex. The first one names the purpose. */
+  sign(...fields: readonly string[]): string {
+    return createHmac("sha256", this.#text).update(JSON.stringify(fields)).digest("hex");
+  }
+}

@@ -1,0 +1,99 @@
+/** The server's data directory: one directory for each of its processes, and the id of the cluster that it belongs to. */
+import { existsSync, mkdirSync } from "node:fs";
+import { join } from "node:path";
+import { invalidArgument, QuorumError } from "@quorumfs/core";
+import { localError, lockFile, LockHeld, privateFile, systemRandom } from "@quorumfs/platform";
+import { ClusterSecret } from "@quorumfs/security";
+import type { ServerConfig } from "../config.js";
+import type { Role } from "../flags.js";
+
+export class DataDirectory {
+  readonly secretFile: string;
+  readonly #config: ServerConfig;
+  #clusterId = "";
+  #isEmpty = false;
+
+  private constructor(config: ServerConfig) {
+    this.#config = config;
+    this.secretFile = config.secretFile ?? this.path("secret");
+  }
+
+  /** Locks the directory until this process ends. @throws QuorumError */
+  static async open(config: ServerConfig): Promise<DataDirectory> {
+    const directory = new DataDirectory(config);
+    try {
+      await directory.#open();
+      return directory;
+    } catch (cause) {
+      if (cause instanceof QuorumError) throw cause;
+      if (!(cause instanceof LockHeld)) throw localError(`cannot use ${config.dataDirectory}`, cause);
+      throw new QuorumError({ code: "unavailable", message: `another server uses ${config.dataDirectory}`, cause });
+    }
+  }
+
+  /** Whether this machine has never been part of a cluster. */
+  get isEmpty(): boolean {
+    return this.#isEmpty;
+  }
+
+  /** Empty until the machine has been in touch with its cluster. */
+  get clusterId(): string {
+    return this.#clusterId;
+  }
+
+  path(...names: readonly string[]): string {
+    return join(this.#config.dataDirectory, ...names);
+  }
+
+  has(...names: readonly string[]): boolean {
+    return existsSync(this.path(...names));
+  }
+
+  /** Whether a process has what it needs to start without a join token. */
+  isEnrolled(role: Role): boolean {
+    if (role === "supernode") return this.has(role, "authority", "tls-mode");
+    // Each disk has its own certificate, and a disk may hang when it is looked at.
+    return this.has(role, "tls", "certificate.json") || this.has(role, "disk-roster");
+  }
+
+  /** From now on, the machine no longer tells its peers that it is empty. */
+  beginFounding(): void {
+    this.#isEmpty = false;
+  }
+
+  /** Ties the machine to a cluster for good. */
+  async setClusterId(clusterId: string): Promise<void> {
+    if (clusterId === this.#clusterId) return;
+    this.#isEmpty = false;
+    await privateFile(this.path("cluster-id")).write(`${clusterId}\n`);
+    this.#clusterId = clusterId;
+  }
+
+  /** Whether the SuperNode has joined others, as opposed to having founded the cluster. */
+  get hasSuperNodeJoined(): boolean {
+    return this.has("supernode", "joined");
+  }
+
+  setSuperNodeJoined(): Promise<void> {
+    return privateFile(this.path("supernode", "joined")).write("");
+  }
+
+  async #open(): Promise<void> {
+    const { dataDirectory, disks, secretFile } = this.#config;
+    mkdirSync(dataDirectory, { recursive: true, mode: 0o700 });
+    process.once("exit", lockFile(this.path("lock")));
+    if (this.has("records") || this.has("control")) {
+      throw invalidArgument(
+        `${dataDirectory} holds the store of a single process; move it to datanode or supernode in there`,
+      );
+    }
+    this.#clusterId = (await privateFile(this.path("cluster-id")).read())?.trim() ?? "";
+    const traces = [["cluster-id"], ["supernode", "control"], ["datanode", "records"]];
+    // The disks may have outlived this directory.
+    this.#isEmpty =
+      !traces.some((names) => this.has(...names)) && !disks.some((disk) => existsSync(join(disk, "records")));
+    if (secretFile !== undefined || existsSync(this.secretFile)) return;
+    if (!this.#isEmpty) throw invalidArgument("this machine belongs to a cluster; name its secret with --secret-file");
+    await privateFile(this.secretFile).write(`${ClusterSecret.generate(systemRandom())}\n`);
+  }
+}

@@ -1,0 +1,43 @@
+/** One run of a SuperNode, DataNode or gateway: first whatever it needs to join, then its process. */
+import { noop, QuorumError } from "@quorumfs/core";
+import { commandScript } from "@quorumfs/platform";
+import { type Child, errorOfExit, startChild, type Supervised } from "@quorumfs/service/process";
+import type { Role } from "../flags.js";
+
+/** Each of our processes gives up on stopping gracefully after 15 s. */
+export const stopGraceMs = 16_000;
+
+export interface Launch {
+  readonly args: readonly string[];
+  /** The value of `--join`, which may contain a token. Empty: none. */
+  readonly join: string;
+}
+
+/** @param prepare must end soon after its signal is aborted */
+export function spawnRole(role: Role, prepare: (signal: AbortSignal) => Promise<Launch>): Supervised {
+  const stopping = new AbortController();
+  let child: Child | undefined;
+  const spawned = prepare(stopping.signal).then(({ args, join }) => {
+    stopping.signal.throwIfAborted();
+    return (child = startChild(commandScript(`quorumfs-${role}`), args, {
+      environment: { QUORUMFS_JOIN: join },
+      onLine: (line) => process.stderr.write(`${line}\n`),
+    }));
+  });
+  const ready = spawned.then((started) => started.ready).then(() => role);
+  ready.catch(noop);
+  return {
+    ready,
+    exited: spawned.then(
+      async (started) => {
+        const exit = await started.exited;
+        return started.hasEnded ? "left" : errorOfExit(exit);
+      },
+      (thrown: unknown) => QuorumError.from(thrown),
+    ),
+    stop: async () => {
+      stopping.abort();
+      await child?.stop(stopGraceMs);
+    },
+  };
+}

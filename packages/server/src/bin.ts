@@ -1,0 +1,77 @@
+import { hostname, networkInterfaces } from "node:os";
+import { addressOf, isLoopback } from "@quorumfs/core";
+import { installedVersion, systemClock, systemRandom } from "@quorumfs/platform";
+import { ClusterSecret } from "@quorumfs/security";
+import { healthRoute, type HttpHandler, sendJson, serveHttp } from "@quorumfs/service/http";
+import { createLog } from "@quorumfs/service/log";
+import { runBinary, type Running } from "@quorumfs/service/process";
+import { DataDirectory } from "./adapters/data-directory.js";
+import { handshakePath, handshakeRoute } from "./adapters/handshake.js";
+import { stopGraceMs } from "./adapters/role-process.js";
+import { addressAt, portOffsets, type ServerConfig, serverConfigOf } from "./config.js";
+import { flags } from "./flags.js";
+import { Server } from "./server.js";
+
+await runBinary({
+  name: "quorumfs-server",
+  description: "Runs everything that one machine of a cluster needs: SuperNode, DataNodes, S3 gateway and console.",
+  version: installedVersion(),
+  settings: flags,
+  examples: [
+    ["$0 --peers 10.0.0.11,10.0.0.12,10.0.0.13 --secret-file secret", "The same command on each of three machines"],
+    ["$0 --host 10.0.0.11", "A store on one machine, which can grow later"],
+  ],
+  configOf: (values) => {
+    const addresses = Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address));
+    return serverConfigOf(values, { name: hostname(), addresses });
+  },
+  start,
+});
+
+/** Returns before the machine is ready, which may take as long as its peers do, so that a signal stops it gracefully. */
+async function start(config: ServerConfig): Promise<Running> {
+  const { self, listen, logDirectory, logLevel, logFormat } = config;
+  const directory = await DataDirectory.open(config);
+  const secret = ClusterSecret.read(directory.secretFile);
+  const log = createLog({ component: "server", directory: logDirectory, level: logLevel, console: logFormat });
+  const onReady = () => process.stdout.write(overview(config, directory));
+  const server = new Server({ config, secret, directory, onReady, clock: systemClock(), random: systemRandom(), log });
+  const readyz: HttpHandler = (_request, response) => {
+    const { waitingFor } = server;
+    if (waitingFor === undefined) sendJson(response, { status: "ready" });
+    else sendJson(response, { status: "waiting", waitingFor }, 503);
+  };
+  const http = await serveHttp({
+    host: listen,
+    port: self.port + portOffsets.server,
+    names: isLoopback(listen) ? [self.host] : [],
+    routes: {
+      "/healthz": healthRoute(() => "serving"),
+      "/readyz": readyz,
+      [handshakePath]: handshakeRoute(secret, () => server.state),
+    },
+    log,
+  });
+  return {
+    ended: server.run(),
+    closeTimeoutMs: 3 * stopGraceMs + 5000,
+    close: async () => {
+      await server.close();
+      await http.close();
+      await log.close();
+    },
+  };
+}
+
+function overview({ self, superNodes, s3Port }: ServerConfig, directory: DataDirectory): string {
+  const scheme = isLoopback(self.host) ? "http" : "https";
+  const [first = self] = superNodes;
+  const withConsole = superNodes.includes(self) ? self : first;
+  return [
+    `s3 ${scheme}://${addressOf(self.host, s3Port)}`,
+    `authority ${directory.path("s3", "tls", "authority.pem")}`,
+    `console ${scheme}://${addressAt(withConsole, "console")}`,
+    `login quorumfs login ${addressAt(withConsole)} --secret-file ${directory.secretFile}`,
+    `ready ${addressAt(self)}\n`,
+  ].join("\n");
+}

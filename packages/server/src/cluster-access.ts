@@ -1,0 +1,49 @@
+/** The server's connection to its cluster, as the administrator that the secret stands for. */
+import { connect, logIn, type QuorumFs } from "@quorumfs/client";
+import { type KeyPair, QuorumError } from "@quorumfs/core";
+import { firstAnswer } from "@quorumfs/security";
+import type { DataDirectory } from "./adapters/data-directory.js";
+
+export interface ClusterAccessOptions {
+  /** HOST:PORT of SuperNodes. */
+  readonly endpoints: readonly string[];
+  readonly key: KeyPair;
+  readonly directory: Pick<DataDirectory, "clusterId" | "setClusterId">;
+}
+
+export class ClusterAccess {
+  readonly #options: ClusterAccessOptions;
+  #client: Promise<QuorumFs> | undefined;
+
+  constructor(options: ClusterAccessOptions) {
+    this.#options = options;
+  }
+
+  /** Connects unless it is connected. The first success ties the machine to that cluster. @throws QuorumError */
+  client(): Promise<QuorumFs> {
+    return (this.#client ??= this.#connect().catch((error: unknown) => {
+      this.#client = undefined;
+      throw error;
+    }));
+  }
+
+  async close(): Promise<void> {
+    await (await this.#client?.catch(() => undefined))?.close();
+  }
+
+  async #connect(): Promise<QuorumFs> {
+    const { endpoints, key, directory } = this.#options;
+    const login = await firstAnswer(endpoints, async (endpoint) => {
+      const found = await logIn(endpoint, key).catch((cause: unknown) => {
+        const { code, message } = QuorumError.from(cause);
+        const reason = code === "permission_denied" ? `${endpoint} refuses the secret: ${message}` : message;
+        throw new QuorumError({ code, message: reason, cause });
+      });
+      if (directory.clusterId === "" || directory.clusterId === found.clusterId) return found;
+      const message = `${endpoint} belongs to cluster ${found.clusterId}, but this machine to ${directory.clusterId}`;
+      throw new QuorumError({ code: "permission_denied", message });
+    });
+    await directory.setClusterId(login.clusterId);
+    return connect({ endpoints: [...new Set([...login.endpoints, ...endpoints])], login });
+  }
+}

@@ -1,0 +1,60 @@
+/** The command line of each process that the server runs. Pure. */
+import { join } from "node:path";
+import { addressAt, portOffsets, type ServerConfig } from "./config.js";
+import type { Role } from "./flags.js";
+
+export interface Circumstances {
+  /** This machine founds the cluster now. */
+  readonly founds: boolean;
+  readonly secretFile: string;
+}
+
+export function commandLine(role: Role, config: ServerConfig, circumstances: Circumstances): readonly string[] {
+  const settings = {
+    host: config.listen,
+    "data-dir": join(config.dataDirectory, role),
+    "log-dir": config.logDirectory,
+    "log-level": config.logLevel,
+    "log-format": config.logFormat,
+    ...ownSettings(role, config, circumstances),
+  };
+  const given = Object.entries(settings).filter(([, value]) => value !== "");
+  return [...given.map(([name, value]) => `--${name}=${value}`), ...config.passedOn[role]];
+}
+
+function ownSettings(role: Role, config: ServerConfig, { founds, secretFile }: Circumstances) {
+  const { self, listen, tlsNames } = config;
+  const superNodes = config.superNodes.map((peer) => addressAt(peer)).join(",");
+  switch (role) {
+    case "supernode":
+      return {
+        port: self.port,
+        advertise: addressAt(self),
+        tls: "required",
+        "tls-name": tlsNames.join(","),
+        "secret-file": secretFile,
+        // Later, the cluster's own number counts: it may have grown.
+        replicas: founds ? config.replicas : "",
+        "initial-nodes": config.peers.length,
+        "console-host": listen,
+        "console-port": self.port + portOffsets.console,
+      };
+    case "datanode":
+      return {
+        port: self.port + portOffsets.datanode,
+        advertise: addressAt(self, "datanode"),
+        supernode: superNodes,
+        "metrics-host": listen,
+        "metrics-port": self.port + portOffsets.dataNodeMetrics,
+      };
+    case "s3":
+      return {
+        port: config.s3Port,
+        processes: config.s3Processes,
+        endpoint: superNodes,
+        "tls-name": [self.host, ...tlsNames].join(","),
+        "metrics-host": listen,
+        "metrics-port": self.port + portOffsets.s3Metrics,
+      };
+  }
+}

@@ -1,0 +1,162 @@
+import { isIP } from "node:net";
+import { join, resolve } from "node:path";
+import { isDeepStrictEqual } from "node:util";
+import { addressOf, checkBucketName, checkKeyPair, invalidArgument } from "@quorumfs/core";
+import { parseTlsNames } from "@quorumfs/security";
+import { type FlagValues, type LogConfig, logConfigOf, Secret } from "@quorumfs/service/flags";
+import type { Settings } from "@quorumfs/service/settings";
+import { type ownFlags, passedFlags, type Role } from "./flags.js";
+
+/** A machine of the cluster. */
+export interface Peer {
+  /** Without brackets. */
+  readonly host: string;
+  /** Its first port. */
+  readonly port: number;
+}
+
+/** Where each service listens, relative to a machine's first port. The DataNodes count up from theirs. */
+export const portOffsets = { supernode: 0, datanode: 1, console: 80, server: 90, dataNodeMetrics: 101, s3Metrics: 180 };
+
+export function addressAt({ host, port }: Peer, service: keyof typeof portOffsets = "supernode"): string {
+  return addressOf(host, port + portOffsets[service]);
+}
+
+/** The settings of the process, as `--print-config` shows them. */
+export interface ServerConfig extends LogConfig {
+  /** One of `peers`. */
+  readonly self: Peer;
+  readonly peers: readonly Peer[];
+  /** The peers that run a SuperNode. */
+  readonly superNodes: readonly Peer[];
+  readonly listen: string;
+  readonly s3Port: number;
+  readonly s3Processes: number;
+  /** For a new cluster. */
+  readonly replicas: number;
+  /** Undefined: the machine is alone, and keeps a secret of its own. */
+  readonly secretFile: string | undefined;
+  readonly firstKey: { readonly accessKey: string; readonly secretKey: Secret } | undefined;
+  readonly buckets: readonly string[];
+  readonly tlsNames: readonly string[];
+  readonly dataDirectory: string;
+  readonly disks: readonly string[];
+  /** Whether the SuperNode is to rebuild its store from the DataNodes. */
+  readonly reseeds: boolean;
+  /** The arguments that each process gets as they were given. */
+  readonly passedOn: Readonly<Record<Role, readonly string[]>>;
+}
+
+/** How this machine can recognize itself among the peers. */
+export interface Machine {
+  readonly name: string;
+  readonly addresses: readonly string[];
+}
+
+type Values = FlagValues<typeof ownFlags> & Readonly<Record<string, unknown>>;
+
+/** @throws QuorumError `invalid_argument` */
+export function serverConfigOf(values: Values, machine: Machine): ServerConfig {
+  const port = checkPort("--port", values.port, portOffsets.s3Metrics);
+  const listed = listOf(values.peers).map((text) => parsePeer(text, port));
+  const host = values.host?.replace(/^\[(.*)\]$/, "$1").toLowerCase();
+  const listen = values.listen ?? (isWildcard(host) ? host : undefined);
+  const named = isWildcard(host) ? undefined : host;
+  const self =
+    listed.length === 0
+      ? { host: named ?? (isWildcard(listen) ? machine.name.toLowerCase() : (listen ?? "127.0.0.1")), port }
+      : findSelf(listed, { host: named, port }, machine);
+  const peers = listed.length === 0 ? [self] : listed;
+  const { supernodes, replicas = Math.min(3, peers.length), "secret-file": secretFile } = values;
+  const twice = peers.map((peer) => addressAt(peer)).find((address, index, all) => all.indexOf(address) !== index);
+  if (twice !== undefined) throw invalidArgument(`--peers lists ${twice} twice`);
+  if (peers.length > 1 && secretFile === undefined) {
+    throw invalidArgument("--peers needs --secret-file: run `quorumfs secret > secret`, and copy it to all machines");
+  }
+  if (![1, 3, 5].includes(supernodes)) throw invalidArgument(`--supernodes must be 1, 3 or 5, got ${supernodes}`);
+  if (!Number.isInteger(replicas) || replicas < 1 || replicas > peers.length) {
+    throw invalidArgument(`--replicas must be from 1 to the number of machines, ${peers.length}; got ${replicas}`);
+  }
+  const dataDirectory = resolve(values["data-dir"]);
+  return {
+    self,
+    peers,
+    superNodes: peers.slice(0, supernodes),
+    listen: listen ?? (self.host === "localhost" ? "127.0.0.1" : isIP(self.host) === 0 ? "0.0.0.0" : self.host),
+    s3Port: checkPort("--s3-port", values["s3-port"], 0),
+    s3Processes: values["s3-processes"],
+    replicas,
+    secretFile: secretFile === undefined ? undefined : resolve(secretFile),
+    firstKey: firstKeyOf(values),
+    buckets: listOf(values.buckets).map((name) => (checkBucketName(name), name)),
+    tlsNames: parseTlsNames(values["tls-name"]),
+    dataDirectory,
+    disks: listOf(values["disks"]).map((path) => resolve(path)),
+    reseeds: listOf(values["reseed-from"]).length > 0,
+    passedOn: {
+      supernode: argumentsOf(passedFlags.supernode, values),
+      datanode: argumentsOf(passedFlags.datanode, values),
+      s3: argumentsOf(passedFlags.s3, values),
+    },
+    ...logConfigOf({ ...values, "log-dir": values["log-dir"] ?? join(dataDirectory, "logs") }),
+  };
+}
+
+function listOf(value: unknown): readonly string[] {
+  return String(value)
+    .split(",")
+    .map((text) => text.trim())
+    .filter((text) => text !== "");
+}
+
+function isWildcard(host: string | undefined): boolean {
+  return host === "0.0.0.0" || host === "::";
+}
+
+function checkPort(what: string, port: number, above: number): number {
+  if (Number.isInteger(port) && port >= 1 && port + above <= 65_535) return port;
+  throw invalidArgument(`${what} must be a whole number from 1 to ${65_535 - above}, got ${port}`);
+}
+
+function parsePeer(text: string, portDefault: number): Peer {
+  const [, name, ipv6, port] =
+    /^(?:([\w.-]+)|\[([\da-f:.]+)\])(?::(\d+))?$/i.exec(isIP(text) === 6 ? `[${text}]` : text) ?? [];
+  const host = (name ?? ipv6)?.toLowerCase();
+  if (host === undefined || isWildcard(host)) {
+    throw invalidArgument(`--peers takes HOST or HOST:PORT for each machine, got ${JSON.stringify(text)}`);
+  }
+  return { host, port: checkPort(`the port of ${host}`, Number(port ?? portDefault), portOffsets.s3Metrics) };
+}
+
+function findSelf(peers: readonly Peer[], given: { host: string | undefined; port: number }, machine: Machine): Peer {
+  const firstLabel = (name: string) => name.toLowerCase().split(".")[0];
+  const isThisMachine = (host: string): boolean =>
+    isIP(host) === 0 ? firstLabel(host) === firstLabel(machine.name) : machine.addresses.includes(host);
+  const [self, other] = peers.filter(
+    ({ host, port }) => port === given.port && (given.host === undefined ? isThisMachine(host) : host === given.host),
+  );
+  if (self && (!other || other.host === self.host)) return self;
+  throw invalidArgument(
+    given.host === undefined
+      ? "cannot tell which of --peers is this machine; name it with --host"
+      : `--peers must include this machine, ${addressOf(given.host, given.port)}`,
+  );
+}
+
+function firstKeyOf({ "access-key": accessKey, "secret-key": secretKey }: Values): ServerConfig["firstKey"] {
+  if (accessKey === undefined && secretKey === undefined) return undefined;
+  if (accessKey === undefined || secretKey === undefined) {
+    throw invalidArgument("--access-key and --secret-key belong together; give both, or neither");
+  }
+  checkKeyPair({ accessKey, secretKey });
+  return { accessKey, secretKey: new Secret(secretKey) };
+}
+
+/** The arguments for those of these flags that do not have their default value. */
+function argumentsOf(flags: Settings, values: Values): readonly string[] {
+  return Object.entries(flags).flatMap(([name, flag]) => {
+    const value = values[name];
+    if (value === undefined || isDeepStrictEqual(value, flag.default)) return [];
+    return [value].flat().map((one: unknown) => `--${name}=${String(one)}`);
+  });
+}

@@ -1,0 +1,90 @@
+/** The flags of `quorumfs-server`: its own, and those of its processes, which it passes on. */
+import { flags as dataNodeFlags } from "@quorumfs/datanode/config";
+import { flags as gatewayFlags } from "@quorumfs/s3-gateway/config";
+import { logFlags } from "@quorumfs/service/flags";
+import type { Settings } from "@quorumfs/service/settings";
+import { flags as superNodeFlags } from "@quorumfs/supernode/config";
+import { consoleFlags } from "./supernode/console-flags.js";
+
+export const ownFlags = {
+  peers: {
+    type: "string",
+    default: "",
+    defaultDescription: "only this machine",
+    describe: "HOST[:PORT],... of all machines, this one included, in the same order on each",
+  },
+  "secret-file": {
+    type: "string",
+    defaultDescription: "without --peers: a new one, in --data-dir",
+    describe: "File with the secret that all machines share; `quorumfs secret` makes one",
+  },
+  host: {
+    type: "string",
+    defaultDescription: "the one of --peers that is this machine, or 127.0.0.1",
+    describe: "Address or name at which others reach this machine",
+  },
+  listen: {
+    type: "string",
+    defaultDescription: "--host, or 0.0.0.0 if that is a name",
+    describe: "Address to listen on",
+  },
+  port: { type: "number", default: 7000, describe: "First port; the ports up to 180 above it move with it" },
+  "s3-port": { type: "number", default: 9000, describe: "Port for S3 clients" },
+  "s3-processes": { type: "number", default: 1, describe: "Number of processes that serve S3; one uses one core" },
+  "data-dir": { type: "string", default: "data/server", describe: "Directory for everything that is not on --disks" },
+  supernodes: {
+    type: "number",
+    default: 3,
+    describe: "This many of the first --peers run a SuperNode and the console: 1, 3 or 5",
+  },
+  replicas: {
+    type: "number",
+    defaultDescription: "3, or as many as there are --peers",
+    describe: "Copies of each file in a new cluster; `quorumfs layout apply --replicas` changes it later",
+  },
+  "access-key": {
+    type: "string",
+    defaultDescription: "none",
+    describe: "Create the access key `default`, for all buckets, with this id, unless it exists",
+  },
+  "secret-key": {
+    type: "string",
+    defaultDescription: "none",
+    describe: "The secret of --access-key; safer in the environment, because others can see flags",
+  },
+  buckets: {
+    type: "string",
+    default: "",
+    defaultDescription: "none",
+    describe: "NAME,... of buckets to create unless they exist",
+  },
+  "tls-name": {
+    ...gatewayFlags["tls-name"],
+    describe: "Further names and addresses under which S3 clients and browsers reach this machine",
+  },
+  ...logFlags,
+  "log-dir": { type: "string", defaultDescription: "logs, in --data-dir", describe: "Directory of log files" },
+} as const;
+
+/** The flags that the server sets itself, or that make no sense for a process that it runs. */
+const managed: ReadonlySet<string> = new Set([
+  ...Object.keys(ownFlags),
+  ...["advertise", "join", "supernode", "endpoint", "metrics-host", "metrics-port", "node-id", "initial-nodes"],
+  ...["tls", "insecure", "authority-dir", "spare", "lifecycle-day", "count-operations"],
+  ...["console-host", "console-port", "console-token", "console-token-file"],
+]);
+
+function unmanaged(all: Settings, ...further: readonly string[]): Settings {
+  return Object.fromEntries(Object.entries(all).filter(([name]) => !managed.has(name) && !further.includes(name)));
+}
+
+/** The flags that each process gets as they were given. */
+export const passedFlags = {
+  supernode: unmanaged({ ...superNodeFlags, ...consoleFlags }),
+  datanode: unmanaged(dataNodeFlags),
+  s3: unmanaged(gatewayFlags, "processes"),
+};
+
+export type Role = keyof typeof passedFlags;
+
+export const flags = { ...ownFlags, ...passedFlags.datanode, ...passedFlags.s3, ...passedFlags.supernode };

@@ -1,0 +1,36 @@
+/**
+ * Decides whether a machine founds a cluster. Pure.
+ *
+ * A machine that has lost its disk looks exactly like a new one, so it has to ask. Only the first of the peers founds,
+ * and only when every other peer has answered that it is empty and has the same list. A majority would not do: when one
+ * machine grows to three, the two new ones are a majority, and the first has all the data. Unanimity costs nothing,
+ * since a new cluster waits for all its machines anyway. Every other machine joins, and so needs only a SuperNode.
+ */
+
+/** What a machine says about itself. */
+export interface PeerState {
+  /** HOST:PORT, as in `peers`. */
+  readonly address: string;
+  readonly peers: readonly string[];
+  /** It has never been part of a cluster. */
+  readonly isEmpty: boolean;
+  /** Empty if it has not been in touch with one. */
+  readonly clusterId: string;
+}
+
+/** The outcome of asking a peer. `failure` completes a sentence that begins with its address. */
+export type PeerAnswer = PeerState | { readonly address: string; readonly failure: string };
+
+/** @returns what an empty machine waits for; undefined if it founds the cluster now */
+export function foundingObstacle(self: PeerState, others: readonly PeerAnswer[]): string | undefined {
+  const states = others.filter((answer) => "peers" in answer);
+  const member = states.find(({ isEmpty }) => !isEmpty);
+  if (member) return `a SuperNode of the cluster that ${member.address} belongs to`;
+  const faults = others.flatMap((answer) => {
+    if ("failure" in answer) return [`${answer.address} ${answer.failure}`];
+    const peers = answer.peers.join(",");
+    return peers === self.peers.join(",") ? [] : [`${answer.address} has other --peers: ${peers}`];
+  });
+  if (faults.length > 0) return `a running cluster, or all peers to found a new one: ${faults.join("; ")}`;
+  return self.peers[0] === self.address ? undefined : `${self.peers[0]} to found the cluster`;
+}

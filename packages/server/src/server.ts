@@ -1,0 +1,273 @@
+/**
+ * One machine of a cluster. It finds or founds its cluster, runs its processes, and reports what it waits for.
+ *
+ * A machine that has been part of the cluster starts its processes whether or not a SuperNode answers, so files are
+ * served as soon as enough DataNodes are up. Only a process with an empty directory has to wait, for a join token.
+ */
+import { type Clock, type Log, noop, pause, QuorumError, type Random } from "@quorumfs/core";
+import type { ClusterSecret } from "@quorumfs/security";
+import { type Supervised, Supervisor } from "@quorumfs/service/process";
+import type { DataDirectory } from "./adapters/data-directory.js";
+import { askPeer } from "./adapters/handshake.js";
+import { type Launch, spawnRole } from "./adapters/role-process.js";
+import { ClusterAccess } from "./cluster-access.js";
+import { commandLine } from "./command-lines.js";
+import { addressAt, type ServerConfig } from "./config.js";
+import { prepareFirstUse } from "./first-use.js";
+import type { Role } from "./flags.js";
+import { foundingObstacle, type PeerAnswer, type PeerState } from "./founding.js";
+import { hasNoShare, readinessObstacle } from "./readiness.js";
+
+export interface ServerOptions {
+  readonly config: ServerConfig;
+  readonly secret: ClusterSecret;
+  readonly directory: DataDirectory;
+  /** Called the first time that the machine is ready. */
+  readonly onReady: () => void;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Log;
+}
+
+const names = { supernode: "SuperNode", datanode: "DataNode", s3: "S3 gateway" } as const;
+
+const retryMs = 500;
+/** A restarted DataNode still shows its old state until its next heartbeat, half a second later. */
+const confirmAfterMs = 1000;
+const remindEveryMs = 30_000;
+/** How long a process that has joined before waits for a token. It needs one only for a new disk or an expired certificate. */
+const spareTokenWaitMs = 3000;
+
+type ProcessState = "starting" | "serving" | "left" | QuorumError;
+
+export class Server {
+  readonly #options: ServerOptions;
+  readonly #access: ClusterAccess;
+  readonly #closing = new AbortController();
+  /** In the order in which they were started. */
+  readonly #supervisors: Supervisor<Supervised>[] = [];
+  readonly #states = new Map<Role, ProcessState>();
+  #founds = false;
+  #isPrepared = false;
+  #waitingFor: string | undefined = "its start";
+  #toldAtMs = 0;
+
+  constructor(options: ServerOptions) {
+    const { secret, directory } = options;
+    this.#options = options;
+    this.#access = new ClusterAccess({ endpoints: this.#endpoints, key: secret.key, directory });
+  }
+
+  /** Undefined: the machine is ready. It stays so until one of its own processes fails, whatever its peers do. */
+  get waitingFor(): string | undefined {
+    return this.#closing.signal.aborted ? "its processes to stop" : this.#waitingFor;
+  }
+
+  get state(): PeerState {
+    const { config, directory } = this.#options;
+    const { isEmpty, clusterId } = directory;
+    return { address: addressAt(config.self), peers: config.peers.map((peer) => addressAt(peer)), isEmpty, clusterId };
+  }
+
+  /** Runs until {@link close}. @throws QuorumError `invalid_argument` if a process rejects its settings */
+  async run(): Promise<void> {
+    const { config, directory, clock, onReady } = this.#options;
+    const { signal } = this.#closing;
+    if (directory.isEmpty) await this.#findCluster();
+    if (signal.aborted) return;
+    // A SuperNode that has dropped off the list may still have a vote, so it runs until it is removed.
+    if (config.superNodes.includes(config.self) || directory.has("supernode", "control")) this.#start("supernode");
+    this.#start("datanode");
+    this.#start("s3");
+    await this.#becomeReady();
+    if (signal.aborted) return;
+    onReady();
+    void this.#advise().catch(noop);
+    while (!signal.aborted) {
+      if (this.#waitingFor !== undefined) await this.#becomeReady();
+      await pause(clock, retryMs, signal);
+    }
+  }
+
+  /** Stops the gateway, then the DataNodes, then the SuperNode. */
+  async close(): Promise<void> {
+    this.#closing.abort();
+    for (const supervisor of [...this.#supervisors].reverse()) await supervisor.close();
+    await this.#access.close();
+  }
+
+  get #endpoints(): readonly string[] {
+    return this.#options.config.superNodes.map((peer) => addressAt(peer));
+  }
+
+  #askPeers(): Promise<readonly PeerAnswer[]> {
+    const { config, secret } = this.#options;
+    return Promise.all(config.peers.filter((peer) => peer !== config.self).map((peer) => askPeer(peer, secret)));
+  }
+
+  /** Resolves when a SuperNode has let this machine in, or when it is this machine's turn to found the cluster. */
+  async #findCluster(): Promise<void> {
+    const { directory, clock, log } = this.#options;
+    const { signal } = this.#closing;
+    while (!signal.aborted) {
+      const [failure, answers] = await Promise.all([this.#access.client().then(noop, errorOf), this.#askPeers()]);
+      if (!failure) return log.info("server.joining", { cluster: directory.clusterId });
+      const obstacle =
+        failure.code === "unavailable" ? foundingObstacle(this.state, answers) : `a SuperNode: ${failure.message}`;
+      if (obstacle === undefined) {
+        this.#founds = true;
+        directory.beginFounding();
+        return log.info("server.founding", { peers: this.state.peers.join(",") });
+      }
+      this.#waitFor(obstacle);
+      await pause(clock, retryMs, signal);
+    }
+  }
+
+  #start(role: Role): void {
+    const { clock, random, log } = this.#options;
+    const supervisor = new Supervisor({
+      clock,
+      random,
+      onExit: (_child, error, restartInMs) => {
+        log.error("server.process-exited", { process: role, reason: error.message, restartInMs });
+        this.#states.set(role, error);
+        this.#waitingFor = `its ${names[role]}: ${error.message}`;
+      },
+    });
+    this.#supervisors.push(supervisor);
+    this.#states.set(role, "starting");
+    supervisor.keepRunning(() => {
+      const child = spawnRole(role, (signal) => this.#launch(role, signal));
+      child.ready.then(() => this.#states.set(role, "serving"), noop);
+      return child;
+    });
+    void supervisor.ended().then(() => {
+      this.#states.set(role, "left");
+      if (!this.#closing.signal.aborted) log.info("server.process-left", { process: role });
+    });
+  }
+
+  async #launch(role: Role, signal: AbortSignal): Promise<Launch> {
+    const { config, directory } = this.#options;
+    const { secretFile } = directory;
+    const args = commandLine(role, config, { founds: false, secretFile });
+    if (role !== "supernode") return { args, join: await this.#joinWithToken(role, signal) };
+    // It founds only once: if the SuperNode's directory is lost later, the cluster is not.
+    const mayFound = this.#founds && directory.clusterId === "";
+    if (!directory.hasSuperNodeJoined && (mayFound || config.reseeds || directory.has(role, "control"))) {
+      // A crash may have interrupted the founding. The authority is the last thing that it stores.
+      const founds = !config.reseeds && !directory.has(role, "authority", "cluster-id");
+      return { args: commandLine(role, config, { founds, secretFile }), join: "" };
+    }
+    if (directory.isEnrolled(role)) return { args, join: this.#endpoints.join(",") };
+    const join = await this.#joinWithToken(role, signal);
+    signal.throwIfAborted();
+    await directory.setSuperNodeJoined();
+    return { args, join };
+  }
+
+  /** @returns `TOKEN@HOST:PORT,...`; empty if the process has joined before and no SuperNode answers */
+  async #joinWithToken(role: Role, stopping: AbortSignal): Promise<string> {
+    const { directory, clock } = this.#options;
+    const done = new AbortController();
+    const signal = AbortSignal.any([stopping, done.signal]);
+    const ask = async (): Promise<string> => {
+      const cluster = await this.#access.client();
+      const { token } = await (role === "supernode" ? cluster.superNodes : cluster.security).createJoinToken({
+        signal,
+      });
+      return `${token}@${cluster.superNodes.known().join(",")}`;
+    };
+    const keepAsking = async (): Promise<string> => {
+      while (!signal.aborted) {
+        const join = await ask().catch(noop);
+        if (join) return join;
+        await pause(clock, retryMs, signal);
+      }
+      return "";
+    };
+    if (!directory.isEnrolled(role)) return keepAsking();
+    return Promise.race([keepAsking(), pause(clock, spareTokenWaitMs, signal).then(() => "")]).finally(() =>
+      done.abort(),
+    );
+  }
+
+  async #becomeReady(): Promise<void> {
+    const { clock, log } = this.#options;
+    const { signal } = this.#closing;
+    for (let wasReady = false; !signal.aborted;) {
+      for (const state of this.#states.values()) {
+        if (state instanceof QuorumError && state.code === "invalid_argument") throw state;
+      }
+      const obstacle = (await this.#clusterObstacle()) ?? this.#processObstacle();
+      if (obstacle === undefined && wasReady) {
+        this.#waitingFor = undefined;
+        return log.info("server.ready");
+      }
+      if (obstacle !== undefined) this.#waitFor(this.#processFailure() ?? obstacle);
+      wasReady = obstacle === undefined;
+      await pause(clock, wasReady ? confirmAfterMs : retryMs, signal);
+    }
+  }
+
+  #processFailure(): string | undefined {
+    for (const [role, state] of this.#states) {
+      if (state instanceof QuorumError) return `its ${names[role]}, which has failed: ${state.message}`;
+    }
+    return undefined;
+  }
+
+  #processObstacle(): string | undefined {
+    const [role] = [...this.#states].find(([, state]) => state !== "serving" && state !== "left") ?? [];
+    return role && `its ${names[role]} to start`;
+  }
+
+  async #clusterObstacle(): Promise<string | undefined> {
+    const { config, log } = this.#options;
+    const runs = (role: Role) => (this.#states.get(role) ?? "left") !== "left";
+    try {
+      const cluster = await this.#access.client();
+      const obstacle = await readinessObstacle(cluster, config.self, {
+        superNode: runs("supernode"),
+        dataNode: runs("datanode"),
+      });
+      if (obstacle !== undefined || this.#isPrepared) return obstacle;
+      await prepareFirstUse(cluster, config, log);
+      this.#isPrepared = true;
+      return undefined;
+    } catch (thrown) {
+      const { code, message } = errorOf(thrown);
+      return code === "unavailable"
+        ? `a leader among the SuperNodes at ${this.#endpoints.join(",")}`
+        : `the cluster: ${message}`;
+    }
+  }
+
+  /** Logs what only an operator can decide. */
+  async #advise(): Promise<void> {
+    const { config, directory, log } = this.#options;
+    for (const answer of await this.#askPeers()) {
+      if (!("clusterId" in answer) || [directory.clusterId, ""].includes(answer.clusterId)) continue;
+      const reason = "two clusters cannot be merged; start one of the machines with an empty data directory";
+      log.error("server.peer-in-other-cluster", { peer: answer.address, cluster: answer.clusterId, reason });
+    }
+    const cluster = await this.#access.client();
+    if (!(await hasNoShare(cluster, config.self))) return;
+    const { replicas } = await cluster.status();
+    const command = `quorumfs layout apply${replicas < config.replicas ? ` --replicas ${config.replicas}` : ""}`;
+    log.warn("server.no-share", { reason: `this machine holds no files until you run: ${command}` });
+  }
+
+  #waitFor(what: string): void {
+    const { clock, log } = this.#options;
+    if (what === this.#waitingFor && clock.nowMs() - this.#toldAtMs < remindEveryMs) return;
+    this.#waitingFor = what;
+    this.#toldAtMs = clock.nowMs();
+    log.info("server.waiting", { for: what });
+  }
+}
+
+function errorOf(thrown: unknown): QuorumError {
+  return QuorumError.from(thrown);
+}

@@ -1,0 +1,40 @@
+/** Apart from the settings, so that `quorumfs-server` can offer these flags without loading the console. */
+export const consoleFlags = {
+  "console-port": {
+    type: "string",
+    default: "7080",
+    describe: "Port of the console and /metrics, or the next free one; 0: any free port, off: no console",
+  },
+  "console-host": {
+    type: "string",
+    default: "127.0.0.1",
+    describe: "Address the console listens on; requires a token or a cluster with TLS unless it is loopback",
+  },
+  "console-token": {
+    type: "string",
+    describe: "Token for logging in to the console; safer in a file or the environment, because others can see flags",
+    defaultDescription: "none",
+  },
+  "console-token-file": {
+    type: "string",
+    describe: "File that contains the console token",
+    defaultDescription: "none",
+  },
+  "console-name": {
+    type: "string",
+    array: true,
+    default: [],
+    defaultDescription: "none",
+    describe: "Host name that browsers use to reach the console through a proxy; localhost always works",
+  },
+  "console-cert": {
+    type: "string",
+    describe: "File with a certificate that browsers know, for the console; read again when it changes",
+    defaultDescription: "the cluster's, if it has TLS",
+  },
+  "console-key": {
+    type: "string",
+    describe: "File with the private key of --console-cert",
+    defaultDescription: "none",
+  },
+} as const;

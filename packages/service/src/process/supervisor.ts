@@ -1,0 +1,132 @@
+/**
+ * Starts child processes, restarts those that die, and stops them. It knows nothing of how a process is spawned, so
+ * `quorumfs-server`, `quorumfs-local`, and the DataNodes and gateways with several processes all use it.
+ */
+import { BackOff, type Clock, type ErrorCode, noop, pause, QuorumError, type Random } from "@quorumfs/core";
+
+export interface Supervised {
+  /** Resolves with its address once it serves; rejects if it exits first. */
+  readonly ready: Promise<string>;
+  /** `left`: it was removed from the cluster, and must not be restarted. Never rejects. */
+  readonly exited: Promise<"left" | QuorumError>;
+  /** Resolves when it has exited, or when even killing it has failed. Idempotent. */
+  stop(): Promise<void>;
+}
+
+export interface SupervisorOptions<Child> {
+  /** A process has failed. @param restartInMs undefined: it is not restarted */
+  readonly onExit: (child: Child, error: QuorumError, restartInMs: number | undefined) => void;
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+/** A process that keeps failing is restarted with growing delays. They start again once it has run for `longestMs`. */
+const restartDelay = { firstMs: 500, longestMs: 30_000 };
+
+/** How long `startAny` waits for the other processes once one serves. */
+const othersWaitMs = 10_000;
+
+/** Invalid settings, a damaged store, or a cluster that refuses the process: a restart would not help. */
+const permanent: readonly ErrorCode[] = ["invalid_argument", "corrupt", "permission_denied", "precondition_failed"];
+
+export class Supervisor<Child extends Supervised> {
+  readonly #options: SupervisorOptions<Child>;
+  readonly #children = new Map<() => Child, Child>();
+  readonly #watches: Promise<QuorumError | undefined>[] = [];
+  readonly #closing = new AbortController();
+  #onServing: (address: string) => void = noop;
+
+  constructor(options: SupervisorOptions<Child>) {
+    this.#options = options;
+  }
+
+  /**
+   * Starts processes that must all start. Later, each is restarted unless its failure is permanent.
+   *
+   * @returns their addresses, once all of them serve
+   * @throws QuorumError if one cannot start; all others are stopped
+   */
+  async startAll(spawners: readonly (() => Child)[]): Promise<readonly string[]> {
+    const start = async (spawner: () => Child): Promise<string> => {
+      const child = this.#spawn(spawner);
+      const address = await child.ready;
+      this.#watches.push(this.#watch(spawner, child, permanent));
+      return address;
+    };
+    try {
+      return await Promise.all(spawners.map(start));
+    } catch (error) {
+      await this.close();
+      throw error;
+    }
+  }
+
+  /**
+   * Starts processes that do not depend on each other, each as {@link keepRunning} does.
+   *
+   * @returns the address of one that serves
+   * @throws QuorumError if all of them fail at the first attempt
+   */
+  async startAny(spawners: readonly (() => Child)[]): Promise<string> {
+    const serving = new Promise<string>((resolve) => (this.#onServing = resolve));
+    const attempts = Promise.allSettled(spawners.map((spawner) => this.keepRunning(spawner).ready));
+    const address = await Promise.race([serving, attempts]);
+    if (typeof address === "string") {
+      await Promise.race([attempts, pause(this.#options.clock, othersWaitMs, this.#closing.signal)]);
+      return address;
+    }
+    await this.close();
+    const errors = address.flatMap((one) => (one.status === "rejected" ? [QuorumError.from(one.reason)] : []));
+    // A service manager should try again if that may help any of them.
+    throw errors.find(({ code }) => !permanent.includes(code)) ?? QuorumError.from(errors[0]);
+  }
+
+  /**
+   * Starts a process, and restarts it whatever the cause of its failure, for example because its disk may be mounted or
+   * replaced at any time.
+   *
+   * @returns the first attempt
+   */
+  keepRunning(spawner: () => Child): Child {
+    const child = this.#spawn(spawner);
+    this.#watches.push(this.#watch(spawner, child, []));
+    return child;
+  }
+
+  /** After the start: settles when no process is left, and rejects if one of them failed permanently. */
+  async ended(): Promise<void> {
+    const failure = (await Promise.all(this.#watches)).find((error) => error !== undefined);
+    if (failure) throw failure;
+  }
+
+  /** Idempotent. */
+  async close(): Promise<void> {
+    this.#closing.abort();
+    await Promise.all([...this.#children.values()].map((child) => child.stop()));
+  }
+
+  #spawn(spawner: () => Child): Child {
+    const child = spawner();
+    this.#children.set(spawner, child);
+    child.ready.then(this.#onServing, noop);
+    return child;
+  }
+
+  /** @param fatal the errors after which the process is not restarted */
+  async #watch(spawner: () => Child, first: Child, fatal: readonly ErrorCode[]): Promise<QuorumError | undefined> {
+    const { clock, random, onExit } = this.#options;
+    const { signal } = this.#closing;
+    const backOff = new BackOff(restartDelay, random);
+    for (let child = first; ; child = this.#spawn(spawner)) {
+      const startedAtMs = clock.nowMs();
+      const exit = await child.exited;
+      if (exit === "left" || signal.aborted) return undefined;
+      if (clock.nowMs() - startedAtMs > restartDelay.longestMs) backOff.reset();
+      const restartInMs = fatal.includes(exit.code) ? undefined : backOff.nextMs();
+      onExit(child, exit, restartInMs);
+      if (restartInMs === undefined) return exit;
+      await pause(clock, restartInMs, signal);
+      if (signal.aborted) return undefined;
+    }
+  }
+}
