@@ -251,6 +251,10 @@ declare const eventKinds: {
     readonly severity: "info";
     readonly meaning: "Settings of a bucket, such as its policy, versioning or quota, were changed.";
   };
+  readonly "bucket.store-changed": {
+    readonly severity: "info";
+    readonly meaning: "A bucket got another scheme for its large files, such as 4+2; the DataNodes convert them.";
+  };
   readonly "bucket.full": {
     readonly severity: "warning";
     readonly meaning: "A bucket has reached its quota, and accepts no new content.";
@@ -935,6 +939,54 @@ type AuditCheck =
       readonly node: number;
       readonly error: QuorumError;
     };
+/** How a bucket stores the content of its large files. Records and small files always have N copies. */
+interface BucketStoreInfo {
+  /** Data and parity shards, such as `4+2`; a number of copies, such as `2x`; or `default` for N copies. */
+  readonly scheme: string;
+  /** How long a new file remains N copies. Default: an hour. */
+  readonly afterMs: number;
+  /** The scheme of each S3 storage class that the bucket accepts besides `STANDARD`. */
+  readonly classes: Readonly<Record<string, string>>;
+}
+/** What is absent stays as it is. */
+interface BucketStoreChange {
+  readonly scheme?: string;
+  readonly afterMs?: number;
+  /** `null` removes a class; its files then get the bucket's own scheme. */
+  readonly classes?: Readonly<Record<string, string | null>>;
+}
+/** How many of each may fail at the same time, whichever they are. */
+interface Failures {
+  readonly disks: number;
+  readonly machines: number;
+  readonly zones: number;
+}
+/** What a scheme costs on this cluster, and what it protects against. */
+interface Protection {
+  readonly scheme: string;
+  /** Bytes on the disks for each byte of a large file. */
+  readonly cost: number;
+  /** What the cluster would hold if all files were stored like this. */
+  readonly usableBytes: number;
+  /** After these failures, all files can still be read and written. The smaller of `content` and `records`. */
+  readonly survives: Failures;
+  readonly content: Failures;
+  /** Records remain N copies, and need the bucket's quorums. */
+  readonly records: Failures;
+  /** The cluster has become too small for the scheme to survive the loss of a machine, so new files remain N copies. */
+  readonly crowded: boolean;
+}
+/** What a {@link BucketStoreChange} would do. */
+interface StorePlan {
+  /** After the change. */
+  readonly store: BucketStoreInfo;
+  readonly before: Protection;
+  readonly after: Protection;
+  /** After the change, by storage class. */
+  readonly classes: Readonly<Record<string, Protection>>;
+  /** Human-readable obstacles. */
+  readonly warnings: readonly string[];
+}
 /** Where replicas must have a write before they acknowledge it: on disk or in memory. */
 type DurabilityClass = "fsync" | "memory";
 /**
@@ -1330,6 +1382,8 @@ interface CreateBucketOptions extends OperationOptions {
   readonly objectLock?: ObjectLockSettings;
   /** Writes are refused once all versions of the bucket's files have this total size. It can be changed later. */
   readonly quotaBytes?: number;
+  /** How its large files are stored; default: N copies. It can be changed later. */
+  readonly store?: BucketStoreChange;
 }
 /** Filters audit log entries. Omitted fields match everything. */
 interface AuditQuery extends OperationOptions {
@@ -1642,6 +1696,38 @@ interface Audit {
   recordRefusals(refusals: RecordRefusalsRequest, options?: OperationOptions): Promise<void>;
 }
 /**
+ * The work on the chunks of buckets that have a scheme, of one DataNode or of the cluster. Bytes are those of whole
+ * chunks, except in `shardBytes` and `leavingBytes`.
+ */
+interface CodingInfo {
+  /** The chunks are still being checked after a start or a change, so the other figures are incomplete. */
+  readonly scanning: boolean;
+  /** Stored shards; they are part of a load's `chunks` and `chunkBytes`. */
+  readonly shards: number;
+  readonly shardBytes: number;
+  /** Chunks that remain copies for now: they are too new, a holder of their shards is down, or the scheme is crowded. */
+  readonly waitingBytes: number;
+  /** Fully protected chunks that are being coded, converted or moved. */
+  readonly convertingBytes: number;
+  /** Shards and copies that will be dropped once others have confirmed theirs. */
+  readonly leavingBytes: number;
+  /** Chunks that have lost shards or copies, the least protected first. */
+  readonly degraded: readonly DegradedChunks[];
+  /** The estimated time to repair those that can be read; undefined if there are none, or repair is not progressing. */
+  readonly repairMs: number | undefined;
+  /** Chunks that were converted or repaired: since the start, and lately per second. */
+  readonly doneBytes: number;
+  readonly bytesPerSecond: number;
+  /** Why the last failed step failed; undefined if no chunk is waiting for a retry. */
+  readonly obstacle: string | undefined;
+}
+interface DegradedChunks {
+  /** How many more shards or copies they can lose. -1: they cannot be read now. */
+  readonly spare: number;
+  readonly chunks: number;
+  readonly bytes: number;
+}
+/**
  * A DataNode's role.
  * - `active`: holds its share of the files, or gets it with the next layout change.
  * - `draining`: hands over its share and stays a member.
@@ -1691,7 +1777,7 @@ interface PartitionInfo {
 interface LayoutPlan {
   /** The layout that the plan starts from. Pass it to `apply` to make sure that exactly this plan is applied. */
   readonly baseLayout: number;
-  /** Empty: nothing has to move. */
+  /** Empty: no partition has to move. */
   readonly moves: readonly PartitionMove[];
   /** Sorted by node. */
   readonly transfers: readonly NodeTransfer[];
@@ -1704,6 +1790,8 @@ interface LayoutPlan {
   readonly warnings: readonly string[];
   /** N after the change. Undefined from a SuperNode of an earlier release. */
   readonly replicas?: number | undefined;
+  /** Slots of the shard tables that get another DataNode; `transfers` includes their bytes. Undefined if no scheme is in use. */
+  readonly shardMoves?: number | undefined;
 }
 interface PartitionMove {
   readonly partition: number;
@@ -1807,6 +1895,8 @@ interface NodeLoadInfo {
   readonly damage: DamageInfo;
   /** Undefined: the node has not compared anything yet. */
   readonly sync: SyncInfo | undefined;
+  /** Absent while no bucket has a scheme. */
+  readonly coding?: CodingInfo;
 }
 /** How far a DataNode is behind its fellow replicas, and its progress with moving partitions. */
 interface SyncInfo {
@@ -2020,6 +2110,8 @@ interface BucketInfo {
   readonly quotaBytes?: number;
   /** With a quota: whether it has been reached, so that writes are refused. */
   readonly full?: boolean;
+  /** How it stores its large files. Absent if they have only ever been N copies. */
+  readonly store?: BucketStoreInfo;
 }
 /** A bucket's size at one time. Each file counts once, however many replicas it has. */
 interface BucketUsage {
@@ -2238,6 +2330,12 @@ interface ClusterStatus {
   readonly change: LayoutChange | undefined;
   readonly nodes: readonly NodeInfo[];
   readonly buckets: readonly BucketInfo[];
+  /** One entry for each combination of scheme and quorums in use. Absent while no bucket has a scheme. */
+  readonly protection?: readonly (Protection & {
+    readonly buckets: readonly string[];
+  })[];
+  /** The sum over the DataNodes that are not down. Absent while no bucket has a scheme. */
+  readonly coding?: CodingInfo;
   /** This client's own access key, with its rules. Absent without TLS, and if the SuperNode runs an earlier release. */
   readonly key?: {
     readonly name: string;
@@ -2890,6 +2988,25 @@ interface Buckets {
    *   `precondition_failed` for 0 while the bucket has notification rules
    */
   setFeed(name: string, keepMs: number, options?: OperationOptions): Promise<BucketInfo>;
+  /**
+   * Changes how a bucket stores its large files: erasure coded, or as copies. The DataNodes convert existing files in the
+   * background; `status().coding` shows what is left.
+   *
+   * @throws QuorumError `invalid_argument`, `not_found`, `permission_denied` without the right `admin`;
+   *   `precondition_failed` if a scheme does not fit the cluster, or while a part of it runs an earlier release
+   */
+  setStore(name: string, change: BucketStoreChange, options?: OperationOptions): Promise<BucketInfo>;
+  /**
+   * What {@link setStore} would cost, and which failures the bucket would then survive. An empty change describes the
+   * bucket as it is. The bucket need not exist; it is then assumed to get the quorums in `options`.
+   *
+   * @throws QuorumError `invalid_argument`, `precondition_failed` as `setStore` does
+   */
+  planStore(
+    name: string,
+    change: BucketStoreChange,
+    options?: OperationOptions & Pick<CreateBucketOptions, "readQuorum" | "writeQuorum">,
+  ): Promise<StorePlan>;
   /** @throws QuorumError `not_found` */
   info(name: string, options?: OperationOptions): Promise<BucketInfo>;
   /**
@@ -3086,6 +3203,8 @@ export {
   type BucketSettings,
   type BucketSettingsChange,
   type BucketSettingsInfo,
+  type BucketStoreChange,
+  type BucketStoreInfo,
   type BucketUsage,
   type BucketVersioning,
   type Buckets,
@@ -3098,6 +3217,7 @@ export {
   Clock,
   type ClusterEvent,
   type ClusterStatus,
+  type CodingInfo,
   type CompleteUploadOptions,
   type ConditionOptions,
   type ConnectOptions,
@@ -3108,6 +3228,7 @@ export {
   type CreateBucketOptions,
   type DamageInfo,
   type DefaultRetention,
+  type DegradedChunks,
   type DeleteChange,
   type DeleteOptions,
   type DeleteResult,
@@ -3122,6 +3243,7 @@ export {
   type ExplainedVersion,
   type Explanation,
   type ExportedAccessKey,
+  type Failures,
   type FileChange,
   type FileChunks,
   type FileContent,
@@ -3188,6 +3310,7 @@ export {
   type ProbeDisksOptions,
   type ProcessInfo,
   type ProgressOptions,
+  type Protection,
   type PublicAccessBlock,
   type PublicAcl,
   type PutChange,
@@ -3221,6 +3344,7 @@ export {
   type StateOptions,
   type StateQuery,
   type StateSummary,
+  type StorePlan,
   type StoredContent,
   type SuperNodeInfo,
   type SuperNodes,

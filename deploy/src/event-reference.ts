@@ -30,6 +30,7 @@ const advice: Readonly<Record<EventKind, string>> = {
   "bucket.deleted": "",
   "bucket.feed-changed": "Nothing. If the feed was turned off, its readers have to start over.",
   "bucket.settings-changed": "If it has become public, check that this was intended: `quorumfs bucket settings NAME`.",
+  "bucket.store-changed": "Nothing. `quorumfs status` shows what is left to convert.",
   "bucket.full": "Delete files, purge older versions, or raise the quota: `quorumfs bucket set NAME --quota SIZE`.",
   "bucket.has-room": "",
   "lifecycle.applied": "",

@@ -56,6 +56,8 @@ export type {
   ReplicationInfo,
   ReplicationReport,
 } from "./model/bucket.js";
+export type { BucketStoreChange, BucketStoreInfo, Failures, Protection, StorePlan } from "./model/bucket-store.js";
+export type { CodingInfo, DegradedChunks } from "./model/coding.js";
 export type { Lifecycle, RunLifecycleOptions } from "./lifecycle/lifecycle.js";
 export type { LifecycleAction, LifecyclePass, LifecycleStatus } from "./model/lifecycle.js";
 export type { NotificationTargets } from "./admin/notification-targets.js";

@@ -1,5 +1,6 @@
 import type { BucketVersioning, EventSeverity, ObjectLockSettings, QuorumError } from "@quorumfs/core";
 import type { AuditSetting } from "./model/audit.js";
+import type { BucketStoreChange } from "./model/bucket-store.js";
 import type { WallDate } from "./adapters/wall-date.js";
 import type { FileContent, FileLock, FileRetention } from "./model/file.js";
 import type { UploadedPart } from "./model/uploaded-part.js";
@@ -285,6 +286,8 @@ export interface CreateBucketOptions extends OperationOptions {
   readonly objectLock?: ObjectLockSettings;
   /** Writes are refused once all versions of the bucket's files have this total size. It can be changed later. */
   readonly quotaBytes?: number;
+  /** How its large files are stored; default: N copies. It can be changed later. */
+  readonly store?: BucketStoreChange;
 }
 
 /** Filters audit log entries. Omitted fields match everything. */

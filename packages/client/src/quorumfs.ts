@@ -17,6 +17,7 @@ import type {
   ReplicationInfo,
   ReplicationReport,
 } from "./model/bucket.js";
+import type { BucketStoreChange, StorePlan } from "./model/bucket-store.js";
 import type { ClusterStatus } from "./model/cluster.js";
 import type { NodeInfo } from "./model/node.js";
 import type { NodeScrub } from "./model/scrub.js";
@@ -485,6 +486,25 @@ export interface Buckets {
    *   `precondition_failed` for 0 while the bucket has notification rules
    */
   setFeed(name: string, keepMs: number, options?: OperationOptions): Promise<BucketInfo>;
+  /**
+   * Changes how a bucket stores its large files: erasure coded, or as copies. The DataNodes convert existing files in the
+   * background; `status().coding` shows what is left.
+   *
+   * @throws QuorumError `invalid_argument`, `not_found`, `permission_denied` without the right `admin`;
+   *   `precondition_failed` if a scheme does not fit the cluster, or while a part of it runs an earlier release
+   */
+  setStore(name: string, change: BucketStoreChange, options?: OperationOptions): Promise<BucketInfo>;
+  /**
+   * What {@link setStore} would cost, and which failures the bucket would then survive. An empty change describes the
+   * bucket as it is. The bucket need not exist; it is then assumed to get the quorums in `options`.
+   *
+   * @throws QuorumError `invalid_argument`, `precondition_failed` as `setStore` does
+   */
+  planStore(
+    name: string,
+    change: BucketStoreChange,
+    options?: OperationOptions & Pick<CreateBucketOptions, "readQuorum" | "writeQuorum">,
+  ): Promise<StorePlan>;
   /** @throws QuorumError `not_found` */
   info(name: string, options?: OperationOptions): Promise<BucketInfo>;
   /**

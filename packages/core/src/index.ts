@@ -58,6 +58,8 @@ export * from "./layout/machine.js";
 export * from "./layout/partition.js";
 export * from "./layout/placement.js";
 export * from "./layout/plan.js";
+export * from "./layout/shard-plan.js";
+export { shardSpread } from "./layout/shard-spread.js";
 export * from "./layout/shares.js";
 export * from "./listing/list-assembly.js";
 export * from "./listing/range-merge.js";

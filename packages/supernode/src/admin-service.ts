@@ -9,6 +9,7 @@ import {
 } from "@quorumfs/core";
 import {
   AdminServiceService,
+  type Cluster,
   type CreateBucketRequest,
   type CreateBucketResponse,
   type DeleteBucketRequest,
@@ -19,6 +20,8 @@ import {
   type ListBucketsResponse,
   type ListNodesResponse,
   type ProcessFacts,
+  type SchemeUse,
+  type SchemeUses,
   type SetBucketAuditRequest,
   type SetBucketAuditResponse,
 } from "@quorumfs/proto";
@@ -26,6 +29,7 @@ import { visibleBuckets, visibleCluster } from "./access/visible.js";
 import type { Buckets } from "./buckets/buckets.js";
 import type { Deletion } from "./buckets/deletion.js";
 import { feedRoutes } from "./buckets/feed-routes.js";
+import { schemeUses } from "./buckets/store.js";
 import { checkCallersCluster, describeCaller } from "./caller.js";
 import type { ClusterState } from "./cluster/cluster-state.js";
 import { conditionOf } from "./cluster/condition.js";
@@ -78,6 +82,16 @@ export function adminRoutes(options: AdminServiceOptions): readonly Route[] {
       checked((request, principal) => service.setBucketAudit(request, principal)),
     ),
     unaryRoute(
+      AdminServiceService.setBucketStore,
+      checked(async (request, principal) => ({
+        bucket: await options.buckets.setStore(request, describePrincipal(principal)),
+      })),
+    ),
+    unaryRoute(
+      AdminServiceService.planBucketStore,
+      checked((request) => options.buckets.planStore(request)),
+    ),
+    unaryRoute(
       listNodes,
       checked(() => service.listNodes()),
     ),
@@ -90,6 +104,8 @@ export function adminRoutes(options: AdminServiceOptions): readonly Route[] {
 
 class AdminService {
   readonly #options: AdminServiceOptions;
+  /** Computed once for each revision, since status is polled. */
+  readonly #uses = new WeakMap<Cluster, readonly SchemeUse[]>();
 
   constructor(options: AdminServiceOptions) {
     this.#options = options;
@@ -141,6 +157,17 @@ class AdminService {
       process: process(),
       caller:
         principal?.kind === "key" ? { name: principal.name, rules: principal.rules.map(formatAccessRule) } : undefined,
+      schemes: this.#schemes(principal),
     };
+  }
+
+  #schemes(principal: Principal | undefined): SchemeUses | undefined {
+    const { state } = this.#options;
+    const { cluster, layout, buckets } = state;
+    if (!layout || !buckets.some(({ store }) => store)) return undefined;
+    const all = this.#uses.get(cluster) ?? schemeUses(state, layout);
+    this.#uses.set(cluster, all);
+    const visible = all.map((use) => ({ ...use, buckets: use.buckets.filter((name) => maySee(principal, name)) }));
+    return { uses: visible.filter((use) => use.buckets.length > 0) };
   }
 }

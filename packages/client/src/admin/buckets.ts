@@ -24,6 +24,7 @@ import type { ClusterView } from "../cluster/cluster-view.js";
 import type { ControlPlane } from "../cluster/control-plane.js";
 import { fromAuditSetting } from "../model/audit.js";
 import { type BucketInfo, byName, toBucketInfo, toBucketSettingsInfo } from "../model/bucket.js";
+import { fromBucketStoreChange, toStorePlan } from "../model/bucket-store.js";
 import { callWith } from "../operation/call-options.js";
 import type { OperationOptions } from "../options.js";
 import type { Buckets, QuorumFs } from "../quorumfs.js";
@@ -56,11 +57,12 @@ export function bucketsOf(parts: BucketsParts): Buckets {
   return {
     info,
     async create(name, options = {}) {
-      const { readQuorum, writeQuorum, durability, audit, versioning, objectLock, quotaBytes } = options;
+      const { readQuorum, writeQuorum, durability, audit, versioning, objectLock, quotaBytes, store } = options;
       checkBucketName(name);
       const settings = JSON.stringify({ versioning, objectLock, quotaBytes });
       // A SuperNode of an earlier release would create the bucket without them.
       if (settings !== "{}") await requireSettingsSupport(control, options);
+      if (store) await requireSchemeSupport(control, options);
       const request = {
         name,
         readQuorum: quorum("R", readQuorum),
@@ -68,6 +70,7 @@ export function bucketsOf(parts: BucketsParts): Buckets {
         durability: fromDurability(durability),
         ...(audit !== undefined && { audit: fromAuditSetting(audit) }),
         ...(settings !== "{}" && { settings }),
+        ...(store && { store: fromBucketStoreChange(store) }),
         actsFor: options.actsFor,
       };
       const title = `bucket create ${name}`;
@@ -91,6 +94,23 @@ export function bucketsOf(parts: BucketsParts): Buckets {
       checkBucketName(name);
       await control.ask(FeedServiceService.setFeed, { name, keepMs: checkFeedKeepMs(keepMs) }, callWith(options));
       return info(name, options);
+    },
+    async setStore(name, change, options = {}) {
+      const request = { name: checkBucketName(name), change: fromBucketStoreChange(change) };
+      await requireSchemeSupport(control, options);
+      // Idempotent, so it is safe to retry.
+      await control.ask(AdminServiceService.setBucketStore, request, callWith(options));
+      return info(name, options);
+    },
+    async planStore(name, change, options = {}) {
+      const request = {
+        name: checkBucketName(name),
+        change: fromBucketStoreChange(change),
+        readQuorum: quorum("R", options.readQuorum),
+        writeQuorum: quorum("W", options.writeQuorum),
+      };
+      await requireSchemeSupport(control, options);
+      return toStorePlan(await control.ask(AdminServiceService.planBucketStore, request, callWith(options)));
     },
     async settings(name, options = {}) {
       const { id, settingsRevision } = await info(name, options);
@@ -169,13 +189,26 @@ async function explainEarlierRelease(
   throw cause;
 }
 
-export async function requireSettingsSupport(control: ControlPlane, options: OperationOptions): Promise<void> {
+export function requireSettingsSupport(control: ControlPlane, options: OperationOptions): Promise<void> {
+  return requireStoreFormat(control, { format: 4, feature: "settings" }, options);
+}
+
+function requireSchemeSupport(control: ControlPlane, options: OperationOptions): Promise<void> {
+  return requireStoreFormat(control, { format: 5, feature: "a scheme" }, options);
+}
+
+/** @param needs the format of the SuperNode's store that came with a feature */
+async function requireStoreFormat(
+  control: ControlPlane,
+  needs: { readonly format: number; readonly feature: string },
+  options: OperationOptions,
+): Promise<void> {
   const leader = await control.ask(ControlServiceService.findLeader, {}, callWith(options)).catch((thrown: unknown) => {
     // Release 0.1.0 does not know this call.
     if (QuorumError.from(thrown).code !== "internal") throw thrown;
   });
-  if (leader?.storeFormat !== undefined) return;
-  const message = "buckets cannot have settings yet: upgrade the SuperNode, which runs an earlier release";
+  if ((leader?.storeFormat ?? 0) >= needs.format) return;
+  const message = `buckets cannot have ${needs.feature} yet: upgrade the SuperNode, which runs an earlier release`;
   throw new QuorumError({ code: "precondition_failed", message });
 }
 

@@ -3,6 +3,7 @@ import type { Bucket, StoredBucketSettings } from "@quorumfs/proto";
 import { versioningFromWire } from "@quorumfs/rpc";
 import { type WallDate, wallDate } from "../adapters/wall-date.js";
 import { type AuditSetting, toAuditSetting } from "./audit.js";
+import { type BucketStoreInfo, toBucketStoreInfo } from "./bucket-store.js";
 import { type DurabilityClass, toDurability } from "./durability.js";
 
 /** A namespace of files with its own quorums, which never change. */
@@ -32,6 +33,8 @@ export interface BucketInfo {
   readonly quotaBytes?: number;
   /** With a quota: whether it has been reached, so that writes are refused. */
   readonly full?: boolean;
+  /** How it stores its large files. Absent if they have only ever been N copies. */
+  readonly store?: BucketStoreInfo;
 }
 
 /** A bucket's size at one time. Each file counts once, however many replicas it has. */
@@ -91,6 +94,7 @@ export function toBucketInfo(bucket: Bucket, replicas: number): BucketInfo {
     ...(bucket.settingsRevision !== undefined && { settingsRevision: bucket.settingsRevision }),
     ...versioningFromWire(bucket),
     ...(bucket.quotaBytes !== undefined && { quotaBytes: bucket.quotaBytes, full: bucket.full ?? false }),
+    ...(bucket.store && { store: toBucketStoreInfo(bucket.store) }),
   };
 }
 

@@ -1,6 +1,8 @@
 import { type GetStatusResponse, TlsMode } from "@quorumfs/proto";
 import { type WallDate, wallDate } from "../adapters/wall-date.js";
 import { type BucketInfo, byName, toBucketInfo } from "./bucket.js";
+import { type Protection, toProtection } from "./bucket-store.js";
+import { type CodingInfo, toCodingInfo } from "./coding.js";
 import { type LayoutChange, toLayoutChange } from "./layout.js";
 import { type NodeInfo, toNodeInfo } from "./node.js";
 import { required } from "./required.js";
@@ -23,6 +25,10 @@ export interface ClusterStatus {
   readonly change: LayoutChange | undefined;
   readonly nodes: readonly NodeInfo[];
   readonly buckets: readonly BucketInfo[];
+  /** One entry for each combination of scheme and quorums in use. Absent while no bucket has a scheme. */
+  readonly protection?: readonly (Protection & { readonly buckets: readonly string[] })[];
+  /** The sum over the DataNodes that are not down. Absent while no bucket has a scheme. */
+  readonly coding?: CodingInfo;
   /** This client's own access key, with its rules. Absent without TLS, and if the SuperNode runs an earlier release. */
   readonly key?: { readonly name: string; readonly allow: readonly string[] };
 }
@@ -46,6 +52,10 @@ export function toClusterStatus(response: GetStatusResponse): ClusterStatus {
     change: response.change && toLayoutChange(response.change),
     nodes: cluster.nodes.map(toNodeInfo).sort((a, b) => a.id - b.id),
     buckets: cluster.buckets.map((bucket) => toBucketInfo(bucket, cluster.replicas)).sort(byName),
+    ...(response.schemes && {
+      protection: response.schemes.uses.map(({ protection, buckets }) => ({ ...toProtection(protection), buckets })),
+      coding: toCodingInfo(cluster.nodes.flatMap(({ load }) => load?.coding ?? [])),
+    }),
     ...(response.caller && { key: { name: response.caller.name, allow: response.caller.rules } }),
   };
 }

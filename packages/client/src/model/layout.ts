@@ -63,7 +63,7 @@ export interface PartitionInfo {
 export interface LayoutPlan {
   /** The layout that the plan starts from. Pass it to `apply` to make sure that exactly this plan is applied. */
   readonly baseLayout: number;
-  /** Empty: nothing has to move. */
+  /** Empty: no partition has to move. */
   readonly moves: readonly PartitionMove[];
   /** Sorted by node. */
   readonly transfers: readonly NodeTransfer[];
@@ -76,6 +76,8 @@ export interface LayoutPlan {
   readonly warnings: readonly string[];
   /** N after the change. Undefined from a SuperNode of an earlier release. */
   readonly replicas?: number | undefined;
+  /** Slots of the shard tables that get another DataNode; `transfers` includes their bytes. Undefined if no scheme is in use. */
+  readonly shardMoves?: number | undefined;
 }
 
 export interface PartitionMove {

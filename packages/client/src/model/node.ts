@@ -1,5 +1,6 @@
 import { type Load, type Node, NodeState, SyncState, type SyncStatus } from "@quorumfs/proto";
 import { type WallDate, wallDate } from "../adapters/wall-date.js";
+import { type CodingInfo, toCodingInfo } from "./coding.js";
 import { type NodeRole, toRole } from "./layout.js";
 import { type DamageInfo, toDamageInfo } from "./scrub.js";
 
@@ -25,6 +26,8 @@ export interface NodeLoadInfo {
   readonly damage: DamageInfo;
   /** Undefined: the node has not compared anything yet. */
   readonly sync: SyncInfo | undefined;
+  /** Absent while no bucket has a scheme. */
+  readonly coding?: CodingInfo;
 }
 
 /** How far a DataNode is behind its fellow replicas, and its progress with moving partitions. */
@@ -117,6 +120,7 @@ export function toLoadInfo(load: Load): NodeLoadInfo {
     full: load.full,
     damage: toDamageInfo(load.damage),
     sync: load.sync && toSyncInfo(load.sync),
+    ...(load.coding && { coding: toCodingInfo([load.coding]) }),
   };
 }
 

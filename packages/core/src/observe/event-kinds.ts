@@ -63,6 +63,10 @@ export const eventKinds = {
     severity: "info",
     meaning: "Settings of a bucket, such as its policy, versioning or quota, were changed.",
   },
+  "bucket.store-changed": {
+    severity: "info",
+    meaning: "A bucket got another scheme for its large files, such as 4+2; the DataNodes convert them.",
+  },
   "bucket.full": { severity: "warning", meaning: "A bucket has reached its quota, and accepts no new content." },
   "bucket.has-room": { severity: "info", meaning: "A bucket is below its quota again." },
   "lifecycle.applied": { severity: "info", meaning: "The lifecycle rules of a bucket have removed something." },

@@ -138,6 +138,7 @@ export const routePermissions = {
   "/quorumfs.v1.AdminService/ListNodes": "known",
   "/quorumfs.v1.AdminService/ListNotificationTargets": "known",
   "/quorumfs.v1.AdminService/ListWorkloadReports": observe,
+  "/quorumfs.v1.AdminService/PlanBucketStore": { sees: ({ name }) => name },
   "/quorumfs.v1.AdminService/PlanLayout": observe,
   "/quorumfs.v1.AdminService/ReportLifecyclePass": bucketAdmin,
   "/quorumfs.v1.AdminService/ReportReplication": {
@@ -146,6 +147,7 @@ export const routePermissions = {
   "/quorumfs.v1.AdminService/SaveWorkloadReport": observe,
   // Not for the bucket's administrators, who could otherwise stop the log of their own actions.
   "/quorumfs.v1.AdminService/SetBucketAudit": operate,
+  "/quorumfs.v1.AdminService/SetBucketStore": bucketAdmin,
   "/quorumfs.v1.AdminService/SetNotificationTarget": operate,
   "/quorumfs.v1.AdminService/StopLayout": operate,
   "/quorumfs.v1.AdminService/WatchActivity": observe,

@@ -1,6 +1,7 @@
 /**
  * Creates and changes buckets. Their quorums never change, because a read with different quorums could miss a write.
  */
+import { isDeepStrictEqual } from "node:util";
 import {
   type BucketSettings,
   type BucketSettingsChange,
@@ -11,22 +12,37 @@ import {
   type Clock,
   completeQuorum,
   feedKeepMsDefault,
+  firstQuorumsOf,
   invalidArgument,
   isInternalBucket,
   type Log,
   noop,
   QuorumError,
+  type QuorumSettings,
+  quorumsFor,
   rightsToChange,
   type Semaphore,
 } from "@quorumfs/core";
-import { AuditMode, type Bucket, type CreateBucketRequest, Durability } from "@quorumfs/proto";
+import {
+  AuditMode,
+  type Bucket,
+  BucketStore,
+  BucketStoreChange,
+  type CreateBucketRequest,
+  Durability,
+  type PlanBucketStoreRequest,
+  type PlanBucketStoreResponse,
+  type SetBucketStoreRequest,
+} from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { requireLayout } from "../cluster/forming.js";
+import { shardsFormat } from "../cluster/identity.js";
 import { earlierNodes } from "../cluster/member.js";
 import type { RequestLog } from "../cluster/request-log.js";
 import type { Notice } from "../events/event-log.js";
 import { auditModeText, checkAuditMode } from "./audit-mode.js";
 import { withSettings } from "./published-settings.js";
+import { firstStore, planStore, previewStore, storeText } from "./store.js";
 import { prepareUpgradeCheck, type UpgradeGateOptions } from "./upgrade-gate.js";
 
 /** Every watcher gets them all, and every DataNode keeps them. */
@@ -34,6 +50,8 @@ const bucketsMax = 1000;
 
 /** The names that DataNodes of release 0.1.0 accept: no dots. */
 const earlierName = /^[a-z0-9-]+$/;
+
+const noStoreChange = BucketStoreChange.fromPartial({});
 
 export interface BucketsOptions extends UpgradeGateOptions {
   /** The lock that serializes all changes to the cluster. */
@@ -55,10 +73,47 @@ export class Buckets {
   /** @throws QuorumError `invalid_argument`, `precondition_failed` if it exists, `unavailable` while the cluster forms */
   async create(request: CreateBucketRequest, by: string): Promise<Bucket> {
     const requireUpgradedCluster = request.settings === undefined ? noop : await prepareUpgradeCheck(this.#options);
+    const requireShards = request.store ? await this.#prepareShardsCheck() : noop;
     return this.#options.changes.run(() => {
       requireUpgradedCluster();
+      requireShards();
       return this.#create(request, by);
     });
+  }
+
+  /**
+   * Publishes the bucket's store and the shard tables that it needs in one revision.
+   *
+   * @param by the caller, for the event
+   * @throws QuorumError `invalid_argument`, `not_found`, `precondition_failed`
+   */
+  async setStore({ name, change = noStoreChange }: SetBucketStoreRequest, by: string): Promise<Bucket> {
+    const requireShards = await this.#prepareShardsCheck();
+    return this.#options.changes.run(async () => {
+      const { state, initialNodes, notice, log } = this.#options;
+      const bucket = requireChangeable(state, name);
+      const { store, shardTables } = planStore(state, requireLayout(state, initialNodes), { name, change });
+      const before = bucket.store ?? firstStore;
+      if (isDeepStrictEqual(BucketStore.fromPartial(before), BucketStore.fromPartial(store))) return bucket;
+      requireShards();
+      await state.apply({ buckets: [{ ...bucket, store }], shardTables });
+      const fields = { bucket: name, was: storeText(before), is: storeText(store), after_ms: store.afterMs, by };
+      log.info("bucket.store-changed", fields);
+      notice("bucket.store-changed", `bucket ${name} was set to store ${fields.is} by ${by}`, { fields });
+      return state.requireBucket(name);
+    });
+  }
+
+  /** @throws QuorumError as {@link setStore} does, except for `not_found` */
+  async planStore(request: PlanBucketStoreRequest): Promise<PlanBucketStoreResponse> {
+    const { state, initialNodes } = this.#options;
+    const { name, change = noStoreChange } = request;
+    checkBucketName(name);
+    if (!isDeepStrictEqual(change, noStoreChange)) (await this.#prepareShardsCheck())();
+    const layout = requireLayout(state, initialNodes);
+    const bucket = state.bucket(name);
+    const first = bucket ? firstQuorumsOf(bucket, state.replicas) : quorumsOf(request, state.replicas);
+    return previewStore(state, layout, { name, change, quorums: quorumsFor(first, layout.replicas) });
   }
 
   /**
@@ -111,19 +166,19 @@ export class Buckets {
     });
   }
 
+  #prepareShardsCheck(): Promise<() => void> {
+    return prepareUpgradeCheck(this.#options, "buckets cannot have a scheme", shardsFormat);
+  }
+
   async #create(request: CreateBucketRequest, by: string): Promise<Bucket> {
-    const { name, readQuorum, writeQuorum, durability, audit, requestId } = request;
+    const { name, durability, audit, requestId } = request;
     const { state, requests, initialNodes, notice, clock, log } = this.#options;
     checkBucketName(name);
     if (requests.isDone(requestId)) return state.requireBucket(name);
-    const quorum = completeQuorum({
-      replicas: state.replicas,
-      ...(readQuorum !== 0 && { read: readQuorum }),
-      ...(writeQuorum !== 0 && { write: writeQuorum }),
-    });
+    const quorum = quorumsOf(request, state.replicas);
     const checked = checkDurability(durability);
     const auditMode = checkAuditMode(audit);
-    requireLayout(state, initialNodes);
+    const layout = requireLayout(state, initialNodes);
     if (auditMode !== AuditMode.AUDIT_MODE_OFF) requireSupport(state, "audit log");
     if (!earlierName.test(name)) requireUpgraded(state, name);
     if (state.bucket(name)) {
@@ -135,6 +190,7 @@ export class Buckets {
         message: `a cluster can have at most ${bucketsMax} buckets`,
       });
     }
+    const planned = request.store && planStore(state, layout, { name, change: request.store });
     const bucket: Bucket = {
       id: state.nextBucketId,
       name,
@@ -144,9 +200,11 @@ export class Buckets {
       createdAtMs: clock.wallMs(),
       deleting: false,
       audit: auditMode,
+      ...(planned && { store: planned.store }),
     };
     const settings = request.settings === undefined ? undefined : firstSettings(request.settings, name);
-    await requests.apply(settings ? withSettings(bucket, settings, clock.wallMs()) : { buckets: [bucket] }, requestId);
+    const change = settings ? withSettings(bucket, settings, clock.wallMs()) : { buckets: [bucket] };
+    await requests.apply({ ...change, ...(planned && { shardTables: planned.shardTables }) }, requestId);
     log.info("bucket.created", { bucket: name, bucketId: bucket.id, read: quorum.read, write: quorum.write });
     if (isInternalBucket(name)) return bucket;
     notice("bucket.created", `bucket ${name} was created by ${by}, with R=${quorum.read} and W=${quorum.write}`, {
@@ -154,6 +212,18 @@ export class Buckets {
     });
     return state.requireBucket(name);
   }
+}
+
+/** @throws QuorumError `invalid_argument` */
+function quorumsOf(
+  { readQuorum, writeQuorum }: Pick<CreateBucketRequest, "readQuorum" | "writeQuorum">,
+  replicas: number,
+): QuorumSettings {
+  return completeQuorum({
+    replicas,
+    ...(readQuorum !== 0 && { read: readQuorum }),
+    ...(writeQuorum !== 0 && { write: writeQuorum }),
+  });
 }
 
 /** @throws QuorumError `invalid_argument` */

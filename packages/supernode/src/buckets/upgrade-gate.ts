@@ -1,13 +1,13 @@
 /**
- * Earlier releases would ignore bucket settings, take versioned records for damage, and count votes wrongly while N
- * changes. All of these therefore wait until the whole cluster is upgraded. They raise the store's format, and from then
+ * Earlier releases would ignore bucket settings, take versioned records for damage, count votes wrongly while N
+ * changes, and not find shards. All of these therefore wait until the whole cluster is upgraded. They raise the store's format, and from then
  * on earlier DataNodes and SuperNodes cannot join.
  */
 import { type Network, QuorumError } from "@quorumfs/core";
 import type { GatewayKeys } from "../access/gateway-keys.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { settingsFormat } from "../cluster/identity.js";
-import { settingsFileRules } from "../cluster/member.js";
+import { fileRulesFor } from "../cluster/member.js";
 import { probe } from "../group/joining.js";
 import type { Roster } from "../group/roster.js";
 
@@ -22,24 +22,29 @@ export interface UpgradeGateOptions {
 /**
  * Asks the other SuperNodes for their release, which may take seconds. Call the result under the lock for changes, so
  * that no DataNode joins in between; it throws `precondition_failed` with all that is left to upgrade.
+ *
+ * @param format the format that the change gives the store
  */
 export async function prepareUpgradeCheck(
   options: UpgradeGateOptions,
   refusal = "buckets cannot have settings",
+  format = settingsFormat,
 ): Promise<() => void> {
   const { state, roster, gateways } = options;
   const upgrade = (who: string) => `upgrade ${who}, which runs an earlier release`;
-  const followers = state.storeFormat >= settingsFormat ? [] : roster.list().filter(({ leader }) => !leader);
+  const followers = state.storeFormat >= format ? [] : roster.list().filter(({ leader }) => !leader);
   const superNodes = await Promise.all(
     followers.map(async ({ address }) => {
       const answer = await probe(address, options);
       if (!answer) return [`start or remove the SuperNode at ${address}, whose release is unknown`];
-      return (answer.storeFormat ?? 0) < settingsFormat ? [upgrade(`the SuperNode at ${address}`)] : [];
+      return (answer.storeFormat ?? 0) < format ? [upgrade(`the SuperNode at ${address}`)] : [];
     }),
   );
   return () => {
-    if (state.storeFormat >= settingsFormat) return;
-    const dataNodes = state.members.filter(({ fileRules, role }) => fileRules < settingsFileRules && role !== "lost");
+    if (state.storeFormat >= format) return;
+    const dataNodes = state.members.filter(
+      ({ fileRules, role }) => fileRules < fileRulesFor(format) && role !== "lost",
+    );
     const obstacles = [
       ...superNodes.flat(),
       ...dataNodes.map(({ id }) => upgrade(`DataNode ${id}`)),

@@ -24,6 +24,7 @@ import {
   type Load,
   type Node,
   NodeState,
+  type ShardTables,
   type StoredBucketSettings,
   type SuperNodeAddresses,
   TlsMode,
@@ -81,6 +82,9 @@ export class ClusterState {
   readonly #unrecorded = new Set<NodeId>();
   readonly #firstRevision: number;
   #targets: Targets | undefined;
+  #shardTables: ShardTables | undefined;
+  /** The revision that last published the shard tables or the store of a bucket. */
+  #shardsRevision: number;
   #layout: Layout | undefined;
   #layoutMessage: Cluster["layout"];
   #superNodes: SuperNodeAddresses | undefined;
@@ -90,7 +94,7 @@ export class ClusterState {
 
   constructor(options: { readonly store: ControlStore; readonly wallMs: number; readonly tlsMode?: TlsSetting }) {
     const { store, wallMs, tlsMode = "off" } = options;
-    const { members, formers, layout, targets, changes, buckets } = store.read();
+    const { members, formers, layout, targets, shardTables, changes, buckets } = store.read();
     this.#store = store;
     this.tlsMode = tlsMode;
     this.clusterId = store.identity.clusterId;
@@ -103,6 +107,8 @@ export class ClusterState {
     for (const former of formers) this.#formers.set(former.id, former);
     for (const change of changes) this.#changes.set(change.id, change);
     this.#targets = targets;
+    this.#shardTables = shardTables;
+    this.#shardsRevision = this.#firstRevision;
     for (const bucket of buckets) this.#buckets.set(bucket.name, bucket);
     this.#layoutMessage = layout;
     this.#layout = layout && layoutFromWire(layout);
@@ -152,6 +158,11 @@ export class ClusterState {
   /** The target layout of the most recent change. */
   get targets(): Targets | undefined {
     return this.#targets;
+  }
+
+  /** Undefined until a bucket has a store. */
+  get shardTables(): ShardTables | undefined {
+    return this.#shardTables;
   }
 
   /** In order of name. */
@@ -208,6 +219,11 @@ export class ClusterState {
     return this.followedBy(id) >= (this.#layoutRevisions.get(layout) ?? this.#firstRevision);
   }
 
+  /** Whether the node follows the newest shard tables, and the stores that were published with them. */
+  hasLearnedShards(id: NodeId): boolean {
+    return !this.#shardTables || this.followedBy(id) >= this.#shardsRevision;
+  }
+
   /** Whether the node reports that it has taken over a partition that it joined in this layout. */
   hasSynced(id: NodeId, partition: number, layout: number): boolean {
     return this.#observations.get(id)?.synced.get(partition) === layout;
@@ -227,6 +243,7 @@ export class ClusterState {
       this.#formers.set(former.id, former);
     }
     if (change.targets) this.#targets = change.targets;
+    if (change.shardTables) this.#shardTables = change.shardTables;
     for (const one of change.changes ?? []) this.#changes.set(one.id, one);
     if (change.droppedChange !== undefined) this.#changes.delete(change.droppedChange);
     for (const bucket of change.buckets ?? []) this.#buckets.set(bucket.name, bucket);
@@ -237,6 +254,7 @@ export class ClusterState {
     }
     this.#publish();
     if (change.layout) this.#noteLayout(change.layout.number);
+    if (change.shardTables) this.#shardsRevision = this.#revision;
   }
 
   /** Keeps the buckets' R and W those for `replicas`, also if a caller read its bucket before they last changed. */
@@ -308,6 +326,7 @@ export class ClusterState {
       formerNodes: this.formers.map(({ id }) => id),
       tls: tlsModeToWire[this.tlsMode],
       superNodes: this.#superNodes,
+      shardTables: this.#shardTables,
     });
   }
 

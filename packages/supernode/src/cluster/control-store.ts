@@ -1,9 +1,9 @@
 /**
- * The SuperNode's durable state: the cluster's identity, members, current and target layout, and buckets with their settings. Each change
+ * The SuperNode's durable state: the cluster's identity, members, current and target layout, shard tables, and buckets with their settings. Each change
  * is one commit, which is durable before the change is published.
  */
 import { type Disk, invalidArgument, type Random, type TableWrite, type Targets } from "@quorumfs/core";
-import { Bucket, Layout, StoredBucketSettings } from "@quorumfs/proto";
+import { Bucket, Layout, ShardTables, StoredBucketSettings } from "@quorumfs/proto";
 import { SealedTable } from "@quorumfs/storage";
 import { replicasDefault } from "../config.js";
 import { type Change, decodeChange, decodeTargets, encodeChange, encodeTargets } from "../layout/change.js";
@@ -14,6 +14,7 @@ import {
   identityFormat,
   replicatedFormat,
   settingsFormat,
+  shardsFormat,
 } from "./identity.js";
 import { decodeFormer, decodeMember, encodeFormer, encodeMember, type FormerNode, type Member } from "./member.js";
 
@@ -24,6 +25,7 @@ export interface StoredCluster {
   readonly layout: Layout | undefined;
   /** The target layout of the most recent change. */
   readonly targets: Targets | undefined;
+  readonly shardTables: ShardTables | undefined;
   /** In order of id. */
   readonly changes: readonly Change[];
   readonly buckets: readonly Bucket[];
@@ -36,6 +38,8 @@ export interface ControlChange {
   readonly retired?: readonly FormerNode[];
   readonly layout?: Layout;
   readonly targets?: Targets;
+  /** Given with every change of a bucket's store, even if they are the same. */
+  readonly shardTables?: ShardTables;
   readonly changes?: readonly Change[];
   /** The id of a layout change to remove from the history. */
   readonly droppedChange?: number;
@@ -50,6 +54,7 @@ export interface ControlChange {
 const identityKey = Buffer.from("identity");
 const layoutKey = Buffer.from("layout");
 const targetsKey = Buffer.from("targets");
+const shardTablesKey = Buffer.from("shard-tables");
 
 export class ControlStore {
   readonly #disk: Disk;
@@ -131,11 +136,13 @@ export class ControlStore {
   read(): StoredCluster {
     const layout = this.#meta.get(layoutKey);
     const targets = this.#meta.get(targetsKey);
+    const shardTables = this.#meta.get(shardTablesKey);
     return {
       members: this.#members.entries().map(({ value }) => decodeMember(value)),
       formers: this.#formers.entries().map(({ value }) => decodeFormer(value)),
       layout: layout && Layout.decode(layout),
       targets: targets && decodeTargets(targets),
+      shardTables: shardTables && ShardTables.decode(shardTables),
       changes: this.#changes.entries().map(({ value }) => decodeChange(value)),
       buckets: this.#buckets.entries().map(({ value }) => Bucket.decode(value)),
     };
@@ -159,10 +166,10 @@ export class ControlStore {
 
   /** Resolves when the change is durable. @param along further writes of the same commit */
   async commit(change: ControlChange, along: readonly TableWrite[] = []): Promise<void> {
-    const { settings, isReplicated } = change;
+    const { settings, shardTables, isReplicated } = change;
     const isResized = change.layout?.resizedAt !== undefined;
     const least = settings || isResized ? settingsFormat : isReplicated ? replicatedFormat : 0;
-    const format = Math.max(this.#identity.format, least);
+    const format = Math.max(this.#identity.format, least, shardTables ? shardsFormat : 0);
     this.#identity = {
       ...this.#identity,
       format,
@@ -179,6 +186,7 @@ export class ControlStore {
     }
     if (change.layout) writes.push(this.#meta.write(layoutKey, Layout.encode(change.layout).finish()));
     if (change.targets) writes.push(this.#meta.write(targetsKey, encodeTargets(change.targets)));
+    if (shardTables) writes.push(this.#meta.write(shardTablesKey, ShardTables.encode(shardTables).finish()));
     for (const one of change.changes ?? []) writes.push(this.#changes.write(idKey(one.id), encodeChange(one)));
     if (change.droppedChange !== undefined) writes.push(this.#changes.write(idKey(change.droppedChange), undefined));
     for (const bucket of change.buckets ?? []) {

@@ -1,8 +1,7 @@
 import { completeQuorum, firstLayout, type Layout, QuorumError } from "@quorumfs/core";
 import { type Bucket, Durability } from "@quorumfs/proto";
-import { placementNode } from "../layout/planning.js";
 import type { ClusterState } from "./cluster-state.js";
-import { completeMachines, unitOf } from "./machines.js";
+import { completeMachines, unitOf, placementNode } from "./machines.js";
 import type { Member } from "./member.js";
 
 /** The bucket that every cluster has from the start. */

@@ -26,6 +26,8 @@ export const identityFormat = 2;
 export const replicatedFormat = 3;
 /** Buckets have had settings, or N has changed, whether the store is shared or not. Earlier releases refuse it, since they would ignore that. */
 export const settingsFormat = 4;
+/** Also has shard tables, which earlier releases would not publish. */
+export const shardsFormat = 5;
 
 export function encodeIdentity(identity: Identity): Uint8Array {
   return Buffer.from(JSON.stringify(identity));
@@ -35,8 +37,8 @@ export function encodeIdentity(identity: Identity): Uint8Array {
 export function decodeIdentity(bytes: Uint8Array): Identity {
   const content = parse(Buffer.from(bytes).toString("utf8"));
   const { format, clusterId, replicas, starts, changes, bucketsMade } = content;
-  if (format !== identityFormat && format !== replicatedFormat && format !== settingsFormat) {
-    throw corrupt(`format ${String(format)}; this program reads formats ${identityFormat} to ${settingsFormat}`);
+  if (!isCount(format) || format < identityFormat || format > shardsFormat) {
+    throw corrupt(`format ${String(format)}; this program reads formats ${identityFormat} to ${shardsFormat}`);
   }
   const isComplete =
     isCount(replicas) && isCount(starts) && isCount(changes) && isCount(bucketsMade) && typeof clusterId === "string";

@@ -1,9 +1,14 @@
-import { byMachine } from "@quorumfs/core";
+import { byMachine, hostOf, type PlacementNode } from "@quorumfs/core";
 import type { Member } from "./member.js";
 
 /** The unit in which messages count replicas: DataNodes if no machine has a name. */
 export function unitOf(members: readonly Member[]): "machines" | "DataNodes" {
   return members.some(({ machine }) => machine !== undefined) ? "machines" : "DataNodes";
+}
+
+export function placementNode(member: Member): PlacementNode {
+  const { id, zone, machine, capacityBytes } = member;
+  return { id, zone, machine, host: hostOf(member), weight: Math.max(1, capacityBytes) };
 }
 
 /** The machines whose processes have all joined, among these members. */

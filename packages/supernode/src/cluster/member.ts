@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { hostOf, type NodeId, nodeId } from "@quorumfs/core";
 import { type JoinRequest, NodeRole } from "@quorumfs/proto";
+import { settingsFormat, shardsFormat } from "./identity.js";
 import { hex, StoredRow } from "./stored-row.js";
 
 /**
@@ -12,8 +13,11 @@ import { hex, StoredRow } from "./stored-row.js";
 export const roles = ["active", "draining", "leaving", "lost"] as const;
 export type Role = (typeof roles)[number];
 
-/** From this value of `JoinRequest.file_rules` on, DataNodes know bucket settings, versions, locks and quotas. */
-export const settingsFileRules = 2;
+/** The least `JoinRequest.file_rules` that a DataNode needs in a cluster whose store has this format. */
+export function fileRulesFor(format: number): number {
+  if (format >= shardsFormat) return 3;
+  return format >= settingsFormat ? 2 : 0;
+}
 
 /** A DataNode as of its last Join. */
 export interface Member {

@@ -2,7 +2,7 @@ import { type CallContext, type Clock, notAllowed, type Route, unaryRoute } from
 import { ControlServiceService, type FindLeaderResponse } from "@quorumfs/proto";
 import { Callers, type KeyLookup } from "@quorumfs/security";
 import type { TlsSetting } from "../cluster/cluster-state.js";
-import { settingsFormat } from "../cluster/identity.js";
+import { shardsFormat } from "../cluster/identity.js";
 import { addressesOf } from "./group.js";
 import type { LeaderGate } from "./leader-gate.js";
 import type { Participant } from "./participant.js";
@@ -41,7 +41,7 @@ export function controlRoutes({ voter, participant, gate, tlsMode, clock }: Cont
         superNodes: { generation: group?.generation ?? 0, addresses: addressesOf(group) },
         leads: gate.term?.isFollowed ?? false,
         term: gate.term?.number ?? 0,
-        storeFormat: settingsFormat,
+        storeFormat: shardsFormat,
       };
     }),
     unaryRoute(ControlServiceService.controlVote, async (request, call) => {

@@ -1,15 +1,18 @@
 /** Finds the nodes that are leaving and hold nothing any more; a pure function. */
 import { holdersOf, type Layout, type NodeId, type Targets } from "@quorumfs/core";
-import type { Load } from "@quorumfs/proto";
+import type { Load, ShardTable } from "@quorumfs/proto";
 import type { Member } from "../cluster/member.js";
 import type { Health } from "../membership/membership.js";
 
 export interface DepartureView {
   readonly layout: Layout;
   readonly targets: Targets | undefined;
+  /** The shard tables in use. */
+  readonly tables: readonly ShardTable[];
   readonly members: readonly Member[];
   readonly healthOf: (id: NodeId) => Health;
   readonly loadOf: (id: NodeId) => Load | undefined;
+  /** Whether the node follows this layout, and the newest shard tables. */
   readonly hasLearned: (id: NodeId, layout: number) => boolean;
 }
 
@@ -21,13 +24,13 @@ export interface Departures {
 }
 
 /**
- * A node that has lost its last partition keeps its chunks until their new holders confirm that they have them all. It
- * may leave once a heartbeat, sent after it adopted that layout, reports that nothing is left. A lost node is not
+ * A node that has lost its last partition keeps its chunks and shards until their new holders confirm that they have them all. It
+ * may leave once a heartbeat, sent after it adopted that layout and those tables, reports that nothing is left. A lost node is not
  * waited for.
  */
 export function departures(view: DepartureView): Departures {
-  const { layout, targets = [], members } = view;
-  const holders = new Set<NodeId>([...holdersOf(layout), ...targets.flat()]);
+  const { layout, targets = [], tables, members } = view;
+  const holders = new Set<number>([...holdersOf(layout), ...targets.flat(), ...tables.flatMap(({ nodes }) => nodes)]);
   const ready: Member[] = [];
   const pending: { member: Member; obstacle: string }[] = [];
   for (const member of members) {
@@ -47,7 +50,10 @@ function obstacleOf({ layout, healthOf, loadOf, hasLearned }: DepartureView, { i
     );
   }
   if (!hasLearned(id, layout.number)) return `DataNode ${id} does not know the newest layout yet`;
-  const left = loadOf(id)?.sync?.leavingPartitions;
+  const { sync, coding } = loadOf(id) ?? {};
+  if (coding?.scanning) return `DataNode ${id} is still checking which shards it holds`;
+  const left = sync?.leavingPartitions;
+  if (left === 0 && coding?.leavingBytes) return `DataNode ${id} still has shards to hand over`;
   if (left === 0) return undefined;
   return left === undefined
     ? `DataNode ${id} has not reported what it still holds`

@@ -1,4 +1,5 @@
 /** Starts, stops and ends layout changes. Each transition is one commit, so a crash cannot leave it half done. */
+import { isDeepStrictEqual } from "node:util";
 import {
   type Clock,
   completeQuorum,
@@ -8,6 +9,7 @@ import {
   QuorumError,
   type Semaphore,
 } from "@quorumfs/core";
+import type { ShardTable } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { requireLayout } from "../cluster/forming.js";
 import type { ControlChange } from "../cluster/control-store.js";
@@ -18,6 +20,7 @@ import { type Change, changesKept, type ChangeState } from "./change.js";
 import { remainingIn } from "./next-step.js";
 import { makePlan, type Plan, type PlanView, type PlanWish, type RoleChange } from "./planning.js";
 import { reasonOf } from "./reason.js";
+import { currentTerms, replanTables, tablesInUse, withTables } from "./shard-tables.js";
 
 export interface LayoutChangesOptions {
   readonly state: ClusterState;
@@ -87,7 +90,8 @@ export class LayoutChanges {
       const plan = makePlan(this.view(), wish);
       const isResize = plan.replicas !== plan.base.replicas;
       if (isResize) requireUpgraded();
-      const isIdle = !isResize && plan.moves.length === 0 && !plan.reorders && plan.members.length === 0;
+      const isSame = plan.moves.length === 0 && !plan.reorders && !this.#withTables(plan.tables).shardTables;
+      const isIdle = !isResize && isSame && plan.members.length === 0;
       // The running change may still be making the moves that this plan counts as done. Let it finish.
       if (isIdle && (!state.change || state.change.state === "moving")) return state.change;
       return this.begin(plan, { reason: reasonOf(plan, changes), automatic: false, without: wish.without, by });
@@ -140,6 +144,7 @@ export class LayoutChanges {
       ...(plan.replicas !== plan.base.replicas && { layout: layoutToWire(resized) }),
       members: plan.members,
       targets: plan.targets,
+      ...this.#withTables(plan.tables),
       changes: previous ? [this.#ended(previous, "superseded"), change] : [change],
       ...(oldest && { droppedChange: oldest.id }),
     });
@@ -183,6 +188,17 @@ export class LayoutChanges {
     }
   }
 
+  /** Plans the shard tables in use for the nodes that hold files now. @param rebalance as in `PlanWish` */
+  async replanTables(rebalance: boolean): Promise<void> {
+    const { state, log } = this.#options;
+    const terms = { ...currentTerms(state, this.requireLayout()), rebalance };
+    if (terms.nodes.length === 0) return;
+    const change = this.#withTables(replanTables(tablesInUse(state), terms));
+    if (!change.shardTables) return;
+    await state.apply(change);
+    log.info("layout.tables-replanned", { nodes: terms.nodes.length });
+  }
+
   /** The current inputs for planning. */
   view(): PlanView {
     const { state } = this.#options;
@@ -190,10 +206,17 @@ export class LayoutChanges {
     return {
       layout: this.requireLayout(),
       members,
+      tables: tablesInUse(state),
       quorumsAt: (replicas) => state.quorumsAt(replicas),
       healthOf: (id) => state.healthOf(id),
       loadOf: (id) => state.loadOf(id),
     };
+  }
+
+  /** Empty if the tables are as they were, since DataNodes go through all their chunks after each change. */
+  #withTables(tables: readonly ShardTable[]): Pick<ControlChange, "shardTables"> {
+    const { state } = this.#options;
+    return isDeepStrictEqual(tables, tablesInUse(state)) ? {} : { shardTables: withTables(state.shardTables, tables) };
   }
 
   #wishFor(changes: readonly RoleChange[], replicas: number | undefined): PlanWish {

@@ -30,6 +30,7 @@ import { Eta } from "./eta.js";
 import { bytesPerPartition, makePlan } from "./planning.js";
 import { changeToWire } from "./progress.js";
 import { replacementDue } from "./replacement.js";
+import { tablesInUse } from "./shard-tables.js";
 
 /** The interval during a change: half the heartbeat interval, so that reports are acted on promptly. */
 const busyMs = 250;
@@ -123,6 +124,7 @@ export class LayoutDriver {
     await changes.run(async () => {
       if (this.#isClosed) return;
       await this.#replaceTheDead();
+      await this.#mendTables();
       await this.#step();
     });
   }
@@ -144,6 +146,8 @@ export class LayoutDriver {
         return;
       case "stop":
         if (change) await layoutChanges.stopWith(change, due.reason);
+        // The nodes that are back keep the partitions that have not moved yet, but they have lost all their slots.
+        await layoutChanges.replanTables(true);
         return;
       case "swapped": {
         const { reason, without, replacements, lost } = due;
@@ -163,6 +167,14 @@ export class LayoutDriver {
         notice("layout.replacing", reason, { fields: { change: change.id, without: without.join(" ") } });
       }
     }
+  }
+
+  /** Layout changes plan the tables themselves. This covers nodes that have gone in another way, such as by a recovery. */
+  async #mendTables(): Promise<void> {
+    const { state, layoutChanges } = this.#options;
+    const active = new Set<number>(state.members.filter(({ role }) => role === "active").map(({ id }) => id));
+    const isStale = tablesInUse(state).some(({ nodes }) => nodes.some((node) => !active.has(node)));
+    if (isStale) await layoutChanges.replanTables(false);
   }
 
   async #step(): Promise<void> {
@@ -247,10 +259,11 @@ export class LayoutDriver {
     const found = departures({
       layout,
       targets: change?.state === "moving" ? targets : undefined,
+      tables: tablesInUse(state),
       members,
       healthOf: (id) => state.healthOf(id),
       loadOf: (id) => state.loadOf(id),
-      hasLearned: (id, number) => state.hasLearned(id, number),
+      hasLearned: (id, number) => state.hasLearned(id, number) && state.hasLearnedShards(id),
     });
     const leftAtMs = clock.wallMs();
     const retired = found.ready

@@ -4,7 +4,6 @@ import {
   byMachine,
   destinations,
   holdings,
-  hostOf,
   hostsOf,
   idealShares,
   invalidArgument,
@@ -19,17 +18,20 @@ import {
   type Targets,
   unevenness,
 } from "@quorumfs/core";
-import type { LayoutPlan, Load, NodeShare, NodeTransfer, PartitionMove } from "@quorumfs/proto";
-import { unitOf } from "../cluster/machines.js";
+import type { LayoutPlan, Load, NodeShare, NodeTransfer, PartitionMove, ShardTable } from "@quorumfs/proto";
+import { placementNode, unitOf } from "../cluster/machines.js";
 import type { Member, Role } from "../cluster/member.js";
 import type { Health } from "../membership/membership.js";
 import { sameSet } from "./next-step.js";
+import { replanTables, slotMoves } from "./shard-tables.js";
 import { warningsOf } from "./warnings.js";
 
 /** The inputs of a plan. */
 export interface PlanView {
   readonly layout: Layout;
   readonly members: readonly Member[];
+  /** The shard tables in use. Default: none. */
+  readonly tables?: readonly ShardTable[];
   /** The quorums of each bucket in a group of this size. */
   readonly quorumsAt: (replicas: number) => readonly (QuorumSettings & { readonly name: string })[];
   readonly healthOf: (id: NodeId) => Health;
@@ -71,7 +73,13 @@ export interface Plan {
   readonly moves: readonly PartitionMove[];
   /** Whether the order of any partition's nodes changes. */
   readonly reorders: boolean;
+  /** The shard tables in use, after the change. */
+  readonly tables: readonly ShardTable[];
+  /** How many of their slots get another DataNode. */
+  readonly shardMoves: number;
+  /** Of partitions and shards. */
   readonly transfers: readonly NodeTransfer[];
+  /** Of partitions only: a change does not wait for shards to move. */
   readonly bytesTotal: number;
   readonly unevenness: { readonly before: number; readonly after: number };
   readonly warnings: readonly string[];
@@ -82,7 +90,7 @@ const recordBytes = 1024;
 
 /** @throws QuorumError `invalid_argument`, `not_found`, `precondition_failed` */
 export function makePlan(view: PlanView, wish: PlanWish): Plan {
-  const { layout } = view;
+  const { layout, tables: currentTables = [] } = view;
   const { replicas = layout.replicas } = wish;
   const members = view.members.map((member) => withRole(member, wish.changes));
   const current = destinations(layout);
@@ -103,14 +111,16 @@ export function makePlan(view: PlanView, wish: PlanWish): Plan {
   if (byMachine(chosen).length < replicas) throw tooFew(chosen, replicas);
   const nodes = chosen.map(placementNode);
   const noMore = chosen.filter((member) => isDown(member) || view.loadOf(member.id)?.full === true);
-  const targets = planLayout({
-    current: wish.from ?? current,
+  const terms = {
     replicas,
     nodes,
     noMore: new Set(noMore.map(({ id }) => id)),
     replacements,
     rebalance: wish.rebalance,
-  });
+  };
+  const targets = planLayout({ ...terms, current: wish.from ?? current });
+  const tables = replanTables(currentTables, { ...terms, partitions: current.length });
+  const shardMoves = slotMoves(currentTables, tables);
   const moves = movesBetween(current, targets);
   const partitionBytes = bytesPerPartition(view);
   const transfers = transfersOf(moves, { current, targets, partitionBytes });
@@ -122,7 +132,9 @@ export function makePlan(view: PlanView, wish: PlanWish): Plan {
     members: members.filter(({ id, role }) => view.members.some((was) => was.id === id && was.role !== role)),
     moves,
     reorders: targets.some((list, index) => list.some((node, rank) => node !== current[index]?.[rank])),
-    transfers,
+    tables,
+    shardMoves: shardMoves.length,
+    transfers: withShards(transfers, shardMoves, bytesPerSlot(view)),
     bytesTotal: transfers.reduce((sum, { bytesIn }) => sum + bytesIn, 0),
     unevenness: { before, after: evenness(holdings(targets), nodes, replicas) },
   };
@@ -139,6 +151,7 @@ export function planToWire(plan: Plan, estimatedMs: number): LayoutPlan {
     estimatedMs: Math.round(estimatedMs),
     warnings: [...plan.warnings],
     replicas: plan.replicas,
+    ...(plan.tables.length > 0 && { shardMoves: plan.shardMoves }),
   };
 }
 
@@ -167,15 +180,18 @@ export function bytesPerPartition({ layout, loadOf }: Pick<PlanView, "layout" | 
   for (const [node, { held }] of holdings(assignmentsOf(layout).map(({ nodes }) => nodes))) {
     const load = loadOf(node);
     if (!load) continue;
-    bytes += load.chunkBytes + load.records * recordBytes;
+    bytes += load.chunkBytes - (load.coding?.shardBytes ?? 0) + load.records * recordBytes;
     places += held;
   }
   return places === 0 ? 0 : Math.round(bytes / places);
 }
 
-export function placementNode(member: Member): PlacementNode {
-  const { id, zone, machine, capacityBytes } = member;
-  return { id, zone, machine, host: hostOf(member), weight: Math.max(1, capacityBytes) };
+/** Estimated bytes of one slot of a shard table. Loads do not tell schemes apart, so this is the mean of all. */
+function bytesPerSlot({ members, tables = [], loadOf }: PlanView): number {
+  const reports = new Map<number, number>();
+  for (const { id } of members) if (loadOf(id)) reports.set(id, loadOf(id)?.coding?.shardBytes ?? 0);
+  const slots = tables.flatMap(({ nodes }) => nodes).filter((node) => reports.has(node)).length;
+  return slots === 0 ? 0 : Math.round([...reports.values()].reduce((sum, bytes) => sum + bytes, 0) / slots);
 }
 
 function withRole(member: Member, changes: readonly RoleChange[]): Member {
@@ -248,6 +264,18 @@ function transfersOf(
     partitionsAfter: after.get(node)?.held ?? 0,
     bytesIn: (gained.get(node) ?? 0) * options.partitionBytes,
     bytesOut: (lost.get(node) ?? 0) * options.partitionBytes,
+  }));
+}
+
+function withShards(
+  transfers: readonly NodeTransfer[],
+  moves: readonly { readonly from: number; readonly to: number }[],
+  slotBytes: number,
+): readonly NodeTransfer[] {
+  return transfers.map((transfer) => ({
+    ...transfer,
+    bytesIn: transfer.bytesIn + moves.filter(({ to }) => to === transfer.node).length * slotBytes,
+    bytesOut: transfer.bytesOut + moves.filter(({ from }) => from === transfer.node).length * slotBytes,
   }));
 }
 

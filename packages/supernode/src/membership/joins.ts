@@ -3,10 +3,10 @@ import { type Clock, type Log, type NodeId, QuorumError, type Semaphore } from "
 import type { JoinRequest, JoinResponse } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { defaultBucket, layoutIfDue } from "../cluster/forming.js";
-import { settingsFormat } from "../cluster/identity.js";
+import { shardsFormat } from "../cluster/identity.js";
 import { admit } from "../cluster/joining.js";
 import { layoutToWire } from "../cluster/layout-wire.js";
-import { isUnchanged, settingsFileRules } from "../cluster/member.js";
+import { fileRulesFor, isUnchanged } from "../cluster/member.js";
 import type { Notice } from "../events/event-log.js";
 import type { SuperNodeInstruments } from "../metrics.js";
 import type { Heartbeats } from "./heartbeats.js";
@@ -49,8 +49,9 @@ export class Joins {
         request,
         certificateId,
       );
-      if (state.storeFormat >= settingsFormat && member.fileRules < settingsFileRules) {
-        const message = "this DataNode runs an earlier release, which does not know bucket settings; upgrade it";
+      if (member.fileRules < fileRulesFor(state.storeFormat)) {
+        const feature = state.storeFormat >= shardsFormat ? "erasure coding" : "bucket settings";
+        const message = `this DataNode runs an earlier release, which does not know ${feature}; upgrade it`;
         throw new QuorumError({ code: "permission_denied", message });
       }
       const before = members.find(({ id }) => id === member.id);

@@ -76,6 +76,7 @@ export async function reseed(options: ReseedOptions): Promise<boolean> {
       members: seed.members,
       retired: seed.formers,
       ...(seed.layout && { layout: seed.layout, targets: destinations(layoutFromWire(seed.layout)) }),
+      ...(seed.shardTables && { shardTables: seed.shardTables }),
       changes: change ? [change] : [],
       buckets: seed.buckets,
       removedBuckets: stored?.buckets.filter(({ id }) => !kept.has(id)) ?? [],

@@ -7,7 +7,7 @@
  * Any layout that was ever voted under was known to a majority of its nodes, so it cannot be missed.
  */
 import { assignmentsOf, type NodeId, nodeId, QuorumError } from "@quorumfs/core";
-import type { Bucket, Cluster, Layout, Node } from "@quorumfs/proto";
+import type { Bucket, Cluster, Layout, Node, ShardTables } from "@quorumfs/proto";
 import { isAnyAudited } from "../buckets/audit-mode.js";
 import { revisionsPerChange } from "../cluster/cluster-state.js";
 import type { StoredCluster } from "../cluster/control-store.js";
@@ -23,6 +23,7 @@ export interface Seed {
   readonly members: readonly Member[];
   readonly formers: readonly FormerNode[];
   readonly layout: Layout | undefined;
+  readonly shardTables: ShardTables | undefined;
   readonly buckets: readonly Bucket[];
 }
 
@@ -61,6 +62,7 @@ export function seedFrom(memories: readonly Memory[], remains: Remains): Seed | 
     members: newest.nodes.map((node) => memberOf(node, memories, remains)),
     formers: newest.formerNodes.map((id) => formerOf(nodeId(id), remains, newest.buckets)),
     layout: newest.layout && renumbered(newest.layout),
+    shardTables: newest.shardTables,
     buckets: newest.buckets,
   };
 }

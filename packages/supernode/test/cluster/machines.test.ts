@@ -1,8 +1,7 @@
 import { expect, test } from "@jest/globals";
 import { crowdedPartitions, destinations, firstLayout, nodeId } from "@quorumfs/core";
-import { completeMachines } from "../../src/cluster/machines.js";
+import { completeMachines, placementNode } from "../../src/cluster/machines.js";
 import { decodeMember, encodeMember, type Member } from "../../src/cluster/member.js";
-import { placementNode } from "../../src/layout/planning.js";
 import { replacementDue } from "../../src/layout/replacement.js";
 
 const storedRow =

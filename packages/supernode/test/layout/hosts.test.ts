@@ -2,7 +2,8 @@ import { expect, test } from "@jest/globals";
 import { destinations, firstLayout, hostOf, type Layout, nodeId, type Targets } from "@quorumfs/core";
 import { JoinRequest } from "@quorumfs/proto";
 import { decodeMember, encodeMember, type Member, memberOf } from "../../src/cluster/member.js";
-import { makePlan, placementNode, type PlanWish } from "../../src/layout/planning.js";
+import { placementNode } from "../../src/cluster/machines.js";
+import { makePlan, type PlanWish } from "../../src/layout/planning.js";
 import { replacementDue, type ReplacementView } from "../../src/layout/replacement.js";
 
 const partitions = 64;

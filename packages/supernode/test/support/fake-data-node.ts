@@ -88,6 +88,8 @@ export class FakeDataNode {
   port = 0;
   zone = "default";
   capacityBytes = 1000;
+  /** What all its Joins say, unlike those of the other nodes. */
+  says: Partial<JoinRequest> = {};
 
   constructor(options: { network: Network; clock: VirtualClock; superNode: string; storeId: Uint8Array }) {
     this.#network = options.network;
@@ -132,6 +134,7 @@ export class FakeDataNode {
         revision: this.cluster?.revision ?? 0,
         metricsAddress: "",
         fileRules: 1,
+        ...this.says,
         ...given,
       },
       {},

@@ -21,7 +21,7 @@ import {
 } from "@grpc/grpc-js";
 import { Activity, Event, Severity } from "./activity.js";
 import { Cluster, Load, Node, NodeRole, NodeState } from "./cluster.js";
-import { AuditMode, Bucket, Durability, ProcessFacts } from "./types.js";
+import { AuditMode, Bucket, BucketStore, Durability, ProcessFacts } from "./types.js";
 
 export const LayoutChangeState = {
   LAYOUT_CHANGE_STATE_UNSPECIFIED: 0,
@@ -108,6 +108,10 @@ export interface CreateBucketRequest {
   settings?:
     | string
     | undefined;
+  /** SuperNodes with a FindLeaderResponse.store_format below 5 ignore this. */
+  store?:
+    | BucketStoreChange
+    | undefined;
   /** Name of the access key that a gateway acts for; events name it. */
   actsFor?:
     | string
@@ -160,6 +164,91 @@ export interface SetBucketAuditRequest {
 
 export interface SetBucketAuditResponse {
   bucket: Bucket | undefined;
+}
+
+/** Schemes are written `4+2`, `2x` or `default`. What is absent stays as it is. */
+export interface BucketStoreChange {
+  scheme?: string | undefined;
+  afterMs?:
+    | number
+    | undefined;
+  /** The scheme of each storage class; an empty one removes the class. */
+  classes: Map<string, string>;
+}
+
+export interface BucketStoreChange_ClassesEntry {
+  key: string;
+  value: string;
+}
+
+export interface SetBucketStoreRequest {
+  name: string;
+  change: BucketStoreChange | undefined;
+}
+
+export interface SetBucketStoreResponse {
+  bucket: Bucket | undefined;
+}
+
+export interface PlanBucketStoreRequest {
+  name: string;
+  change:
+    | BucketStoreChange
+    | undefined;
+  /** As in CreateBucketRequest; ignored if the bucket exists. */
+  readQuorum: number;
+  writeQuorum: number;
+}
+
+export interface PlanBucketStoreResponse {
+  /** After the change. */
+  store: BucketStore | undefined;
+  before: Protection | undefined;
+  after:
+    | Protection
+    | undefined;
+  /** After the change, by storage class. */
+  classes: Map<string, Protection>;
+  /** Human-readable obstacles. */
+  warnings: string[];
+}
+
+export interface PlanBucketStoreResponse_ClassesEntry {
+  key: string;
+  value: Protection | undefined;
+}
+
+/** What a scheme costs on this cluster, and what it protects against. */
+export interface Protection {
+  scheme: string;
+  /** Bytes on the disks for each byte of a large file. */
+  cost: number;
+  /** What the cluster would hold if all files were stored like this. */
+  usableBytes: number;
+  /** What the shards or copies survive, and what the quorums of the records do. A file needs both. */
+  content: Failures | undefined;
+  records:
+    | Failures
+    | undefined;
+  /** See ShardTable.crowded. */
+  crowded: boolean;
+}
+
+/** How many of each may fail at the same time, whichever they are. */
+export interface Failures {
+  disks: number;
+  machines: number;
+  zones: number;
+}
+
+export interface SchemeUses {
+  uses: SchemeUse[];
+}
+
+/** The buckets that have the same quorums, and the same scheme for themselves or for a storage class. */
+export interface SchemeUse {
+  protection: Protection | undefined;
+  buckets: string[];
 }
 
 /** A bucket's settings, as the SuperNode stores them. */
@@ -300,6 +389,10 @@ export interface GetStatusResponse {
   process:
     | ProcessFacts
     | undefined;
+  /** Absent until a bucket has a BucketStore. */
+  schemes?:
+    | SchemeUses
+    | undefined;
   /** Absent unless the caller has an access key. */
   caller: CallerKey | undefined;
 }
@@ -363,7 +456,11 @@ export interface LayoutPlan {
   /** Human-readable risks and obstacles. */
   warnings: string[];
   /** N after the change. Absent from SuperNodes that cannot change it. */
-  replicas?: number | undefined;
+  replicas?:
+    | number
+    | undefined;
+  /** Slots of the shard tables that get another DataNode; `transfers` includes their bytes. Absent if no scheme is in use. */
+  shardMoves?: number | undefined;
 }
 
 export interface PartitionMove {
@@ -1081,6 +1178,7 @@ function createBaseCreateBucketRequest(): CreateBucketRequest {
     durability: 0,
     audit: undefined,
     settings: undefined,
+    store: undefined,
     actsFor: undefined,
     requestId: undefined,
   };
@@ -1105,6 +1203,9 @@ export const CreateBucketRequest: MessageFns<CreateBucketRequest> = {
     }
     if (message.settings !== undefined) {
       writer.uint32(50).string(message.settings);
+    }
+    if (message.store !== undefined) {
+      BucketStoreChange.encode(message.store, writer.uint32(58).fork()).join();
     }
     if (message.actsFor !== undefined) {
       writer.uint32(114).string(message.actsFor);
@@ -1176,6 +1277,14 @@ export const CreateBucketRequest: MessageFns<CreateBucketRequest> = {
             message.settings = reader.string();
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.store = BucketStoreChange.decode(reader, reader.uint32());
+            continue;
+          }
           case 14: {
             if (tag !== 114) {
               break;
@@ -1215,6 +1324,9 @@ export const CreateBucketRequest: MessageFns<CreateBucketRequest> = {
     message.durability = object.durability ?? 0;
     message.audit = object.audit ?? undefined;
     message.settings = object.settings ?? undefined;
+    message.store = (object.store !== undefined && object.store !== null)
+      ? BucketStoreChange.fromPartial(object.store)
+      : undefined;
     message.actsFor = object.actsFor ?? undefined;
     message.requestId = object.requestId ?? undefined;
     return message;
@@ -1754,6 +1866,899 @@ export const SetBucketAuditResponse: MessageFns<SetBucketAuditResponse> = {
     message.bucket = (object.bucket !== undefined && object.bucket !== null)
       ? Bucket.fromPartial(object.bucket)
       : undefined;
+    return message;
+  },
+};
+
+function createBaseBucketStoreChange(): BucketStoreChange {
+  return { scheme: undefined, afterMs: undefined, classes: new Map() };
+}
+
+export const BucketStoreChange: MessageFns<BucketStoreChange> = {
+  encode(message: BucketStoreChange, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.scheme !== undefined) {
+      writer.uint32(10).string(message.scheme);
+    }
+    if (message.afterMs !== undefined) {
+      writer.uint32(16).uint64(message.afterMs);
+    }
+    message.classes.forEach((value, key) => {
+      BucketStoreChange_ClassesEntry.encode({ key: key as any, value }, writer.uint32(26).fork()).join();
+    });
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): BucketStoreChange {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseBucketStoreChange();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.scheme = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.afterMs = reader.safeUint64();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            const entry3 = BucketStoreChange_ClassesEntry.decode(reader, reader.uint32());
+            if (entry3.value !== undefined) {
+              message.classes.set(entry3.key, entry3.value);
+            }
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<BucketStoreChange>, I>>(base?: I): BucketStoreChange {
+    return BucketStoreChange.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<BucketStoreChange>, I>>(object: I): BucketStoreChange {
+    const message = createBaseBucketStoreChange();
+    message.scheme = object.scheme ?? undefined;
+    message.afterMs = object.afterMs ?? undefined;
+    message.classes = (() => {
+      const m = new Map();
+      (object.classes as Map<string, string> ?? new Map()).forEach((value, key) => {
+        if (value !== undefined) {
+          m.set(key, globalThis.String(value));
+        }
+      });
+      return m;
+    })();
+    return message;
+  },
+};
+
+function createBaseBucketStoreChange_ClassesEntry(): BucketStoreChange_ClassesEntry {
+  return { key: "", value: "" };
+}
+
+export const BucketStoreChange_ClassesEntry: MessageFns<BucketStoreChange_ClassesEntry> = {
+  encode(message: BucketStoreChange_ClassesEntry, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== "") {
+      writer.uint32(18).string(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): BucketStoreChange_ClassesEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseBucketStoreChange_ClassesEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<BucketStoreChange_ClassesEntry>, I>>(base?: I): BucketStoreChange_ClassesEntry {
+    return BucketStoreChange_ClassesEntry.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<BucketStoreChange_ClassesEntry>, I>>(
+    object: I,
+  ): BucketStoreChange_ClassesEntry {
+    const message = createBaseBucketStoreChange_ClassesEntry();
+    message.key = object.key ?? "";
+    message.value = object.value ?? "";
+    return message;
+  },
+};
+
+function createBaseSetBucketStoreRequest(): SetBucketStoreRequest {
+  return { name: "", change: undefined };
+}
+
+export const SetBucketStoreRequest: MessageFns<SetBucketStoreRequest> = {
+  encode(message: SetBucketStoreRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.change !== undefined) {
+      BucketStoreChange.encode(message.change, writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SetBucketStoreRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSetBucketStoreRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.change = BucketStoreChange.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<SetBucketStoreRequest>, I>>(base?: I): SetBucketStoreRequest {
+    return SetBucketStoreRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SetBucketStoreRequest>, I>>(object: I): SetBucketStoreRequest {
+    const message = createBaseSetBucketStoreRequest();
+    message.name = object.name ?? "";
+    message.change = (object.change !== undefined && object.change !== null)
+      ? BucketStoreChange.fromPartial(object.change)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseSetBucketStoreResponse(): SetBucketStoreResponse {
+  return { bucket: undefined };
+}
+
+export const SetBucketStoreResponse: MessageFns<SetBucketStoreResponse> = {
+  encode(message: SetBucketStoreResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.bucket !== undefined) {
+      Bucket.encode(message.bucket, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SetBucketStoreResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSetBucketStoreResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.bucket = Bucket.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<SetBucketStoreResponse>, I>>(base?: I): SetBucketStoreResponse {
+    return SetBucketStoreResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SetBucketStoreResponse>, I>>(object: I): SetBucketStoreResponse {
+    const message = createBaseSetBucketStoreResponse();
+    message.bucket = (object.bucket !== undefined && object.bucket !== null)
+      ? Bucket.fromPartial(object.bucket)
+      : undefined;
+    return message;
+  },
+};
+
+function createBasePlanBucketStoreRequest(): PlanBucketStoreRequest {
+  return { name: "", change: undefined, readQuorum: 0, writeQuorum: 0 };
+}
+
+export const PlanBucketStoreRequest: MessageFns<PlanBucketStoreRequest> = {
+  encode(message: PlanBucketStoreRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.change !== undefined) {
+      BucketStoreChange.encode(message.change, writer.uint32(18).fork()).join();
+    }
+    if (message.readQuorum !== 0) {
+      writer.uint32(24).uint32(message.readQuorum);
+    }
+    if (message.writeQuorum !== 0) {
+      writer.uint32(32).uint32(message.writeQuorum);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PlanBucketStoreRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePlanBucketStoreRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.change = BucketStoreChange.decode(reader, reader.uint32());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.readQuorum = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.writeQuorum = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<PlanBucketStoreRequest>, I>>(base?: I): PlanBucketStoreRequest {
+    return PlanBucketStoreRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<PlanBucketStoreRequest>, I>>(object: I): PlanBucketStoreRequest {
+    const message = createBasePlanBucketStoreRequest();
+    message.name = object.name ?? "";
+    message.change = (object.change !== undefined && object.change !== null)
+      ? BucketStoreChange.fromPartial(object.change)
+      : undefined;
+    message.readQuorum = object.readQuorum ?? 0;
+    message.writeQuorum = object.writeQuorum ?? 0;
+    return message;
+  },
+};
+
+function createBasePlanBucketStoreResponse(): PlanBucketStoreResponse {
+  return { store: undefined, before: undefined, after: undefined, classes: new Map(), warnings: [] };
+}
+
+export const PlanBucketStoreResponse: MessageFns<PlanBucketStoreResponse> = {
+  encode(message: PlanBucketStoreResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.store !== undefined) {
+      BucketStore.encode(message.store, writer.uint32(10).fork()).join();
+    }
+    if (message.before !== undefined) {
+      Protection.encode(message.before, writer.uint32(18).fork()).join();
+    }
+    if (message.after !== undefined) {
+      Protection.encode(message.after, writer.uint32(26).fork()).join();
+    }
+    message.classes.forEach((value, key) => {
+      PlanBucketStoreResponse_ClassesEntry.encode({ key: key as any, value }, writer.uint32(34).fork()).join();
+    });
+    for (const v of message.warnings) {
+      writer.uint32(42).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PlanBucketStoreResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePlanBucketStoreResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.store = BucketStore.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.before = Protection.decode(reader, reader.uint32());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.after = Protection.decode(reader, reader.uint32());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            const entry4 = PlanBucketStoreResponse_ClassesEntry.decode(reader, reader.uint32());
+            if (entry4.value !== undefined) {
+              message.classes.set(entry4.key, entry4.value);
+            }
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.warnings.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<PlanBucketStoreResponse>, I>>(base?: I): PlanBucketStoreResponse {
+    return PlanBucketStoreResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<PlanBucketStoreResponse>, I>>(object: I): PlanBucketStoreResponse {
+    const message = createBasePlanBucketStoreResponse();
+    message.store = (object.store !== undefined && object.store !== null)
+      ? BucketStore.fromPartial(object.store)
+      : undefined;
+    message.before = (object.before !== undefined && object.before !== null)
+      ? Protection.fromPartial(object.before)
+      : undefined;
+    message.after = (object.after !== undefined && object.after !== null)
+      ? Protection.fromPartial(object.after)
+      : undefined;
+    message.classes = (() => {
+      const m = new Map();
+      (object.classes as Map<string, Protection> ?? new Map()).forEach((value, key) => {
+        if (value !== undefined) {
+          m.set(key, Protection.fromPartial(value));
+        }
+      });
+      return m;
+    })();
+    message.warnings = object.warnings?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBasePlanBucketStoreResponse_ClassesEntry(): PlanBucketStoreResponse_ClassesEntry {
+  return { key: "", value: undefined };
+}
+
+export const PlanBucketStoreResponse_ClassesEntry: MessageFns<PlanBucketStoreResponse_ClassesEntry> = {
+  encode(message: PlanBucketStoreResponse_ClassesEntry, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== undefined) {
+      Protection.encode(message.value, writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PlanBucketStoreResponse_ClassesEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePlanBucketStoreResponse_ClassesEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = Protection.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<PlanBucketStoreResponse_ClassesEntry>, I>>(
+    base?: I,
+  ): PlanBucketStoreResponse_ClassesEntry {
+    return PlanBucketStoreResponse_ClassesEntry.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<PlanBucketStoreResponse_ClassesEntry>, I>>(
+    object: I,
+  ): PlanBucketStoreResponse_ClassesEntry {
+    const message = createBasePlanBucketStoreResponse_ClassesEntry();
+    message.key = object.key ?? "";
+    message.value = (object.value !== undefined && object.value !== null)
+      ? Protection.fromPartial(object.value)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseProtection(): Protection {
+  return { scheme: "", cost: 0, usableBytes: 0, content: undefined, records: undefined, crowded: false };
+}
+
+export const Protection: MessageFns<Protection> = {
+  encode(message: Protection, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.scheme !== "") {
+      writer.uint32(10).string(message.scheme);
+    }
+    if (message.cost !== 0) {
+      writer.uint32(17).double(message.cost);
+    }
+    if (message.usableBytes !== 0) {
+      writer.uint32(24).uint64(message.usableBytes);
+    }
+    if (message.content !== undefined) {
+      Failures.encode(message.content, writer.uint32(34).fork()).join();
+    }
+    if (message.records !== undefined) {
+      Failures.encode(message.records, writer.uint32(42).fork()).join();
+    }
+    if (message.crowded !== false) {
+      writer.uint32(48).bool(message.crowded);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Protection {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseProtection();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.scheme = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 17) {
+              break;
+            }
+
+            message.cost = reader.double();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.usableBytes = reader.safeUint64();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.content = Failures.decode(reader, reader.uint32());
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.records = Failures.decode(reader, reader.uint32());
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.crowded = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<Protection>, I>>(base?: I): Protection {
+    return Protection.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<Protection>, I>>(object: I): Protection {
+    const message = createBaseProtection();
+    message.scheme = object.scheme ?? "";
+    message.cost = object.cost ?? 0;
+    message.usableBytes = object.usableBytes ?? 0;
+    message.content = (object.content !== undefined && object.content !== null)
+      ? Failures.fromPartial(object.content)
+      : undefined;
+    message.records = (object.records !== undefined && object.records !== null)
+      ? Failures.fromPartial(object.records)
+      : undefined;
+    message.crowded = object.crowded ?? false;
+    return message;
+  },
+};
+
+function createBaseFailures(): Failures {
+  return { disks: 0, machines: 0, zones: 0 };
+}
+
+export const Failures: MessageFns<Failures> = {
+  encode(message: Failures, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.disks !== 0) {
+      writer.uint32(8).uint32(message.disks);
+    }
+    if (message.machines !== 0) {
+      writer.uint32(16).uint32(message.machines);
+    }
+    if (message.zones !== 0) {
+      writer.uint32(24).uint32(message.zones);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Failures {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFailures();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.disks = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.machines = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.zones = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<Failures>, I>>(base?: I): Failures {
+    return Failures.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<Failures>, I>>(object: I): Failures {
+    const message = createBaseFailures();
+    message.disks = object.disks ?? 0;
+    message.machines = object.machines ?? 0;
+    message.zones = object.zones ?? 0;
+    return message;
+  },
+};
+
+function createBaseSchemeUses(): SchemeUses {
+  return { uses: [] };
+}
+
+export const SchemeUses: MessageFns<SchemeUses> = {
+  encode(message: SchemeUses, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    for (const v of message.uses) {
+      SchemeUse.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SchemeUses {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSchemeUses();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.uses.push(SchemeUse.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<SchemeUses>, I>>(base?: I): SchemeUses {
+    return SchemeUses.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SchemeUses>, I>>(object: I): SchemeUses {
+    const message = createBaseSchemeUses();
+    message.uses = object.uses?.map((e) => SchemeUse.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseSchemeUse(): SchemeUse {
+  return { protection: undefined, buckets: [] };
+}
+
+export const SchemeUse: MessageFns<SchemeUse> = {
+  encode(message: SchemeUse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.protection !== undefined) {
+      Protection.encode(message.protection, writer.uint32(10).fork()).join();
+    }
+    for (const v of message.buckets) {
+      writer.uint32(18).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SchemeUse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSchemeUse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.protection = Protection.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.buckets.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<SchemeUse>, I>>(base?: I): SchemeUse {
+    return SchemeUse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SchemeUse>, I>>(object: I): SchemeUse {
+    const message = createBaseSchemeUse();
+    message.protection = (object.protection !== undefined && object.protection !== null)
+      ? Protection.fromPartial(object.protection)
+      : undefined;
+    message.buckets = object.buckets?.map((e) => e) || [];
     return message;
   },
 };
@@ -3083,6 +4088,7 @@ function createBaseGetStatusResponse(): GetStatusResponse {
     ready: false,
     change: undefined,
     process: undefined,
+    schemes: undefined,
     caller: undefined,
   };
 }
@@ -3112,6 +4118,9 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
     }
     if (message.process !== undefined) {
       ProcessFacts.encode(message.process, writer.uint32(66).fork()).join();
+    }
+    if (message.schemes !== undefined) {
+      SchemeUses.encode(message.schemes, writer.uint32(242).fork()).join();
     }
     if (message.caller !== undefined) {
       CallerKey.encode(message.caller, writer.uint32(162).fork()).join();
@@ -3196,6 +4205,14 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
             message.process = ProcessFacts.decode(reader, reader.uint32());
             continue;
           }
+          case 30: {
+            if (tag !== 242) {
+              break;
+            }
+
+            message.schemes = SchemeUses.decode(reader, reader.uint32());
+            continue;
+          }
           case 20: {
             if (tag !== 162) {
               break;
@@ -3234,6 +4251,9 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
       : undefined;
     message.process = (object.process !== undefined && object.process !== null)
       ? ProcessFacts.fromPartial(object.process)
+      : undefined;
+    message.schemes = (object.schemes !== undefined && object.schemes !== null)
+      ? SchemeUses.fromPartial(object.schemes)
       : undefined;
     message.caller = (object.caller !== undefined && object.caller !== null)
       ? CallerKey.fromPartial(object.caller)
@@ -3737,6 +4757,7 @@ function createBaseLayoutPlan(): LayoutPlan {
     estimatedMs: 0,
     warnings: [],
     replicas: undefined,
+    shardMoves: undefined,
   };
 }
 
@@ -3765,6 +4786,9 @@ export const LayoutPlan: MessageFns<LayoutPlan> = {
     }
     if (message.replicas !== undefined) {
       writer.uint32(64).uint32(message.replicas);
+    }
+    if (message.shardMoves !== undefined) {
+      writer.uint32(240).uint32(message.shardMoves);
     }
     return writer;
   },
@@ -3846,6 +4870,14 @@ export const LayoutPlan: MessageFns<LayoutPlan> = {
             message.replicas = reader.uint32();
             continue;
           }
+          case 30: {
+            if (tag !== 240) {
+              break;
+            }
+
+            message.shardMoves = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3871,6 +4903,7 @@ export const LayoutPlan: MessageFns<LayoutPlan> = {
     message.estimatedMs = object.estimatedMs ?? 0;
     message.warnings = object.warnings?.map((e) => e) || [];
     message.replicas = object.replicas ?? undefined;
+    message.shardMoves = object.shardMoves ?? undefined;
     return message;
   },
 };
@@ -5671,6 +6704,33 @@ export const AdminServiceService = {
       asBuffer(SetBucketAuditResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): SetBucketAuditResponse => SetBucketAuditResponse.decode(value),
   },
+  /**
+   * Idempotent. DataNodes convert the bucket's files in the background. Fails with `precondition_failed` if a scheme does
+   * not fit the cluster, and until all SuperNodes and DataNodes know schemes.
+   */
+  setBucketStore: {
+    path: "/quorumfs.v1.AdminService/SetBucketStore" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: SetBucketStoreRequest): Buffer =>
+      asBuffer(SetBucketStoreRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): SetBucketStoreRequest => SetBucketStoreRequest.decode(value),
+    responseSerialize: (value: SetBucketStoreResponse): Buffer =>
+      asBuffer(SetBucketStoreResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): SetBucketStoreResponse => SetBucketStoreResponse.decode(value),
+  },
+  /** What SetBucketStore would cost and protect against, without changing anything. The bucket need not exist. */
+  planBucketStore: {
+    path: "/quorumfs.v1.AdminService/PlanBucketStore" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: PlanBucketStoreRequest): Buffer =>
+      asBuffer(PlanBucketStoreRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): PlanBucketStoreRequest => PlanBucketStoreRequest.decode(value),
+    responseSerialize: (value: PlanBucketStoreResponse): Buffer =>
+      asBuffer(PlanBucketStoreResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): PlanBucketStoreResponse => PlanBucketStoreResponse.decode(value),
+  },
   getBucketSettings: {
     path: "/quorumfs.v1.AdminService/GetBucketSettings" as const,
     requestStream: false as const,
@@ -5924,6 +6984,13 @@ export interface AdminServiceServer extends UntypedServiceImplementation {
   deleteBucket: handleUnaryCall<DeleteBucketRequest, DeleteBucketResponse>;
   /** Applies to future operations; DataNodes learn of the change almost at once. */
   setBucketAudit: handleUnaryCall<SetBucketAuditRequest, SetBucketAuditResponse>;
+  /**
+   * Idempotent. DataNodes convert the bucket's files in the background. Fails with `precondition_failed` if a scheme does
+   * not fit the cluster, and until all SuperNodes and DataNodes know schemes.
+   */
+  setBucketStore: handleUnaryCall<SetBucketStoreRequest, SetBucketStoreResponse>;
+  /** What SetBucketStore would cost and protect against, without changing anything. The bucket need not exist. */
+  planBucketStore: handleUnaryCall<PlanBucketStoreRequest, PlanBucketStoreResponse>;
   getBucketSettings: handleUnaryCall<GetBucketSettingsRequest, GetBucketSettingsResponse>;
   /** Fails with `precondition_failed` until all SuperNodes, DataNodes and connected gateways know bucket settings. */
   setBucketSettings: handleUnaryCall<SetBucketSettingsRequest, SetBucketSettingsResponse>;
@@ -6043,6 +7110,41 @@ export interface AdminServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: SetBucketAuditResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Idempotent. DataNodes convert the bucket's files in the background. Fails with `precondition_failed` if a scheme does
+   * not fit the cluster, and until all SuperNodes and DataNodes know schemes.
+   */
+  setBucketStore(
+    request: SetBucketStoreRequest,
+    callback: (error: ServiceError | null, response: SetBucketStoreResponse) => void,
+  ): ClientUnaryCall;
+  setBucketStore(
+    request: SetBucketStoreRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: SetBucketStoreResponse) => void,
+  ): ClientUnaryCall;
+  setBucketStore(
+    request: SetBucketStoreRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: SetBucketStoreResponse) => void,
+  ): ClientUnaryCall;
+  /** What SetBucketStore would cost and protect against, without changing anything. The bucket need not exist. */
+  planBucketStore(
+    request: PlanBucketStoreRequest,
+    callback: (error: ServiceError | null, response: PlanBucketStoreResponse) => void,
+  ): ClientUnaryCall;
+  planBucketStore(
+    request: PlanBucketStoreRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: PlanBucketStoreResponse) => void,
+  ): ClientUnaryCall;
+  planBucketStore(
+    request: PlanBucketStoreRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: PlanBucketStoreResponse) => void,
   ): ClientUnaryCall;
   getBucketSettings(
     request: GetBucketSettingsRequest,

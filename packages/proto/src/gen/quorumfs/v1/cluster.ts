@@ -151,7 +151,7 @@ export interface JoinRequest {
   /**
    * Which files this release can hold. 0, release 0.1.0: no path with a control character or an empty, "." or ".." segment, and
    * at most 16 attributes of 2 KiB. 1: every path, and at most 128 attributes of 16 KiB. 2: the same, and the node keeps
-   * Bucket.settings_revision, answers GetBucket, and knows versions, Object Lock and quotas.
+   * Bucket.settings_revision, answers GetBucket, and knows versions, Object Lock and quotas. 3: the same, and it knows shards.
    */
   fileRules: number;
   /** DataNodes with the same machine name never hold the same partition. Absent: the node has none. */

@@ -1,0 +1,98 @@
+import { invalidArgument, type Scheme, schemeName } from "@quorumfs/core";
+import type {
+  BucketStore,
+  BucketStoreChange as WireChange,
+  PlanBucketStoreResponse,
+  Protection as WireProtection,
+} from "@quorumfs/proto";
+import { required } from "./required.js";
+
+/** How a bucket stores the content of its large files. Records and small files always have N copies. */
+export interface BucketStoreInfo {
+  /** Data and parity shards, such as `4+2`; a number of copies, such as `2x`; or `default` for N copies. */
+  readonly scheme: string;
+  /** How long a new file remains N copies. Default: an hour. */
+  readonly afterMs: number;
+  /** The scheme of each S3 storage class that the bucket accepts besides `STANDARD`. */
+  readonly classes: Readonly<Record<string, string>>;
+}
+
+/** What is absent stays as it is. */
+export interface BucketStoreChange {
+  readonly scheme?: string;
+  readonly afterMs?: number;
+  /** `null` removes a class; its files then get the bucket's own scheme. */
+  readonly classes?: Readonly<Record<string, string | null>>;
+}
+
+/** How many of each may fail at the same time, whichever they are. */
+export interface Failures {
+  readonly disks: number;
+  readonly machines: number;
+  readonly zones: number;
+}
+
+/** What a scheme costs on this cluster, and what it protects against. */
+export interface Protection {
+  readonly scheme: string;
+  /** Bytes on the disks for each byte of a large file. */
+  readonly cost: number;
+  /** What the cluster would hold if all files were stored like this. */
+  readonly usableBytes: number;
+  /** After these failures, all files can still be read and written. The smaller of `content` and `records`. */
+  readonly survives: Failures;
+  readonly content: Failures;
+  /** Records remain N copies, and need the bucket's quorums. */
+  readonly records: Failures;
+  /** The cluster has become too small for the scheme to survive the loss of a machine, so new files remain N copies. */
+  readonly crowded: boolean;
+}
+
+/** What a {@link BucketStoreChange} would do. */
+export interface StorePlan {
+  /** After the change. */
+  readonly store: BucketStoreInfo;
+  readonly before: Protection;
+  readonly after: Protection;
+  /** After the change, by storage class. */
+  readonly classes: Readonly<Record<string, Protection>>;
+  /** Human-readable obstacles. */
+  readonly warnings: readonly string[];
+}
+
+export function toBucketStoreInfo({ scheme, afterMs, classes }: BucketStore): BucketStoreInfo {
+  const text = (one: Scheme | undefined) => (one ? schemeName(one) : "default");
+  return {
+    scheme: text(scheme),
+    afterMs,
+    classes: Object.fromEntries(classes.map((one) => [one.name, text(one.scheme)])),
+  };
+}
+
+/** @throws QuorumError `invalid_argument` */
+export function fromBucketStoreChange({ scheme, afterMs, classes = {} }: BucketStoreChange): WireChange {
+  if (afterMs !== undefined && !(Number.isSafeInteger(afterMs) && afterMs >= 0)) {
+    throw invalidArgument(`afterMs must be a whole number from 0, got ${afterMs}`);
+  }
+  // On the wire, an empty scheme removes the class.
+  if (Object.values(classes).includes("")) throw invalidArgument("a storage class needs a scheme, such as 4+2");
+  return { scheme, afterMs, classes: new Map(Object.entries(classes).map(([name, text]) => [name, text ?? ""])) };
+}
+
+export function toStorePlan({ store, before, after, classes, warnings }: PlanBucketStoreResponse): StorePlan {
+  return {
+    store: toBucketStoreInfo(required(store, "store")),
+    before: toProtection(before),
+    after: toProtection(after),
+    classes: Object.fromEntries([...classes].map(([name, protection]) => [name, toProtection(protection)])),
+    warnings,
+  };
+}
+
+export function toProtection(wire: WireProtection | undefined): Protection {
+  const protection = required(wire, "protection");
+  const [content, records] = [required(protection.content, "content"), required(protection.records, "records")];
+  const least = (unit: keyof Failures) => Math.min(content[unit], records[unit]);
+  const survives = { disks: least("disks"), machines: least("machines"), zones: least("zones") };
+  return { ...protection, survives, content, records };
+}

@@ -1,0 +1,196 @@
+/**
+ * Plans the table of a scheme: for each partition, the node that holds each shard. Shards differ from each other, so a
+ * node that changed its slot would have to fetch its data again. That is why `plan.ts`, which reorders nodes, cannot
+ * do this.
+ *
+ * Nodes keep their slots as far as the bounds of `shard-spread.ts` allow. The empty slots go to the nodes that are
+ * furthest below their shares, and then single slots move until each node is within one of its share. The same input
+ * gives the same table.
+ */
+import { assert } from "../assert.js";
+import type { ShardTable } from "../coding/bucket-store.js";
+import { type Scheme, widthOf } from "../coding/scheme.js";
+import type { NodeId } from "../ids.js";
+import { level } from "./exchange.js";
+import { mix32 } from "./hash.js";
+import type { PlanOptions } from "./plan.js";
+import { type Domain, shardShares, shardSpread } from "./shard-spread.js";
+
+export interface ShardPlanOptions extends Omit<PlanOptions, "current"> {
+  readonly scheme: Scheme;
+  readonly partitions: number;
+  /** The nodes of the scheme's present table, if it has one. */
+  readonly current?: readonly number[] | undefined;
+}
+
+export function planShardTable(options: ShardPlanOptions): ShardTable<NodeId> & { readonly scheme: Scheme } {
+  const { nodes, scheme, replicas, rebalance = true } = options;
+  assert(nodes.length > 0, "a shard table needs a node");
+  const { root, crowded } = shardSpread(nodes, scheme, replicas);
+  const draft = new Draft(root, options);
+  draft.fill();
+  if (rebalance) draft.balance();
+  return { scheme, nodes: draft.nodes(), crowded };
+}
+
+/** A domain, with what each partition has in it. */
+interface Tally {
+  readonly min: number;
+  readonly max: number;
+  /** By partition: the shards that are placed in the domain, plus those that its parts still need to reach their `min`. */
+  readonly claimed: Uint8Array;
+}
+
+interface Holder {
+  readonly id: NodeId;
+  /** The domains that contain it, from the node itself up to the cluster. */
+  readonly path: readonly Tally[];
+  readonly ideal: number;
+  readonly mayGain: boolean;
+  readonly slots: Set<number>;
+}
+
+/** The table under construction. A slot is an index into it. */
+class Draft {
+  readonly #width: number;
+  readonly #holders: readonly Holder[];
+  readonly #slots: (Holder | undefined)[];
+  readonly #before: readonly number[];
+
+  constructor(root: Domain, { scheme, partitions, current = [], noMore, replacements }: ShardPlanOptions) {
+    const shares = shardShares(root);
+    const holdersIn = ({ min, max, node, children }: Domain, above: readonly Tally[]): Holder[] => {
+      const path = [{ min, max, claimed: new Uint8Array(partitions) }, ...above];
+      path[0]?.claimed.fill(children.reduce((sum, child) => sum + child.min, 0));
+      if (!node) return children.flatMap((child) => holdersIn(child, path));
+      const { id } = node;
+      return [{ id, path, ideal: (shares.get(id) ?? 0) * partitions, mayGain: !noMore?.has(id), slots: new Set() }];
+    };
+    this.#width = widthOf(scheme);
+    this.#holders = holdersIn(root, []);
+    this.#slots = Array.from({ length: partitions * this.#width }, () => undefined);
+    this.#before = current;
+    const byId = new Map<number, Holder>(this.#holders.map((holder) => [holder.id, holder]));
+    const successors = new Map<number, number>(replacements);
+    // The nodes that stay go first, so that a successor never displaces one of them.
+    for (const [slot, id] of current.entries()) this.#keep(slot, byId.get(id));
+    for (const [slot, id] of current.entries()) this.#keep(slot, byId.get(successors.get(id) ?? 0));
+  }
+
+  nodes(): NodeId[] {
+    return this.#slots.map((holder) => {
+      assert(holder !== undefined, "a slot was left empty");
+      return holder.id;
+    });
+  }
+
+  fill(): void {
+    const width = this.#width;
+    for (let index = 0; index < this.#slots.length; index += 1) {
+      const partition = this.#partitionOf(index);
+      // Each partition begins at another slot. Otherwise the largest nodes would hold the data shards, and serve all reads.
+      const slot = partition * width + ((index + partition) % width);
+      if (!this.#slots[slot]) this.#place(slot, this.#furthestBelowShare(partition));
+    }
+  }
+
+  balance(): void {
+    const holders = this.#holders;
+    const counts = holders.map(({ slots }) => slots.size);
+    const holderAt = (index: number): Holder => {
+      const holder = holders[index];
+      assert(holder !== undefined, "a slot was given to an unknown node");
+      return holder;
+    };
+    level({
+      counts,
+      ideals: holders.map(({ ideal }) => ideal),
+      low: holders.map(({ ideal, mayGain }) => (mayGain ? Math.floor(ideal + rounding) : 0)),
+      high: holders.map(({ ideal }) => Math.ceil(ideal - rounding)),
+      find: (from, to, taken) => this.#bestToMove(holderAt(from), holderAt(to), taken),
+      give: ({ partition: slot, from, to }) => {
+        this.#clear(slot, holderAt(from));
+        this.#place(slot, holderAt(to));
+        for (const index of [from, to]) counts[index] = holderAt(index).slots.size;
+      },
+    });
+  }
+
+  #keep(slot: number, holder: Holder | undefined): void {
+    if (holder && !this.#slots[slot] && fits(holder, this.#partitionOf(slot))) this.#place(slot, holder);
+  }
+
+  /** A node that should get no new slots is still better than a missing shard. */
+  #furthestBelowShare(partition: number): Holder {
+    let best: Holder | undefined;
+    let bestWant = -Infinity;
+    for (const holder of this.#holders) {
+      if (!fits(holder, partition)) continue;
+      const { ideal, slots, mayGain } = holder;
+      const want = Math.ceil(ideal - slots.size) + draw(partition, holder) - (mayGain ? 0 : 2 * this.#slots.length);
+      if (want > bestWant) [best, bestWant] = [holder, want];
+    }
+    assert(best !== undefined, "the bounds leave no node for a slot");
+    return best;
+  }
+
+  /** Moving a slot that has moved anyway costs nothing more, and moving one back saves a move. */
+  #bestToMove(from: Holder, to: Holder, taken: ReadonlySet<number>): number | undefined {
+    if (!to.mayGain) return undefined;
+    const busy = new Set([...taken].map((slot) => this.#partitionOf(slot)));
+    let best: number | undefined;
+    let bestRank = -1;
+    for (const slot of from.slots) {
+      const partition = this.#partitionOf(slot);
+      const before = this.#before[slot];
+      const rank = (before === from.id ? 0 : 1) + (before === to.id ? 1 : 0) + draw(slot, to);
+      if (rank <= bestRank || busy.has(partition)) continue;
+      claim(from, partition, -1);
+      if (fits(to, partition)) [best, bestRank] = [slot, rank];
+      claim(from, partition, 1);
+    }
+    return best;
+  }
+
+  #place(slot: number, holder: Holder): void {
+    this.#slots[slot] = holder;
+    holder.slots.add(slot);
+    claim(holder, this.#partitionOf(slot), 1);
+  }
+
+  #clear(slot: number, holder: Holder): void {
+    holder.slots.delete(slot);
+    claim(holder, this.#partitionOf(slot), -1);
+  }
+
+  #partitionOf(slot: number): number {
+    return Math.floor(slot / this.#width);
+  }
+}
+
+/** Whether the node can take one more shard, such that the partition can still be completed within all bounds. */
+function fits({ path }: Holder, partition: number): boolean {
+  for (const { min, max, claimed } of path) {
+    const count = claimed[partition] ?? 0;
+    if (count < min) return true;
+    if (count >= max) return false;
+  }
+  return true;
+}
+
+/** The domains above one that is below its `min` have counted that shard all along. */
+function claim({ path }: Holder, partition: number, change: 1 | -1): void {
+  for (const { min, claimed } of path) {
+    const count = claimed[partition] ?? 0;
+    claimed[partition] = count + change;
+    if (Math.min(count, count + change) < min) return;
+  }
+}
+
+/** Uniform in [0, 1), and the same for the same pair in every plan. */
+function draw(place: number, { id }: Holder): number {
+  return mix32(mix32(place + 1) ^ id) / 2 ** 32;
+}
+
+/** Shares are found by bisection, so a whole number may come out slightly off. */
+const rounding = 1e-6;

@@ -1,0 +1,135 @@
+/**
+ * How the shards of a chunk spread over the things that fail together. Zones, hosts, machines and nodes form a tree,
+ * and each of these failure domains may hold between `min` and `max` shards of every partition. The bounds are as even
+ * as the tree allows. Hosts come first, as in the layout: a zone gets no more than its hosts can take.
+ */
+import type { NodeId } from "../ids.js";
+import { type Scheme, widthOf } from "../coding/scheme.js";
+import { byMachine } from "./machine.js";
+import type { PlacementNode } from "./placement.js";
+
+interface Bounds {
+  readonly min: number;
+  readonly max: number;
+}
+
+export interface Domain extends Bounds {
+  readonly children: readonly Domain[];
+  /** Set in the leaves. */
+  readonly node?: PlacementNode;
+}
+
+export interface ShardSpread {
+  readonly root: Domain;
+  /** See `ShardTable.crowded`. */
+  readonly crowded: boolean;
+  /** Whether a node may have to hold several shards of a chunk. */
+  readonly sharesNodes: boolean;
+}
+
+type Machine = readonly [PlacementNode, ...PlacementNode[]];
+type Host = readonly [Machine, ...Machine[]];
+
+/**
+ * A node gets several shards of a chunk only if there are too few nodes, or if that is the only way to survive the loss
+ * of a host.
+ *
+ * @param nodes at least one
+ * @param replicas N
+ */
+export function shardSpread(nodes: readonly PlacementNode[], scheme: Scheme, replicas: number): ShardSpread {
+  const width = widthOf(scheme);
+  const hosts = byHost(nodes.toSorted((a, b) => a.id - b.id));
+  const roomOf = (perNode: number) => hosts.map((host) => ({ min: 0, max: host.flat().length * perNode }));
+  const isCrowded = (perNode: number): boolean =>
+    replicas > 1 && hosts.length > 1 && divide(width, roomOf(perNode)).some(({ max }) => max > scheme.parity);
+  let perNode = Math.ceil(width / nodes.length);
+  if (!isCrowded(width)) while (isCrowded(perNode)) perNode += 1;
+
+  const hostBounds = divide(width, roomOf(perNode));
+  const domains = hosts.map((host, index) => ({
+    zone: host[0][0].zone,
+    ...hostDomain(host, hostBounds[index] ?? none, perNode),
+  }));
+  const zones = groupBy(domains, ({ zone }) => zone);
+  const zoneBounds = divide(width, zones.map(sumOf));
+  const children = zones.map((children, index) => ({ ...(zoneBounds[index] ?? none), children }));
+  return { root: { min: width, max: width, children }, crowded: isCrowded(perNode), sharesNodes: perNode > 1 };
+}
+
+/** Each node's share of all slots, in shards per partition. Shares follow weight, within the bounds. */
+export function shardShares(root: Domain): ReadonlyMap<NodeId, number> {
+  const shares = new Map<NodeId, number>();
+  const total = (domains: readonly Domain[], scale: number): number =>
+    domains.reduce((sum, domain) => sum + filled(domain, scale), 0);
+  const filled = (domain: Domain, scale: number): number =>
+    clamp(domain.node ? domain.node.weight * scale : total(domain.children, scale), domain);
+  const assign = ({ node, children }: Domain, share: number): void => {
+    if (node) return void shares.set(node.id, share);
+    // Weights are bytes, so the scale is found by bisecting its exponent.
+    let [low, high] = [-80, 16];
+    for (let step = 0; step < 60; step += 1) {
+      const middle = (low + high) / 2;
+      if (total(children, 2 ** middle) < share) low = middle;
+      else high = middle;
+    }
+    for (const child of children) assign(child, filled(child, 2 ** high));
+  };
+  assign(root, root.max);
+  return shares;
+}
+
+const none: Bounds = { min: 0, max: 0 };
+
+/** If all nodes are on one host, its machines take the place of hosts. */
+function byHost(nodes: readonly PlacementNode[]): readonly Host[] {
+  const machines = byMachine(nodes);
+  const hosts = groupBy(machines, ([{ host }]) => host);
+  return hosts.length > 1 ? hosts : machines.map((machine) => [machine]);
+}
+
+function hostDomain(host: Host, bounds: Bounds, perNode: number): Domain {
+  const machineBounds = divideBounds(
+    bounds,
+    host.map(({ length }) => length * perNode),
+  );
+  const children = host.map((machine, index) => {
+    const { min, max } = machineBounds[index] ?? none;
+    const each = { min: Math.floor(min / machine.length), max: Math.ceil(max / machine.length) };
+    return { min, max, children: machine.map((node) => ({ ...each, node, children: [] })) };
+  });
+  return { ...bounds, children };
+}
+
+function divideBounds({ min, max }: Bounds, rooms: readonly number[]): readonly Bounds[] {
+  const limits = rooms.map((room) => ({ min: 0, max: room }));
+  const most = divide(max, limits);
+  return divide(min, limits).map((least, index) => ({ min: least.min, max: most[index]?.max ?? 0 }));
+}
+
+/** Divides shards evenly: nobody gets one more while another that has room has fewer. */
+function divide(shards: number, limits: readonly Bounds[]): readonly Bounds[] {
+  const filledTo = (level: number): number => limits.reduce((sum, limit) => sum + clamp(level, limit), 0);
+  let level = 0;
+  while (level < shards && filledTo(level + 1) <= shards) level += 1;
+  const above = filledTo(level) < shards ? level + 1 : level;
+  return limits.map((limit) => ({ min: clamp(level, limit), max: clamp(above, limit) }));
+}
+
+function sumOf(all: readonly Bounds[]): Bounds {
+  return all.reduce((sum, { min, max }) => ({ min: sum.min + min, max: sum.max + max }), none);
+}
+
+function clamp(value: number, { min, max }: Bounds): number {
+  return Math.min(max, Math.max(min, value));
+}
+
+function groupBy<Item>(items: readonly Item[], keyOf: (item: Item) => unknown): (readonly [Item, ...Item[]])[] {
+  const groups = new Map<unknown, [Item, ...Item[]]>();
+  for (const item of items) {
+    const group = groups.get(keyOf(item));
+    if (group) group.push(item);
+    else groups.set(keyOf(item), [item]);
+  }
+  return [...groups.values()];
+}

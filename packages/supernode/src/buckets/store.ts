@@ -1,0 +1,162 @@
+/** Checks a change of how a bucket stores its large files, and plans the shard tables that it needs. Pure. */
+import {
+  countText,
+  firstQuorumsOf,
+  invalidArgument,
+  isInternalBucket,
+  type Layout,
+  parseScheme,
+  QuorumError,
+  type QuorumSettings,
+  quorumsFor,
+  sameScheme,
+  type Scheme,
+  schemeName,
+  shardSpread,
+  tableOf,
+  widthOf,
+} from "@quorumfs/core";
+import type { BucketStore, BucketStoreChange, PlanBucketStoreResponse, SchemeUse, ShardTables } from "@quorumfs/proto";
+import type { ClusterState } from "../cluster/cluster-state.js";
+import { protectionOf } from "../layout/protection.js";
+import {
+  currentTerms,
+  planTable,
+  schemesOf,
+  tablesInUse,
+  type TableTerms,
+  targetsOf,
+  withTables,
+} from "../layout/shard-tables.js";
+
+/** Files that are replaced or deleted within an hour, as many are, never need to be coded. */
+export const firstStore: BucketStore = { afterMs: 3_600_000, classes: [] };
+
+const afterMsMax = 365 * 86_400_000;
+/** S3 has about as many. DataNodes try each class of a bucket on each of its chunks. */
+const classesMax = 8;
+/** Every client gets all tables, which have 3 to 24 KiB each, and every layout change plans them again. */
+const schemesInUseMax = 8;
+const classPattern = /^[A-Z][A-Z0-9_]{0,31}$/;
+/** Suggested in place of a scheme that does not fit. */
+const usualSchemes = ["8+3", "4+2", "3+2", "2+1", "2x"].map(parseScheme);
+
+export interface StoreWish {
+  readonly name: string;
+  readonly change: BucketStoreChange;
+}
+
+export interface PlannedStore {
+  readonly store: BucketStore;
+  /** All tables, including those that the store needs. */
+  readonly shardTables: ShardTables;
+}
+
+/** The bucket need not exist. @throws QuorumError `invalid_argument`, `precondition_failed` if a scheme does not fit */
+export function planStore(state: ClusterState, layout: Layout, { name, change }: StoreWish): PlannedStore {
+  if (isInternalBucket(name)) throw invalidArgument(`bucket ${name} is internal, and always keeps N copies`);
+  const before = state.bucket(name)?.store;
+  const store = changedStore(before ?? firstStore, change);
+  const others = state.buckets.filter((bucket) => bucket.name !== name).map((bucket) => bucket.store);
+  if (schemesOf([...others, store]).length > schemesInUseMax) {
+    throw refused(`a cluster can use at most ${schemesInUseMax} schemes at a time`);
+  }
+  const terms = currentTerms(state, layout);
+  const added = schemesOf([store]).filter((scheme) => !schemesOf([before]).some((had) => sameScheme(had, scheme)));
+  for (const scheme of added) requireFit(scheme, terms);
+  const inUse = tablesInUse(state);
+  const tables = added
+    .filter((scheme) => !tableOf(inUse, scheme))
+    .map((scheme) => planTable(scheme, tableOf(state.shardTables?.tables ?? [], scheme), terms));
+  return { store, shardTables: withTables(state.shardTables, tables) };
+}
+
+/** What a change would cost and protect against. @param quorums the bucket's, for the layout's N */
+export function previewStore(
+  state: ClusterState,
+  layout: Layout,
+  wish: StoreWish & { readonly quorums: QuorumSettings },
+): PlanBucketStoreResponse {
+  const { store, shardTables } = planStore(state, layout, wish);
+  const placement = { members: state.members, targets: targetsOf(state, layout) };
+  const under = (scheme: Scheme | undefined) =>
+    protectionOf(placement, wish.quorums, scheme && tableOf(shardTables.tables, scheme));
+  const down = currentTerms(state, layout).nodes.filter(({ id }) => state.healthOf(id) === "down");
+  const waits = schemesOf([store]).length > 0 ? down : [];
+  return {
+    store,
+    before: under(state.bucket(wish.name)?.store?.scheme),
+    after: under(store.scheme),
+    classes: new Map(store.classes.map(({ name, scheme }) => [name, under(scheme)])),
+    warnings: waits.map(({ id }) => `DataNode ${id} is down: chunks that need it are not converted until it is back`),
+  };
+}
+
+/** The protection of all buckets and their classes. Those with the same scheme and quorums share an entry. */
+export function schemeUses(state: ClusterState, layout: Layout): readonly SchemeUse[] {
+  const placement = { members: state.members, targets: targetsOf(state, layout) };
+  const uses = new Map<string, SchemeUse>();
+  for (const bucket of state.buckets.filter(({ name }) => !isInternalBucket(name))) {
+    const quorums = quorumsFor(firstQuorumsOf(bucket, state.replicas), layout.replicas);
+    const store = bucket.store ?? firstStore;
+    for (const { scheme } of [store, ...store.classes]) {
+      const key = `${schemeText(scheme)} ${Math.max(quorums.read, quorums.write)}`;
+      const table = scheme && tableOf(state.shardTables?.tables ?? [], scheme);
+      const use = uses.get(key) ?? { protection: protectionOf(placement, quorums, table), buckets: [] };
+      if (use.buckets.at(-1) !== bucket.name) use.buckets.push(bucket.name);
+      uses.set(key, use);
+    }
+  }
+  return [...uses.values()];
+}
+
+/** `4+2`, `4+2, STANDARD_IA=8+3`. */
+export function storeText({ scheme, classes }: BucketStore): string {
+  return [schemeText(scheme), ...classes.map((one) => `${one.name}=${schemeText(one.scheme)}`)].join(", ");
+}
+
+function schemeText(scheme: Scheme | undefined): string {
+  return scheme ? schemeName(scheme) : "default";
+}
+
+function changedStore(before: BucketStore, change: BucketStoreChange): BucketStore {
+  const parse = (text: string) => (text === "default" ? undefined : parseScheme(text));
+  const { afterMs = before.afterMs } = change;
+  if (afterMs > afterMsMax) throw invalidArgument("new files can remain copies for at most 365 days");
+  const classes = before.classes.filter(({ name }) => !change.classes.has(name));
+  for (const [name, text] of change.classes) {
+    if (name === "STANDARD") throw invalidArgument("the class STANDARD always has the bucket's own scheme");
+    if (!classPattern.test(name)) {
+      const given = JSON.stringify(name.slice(0, 40));
+      throw invalidArgument(`${given} is not a storage class; use up to 32 capitals, digits and _, as in STANDARD_IA`);
+    }
+    if (text !== "") classes.push({ name, scheme: parse(text) });
+  }
+  if (classes.length > classesMax) throw invalidArgument(`a bucket can have at most ${classesMax} storage classes`);
+  return {
+    scheme: change.scheme === undefined ? before.scheme : parse(change.scheme),
+    afterMs,
+    classes: classes.sort((a, b) => (a.name < b.name ? -1 : 1)),
+  };
+}
+
+function requireFit(scheme: Scheme, { nodes, replicas }: TableTerms): void {
+  const fits = (one: Scheme): boolean => {
+    if (widthOf(one) > nodes.length) return false;
+    const { crowded, sharesNodes } = shardSpread(nodes, one, replicas);
+    return !crowded && !sharesNodes;
+  };
+  if (fits(scheme)) return;
+  const [name, width] = [schemeName(scheme), widthOf(scheme)];
+  const reason =
+    width > nodes.length
+      ? `${name} needs ${width} DataNodes that hold files, and the cluster has ${nodes.length}`
+      : `${name} would put more than ${countText(scheme.parity, "shard")} of a chunk on one machine, ` +
+        "so that losing the machine would lose files";
+  const fitting = usualSchemes.filter(fits).map(schemeName);
+  throw refused(`${reason}; ${fitting.length > 0 ? `these would fit: ${fitting.join(", ")}` : "add DataNodes first"}`);
+}
+
+function refused(message: string): QuorumError {
+  return new QuorumError({ code: "precondition_failed", message });
+}

@@ -1,0 +1,74 @@
+/**
+ * Which failures a bucket survives, so that all its files can still be read and written. Pure.
+ *
+ * A large file needs enough of its shards, but also a quorum of its record, which remains N copies. The weaker of the
+ * two decides. The answer is for the worst choice of failures, and for a cluster in which nothing is missing yet.
+ */
+import { hostOf, type QuorumSettings, schemeName, type Targets, widthOf } from "@quorumfs/core";
+import type { Failures, Protection, ShardTable } from "@quorumfs/proto";
+import type { Member } from "../cluster/member.js";
+
+export interface Placement {
+  readonly members: readonly Member[];
+  /** The replicas of each partition. */
+  readonly targets: Targets;
+}
+
+type Groups = readonly (readonly number[])[];
+
+/** @param table undefined for N copies */
+export function protectionOf(
+  { members, targets }: Placement,
+  { replicas, read, write }: QuorumSettings,
+  table: ShardTable | undefined,
+): Protection {
+  const records = survivedBy(members, targets, replicas - Math.max(read, write));
+  if (!table?.scheme) {
+    const usableBytes = usableOf(members, targets, 1);
+    return { scheme: "default", cost: replicas, usableBytes, content: records, records, crowded: false };
+  }
+  const { scheme, nodes, crowded } = table;
+  const width = widthOf(scheme);
+  const groups = targets.map((_, partition) => nodes.slice(partition * width, (partition + 1) * width));
+  return {
+    scheme: schemeName(scheme),
+    cost: width / scheme.data,
+    usableBytes: usableOf(members, groups, scheme.data),
+    content: survivedBy(members, groups, scheme.parity),
+    records,
+    crowded,
+  };
+}
+
+/** @param spare how many members each group can lose */
+function survivedBy(members: readonly Member[], groups: Groups, spare: number): Failures {
+  const survived = (domainOf: (member: Member) => string): number => {
+    const domains = new Map<number, string>(members.map((member) => [member.id, domainOf(member)]));
+    return groups.reduce((least, group) => Math.min(least, domainsWithin(spare, group, domains)), spare);
+  };
+  return { disks: survived(diskOf), machines: survived(hostOf), zones: survived(({ zone }) => zone) };
+}
+
+/** How many domains may fail, if they are those with the most members of the group. */
+function domainsWithin(spare: number, group: readonly number[], domains: ReadonlyMap<number, string>): number {
+  const sizes = new Map<string | undefined, number>();
+  for (const node of group) sizes.set(domains.get(node), (sizes.get(domains.get(node)) ?? 0) + 1);
+  let lost = 0;
+  return [...sizes.values()].sort((a, b) => b - a).filter((size) => (lost += size) <= spare).length;
+}
+
+/** The DataNodes of `--processes` share one volume. */
+function diskOf({ id, machine, disk, processes = 1 }: Member): string {
+  return machine !== undefined && disk === undefined && processes > 1 ? machine : String(id);
+}
+
+/** The size of all files when the first node is full. @param data into how many pieces a chunk is cut */
+function usableOf(members: readonly Member[], groups: Groups, data: number): number {
+  const held = new Map<number, number>();
+  for (const node of groups.flat()) held.set(node, (held.get(node) ?? 0) + 1);
+  const pieceBytes = members.flatMap(({ id, capacityBytes }) => {
+    const pieces = held.get(id);
+    return pieces === undefined ? [] : [capacityBytes / pieces];
+  });
+  return pieceBytes.length === 0 ? 0 : Math.floor(Math.min(...pieceBytes) * data * groups.length);
+}

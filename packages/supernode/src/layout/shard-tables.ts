@@ -1,0 +1,80 @@
+/** Keeps the shard tables in step with the buckets and the layout. Pure. */
+import {
+  assignmentsOf,
+  destinations,
+  type Layout,
+  type NodeId,
+  type PlanOptions,
+  planShardTable,
+  sameScheme,
+  type Scheme,
+  tableOf,
+} from "@quorumfs/core";
+import type { Bucket, BucketStore, ShardTable, ShardTables } from "@quorumfs/proto";
+import type { ClusterState } from "../cluster/cluster-state.js";
+import { placementNode } from "../cluster/machines.js";
+import type { Member } from "../cluster/member.js";
+
+/** The nodes that are to hold shards, and how freely slots may move between them. */
+export type TableTerms = Omit<PlanOptions, "current"> & { readonly partitions: number };
+
+/** Each scheme once. */
+export function schemesOf(stores: readonly (BucketStore | undefined)[]): readonly Scheme[] {
+  const all = stores.flatMap((store) => (store ? [store, ...store.classes] : [])).flatMap(({ scheme }) => scheme ?? []);
+  return all.filter((scheme, index) => all.findIndex((other) => sameScheme(other, scheme)) === index);
+}
+
+/** The other tables only tell readers where to look for shards that have not been converted yet. */
+export function tablesInUse(state: {
+  readonly buckets: readonly Bucket[];
+  readonly shardTables: ShardTables | undefined;
+}): readonly ShardTable[] {
+  const schemes = schemesOf(state.buckets.map(({ store }) => store));
+  return schemes.flatMap((scheme) => tableOf(state.shardTables?.tables ?? [], scheme) ?? []);
+}
+
+export function planTable(scheme: Scheme, current: ShardTable | undefined, terms: TableTerms): ShardTable {
+  const { nodes, crowded } = planShardTable({ ...terms, scheme, current: current?.nodes });
+  return { scheme, nodes: [...nodes], crowded };
+}
+
+export function replanTables(tables: readonly ShardTable[], terms: TableTerms): readonly ShardTable[] {
+  return tables.flatMap((table) => (table.scheme ? [planTable(table.scheme, table, terms)] : []));
+}
+
+/** Adds tables, or replaces those of the same schemes. */
+export function withTables(known: ShardTables | undefined, tables: readonly ShardTable[]): ShardTables {
+  const others = known?.tables.filter((old) => !tables.some(({ scheme }) => sameScheme(scheme, old.scheme))) ?? [];
+  return { tables: [...others, ...tables] };
+}
+
+/** Where each partition is headed. */
+export function targetsOf({ change, targets }: ClusterState, layout: Layout): readonly (readonly NodeId[])[] {
+  return (change?.state === "moving" ? targets : undefined) ?? destinations(layout);
+}
+
+/** The terms for a table outside of a layout change: its nodes are the active ones that hold files, or are about to. */
+export function currentTerms(state: ClusterState, layout: Layout): TableTerms {
+  const holders = new Set(targetsOf(state, layout).flat());
+  const members = state.members.filter(({ id, role }) => role === "active" && holders.has(id));
+  const isUnable = ({ id }: Member) => state.healthOf(id) === "down" || state.loadOf(id)?.full === true;
+  return {
+    nodes: members.map(placementNode),
+    replicas: layout.replicas,
+    partitions: assignmentsOf(layout).length,
+    noMore: new Set(members.filter(isUnable).map(({ id }) => id)),
+  };
+}
+
+/** The slots that get another node. Both lists have the same schemes in the same order. */
+export function slotMoves(
+  before: readonly ShardTable[],
+  after: readonly ShardTable[],
+): readonly { readonly from: number; readonly to: number }[] {
+  return after.flatMap(({ nodes }, table) =>
+    nodes.flatMap((to, slot) => {
+      const from = before[table]?.nodes[slot] ?? to;
+      return from === to ? [] : [{ from, to }];
+    }),
+  );
+}
