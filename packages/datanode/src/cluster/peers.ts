@@ -38,6 +38,8 @@ export class Peer {
   takesRecords = false;
   /** The same for `ReplicaRequest.create`. */
   takesCreates = false;
+  /** The same for `ReplicaRequest.range`. */
+  takesRanges = false;
   readonly #connect: (purpose: "votes" | "bulk") => Channel;
   readonly #votesChannel: Channel;
   #bulkChannel: Channel | undefined;
@@ -71,6 +73,7 @@ export class Peer {
       unpack: (frame) => {
         this.takesRecords = frame.takesRecords ?? false;
         this.takesCreates = frame.takesCreates ?? false;
+        this.takesRanges = frame.takesRanges ?? false;
         return frame.responses;
       },
       bytesOf: sizeOf,

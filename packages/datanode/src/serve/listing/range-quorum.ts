@@ -19,14 +19,16 @@ import {
   quorumShortfall,
   type RangePage,
 } from "@quorumfs/core";
-import { ReplicaServiceService } from "@quorumfs/proto";
+import { type RangeReadRequest, type RangeReadResponse, ReplicaServiceService } from "@quorumfs/proto";
+import { errorFromDetail } from "@quorumfs/rpc";
 import type { BucketView, ClusterView } from "../../cluster/cluster-view.js";
-import type { Peers } from "../../cluster/peers.js";
+import type { Peer, Peers } from "../../cluster/peers.js";
 import type { RangeRows } from "../../store/records/range-rows.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
 import { checkRangeLayout } from "../../vote/replica/range-layout.js";
 import type { ReplicaContext } from "../../vote/replica/replica-context.js";
-import { rangePageFromWire } from "../../vote/replica/range-wire.js";
+import { laneRangeLimitMax, rangePageFromWire } from "../../vote/replica/range-wire.js";
+import { malformed } from "../../vote/replica/wire-check.js";
 
 export interface RangeQuestion {
   readonly view: ClusterView;
@@ -58,6 +60,7 @@ const patiencePerEntryMs = 0.02;
 // Wait longer if all nodes are slow: asking the others too would only add to their load.
 const patienceFactor = 3;
 const patienceMaxMs = 1000;
+const noRequestId = new Uint8Array(0);
 
 export class RangeQuorum {
   readonly #options: RangeQuorumOptions;
@@ -96,7 +99,7 @@ class RangeRound {
   readonly #pages = new Map<NodeId, RangePage>();
   readonly #failures: NodeFailure[] = [];
   readonly #asked = new Set<NodeId>();
-  readonly #abort = new AbortController();
+  #abort: AbortController | undefined;
   /** This node's rows; undefined if the local read fails or is late, in which case the others must send the values. */
   readonly #own: Promise<RangeRows | undefined>;
   #setOwn: (rows: RangeRows | undefined) => void = () => undefined;
@@ -197,14 +200,29 @@ class RangeRound {
     const sinceMs = clock.nowMs();
     const timeoutMs = Math.max(1, Math.ceil(deadlineMs - sinceMs));
     const request = { bucket: bucket.id, prefix, after, delimiter, limit, layout: view.layoutNumber, takesSharedVotes };
-    const response = await peer.bulk.unary(ReplicaServiceService.rangeRead, request, {
-      timeoutMs,
-      signal: this.#abort.signal,
-    });
+    const response = await this.#call(peer, request, timeoutMs);
     latency.measured(clock.nowMs() - sinceMs, clock.nowMs());
     if (!takesSharedVotes) return rangePageFromWire(response);
     const own = await this.#own;
     return own ? rangePageFromWire(response, own) : this.#pageOf(node, false);
+  }
+
+  /** A short range goes over the vote lane, since a call of its own costs several times as much as reading it. */
+  #call(peer: Peer, request: RangeReadRequest, timeoutMs: number): Promise<RangeReadResponse> {
+    if (request.limit > laneRangeLimitMax || !peer.takesRanges || !peer.votes.up) {
+      const { signal } = (this.#abort ??= new AbortController());
+      return peer.bulk.unary(ReplicaServiceService.rangeRead, request, { timeoutMs, signal });
+    }
+    return new Promise((resolve, reject) => {
+      const vote = { $case: "range", value: request } as const;
+      const message = { id: 0, bucket: 0, path: "", layout: 0, requestId: noRequestId, traceparent: "", vote };
+      peer.votes.call(message, { timeoutMs }, (error, response) => {
+        const reply = response?.reply;
+        if (reply?.$case === "range") resolve(reply.value);
+        else if (reply?.$case === "refused") reject(errorFromDetail(reply.value));
+        else reject(error ?? malformed("a range was answered with a vote"));
+      });
+    });
   }
 
   #settle(): void {
@@ -233,7 +251,7 @@ class RangeRound {
     this.#ended = true;
     this.#cancelPatience?.();
     this.#question.signal.removeEventListener("abort", this.#giveUp);
-    this.#abort.abort();
+    this.#abort?.abort();
     this.#end(error, pages);
   }
 }

@@ -14,6 +14,9 @@ import type { RangeRows } from "../../store/records/range-rows.js";
 import { ballotToWire, valueToWire } from "./wire.js";
 import { checkAfter, checkBallot, checkBucketId, checkValue, malformed, optionalBallot } from "./wire-check.js";
 
+/** Ranges of up to this many records may be read over the vote lane. Larger pages would delay the votes. */
+export const laneRangeLimitMax = 4;
+
 export function rangeEntryToWire(entry: RangeEntry): RangeEntryMessage {
   if (entry.kind === "corrupt") {
     const { path } = entry;

@@ -5,9 +5,11 @@ import {
   type Clock,
   type Duplex,
   duplexRoute,
+  invalidArgument,
   type Log,
   type NodeId,
   nodeId,
+  QuorumError,
   type Route,
   type Tracer,
   unaryRoute,
@@ -21,6 +23,7 @@ import {
   ReplicaServiceService,
   type ScanWindowRequest,
   type ScanWindowResponse,
+  type Value,
 } from "@quorumfs/proto";
 import { serveLane, type ServedLane } from "@quorumfs/rpc";
 import type { OperationLog } from "../../observe/tracing/operation-log.js";
@@ -30,7 +33,7 @@ import { dispatchVote, refuseVote } from "./exchange.js";
 import type { LocalReplica } from "./local-replica.js";
 import { checkRangeLayout } from "./range-layout.js";
 import type { ReplicaContext } from "./replica-context.js";
-import { rangePageToWire, rangeRequestFromWire, sharedPageToWire } from "./range-wire.js";
+import { laneRangeLimitMax, rangePageToWire, rangeRequestFromWire, sharedPageToWire } from "./range-wire.js";
 import { windowRequestFromWire, windowToWire } from "./window-wire.js";
 
 // Approximate size of a reply in a frame: its id and tags, and a value's numbers, etag and full ring.
@@ -84,9 +87,21 @@ class ReplicaService {
     const log = this.#options.log.child({ from });
     const lane = serveLane(stream, {
       unpack: (frame: ExchangeRequest) => frame.requests,
-      pack: (responses): ExchangeResponse => ({ responses, takesRecords: true, takesCreates: true }),
+      pack: (responses): ExchangeResponse => ({ responses, takesRecords: true, takesCreates: true, takesRanges: true }),
       bytesOf: responseBytes,
-      dispatch: (message, reply) => dispatchVote({ replica, from, operations, tracer, clock, log, message, reply }),
+      dispatch: (message, reply) => {
+        if (message.vote?.$case !== "range") {
+          return dispatchVote({ replica, from, operations, tracer, clock, log, message, reply });
+        }
+        const { id, vote } = message;
+        if (id === 0 || vote.value.limit > laneRangeLimitMax) {
+          throw invalidArgument(`a range in a frame needs an id and a limit of at most ${laneRangeLimitMax}`);
+        }
+        this.rangeRead(vote.value, call).then(
+          (value) => reply({ id, reply: { $case: "range", value } }),
+          (thrown: unknown) => reply(refuseVote(message, QuorumError.from(thrown))),
+        );
+      },
       refuse: refuseVote,
       onFrame: this.#options.lanes.onFrame("answers"),
       clock,
@@ -128,8 +143,14 @@ class ReplicaService {
 }
 
 function responseBytes(response: ResponseMessage): number {
-  if (response.reply?.$case !== "state") return voteBytes;
-  const { value } = response.reply.value;
-  if (!value) return voteBytes + stateBytes;
-  return voteBytes + stateBytes + (value.content?.value.length ?? 0) + attributesMessageBytesMax(value.attributes);
+  const { reply } = response;
+  if (reply?.$case === "range") {
+    return reply.value.entries.reduce((sum, { path, value }) => sum + path.length + valueBytes(value), voteBytes);
+  }
+  return reply?.$case === "state" ? voteBytes + valueBytes(reply.value.value) : voteBytes;
+}
+
+function valueBytes(value: Value | undefined): number {
+  if (!value) return stateBytes;
+  return stateBytes + (value.content?.value.length ?? 0) + attributesMessageBytesMax(value.attributes);
 }

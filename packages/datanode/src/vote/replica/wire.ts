@@ -147,6 +147,7 @@ function voteFromWire(target: ReplicaTarget, vote: RequestMessage["vote"]): Repl
       return { kind: "commit", ballot: checkBallot(vote.value.ballot, "the ballot") };
     case "erase":
       return { kind: "erase", ballot: checkBallot(vote.value.ballot, "the ballot") };
+    case "range":
     case undefined:
       throw malformed("the vote is missing or of an unknown kind");
   }
@@ -210,6 +211,7 @@ function replyOf(reply: ResponseMessage["reply"], have: ReplicaState | undefined
       const { code, message } = errorFromDetail(reply.value);
       return { kind: "refused", code, reason: message };
     }
+    case "range":
     case undefined:
       throw malformed("the reply is missing or of an unknown kind");
   }

@@ -107,6 +107,14 @@ describe("listing (N=3 R=2 W=2)", () => {
     await expect(cluster.files(0).list()).rejects.toMatchObject({ code: "quorum_unavailable", details: { needed: 2 } });
   });
 
+  it("reads a short page over the vote lane", async () => {
+    cluster = await SmallCluster.start();
+    await fill(paths);
+    const ranges = countRanges();
+    expect(names(await cluster.files(0).list({ limit: 2 }))).toEqual(["a", "b/1"]);
+    expect(ranges()).toBe(0);
+  });
+
   it("continues without a node that does not answer promptly", async () => {
     cluster = await SmallCluster.start();
     await fill(paths);

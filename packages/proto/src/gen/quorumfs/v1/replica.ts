@@ -71,6 +71,9 @@ export interface ReplicaRequest {
      * node would ignore the flag and vote.
      */
     { $case: "create"; value: AcceptVote }
+    | //
+    /** A RangeRead of a few records, which costs less here than as a call of its own. Of the other fields, only id applies. */
+    { $case: "range"; value: RangeReadRequest }
     | undefined;
   /** The client's request id, for the logs. */
   requestId: Uint8Array;
@@ -121,7 +124,11 @@ export interface ExchangeResponse {
     | boolean
     | undefined;
   /** The node understands ReplicaRequest.create. */
-  takesCreates?: boolean | undefined;
+  takesCreates?:
+    | boolean
+    | undefined;
+  /** The node understands ReplicaRequest.range. */
+  takesRanges?: boolean | undefined;
 }
 
 export interface ReplicaResponse {
@@ -133,6 +140,7 @@ export interface ReplicaResponse {
     | { $case: "corrupt"; value: VoteCorrupt }
     | { $case: "staleLayout"; value: StaleLayout }
     | { $case: "refused"; value: ErrorDetail }
+    | { $case: "range"; value: RangeReadResponse }
     | undefined;
 }
 
@@ -345,6 +353,9 @@ export const ReplicaRequest: MessageFns<ReplicaRequest> = {
       case "create":
         AcceptVote.encode(message.vote.value, writer.uint32(98).fork()).join();
         break;
+      case "range":
+        RangeReadRequest.encode(message.vote.value, writer.uint32(106).fork()).join();
+        break;
     }
     if (message.requestId.length !== 0) {
       writer.uint32(82).bytes(message.requestId);
@@ -448,6 +459,14 @@ export const ReplicaRequest: MessageFns<ReplicaRequest> = {
             message.vote = { $case: "create", value: AcceptVote.decode(reader, reader.uint32()) };
             continue;
           }
+          case 13: {
+            if (tag !== 106) {
+              break;
+            }
+
+            message.vote = { $case: "range", value: RangeReadRequest.decode(reader, reader.uint32()) };
+            continue;
+          }
           case 10: {
             if (tag !== 82) {
               break;
@@ -519,6 +538,12 @@ export const ReplicaRequest: MessageFns<ReplicaRequest> = {
       case "create": {
         if (object.vote?.value !== undefined && object.vote?.value !== null) {
           message.vote = { $case: "create", value: AcceptVote.fromPartial(object.vote.value) };
+        }
+        break;
+      }
+      case "range": {
+        if (object.vote?.value !== undefined && object.vote?.value !== null) {
+          message.vote = { $case: "range", value: RangeReadRequest.fromPartial(object.vote.value) };
         }
         break;
       }
@@ -873,7 +898,7 @@ export const EraseVote: MessageFns<EraseVote> = {
 };
 
 function createBaseExchangeResponse(): ExchangeResponse {
-  return { responses: [], takesRecords: undefined, takesCreates: undefined };
+  return { responses: [], takesRecords: undefined, takesCreates: undefined, takesRanges: undefined };
 }
 
 export const ExchangeResponse: MessageFns<ExchangeResponse> = {
@@ -886,6 +911,9 @@ export const ExchangeResponse: MessageFns<ExchangeResponse> = {
     }
     if (message.takesCreates !== undefined) {
       writer.uint32(24).bool(message.takesCreates);
+    }
+    if (message.takesRanges !== undefined) {
+      writer.uint32(32).bool(message.takesRanges);
     }
     return writer;
   },
@@ -927,6 +955,14 @@ export const ExchangeResponse: MessageFns<ExchangeResponse> = {
             message.takesCreates = reader.bool();
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.takesRanges = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -947,6 +983,7 @@ export const ExchangeResponse: MessageFns<ExchangeResponse> = {
     message.responses = object.responses?.map((e) => ReplicaResponse.fromPartial(e)) || [];
     message.takesRecords = object.takesRecords ?? undefined;
     message.takesCreates = object.takesCreates ?? undefined;
+    message.takesRanges = object.takesRanges ?? undefined;
     return message;
   },
 };
@@ -978,6 +1015,9 @@ export const ReplicaResponse: MessageFns<ReplicaResponse> = {
         break;
       case "refused":
         ErrorDetail.encode(message.reply.value, writer.uint32(58).fork()).join();
+        break;
+      case "range":
+        RangeReadResponse.encode(message.reply.value, writer.uint32(66).fork()).join();
         break;
     }
     return writer;
@@ -1052,6 +1092,14 @@ export const ReplicaResponse: MessageFns<ReplicaResponse> = {
             message.reply = { $case: "refused", value: ErrorDetail.decode(reader, reader.uint32()) };
             continue;
           }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.reply = { $case: "range", value: RangeReadResponse.decode(reader, reader.uint32()) };
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1104,6 +1152,12 @@ export const ReplicaResponse: MessageFns<ReplicaResponse> = {
       case "refused": {
         if (object.reply?.value !== undefined && object.reply?.value !== null) {
           message.reply = { $case: "refused", value: ErrorDetail.fromPartial(object.reply.value) };
+        }
+        break;
+      }
+      case "range": {
+        if (object.reply?.value !== undefined && object.reply?.value !== null) {
+          message.reply = { $case: "range", value: RangeReadResponse.fromPartial(object.reply.value) };
         }
         break;
       }
