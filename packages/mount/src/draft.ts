@@ -26,7 +26,7 @@ interface Range {
   readonly end: number;
 }
 
-const pieceBytes = 1024 * 1024;
+export const pieceBytes = 1024 * 1024;
 // What a written range may take on the disk beyond its bytes.
 const rangeOverheadBytes = 4096;
 
@@ -39,11 +39,14 @@ export class Draft {
   #baseBytes: number;
   size: number;
   scratchBytes = 0;
+  /** The file was empty, and each write has begun at its end. */
+  isSequential: boolean;
 
   constructor(scratch: Scratch, baseBytes: number) {
     this.#scratch = scratch;
     this.#baseBytes = baseBytes;
     this.size = baseBytes;
+    this.isSequential = baseBytes === 0;
   }
 
   /** Whether the first `bytes` bytes are those of the stored version. */
@@ -53,6 +56,7 @@ export class Draft {
 
   write(offset: number, bytes: Uint8Array): void {
     (this.#file ??= this.#scratch.create()).write(offset, bytes);
+    if (offset !== this.size) this.isSequential = false;
     const end = offset + bytes.length;
     const first = this.#firstReaching(offset);
     let after = first;
@@ -69,6 +73,7 @@ export class Draft {
 
   truncate(size: number): void {
     if (size < this.size) this.#file?.truncate(size);
+    if (size !== this.size) this.isSequential = size === 0;
     this.#written = this.#written
       .filter(({ start }) => start < size)
       .map(({ start, end }) => ({ start, end: Math.min(end, size) }));

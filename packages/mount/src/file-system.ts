@@ -4,12 +4,12 @@
  * A directory is a prefix. It exists while it has a marker (an empty file `name/`, which holds its metadata) or any file
  * below it. A file hides a directory of the same name.
  */
-import type { FileInfo } from "@quorumfs/client";
-import { type Log, noop, pathBytesMax } from "@quorumfs/core";
+import type { FileHandle, FileInfo } from "@quorumfs/client";
+import { comparePaths, type Log, pathBytesMax } from "@quorumfs/core";
 import { watchChanges } from "./change-watch.js";
 import type { Scratch } from "./draft.js";
 import { ignore, SystemError } from "./errno.js";
-import { InodeTable } from "./inode-table.js";
+import { type Found, InodeTable } from "./inode-table.js";
 import { directoryPrefix, type Inode, type InodeContext } from "./inode.js";
 import { type DirectoryEntry, Listing, nameBytesMax, unsavedIn } from "./listing.js";
 import {
@@ -47,6 +47,8 @@ export interface Space {
   readonly freeBytes: number;
 }
 
+type StatFile = () => Promise<FileInfo | undefined>;
+
 const linkBytesMax = 4095;
 const spaceTimeoutMs = 2000;
 // Programs refuse to write to a file system that reports no room.
@@ -61,7 +63,7 @@ export class FileSystem {
   readonly #closed = new AbortController();
   readonly #watching: Promise<void> | undefined;
   #space = unknownSpace;
-  /** The last path that was asked for was not a file. */
+  /** The last path that was asked for did not exist. */
   #wasMissing = false;
 
   constructor(options: FileSystemOptions) {
@@ -77,33 +79,47 @@ export class FileSystem {
   }
 
   /** Always asks the cluster, so that a file is found as soon as another machine has closed it. */
-  async lookup(place: Place, call: Call): Promise<Inode> {
-    const inode = await this.#find(this.#pathOf(place), call);
+  async lookup(place: Place, caller: Caller): Promise<Inode> {
+    const path = this.#pathOf(place);
+    const { earlyOpens } = this.files;
+    let handle: FileHandle | undefined;
+    const open = async () => (handle = await this.#remote.open(path, caller))?.file;
+    const opensEarly = earlyOpens.beginLookup(caller.pid, this.inodes.at(path));
+    const inode = await this.#find(path, caller, opensEarly ? open : undefined);
     if (!inode) throw new SystemError("ENOENT");
+    earlyOpens.endLookup(caller.pid, inode, handle);
     return inode;
   }
 
-  async #find(path: string, call: Call): Promise<Inode | undefined> {
+  async #find(path: string, call: Call, stat?: StatFile): Promise<Inode | undefined> {
     const known = this.inodes.at(path);
     if (known?.isDirty) return known;
     const { epoch } = this.inodes;
-    const found = await this.#ask(path, call);
+    const found = await this.#ask(path, call, stat);
     if (found) return this.inodes.found(path, found, epoch);
     if (known && !known.isDirty) this.inodes.detach(known);
     return undefined;
   }
 
-  async #ask(path: string, call: Call): Promise<{ kind: Kind; file: FileInfo | undefined } | undefined> {
+  async #ask(
+    path: string,
+    call: Call,
+    stat: StatFile = () => this.#remote.stat(path, call),
+  ): Promise<Found | undefined> {
+    if (path === "") return { kind: "directory", file: await stat() };
     const prefix = directoryPrefix(path);
-    const list = async () => (this.#fits(prefix) ? this.#remote.list(prefix, { count: 1 }, call) : []);
-    // Missing names come in runs, as when files are being created. Each needs both answers, so ask for both at once.
-    const listing = this.#wasMissing && path !== "" ? list() : undefined;
-    listing?.catch(noop);
-    const file = await this.#remote.stat(path, call);
-    this.#wasMissing = !file;
-    if (path === "") return { kind: "directory", file };
+    if (this.#wasMissing) {
+      // Missing names come in runs, as when files are being created. One listing shows that a name is neither a file nor a
+      // directory, unless a name such as `a.txt` comes between `a` and `a/`.
+      const [first] = await this.#remote.list(path, { count: 1 }, call);
+      if (!first || comparePaths(first.path, prefix) > 0) return undefined;
+      this.#wasMissing = false;
+      if (first.file && first.path === path) return { kind: kindOfFile(first.file.attributes), file: first.file };
+    }
+    const file = await stat();
     if (file) return { kind: kindOfFile(file.attributes), file };
-    const [first] = await (listing ?? list());
+    const [first] = this.#fits(prefix) ? await this.#remote.list(prefix, { count: 1 }, call) : [];
+    this.#wasMissing = !first;
     return first && { kind: "directory", file: first.path === prefix ? first.file : undefined };
   }
 
@@ -213,7 +229,8 @@ export class FileSystem {
   /** A copy, then a delete of the version that was copied. What another machine writes in between stays at the old name. */
   async rename(from: Place, to: Place, { ifAbsent }: { ifAbsent: boolean }, call: Call): Promise<void> {
     const [source, target] = [this.#pathOf(from), this.#pathOf(to)];
-    const inode = this.inodes.at(source) ?? (await this.lookup(from, call));
+    const inode = this.inodes.at(source) ?? (await this.#find(source, call));
+    if (!inode) throw new SystemError("ENOENT");
     // As between file systems, which makes `mv` copy the directory.
     if (inode.kind === "directory") throw new SystemError("EXDEV");
     if (from.parent !== to.parent) await this.#keepDirectory(from.parent, call);

@@ -11,8 +11,18 @@ import type { Kind } from "./metadata.js";
 export interface KernelCache {
   /** Takes effect before it returns. */
   expireAttributes(id: number): void;
+  /** Caches a file's content. It would block if a read were in progress. */
+  storePages(id: number, content: Uint8Array): void;
+  /** Drops the cached content from `offset` on. The kernel may first need the answers to other requests. */
+  expirePages(id: number, offset: number): Promise<void>;
   /** Makes the kernel look a name up again. With `evict`, it also forgets the inode if that is unused. */
   expireName(directory: number, name: string, options: { readonly evict: boolean }): void;
+}
+
+/** What the cluster has at a path. A directory without a marker has no file. */
+export interface Found {
+  readonly kind: Kind;
+  readonly file: FileInfo | undefined;
 }
 
 const rootId = 1;
@@ -63,13 +73,15 @@ export class InodeTable {
   }
 
   /** The inode for what the cluster has reported at a path, in answer to a request from `epoch`. */
-  found(path: string, { kind, file }: { kind: Kind; file: FileInfo | undefined }, epoch: number): Inode {
+  found(path: string, { kind, file }: Found, epoch: number): Inode {
     let inode = this.at(path);
     // Unsaved changes stay visible until storing them decides the conflict.
     if (inode?.isDirty) return inode;
     if (!inode?.adopt(kind, file)) {
       inode = this.add(path, kind);
       inode.file = file;
+      // The kernel has seen no other version of this inode.
+      inode.cachedEtag = file?.etag;
     }
     this.refresh(inode, epoch);
     return inode;

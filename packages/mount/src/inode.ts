@@ -23,7 +23,8 @@ import {
   setGid,
   setUid,
 } from "./metadata.js";
-import type { Call, Remote } from "./remote.js";
+import type { Call, Content, Remote } from "./remote.js";
+import { StreamingPut } from "./streaming-put.js";
 
 export interface InodeContext {
   readonly remote: Remote;
@@ -48,6 +49,9 @@ export interface Stat extends Metadata {
 
 type Reader = Pick<FileHandle, "read" | "close">;
 
+// Each holds a buffer, even while its writer pauses. Further files are uploaded at their close.
+const streamingPutsMax = 16;
+
 export class Inode {
   readonly id: number;
   readonly kind: Kind;
@@ -66,11 +70,16 @@ export class Inode {
   freshUntilMs = 0;
   /** The content that the kernel may have cached. */
   cachedEtag: string | undefined;
+  /** The kernel has been allowed to cache its name. */
+  isNameCached = false;
+  /** It has been opened through the kernel's page cache. */
+  isPaged = false;
   /** It was deleted or replaced through this mount, so it is never stored again. */
   isRemoved = false;
   /** Its changes have lost against those of another machine. */
   hasConflict = false;
   #draft: Draft | undefined;
+  #streaming: StreamingPut | undefined;
   #edits: Edits = {};
   #reader: Reader | undefined;
   /** It was appended to, so it shows what others append as well. */
@@ -132,6 +141,7 @@ export class Inode {
     if (kind !== "directory" && file?.etag !== this.file?.etag) {
       if (this.isPinned) return false;
       this.closeReader();
+      this.cachedEtag = undefined;
     }
     this.file = file;
     return true;
@@ -181,13 +191,35 @@ export class Inode {
     });
   }
 
+  /** The stored content, if it has arrived with the vote. */
+  async smallContent(): Promise<Uint8Array | undefined> {
+    if (this.isDirty || this.size === 0 || this.size > inlineBytesMax) return undefined;
+    return this.#reader?.read({ offset: 0, length: this.size });
+  }
+
   async write(offset: number, bytes: Uint8Array, call: Call): Promise<void> {
     await this.#openReader(call);
-    this.#change().write(offset, bytes);
+    const draft = this.#change();
+    if (offset !== draft.size || this.isRemoved) this.#stopStreaming();
+    draft.write(offset, bytes);
+    if (draft.isSequential && offset < chunkBytesMax && draft.size >= chunkBytesMax) this.#startStreaming(draft);
+    this.#streaming?.wake();
+  }
+
+  #startStreaming(draft: Draft): void {
+    const streaming = [...this.#context.dirty].filter((inode) => inode.#streaming);
+    if (this.isRemoved || streaming.length >= streamingPutsMax) return;
+    this.#streaming = new StreamingPut(draft, (content, call) => this.#replace(content, call));
+  }
+
+  #stopStreaming(): void {
+    this.#streaming?.cancel();
+    this.#streaming = undefined;
   }
 
   async truncate(size: number, call: Call): Promise<void> {
     if (size > 0) await this.#openReader(call);
+    if (size !== this.size) this.#stopStreaming();
     this.#change().truncate(size);
   }
 
@@ -274,13 +306,22 @@ export class Inode {
   async #put(draft: Draft, small: Uint8Array | undefined, call: Call): Promise<FileInfo> {
     const { remote } = this.#context;
     const { path, file: base } = this;
+    // The mode and the time may be what makes the attributes too large.
+    edited(this.attributes, {});
+    const streamed = await this.#streaming?.finish(call).finally(() => (this.#streaming = undefined));
+    if (streamed) return streamed;
     const from = (offset: number) => () => small ?? draft.pieces(offset, this.#readBase(call));
     if (base && base.size >= chunkBytesMax && draft.size > base.size && draft.keeps(base.size)) {
       const grown = await remote.extend(path, { base, content: from(base.size) }, call);
       const file = await remote.edit(path, this.#edits, grown, call);
       return file?.etag === grown.etag ? file : grown;
     }
-    return remote.put(path, { base, content: from(0), attributes: edited(this.attributes, {}) }, call);
+    return this.#replace(from(0), call);
+  }
+
+  #replace(content: Content, call: Call): Promise<FileInfo> {
+    const attributes = (): Attributes => this.attributes;
+    return this.#context.remote.put(this.path, { base: this.file, content, attributes }, call);
   }
 
   async #stored(file: FileInfo, small: Uint8Array | undefined, call: Call): Promise<void> {
@@ -317,6 +358,7 @@ export class Inode {
   }
 
   discard(): void {
+    this.#stopStreaming();
     this.#draft?.close();
     this.#draft = undefined;
     this.#edits = {};

@@ -1,6 +1,7 @@
 /** Opening, reading, writing and closing. An open asks a quorum, and a close stores one version. */
 import { setMaxListeners } from "node:events";
 import { fileBytesMax, noop } from "@quorumfs/core";
+import { EarlyOpens } from "./early-opens.js";
 import { errnoOf, SystemError } from "./errno.js";
 import type { InodeTable, KernelCache } from "./inode-table.js";
 import type { Inode, InodeContext } from "./inode.js";
@@ -23,6 +24,8 @@ export interface OpenFile extends OpenMode {
   readonly inode: Inode;
   /** What the kernel has cached of the file is still valid. */
   readonly keepsCache: boolean;
+  /** Its reads and writes bypass the kernel's page cache. */
+  readonly isDirect: boolean;
 }
 
 export interface OpenFilesOptions {
@@ -39,6 +42,7 @@ const repeatMs = 5000;
 const stalledMs = 10_000;
 
 export class OpenFiles {
+  readonly earlyOpens: EarlyOpens;
   readonly #context: InodeContext;
   readonly #inodes: InodeTable;
   readonly #options: OpenFilesOptions;
@@ -52,6 +56,7 @@ export class OpenFiles {
     this.#context = context;
     this.#inodes = inodes;
     this.#options = options;
+    this.earlyOpens = new EarlyOpens(context.clock);
     setMaxListeners(0, this.#givingUp.signal);
   }
 
@@ -62,6 +67,9 @@ export class OpenFiles {
       if (mode.truncates) await inode.truncate(0, caller);
       // Other machines must be able to append, which they could not to a draft.
       if (mode.truncates && mode.appends) await inode.store(caller);
+      // This saves a READ. No other one can be in progress, since the inode has never been open for reading.
+      const content = mode.reads && !mode.appends && !inode.isPaged ? await inode.smallContent() : undefined;
+      if (content) this.#options.kernel.storePages(inode.id, content);
       return this.attach(inode, mode);
     });
   }
@@ -72,6 +80,10 @@ export class OpenFiles {
     const isRepeat = this.#repeating.delete(key);
     if (inode.isDirty) return;
     const { epoch } = this.#inodes;
+    const early = this.earlyOpens.take(caller.pid, inode);
+    if (early && this.#inodes.at(path) === inode && early.file.etag === inode.file?.etag)
+      return inode.offerReader(early);
+    early?.close();
     const handle = await this.#context.remote.open(path, caller);
     const kind = handle && kindOfFile(handle.file.attributes);
     if (handle && kind && this.#inodes.at(path) === inode && inode.adopt(kind, handle.file)) {
@@ -99,16 +111,23 @@ export class OpenFiles {
     if (!keepsCache) this.#options.kernel.expireAttributes(inode.id);
     inode.handles += 1;
     if (pins(mode)) inode.pins += 1;
-    return { ...mode, inode, keepsCache };
+    // The kernel does not know where an append will land, so it must not cache it. For a file that nobody reads, the cache
+    // would only cost a copy.
+    const isDirect = mode.appends === true || (!mode.reads && !inode.isPaged);
+    if (!isDirect) inode.isPaged = true;
+    return { ...mode, inode, keepsCache, isDirect };
   }
 
   /** @param offset undefined appends */
-  async write({ inode }: OpenFile, offset: number | undefined, bytes: Uint8Array, call: Call): Promise<void> {
-    checkSize((offset ?? inode.size) + bytes.length);
+  async write({ inode, isDirect }: OpenFile, offset: number | undefined, bytes: Uint8Array, call: Call): Promise<void> {
+    const start = offset ?? inode.size;
+    checkSize(start + bytes.length);
     await this.#makeRoom(inode, call);
     await inode.exclusive(call, () =>
       offset === undefined ? inode.append(bytes, call) : inode.write(offset, bytes, call),
     );
+    // Older kernels do not do this themselves, and newer ones do it only before the write.
+    if (isDirect && inode.isPaged) await this.#options.kernel.expirePages(inode.id, start);
   }
 
   /** Without an open file, the change is stored at once. */

@@ -81,10 +81,10 @@ export class Remote {
     });
   }
 
-  /** The first entries of a directory after `after`, beginning with its marker. Fewer than `count` mean the end. */
-  list(directory: string, page: { readonly after?: string; readonly count: number }, call: Call): Promise<Listed[]> {
+  /** The first entries after `after` whose paths begin with `start`. Fewer than `count` mean the end. */
+  list(start: string, page: { readonly after?: string; readonly count: number }, call: Call): Promise<Listed[]> {
     const { prefix } = this.#options;
-    const range = { prefix: prefix + directory, after: page.after ? prefix + page.after : "", delimiter: "/" };
+    const range = { prefix: prefix + start, after: page.after ? prefix + page.after : "", delimiter: "/" };
     return this.#retry(call, async (terms) => {
       const listed: Listed[] = [];
       for await (const { path, ...rest } of this.#entries({ ...range, ...terms }, page.count)) {
@@ -125,7 +125,11 @@ export class Remote {
   /** Replaces `base`, or creates the file if there is none. @throws QuorumError `precondition_failed` */
   async put(
     path: string,
-    { base, content, attributes }: { base?: FileInfo | undefined; content: Content; attributes: Attributes },
+    {
+      base,
+      content,
+      attributes,
+    }: { base?: FileInfo | undefined; content: Content; attributes: Attributes | (() => Attributes) },
     call: Call,
   ): Promise<FileInfo> {
     const condition = base ? { ifVersion: base.version } : { ifAbsent: true };

@@ -103,6 +103,29 @@ async function shell(script) {
     expect(await waiting).toBe("back");
   });
 
+  test("a reader on the same mount sees the writes that bypass the page cache", async () => {
+    const output = await shell(`
+      perl -e 'open W, ">a/direct"; syswrite W, "one"; open R, "<a/direct"; sysread R, $_, 9; print "$_ ";
+        sysseek W, 0, 0; syswrite W, "O"; sysseek W, 3, 0; syswrite W, "two"; sysseek R, 0, 0; sysread R, $_, 9; print'`);
+    expect(output).toBe("one Onetwo");
+  });
+
+  test("an open after a stat sees what was closed in between, in a run of new names", async () => {
+    const output = await shell(`
+      perl -e 'sub put { open my $f, ">a/run$_"; print $f @_; close $f or die }
+        for (1..100) { put "old"; if ($_ % 2) { stat "b/run$_" or die; put "newer" } open F, "<b/run$_"; $seen{<F>}++ }
+        print "$seen{old} $seen{newer}"'`);
+    expect(output).toBe("50 50");
+  });
+
+  test("writers that pause within large files do not hold up another one", async () => {
+    await shell(`
+      head -c 5M /dev/urandom > five
+      perl -e 'undef $/; open F, "<five"; $five = <F>; for (0..8) { open $f[$_], ">a/paused$_"; syswrite $f[$_], $five }
+        close $_ or die for reverse @f'
+      for i in 0 4 8; do cmp five b/paused$i; done`);
+  });
+
   test("tar keeps content, modes, owners, times and links", async () => {
     await shell(`
       mkdir -p tree/sub; head -c 9M /dev/urandom > tree/large; echo x > tree/sub/small; ln -s sub/small tree/link

@@ -42,6 +42,15 @@ function share(options = {}) {
   return { a: mount({ prefix, ...options }), b: mount({ prefix, ...options }), folder: `files/${prefix}` };
 }
 
+/** A client that notes which of its methods are called. */
+function recording() {
+  const calls = [];
+  const get =
+    (target, name) =>
+    (...args) => (name !== "watch" && calls.push(name), target[name](...args));
+  return { calls, cluster: new Proxy(client, { get }) };
+}
+
 describe("two mounts of one folder", () => {
   test("an open sees the last close, even of a file that it has looked up before", async () => {
     const { a, b } = share();
@@ -50,6 +59,83 @@ describe("two mounts of one folder", () => {
     await a.writeFile("f", "second");
     const file = await b.fs.files.open(inode, { reads: true, writes: false }, caller);
     expect(String(await b.read(file))).toBe("second");
+  });
+
+  test("in a run of files, a create costs a listing and a put, and a read one vote", async () => {
+    const { calls, cluster } = recording();
+    const { a, b } = share({ cluster });
+    for (const name of ["f", "g"]) {
+      calls.length = 0;
+      await a.writeFile(name, name);
+      expect(await b.text(name)).toBe(name);
+    }
+    expect(calls).toEqual(["list", "put", "open"]);
+  });
+
+  test("an open does not use the vote of an earlier stat", async () => {
+    const { a, b } = share();
+    for (const name of ["first", "f", "g"]) await a.writeFile(name, "old");
+    await b.text("first");
+    await b.inode("f");
+    await a.writeFile("f", "new");
+    expect(await b.text("f")).toBe("new");
+    // A listing lets the kernel cache the name, so that the open comes without a lookup.
+    const cached = Object.assign(await b.inode("g"), { isNameCached: true });
+    await a.writeFile("g", "new");
+    expect(String(await b.read(await b.fs.files.open(cached, { reads: true, writes: false }, caller)))).toBe("new");
+  });
+
+  test("in a run of missing names, files and directories are found, even behind similar names", async () => {
+    const { a, folder } = share();
+    for (const path of ["d.txt", "d/f", "e/f", "f", "g0", "h.txt"]) await client.put(folder + path, "");
+    const kinds = [];
+    for (const name of ["d", "e", "f", "g", "h"]) {
+      await outcome(a.inode("missing"));
+      kinds.push(await a.inode(name).then(({ kind }) => kind, errnoOf));
+    }
+    expect(kinds).toEqual(["directory", "directory", "file", "ENOENT", "ENOENT"]);
+  });
+
+  describe("a large file that is written from start to end", () => {
+    const content = randomBytes(4 * MiB + 9);
+    const begin = async () => {
+      const { calls, cluster } = recording();
+      const { a, b } = share({ cluster });
+      const file = await a.open("f", "w");
+      await a.write(file, 0, content);
+      return { a, b, file, puts: () => calls.filter((name) => name === "put").length };
+    };
+
+    test("is sent before its close, and appears at the close with its last metadata", async () => {
+      const { a, b, file, puts } = await begin();
+      expect([puts(), await outcome(b.inode("f"))]).toEqual([1, "ENOENT"]);
+      await a.write(file, content.length, "end");
+      await a.fs.setMetadata(file.inode, { mode: 0o600 }, caller);
+      await a.close(file);
+      expect((await b.readFile("f")).equals(Buffer.concat([content, Buffer.from("end")]))).toBe(true);
+      expect([puts(), (await b.inode("f")).stat.mode]).toEqual([1, 0o600]);
+    });
+
+    test.each([
+      ["goes back", (a, file) => a.write(file, 0, "head"), Buffer.concat([Buffer.from("head"), content.subarray(4)])],
+      [
+        "truncates it",
+        (a, { inode }) => a.fs.files.truncate(inode, { size: MiB, isOpen: true }, caller),
+        content.subarray(0, MiB),
+      ],
+    ])("is sent again if the writer %s", async (_what, change, expected) => {
+      const { a, b, file, puts } = await begin();
+      await change(a, file);
+      await a.close(file);
+      expect([puts(), (await b.readFile("f")).equals(expected)]).toEqual([2, true]);
+    });
+
+    test("is kept locally if another machine closes first", async () => {
+      const { a, b, file } = await begin();
+      await b.writeFile("f", "first");
+      expect([await outcome(a.close(file)), await b.text("f")]).toEqual(["ESTALE", "first"]);
+      expect((await local.readFile(a.errors[0].keptAt)).equals(content)).toBe(true);
+    });
   });
 
   test("a reader keeps its version while a later open gets the new one", async () => {

@@ -26,7 +26,12 @@ export class Machine {
       random: systemRandom(),
       scratch: scratchDirectory(stateDirectory),
       log: { ...silentLog, error: (event, fields) => this.errors.push({ event, ...fields }) },
-      kernel: { expireAttributes: () => undefined, expireName: (_directory, name) => this.expired.push(name) },
+      kernel: {
+        expireAttributes: () => undefined,
+        storePages: () => undefined,
+        expirePages: async () => undefined,
+        expireName: (_directory, name) => this.expired.push(name),
+      },
       isOpenIn: () => false,
       ...options,
     });

@@ -20,7 +20,7 @@ export class Device implements Channel {
   readonly #fd: number;
   readonly #log: Log;
   #socket: Socket | undefined;
-  #notices = Promise.resolve();
+  readonly #notices = { names: Promise.resolve(), pages: Promise.resolve() };
   #noticeCount = 0;
   #isOpen = true;
 
@@ -60,14 +60,15 @@ export class Device implements Channel {
     }
   }
 
-  /** One at a time, so that they block at most one thread of the pool. */
-  sendInBackground(parts: readonly Uint8Array[]): void {
-    if (this.#noticeCount >= noticesMax) return;
+  /** One at a time, so that they block at most one thread of the pool for each queue. */
+  sendInBackground(queue: "names" | "pages", parts: readonly Uint8Array[]): Promise<void> {
+    if (queue === "names" && this.#noticeCount >= noticesMax) return Promise.resolve();
     this.#noticeCount += 1;
-    this.#notices = this.#notices
+    this.#notices[queue] = this.#notices[queue]
       .then(() => (this.#isOpen && this.#socket ? writeInBackground(this.#fd, parts).then(noop) : undefined))
       .catch((error: unknown) => this.#failed(error))
       .finally(() => (this.#noticeCount -= 1));
+    return this.#notices[queue];
   }
 
   #failed(error: unknown): void {
@@ -79,7 +80,7 @@ export class Device implements Channel {
   /** Ends the connection; programs that still use the mount get `ENOTCONN`. */
   async close(): Promise<void> {
     // A notice may be waiting for one of our replies.
-    await this.#notices;
+    await Promise.all(Object.values(this.#notices));
     this.#isOpen = false;
     this.#socket?.destroy();
   }

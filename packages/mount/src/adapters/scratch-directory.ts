@@ -1,9 +1,13 @@
 import { randomBytes } from "node:crypto";
-import { closeSync, ftruncateSync, mkdirSync, openSync, readSync, unlinkSync, writeSync } from "node:fs";
+import { closeSync, ftruncateSync, mkdirSync, openSync, readSync, unlinkSync, writeFileSync, writeSync } from "node:fs";
 import { mkdir, open, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
+import { inlineBytesMax } from "@quorumfs/core";
 import { localError } from "@quorumfs/platform";
 import type { Scratch, ScratchFile } from "../draft.js";
+
+// For all small files together.
+const memoryBytesMax = 32 * 1024 * 1024;
 
 /** Several mounts can share the directory. @throws QuorumError if it cannot be written */
 export function scratchDirectory(directory: string): Scratch {
@@ -13,14 +17,53 @@ export function scratchDirectory(directory: string): Scratch {
   } catch (error) {
     throw localError(`cannot use ${directory} for unsaved changes`, error);
   }
-  return { create: () => createFile(directory), keep: (name, content) => keep(join(directory, "kept"), name, content) };
+  const memory = { freeBytes: memoryBytesMax };
+  return {
+    create: () => createInMemory(directory, memory),
+    keep: (name, content) => keep(join(directory, "kept"), name, content),
+  };
+}
+
+/** A file that moves to the disk once it is large. Creating one there costs more than all else that a small file needs. */
+function createInMemory(directory: string, memory: { freeBytes: number }): ScratchFile {
+  let buffer = Buffer.alloc(0);
+  let file: ScratchFile | undefined;
+  const resize = (bytes: number): void => {
+    memory.freeBytes += buffer.length - bytes;
+    buffer = Buffer.concat([buffer], bytes);
+  };
+  const grow = (end: number): void => {
+    const bytes = Math.max(end, Math.min(2 * buffer.length, inlineBytesMax));
+    if (bytes <= inlineBytesMax && bytes - buffer.length <= memory.freeBytes) return resize(bytes);
+    file = createFile(directory, buffer);
+    resize(0);
+  };
+  return {
+    write(offset, bytes) {
+      if (!file && offset + bytes.length > buffer.length) grow(offset + bytes.length);
+      if (file) file.write(offset, bytes);
+      else buffer.set(bytes, offset);
+    },
+    read: (offset, into) => (file ? file.read(offset, into) : into.set(buffer.subarray(offset, offset + into.length))),
+    truncate: (size) => file?.truncate(size),
+    close() {
+      file?.close();
+      resize(0);
+    },
+  };
 }
 
 /** The calls are synchronous: they rarely leave the page cache, and a trip to the thread pool would cost more. */
-function createFile(directory: string): ScratchFile {
+function createFile(directory: string, content?: Uint8Array): ScratchFile {
   const path = join(directory, `scratch-${randomBytes(8).toString("hex")}`);
   const fd = openSync(path, "wx+", 0o600);
-  unlinkSync(path);
+  try {
+    unlinkSync(path);
+    if (content) writeFileSync(fd, content);
+  } catch (error) {
+    closeSync(fd);
+    throw error;
+  }
   return {
     write(offset, bytes) {
       for (let at = 0; at < bytes.length;) at += writeSync(fd, bytes, at, bytes.length - at, offset + at);

@@ -175,13 +175,15 @@ export function attributesReply(stat: Stat, validMs: number): Buffer {
   return struct(...timeOf(BigInt(Math.floor(validMs * 1e6))), 0, ...attributeFields(stat));
 }
 
-export function entryReply(stat: Stat, validMs: number): Buffer {
+export function entryReply(stat: Stat, validMs: number, { cachesName }: { readonly cachesName: boolean }): Buffer {
   const [seconds, rest] = timeOf(BigInt(Math.floor(validMs * 1e6)));
-  return struct(BigInt(stat.id), 0n, seconds, seconds, rest, rest, ...attributeFields(stat));
+  const [nameSeconds, nameRest] = cachesName ? [seconds, rest] : [0n, 0];
+  return struct(BigInt(stat.id), 0n, nameSeconds, seconds, nameRest, rest, ...attributeFields(stat));
 }
 
-export function openReply(handle: number, { isDirect = false, keepsCache = false } = {}): Buffer {
-  return struct(BigInt(handle), Number(isDirect) | (Number(keepsCache) << 1), 0);
+export function openReply(handle: number, { isDirect = false, keepsCache = false, writes = false } = {}): Buffer {
+  const skipsFlush = !writes;
+  return struct(BigInt(handle), Number(isDirect) | (Number(keepsCache) << 1) | (Number(skipsFlush) << 5), 0);
 }
 
 export function spaceReply({ totalBytes, freeBytes }: Space): Buffer {
@@ -209,6 +211,14 @@ export function directoryEntry(entry: DirectoryEntry, next: number, lookup: Buff
 /** The negative offset spares the cached pages, so the kernel takes no lock that a request could hold. */
 export function expireAttributesNotice(id: number): Uint8Array[] {
   return message(0n, 2, [struct(BigInt(id), -1n, 0n)]);
+}
+
+export function expirePagesNotice(id: number, offset: number): Uint8Array[] {
+  return message(0n, 2, [struct(BigInt(id), BigInt(offset), 0n)]);
+}
+
+export function storePagesNotice(id: number, content: Uint8Array): Uint8Array[] {
+  return message(0n, 4, [struct(BigInt(id), 0n, content.length, 0), content]);
 }
 
 export function expireNameNotice(directory: number, name: string, evict: boolean): Uint8Array[] {

@@ -60,13 +60,12 @@ export function operationsOf(fs: FileSystem, options: { readonly localLocks: boo
   const inodeOf = (request: Request): Inode => inodes.get(request.inode);
   const placeOf = (request: Request, offset = 0): Place => ({ parent: inodeOf(request), name: request.text(offset) });
   const attributes = (inode: Inode): Buffer => attributesReply(inode.stat, inodes.validMs(inode));
-  const entry = (inode: Inode): Buffer => {
+  const entry = (inode: Inode, { cachesName = true } = {}): Buffer => {
     inodes.remember(inode);
-    return entryReply(inode.stat, inodes.validMs(inode));
+    if (cachesName) inode.isNameCached = true;
+    return entryReply(inode.stat, inodes.validMs(inode), { cachesName });
   };
-  // The kernel does not know where an append will land, so it must not cache it.
-  const opened = (file: OpenFile): Buffer =>
-    openReply(openFiles.add(file), { isDirect: file.appends === true, keepsCache: file.keepsCache });
+  const opened = (file: OpenFile): Buffer => openReply(openFiles.add(file), file);
   const rename = (request: Request, caller: Caller, { flags, namesAt }: Record<"flags" | "namesAt", number>) => {
     if (flags & ~renameNoReplace) throw new SystemError("EINVAL");
     const to = { parent: inodes.get(request.u64(0)), name: request.text(namesAt, 1) };
@@ -80,7 +79,10 @@ export function operationsOf(fs: FileSystem, options: { readonly localLocks: boo
     init: (request) => initReply(request, options),
     statfs: async (_request, caller) => spaceReply(await fs.space(caller)),
 
-    lookup: async (request, caller) => entry(await fs.lookup(placeOf(request), caller)),
+    async lookup(request, caller) {
+      const inode = await fs.lookup(placeOf(request), caller);
+      return entry(inode, { cachesName: !files.earlyOpens.has(caller.pid) });
+    },
     getattr: async (request, caller) => attributes(await fs.revalidate(inodeOf(request), caller)),
     async setattr(request, caller) {
       const inode = inodeOf(request);

@@ -4,14 +4,25 @@ import { plainBuffers } from "@quorumfs/platform";
 import { errnoOf, errnos, SystemError } from "../errno.js";
 import { FileSystem, type FileSystemOptions } from "../file-system.js";
 import type { Caller } from "../open-files.js";
-import { expireAttributesNotice, expireNameNotice, message, opcodes, Request } from "./messages.js";
+import {
+  expireAttributesNotice,
+  expireNameNotice,
+  expirePagesNotice,
+  message,
+  opcodes,
+  Request,
+  storePagesNotice,
+} from "./messages.js";
 import { type Operation, operationsOf } from "./operations.js";
 
 /** The way to the kernel. */
 export interface Channel {
   send(parts: readonly Uint8Array[]): void;
-  /** For messages that the kernel may take only after we have answered a request. */
-  sendInBackground(parts: readonly Uint8Array[]): void;
+  /**
+   * For messages that the kernel may take only after we have answered a request. A write waits for its notice about pages,
+   * and a notice about a name can wait for a write, so each kind has its own queue. Never fails.
+   */
+  sendInBackground(queue: "names" | "pages", parts: readonly Uint8Array[]): Promise<void>;
 }
 
 export interface SessionOptions extends Omit<FileSystemOptions, "kernel"> {
@@ -65,7 +76,10 @@ export class Session {
       ...options,
       kernel: {
         expireAttributes: (id) => channel.send(expireAttributesNotice(id)),
-        expireName: (directory, name, { evict }) => channel.sendInBackground(expireNameNotice(directory, name, evict)),
+        storePages: (id, content) => channel.send(storePagesNotice(id, content)),
+        expirePages: (id, offset) => channel.sendInBackground("pages", expirePagesNotice(id, offset)),
+        expireName: (directory, name, { evict }) =>
+          void channel.sendInBackground("names", expireNameNotice(directory, name, evict)),
       },
     });
     const operations: Partial<Record<string, Operation>> = operationsOf(this.#fs, options);

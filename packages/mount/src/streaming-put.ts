@@ -1,0 +1,79 @@
+/**
+ * A put that follows a sequential writer, so that the close has only the last chunk and the vote left to do. Other machines
+ * see nothing before that vote. The draft keeps every byte, so a put that fails or is overtaken can simply be made again.
+ */
+import type { FileInfo } from "@quorumfs/client";
+import { chunkBytesMax, noop, QuorumError } from "@quorumfs/core";
+import { type Draft, pieceBytes, type ReadBase } from "./draft.js";
+import type { Call, Content } from "./remote.js";
+
+const noBase: ReadBase = () => Promise.reject(new Error("a sequential draft has no stored version to read"));
+
+export class StreamingPut {
+  readonly #draft: Draft;
+  readonly #cancelled = new AbortController();
+  readonly #result: Promise<FileInfo>;
+  /** The call that waits for the result. From then on, the draft does not change. */
+  #closing: Call | undefined;
+  /** Each attempt of the put reads the content anew. */
+  readonly #waiting: (() => void)[] = [];
+
+  constructor(draft: Draft, put: (content: Content, call: Call) => Promise<FileInfo>) {
+    this.#draft = draft;
+    const call = { signal: this.#cancelled.signal, onProgress: () => this.#closing?.onProgress() };
+    this.#result = put(() => this.#content(), call);
+    this.#result.catch(noop);
+  }
+
+  /** Says that the draft has grown. */
+  wake(): void {
+    for (const resume of this.#waiting.splice(0)) resume();
+  }
+
+  /**
+   * Sends the rest and stores the version.
+   *
+   * @returns undefined if the put has failed without effect
+   * @throws QuorumError `unknown_outcome`, `cancelled`
+   */
+  async finish(call: Call): Promise<FileInfo | undefined> {
+    const cancel = (): void => this.cancel();
+    call.signal.addEventListener("abort", cancel);
+    if (call.signal.aborted) cancel();
+    this.#closing = call;
+    this.wake();
+    try {
+      return await this.#result;
+    } catch (thrown) {
+      if (call.signal.aborted || QuorumError.from(thrown).code === "unknown_outcome") throw thrown;
+      return undefined;
+    } finally {
+      call.signal.removeEventListener("abort", cancel);
+    }
+  }
+
+  /** Frees the chunks that were sent. */
+  cancel(): void {
+    this.#cancelled.abort();
+    this.wake();
+  }
+
+  async *#content(): AsyncIterable<Uint8Array> {
+    const buffer = Buffer.allocUnsafe(pieceBytes);
+    for (let at = 0; ;) {
+      this.#cancelled.signal.throwIfAborted();
+      const { size } = this.#draft;
+      // Part of a chunk would hold one of the client's few upload buffers for as long as the writer pauses.
+      const end = this.#closing ? size : size - (size % chunkBytesMax);
+      if (at < end) {
+        const piece = buffer.subarray(0, end - at);
+        yield await this.#draft.read(at, piece, noBase);
+        at += piece.length;
+      } else if (this.#closing) {
+        return;
+      } else {
+        await new Promise<void>((resume) => this.#waiting.push(resume));
+      }
+    }
+  }
+}
