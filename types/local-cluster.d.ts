@@ -228,6 +228,8 @@ interface SuperNodeConfig {
   readonly deadAfterMs: number;
   /** host:port of DataNodes to rebuild the store from, if it is behind their view of the cluster; empty: never. */
   readonly reseedFrom: readonly string[];
+  /** With `reseedFrom`: the numbers of DataNodes that are gone for good, and are declared lost. */
+  readonly reseedLost?: readonly number[];
   /** How often watchers are sent the nodes' load. */
   readonly loadsEveryMs: number;
   /** How long deleting a bucket waits for the DataNodes to learn of it. */

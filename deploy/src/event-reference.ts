@@ -25,6 +25,7 @@ const advice: Readonly<Record<EventKind, string>> = {
   "layout.stopped": "Run `quorumfs layout apply` to move the rest.",
   "layout.completed": "",
   "layout.obstructed": "[LayoutStuck](ALERTS.md#quorumfslayoutstuck)",
+  "layout.recovered": "[Read the report](RECOVERY.md#3-read-the-report).",
   "layout.replacing": "Repair the machine if you need it; other nodes are taking over its files.",
   "bucket.created": "",
   "bucket.deleted": "",

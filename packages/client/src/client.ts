@@ -87,6 +87,8 @@ import { SeenVersions } from "./retry/seen-versions.js";
 import { DataNodes } from "./routing/data-nodes.js";
 import { type Lifecycle, lifecycleOf } from "./lifecycle/lifecycle.js";
 import { type NotificationTargets, notificationTargetsOf } from "./admin/notification-targets.js";
+import { ClusterRecovery } from "./admin/recovery.js";
+import type { Recovery } from "./model/recovery.js";
 import { scrubOf } from "./admin/scrub.js";
 import { stateQuery } from "./admin/state-query.js";
 import { type SuperNodes, superNodesOf } from "./admin/super-nodes.js";
@@ -126,6 +128,7 @@ export class Client implements QuorumFs {
   readonly audit: Audit;
   readonly scrub: Scrub;
   readonly layout: Layout;
+  readonly recovery: Recovery;
   readonly checkup: Checkup;
   readonly superNodes: SuperNodes;
   readonly workloadReports: WorkloadReports;
@@ -197,6 +200,7 @@ export class Client implements QuorumFs {
       view();
       return nodes();
     });
+    this.recovery = new ClusterRecovery({ control: this.#control, nodes });
     this.checkup = checkupOf({ control: this.#control, clock, nodes });
     this.superNodes = superNodesOf(this.#control);
     this.workloadReports = workloadReportsOf(this.#control);

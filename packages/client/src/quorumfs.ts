@@ -20,6 +20,7 @@ import type {
 import type { BucketStoreChange, StorePlan } from "./model/bucket-store.js";
 import type { ClusterStatus } from "./model/cluster.js";
 import type { NodeInfo } from "./model/node.js";
+import type { Recovery } from "./model/recovery.js";
 import type { NodeScrub } from "./model/scrub.js";
 import type { StateQuery } from "./model/file-state.js";
 import type { ClusterEvent, EventPage } from "./model/event.js";
@@ -102,6 +103,7 @@ export interface QuorumFs extends AsyncDisposable {
   readonly audit: Audit;
   readonly scrub: Scrub;
   readonly layout: Layout;
+  readonly recovery: Recovery;
   readonly superNodes: SuperNodes;
   readonly workloadReports: WorkloadReports;
   readonly checkup: Checkup;

@@ -58,6 +58,7 @@ export * from "./layout/machine.js";
 export * from "./layout/partition.js";
 export * from "./layout/placement.js";
 export * from "./layout/plan.js";
+export * from "./layout/recovery.js";
 export * from "./layout/shard-plan.js";
 export { shardSpread } from "./layout/shard-spread.js";
 export * from "./layout/shares.js";

@@ -116,6 +116,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     disk,
     lanes,
     onRefusedCall,
+    onFatal,
     network,
     ...ports,
   });

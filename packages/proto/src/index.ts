@@ -10,6 +10,7 @@ export * from "./gen/quorumfs/v1/explain.js";
 export * from "./gen/quorumfs/v1/feed.js";
 export * from "./gen/quorumfs/v1/file.js";
 export * from "./gen/quorumfs/v1/maintenance.js";
+export * from "./gen/quorumfs/v1/recovery.js";
 export * from "./gen/quorumfs/v1/replica.js";
 export * from "./gen/quorumfs/v1/state.js";
 export * from "./gen/quorumfs/v1/supernode.js";

@@ -32,6 +32,8 @@ export interface SuperNodeConfig {
   readonly deadAfterMs: number;
   /** host:port of DataNodes to rebuild the store from, if it is behind their view of the cluster; empty: never. */
   readonly reseedFrom: readonly string[];
+  /** With `reseedFrom`: the numbers of DataNodes that are gone for good, and are declared lost. */
+  readonly reseedLost?: readonly number[];
   /** How often watchers are sent the nodes' load. */
   readonly loadsEveryMs: number;
   /** How long deleting a bucket waits for the DataNodes to learn of it. */
@@ -92,9 +94,12 @@ export function superNodeConfig(given: Partial<SuperNodeConfig> = {}): SuperNode
   return config;
 }
 
-function checkGroupSettings({ advertise = "", join = [], spare, generation = 0, reseedFrom }: SuperNodeConfig): void {
+function checkGroupSettings(config: SuperNodeConfig): void {
+  const { advertise = "", join = [], spare, generation = 0, reseedFrom, reseedLost = [] } = config;
   for (const address of advertise === "" ? join : [advertise, ...join]) parseEndpoint(address);
   requireWhole("generation", generation, { min: 0, max: 1_000_000 });
+  for (const node of reseedLost) requireWhole("number of a lost DataNode", node, { min: 1, max: 0xffff_ffff });
+  if (reseedLost.length > 0 && reseedFrom.length === 0) throw invalidArgument("--reseed-lost needs --reseed-from");
   if (spare && join.length === 0) throw invalidArgument("--spare needs --join");
   if (generation !== 0 && reseedFrom.length === 0) throw invalidArgument("--generation needs --reseed-from");
 }
@@ -155,6 +160,12 @@ export const flags = {
     default: [],
     defaultDescription: "none",
     describe: "HOST:PORT,... of DataNodes: rebuild a lost or outdated store from what they know",
+  },
+  "reseed-lost": {
+    type: "string",
+    default: "",
+    defaultDescription: "none",
+    describe: "With --reseed-from, if most DataNodes are gone for good: ID,... of those, which are declared lost",
   },
   generation: {
     type: "number",
@@ -219,6 +230,7 @@ export function binaryConfigOf(values: SuperNodeFlags): BinaryConfig {
       initialNodes: values["initial-nodes"],
       deadAfterMs: values["dead-after"] === "0" ? 0 : parseDuration(values["dead-after"]),
       lifecycleDayMs: parseDuration(values["lifecycle-day"]),
+      reseedLost: values["reseed-lost"] === "" ? [] : values["reseed-lost"].split(",").map(Number),
       reseedFrom: values["reseed-from"].flatMap((text) => String(text).split(",")).filter((address) => address !== ""),
     }),
     tls: {

@@ -49,6 +49,7 @@ import type { Term } from "./group/term.js";
 import { LayoutChanges } from "./layout/layout-changes.js";
 import { LayoutDriver } from "./layout/layout-driver.js";
 import { layoutRoutes } from "./layout/layout-routes.js";
+import { recoveryRoutes } from "./recovery/recovery-routes.js";
 import { LifecyclePasses } from "./lifecycle/passes.js";
 import { LifecycleSchedule, type LifecycleScheduleOptions } from "./lifecycle/schedule.js";
 import { CommitRecords } from "./membership/commit-records.js";
@@ -172,6 +173,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
       stopping: stopping.signal,
     }),
     ...layoutRoutes({ ...upgradeGate, layoutChanges, driver, clock, stopping: stopping.signal }),
+    ...recoveryRoutes({ ...upgradeGate, layoutChanges, driver, changes, notice }),
     ...adminRoutes({
       state,
       buckets,

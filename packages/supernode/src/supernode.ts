@@ -129,13 +129,14 @@ export async function startSuperNode(options: SuperNodeOptions): Promise<SuperNo
     options.onFatal?.(error);
   });
   const disk = meteredDisk(watched, clock, (seconds) => instruments.commitSeconds.observe(seconds));
-  const { reseedFrom: addresses, generation = 0 } = config;
+  const { reseedFrom: addresses, generation = 0, reseedLost: lost = [] } = config;
   const isReseeded =
     addresses.length > 0 &&
     (await reseed({
       ...options,
       addresses,
       generation,
+      lost,
       disk,
       version,
       hasTls: (await security?.openKnown()) ?? false,

@@ -25,6 +25,7 @@ import { mv } from "./mv.js";
 import { node } from "./node.js";
 import { notify } from "./notify.js";
 import { put } from "./put.js";
+import { recover } from "./recover.js";
 import { replicate } from "./replicate.js";
 import { restore, undelete } from "./restore.js";
 import { rm } from "./rm.js";
@@ -87,6 +88,7 @@ export const commands: readonly Command[] = [
   token,
   cert,
   layout,
+  recover,
   scrub,
   state,
   completion,

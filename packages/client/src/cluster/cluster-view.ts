@@ -35,6 +35,8 @@ export class ClusterView {
   /** 0 while the cluster is forming. */
   readonly layout: number;
   readonly replicas: number;
+  /** Every version since the last recovery is above this. */
+  readonly counterBase: number;
   readonly nodes: ReadonlyMap<number, Node>;
   readonly #table: PartitionTable<Partition> | undefined;
   readonly #buckets: ReadonlyMap<string, Bucket>;
@@ -49,6 +51,7 @@ export class ClusterView {
     this.revision = cluster.revision;
     this.layout = cluster.layout?.number ?? 0;
     this.replicas = cluster.replicas;
+    this.counterBase = cluster.layout?.recovery?.counterBase ?? 0;
     this.nodes = new Map(cluster.nodes.map((node) => [node.id, node]));
     this.#table = cluster.layout;
     this.#buckets = new Map(cluster.buckets.map((bucket) => [bucket.name, bucket]));
@@ -68,10 +71,13 @@ export class ClusterView {
     const known = this.#buckets.get(bucket);
     const first = known && firstQuorumsOf(known, this.replicas);
     const needed = ({ length }: readonly number[]): number => (first ? quorumsFor(first, length).write : length);
-    const { nodes, joining } = this.#chunkPartition(upload, index);
+    const { nodes, joining, survivors } = this.#chunkPartition(upload, index);
     const groups = [nodes, joining].filter((members) => members.length > 0);
     return {
-      groups: groups.map((members) => ({ nodes: members, needed: needed(members) })),
+      groups: groups.map((members) => ({
+        nodes: members,
+        needed: survivors && members === nodes ? nodes.length : needed(members),
+      })),
       nodes: [...new Set(groups.flat())],
     };
   }
@@ -108,7 +114,7 @@ export class ClusterView {
     return chunkPartition(this.#table, upload, index);
   }
 
-  #chunkPartition(upload: Uint8Array, index: number): Pick<Partition, "nodes" | "joining"> {
+  #chunkPartition(upload: Uint8Array, index: number): Pick<Partition, "nodes" | "joining" | "survivors"> {
     return chunkAssignmentOf(this.#table, upload, index) ?? { nodes: [], joining: [] };
   }
 

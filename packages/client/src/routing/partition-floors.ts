@@ -23,11 +23,13 @@ export class PartitionFloors {
 
   /** Call just before sending a request. All attempts of a mutation must carry the same floor. */
   tell({ operation }: FileRequest): void {
-    if (this.#floors.length === 0 || typeof operation?.value !== "object" || !("mutation" in operation.value)) return;
+    const base = this.#view?.counterBase ?? 0;
+    if (this.#floors.length === 0 && base === 0) return;
+    if (typeof operation?.value !== "object" || !("mutation" in operation.value)) return;
     const { bucket, path, mutation } = operation.value;
     if (!mutation || mutation.mayHaveRun) return;
     const partition = this.#view?.partitionOf(bucket, path);
-    const floor = partition === undefined ? 0 : (this.#floors[partition] ?? 0);
+    const floor = Math.max(base, partition === undefined ? 0 : (this.#floors[partition] ?? 0));
     if (floor > mutation.seenVersion) mutation.seenVersion = floor;
   }
 }

@@ -6,6 +6,7 @@ import { partitionCount } from "./partition.js";
 import { withHostsApart } from "./host.js";
 import { type PlacementNode, placePartition } from "./placement.js";
 import { planLayout, type Targets } from "./plan.js";
+import type { Recovery } from "./recovery.js";
 
 /** The DataNodes that hold one partition. */
 export interface PartitionAssignment {
@@ -15,6 +16,8 @@ export interface PartitionAssignment {
   readonly joining: readonly NodeId[];
   /** Number of the layout that changed this partition last. */
   readonly layout: number;
+  /** `nodes` are the survivors of a group that lost its quorum. Any of them may have the only vote for a value. */
+  readonly survivors?: boolean | undefined;
 }
 
 /** The numbered assignment of all partitions; a higher number supersedes a lower one. */
@@ -24,6 +27,7 @@ export interface Layout {
   readonly replicas: number;
   /** The newest layout that had to do with a change of N, if any. */
   readonly resizedAt?: number | undefined;
+  readonly recovery?: Recovery | undefined;
   readonly partitions: readonly PartitionAssignment[];
 }
 
@@ -60,13 +64,22 @@ export function holdings(targets: Targets): ReadonlyMap<NodeId, { readonly held:
  * @param quorums those that the bucket was created with. Default for `replicas`: the number of the partition's nodes
  */
 export function votersOf(
-  { nodes, joining }: PartitionAssignment,
+  assignment: PartitionAssignment,
   quorums: Omit<QuorumSettings, "replicas"> & Partial<QuorumSettings>,
 ): Electorate {
+  const { nodes, joining } = assignment;
   const first = { replicas: nodes.length, ...quorums };
-  const groups = [voterGroup(nodes, first)];
+  const groups = [holderGroup(assignment, first)];
   if (joining.length > 0) groups.push(voterGroup(joining, first));
   return electorate(groups);
+}
+
+/** The group that holds a partition, without the nodes that are joining it. */
+export function holderGroup(
+  { nodes, survivors }: Pick<PartitionAssignment, "nodes" | "survivors">,
+  first: QuorumSettings,
+): VoterGroup {
+  return survivors ? { members: nodes, read: nodes.length, write: nodes.length } : voterGroup(nodes, first);
 }
 
 export function voterGroup(members: readonly NodeId[], first: QuorumSettings): VoterGroup {

@@ -49,6 +49,10 @@ export const eventKinds = {
     severity: "warning",
     meaning: "A layout change is blocked; the message says why.",
   },
+  "layout.recovered": {
+    severity: "warning",
+    meaning: "An operator has given up more DataNodes than the quorums allow. Files may be old or missing.",
+  },
   "layout.replacing": {
     severity: "warning",
     meaning: "A DataNode has been down for so long that others are taking over its files.",

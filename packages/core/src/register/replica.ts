@@ -35,6 +35,8 @@ export interface ReplicaView {
   readonly floor: number;
   /** See `ReplicaState.erased`. */
   readonly erased?: number | undefined;
+  /** See `Recovery.counterBase`. Any file's counter may jump to it. */
+  readonly counterBase?: number | undefined;
   /** Highest ballot known to be chosen for this file; volatile. */
   readonly committed: Ballot;
 }
@@ -54,7 +56,7 @@ const ok: ReplicaReply = Object.freeze({ kind: "ok" });
 const corrupt: ReplicaReply = Object.freeze({ kind: "corrupt" });
 
 export function answer(view: ReplicaView, request: ReplicaRequest): ReplicaStep {
-  if (view.forgotten && request.kind !== "commit") return answerForgetful(view.forgotten, request);
+  if (view.forgotten && request.kind !== "commit") return answerForgetful(view, request);
   switch (request.kind) {
     case "read":
       return { reply: stateOf(view, request.withContent) };
@@ -110,10 +112,11 @@ function accept(view: ReplicaView, request: Extract<ReplicaRequest, { kind: "acc
 }
 
 /** Abstains until an ACCEPT above the ceiling arrives: the state after that does not depend on what was forgotten. */
-function answerForgetful({ ceiling }: Forgotten, request: ReplicaRequest): ReplicaStep {
+function answerForgetful({ forgotten, counterBase }: ReplicaView, request: ReplicaRequest): ReplicaStep {
+  const ceiling = forgotten?.ceiling;
   if (request.kind !== "accept" || ceiling === undefined) return { reply: corrupt };
   if (request.creates) return { reply: corrupt };
-  const step = accept({ register: undefined, floor: ceiling, committed: zeroBallot }, request);
+  const step = accept({ register: undefined, floor: ceiling, committed: zeroBallot, counterBase }, request);
   return step.reply.kind === "nack" ? { reply: corrupt } : step;
 }
 
@@ -129,7 +132,7 @@ function isBelowFloor(view: ReplicaView, ballot: Ballot): boolean {
 }
 
 function jumpsTooFar(view: ReplicaView, ballot: Ballot): boolean {
-  const highest = Math.max(view.register?.promised.counter ?? 0, view.floor);
+  const highest = Math.max(view.register?.promised.counter ?? 0, view.floor, view.counterBase ?? 0);
   return !Number.isSafeInteger(ballot.counter) || ballot.counter < 1 || ballot.counter > highest + counterJumpMax;
 }
 

@@ -27,7 +27,19 @@ export type VersionChange =
   /** Makes a new version with the content of an existing one. */
   | { readonly kind: "restore"; readonly version: VersionName; readonly lock?: VersionLock | undefined }
   | { readonly kind: "purge"; readonly version: VersionName; readonly bypass: boolean }
-  | Amendment;
+  | Amendment
+  | Reinstatement;
+
+/** After a recovery: replaces a head that is older than its entries (PROTOCOL.md, "Recovery"). */
+export interface Reinstatement {
+  readonly kind: "reinstate";
+  /** The newest entry, with its content. The head's own version stays if it is newer. */
+  readonly entry: Value;
+  /** The id of the newest entry that is a null version. */
+  readonly nullId: number | undefined;
+  /** Whether the head's version has an entry already. */
+  readonly isHeadCopied: boolean;
+}
 
 /** Changes a version in place. What is undefined stays as it is. */
 export interface Amendment {
@@ -75,6 +87,7 @@ export function versionIdOf(name: VersionName, head: VersionBlock): number {
 export function planChange(change: VersionChange, history: History): ChangePlan {
   if (change.kind === "put") return newVersion(history, { body: change, lock: change.lock });
   if (change.kind === "delete") return newVersion(history, {});
+  if (change.kind === "reinstate") return reinstate(history, change);
   const { target } = history;
   if (!target) return refused(history, { kind: "no_version" });
   if (change.kind === "purge") return purge(history, target, change.bypass);
@@ -155,11 +168,30 @@ function purge(history: History, target: Value, bypass: boolean): ChangePlan {
       return { ...versionOf(head), attributes: withBlock(head.attributes, { ...before, ...changed }) };
     if (!successor) return { ...tombstoneAt(ballot, nowMs), attributes: withBlock([], { id: 0, ...changed }) };
     // The successor's entry stays, for listings that have read the head already.
-    const block = { ...blockOf(successor), ...changed };
-    const promoted = block.isMarker ? tombstoneAt(ballot, successor.modifiedAtMs) : versionOf(successor, ballot);
-    return { ...promoted, attributes: withBlock(successor.attributes, block) };
+    return promoted(successor, ballot, changed);
   });
   return { update, copiesHead: false };
+}
+
+function reinstate({ head }: History, { entry, nullId, isHeadCopied }: Reinstatement): ChangePlan {
+  const before = blockOf(head);
+  const newest = head && before.id > blockOf(entry).id ? head : entry;
+  const update = updateOf(head, (ballot) =>
+    promoted(newest, ballot, {
+      revision: ballot.counter,
+      nullId: Math.max(nullId ?? 0, before.nullId ?? 0) || undefined,
+      wasNullLocked: before.wasNullLocked,
+      pending: undefined,
+    }),
+  );
+  return { update, copiesHead: before.id !== 0 && newest !== head && !isHeadCopied };
+}
+
+/** The head that makes an existing version current. It keeps its id. */
+function promoted(version: Value, ballot: Ballot, changed: Partial<VersionBlock>): Omit<Value, "ring"> {
+  const block = { ...blockOf(version), ...changed };
+  const body = block.isMarker ? tombstoneAt(ballot, version.modifiedAtMs) : versionOf(version, ballot);
+  return { ...body, attributes: withBlock(version.attributes, block) };
 }
 
 function amend(history: History, target: Value, change: Amendment): ChangePlan {

@@ -2,6 +2,8 @@ import { type Disk, type Log, noop, QuorumError, type TableWrite } from "@quorum
 import { Cluster } from "@quorumfs/proto";
 import { SealedTable } from "@quorumfs/storage";
 import { ClusterView } from "./cluster-view.js";
+import { givenUpError, wasGivenUp } from "./given-up.js";
+import type { LocalNode } from "./local-node.js";
 import { formatWrites } from "./store-format.js";
 
 const clusterKey = new TextEncoder().encode("cluster");
@@ -23,6 +25,7 @@ export class ClusterStore {
   readonly #table: SealedTable;
   readonly #log: Log;
   readonly #companion: ViewCompanion | undefined;
+  readonly #self: Pick<LocalNode, "member"> | undefined;
   readonly #listeners = new Set<(view: ClusterView, before: ClusterView) => void>();
   #view: ClusterView;
   /** Highest revision that is stored or being stored. */
@@ -32,7 +35,13 @@ export class ClusterStore {
   /** Settles when that revision has taken effect. */
   #installing: Promise<void> = Promise.resolve();
 
-  constructor(options: { readonly disk: Disk; readonly log: Log; readonly companion?: ViewCompanion }) {
+  constructor(options: {
+    readonly disk: Disk;
+    readonly log: Log;
+    readonly companion?: ViewCompanion;
+    readonly self?: Pick<LocalNode, "member">;
+  }) {
+    this.#self = options.self;
     this.#disk = options.disk;
     this.#log = options.log;
     this.#companion = options.companion;
@@ -57,7 +66,7 @@ export class ClusterStore {
   /**
    * Installs `cluster` if it is newer than the current view. Resolves once it or a newer one is in effect.
    *
-   * @throws QuorumError `permission_denied` if it describes another cluster
+   * @throws QuorumError `permission_denied` if it describes another cluster, or one that has given this node up
    */
   async install(cluster: Cluster): Promise<void> {
     const before = this.#view;
@@ -67,6 +76,7 @@ export class ClusterStore {
         message: `this DataNode belongs to cluster ${before.clusterId}, not ${cluster.clusterId}`,
       });
     }
+    if (wasGivenUp(cluster.layout, this.#self?.member?.nodeId)) throw givenUpError();
     const generation = cluster.superNodes?.generation ?? 0;
     if (generation < this.#generation && cluster.revision > this.#newest) {
       const message = `this view comes from SuperNodes that generation ${this.#generation} has superseded`;

@@ -13,6 +13,7 @@ import {
   type ObjectLockSettings,
   type PartitionAssignment,
   type PartitionId,
+  partitionsAtRisk,
   QuorumError,
   type QuorumSettings,
   quorumsFor,
@@ -107,6 +108,7 @@ export class ClusterView {
   readonly #places = new Map<BucketId, (FilePlace | undefined)[]>();
   /** Shared by places with the same voters, like the assignments in {@link layoutFrom}. */
   readonly #electorates = new Map<string, Electorate>();
+  readonly #atRisk = new Map<BucketId, ReadonlySet<number>>();
 
   private constructor(cluster: Cluster) {
     this.clusterId = cluster.clusterId;
@@ -215,6 +217,13 @@ export class ClusterView {
     return voters;
   }
 
+  /** Whether a recovery is unfinished, in which acknowledged writes to this file may have been lost. */
+  isAtRisk(bucket: BucketView, path: string): boolean {
+    const partitions = this.#atRisk.get(bucket.id) ?? partitionsAtRisk(this.layout?.recovery, bucket.quorums);
+    this.#atRisk.set(bucket.id, partitions);
+    return partitions.has(filePartition(this.layout, bucket.id, path));
+  }
+
   /** The quorums of all buckets in a group of this size. */
   quorumsAt(replicas: number): readonly QuorumSettings[] {
     return [...this.buckets.values()].map(({ quorums }) => quorumsFor(quorums, replicas));
@@ -231,19 +240,19 @@ export class ClusterView {
 /**
  * Deduplicates equal assignments. Every vote reads one, and a small cluster has few enough to stay in the CPU cache.
  */
-function layoutFrom({ number, replicas, resizedAt, partitions }: LayoutMessage): Layout {
+function layoutFrom({ number, replicas, resizedAt, recovery, partitions }: LayoutMessage): Layout {
   const distinct = new Map<string, PartitionAssignment>();
-  const share = ({ nodes, joining, layout }: Partition): PartitionAssignment => {
-    const assignment = { nodes: nodes.map(nodeId), joining: joining.map(nodeId), layout };
+  const share = ({ nodes, joining, layout, survivors }: Partition): PartitionAssignment => {
+    const assignment = { nodes: nodes.map(nodeId), joining: joining.map(nodeId), layout, survivors };
     const key = keyOf(assignment);
     if (!distinct.has(key)) distinct.set(key, assignment);
     return distinct.get(key) ?? assignment;
   };
-  return { number, replicas, resizedAt, partitions: partitions.map(share) };
+  return { number, replicas, resizedAt, recovery, partitions: partitions.map(share) };
 }
 
-function keyOf({ nodes, joining, layout }: PartitionAssignment): string {
-  return `${nodes.join()} ${joining.join()} ${layout}`;
+function keyOf({ nodes, joining, layout, survivors = false }: PartitionAssignment): string {
+  return `${nodes.join()} ${joining.join()} ${layout} ${survivors}`;
 }
 
 function nodeView(node: Node): NodeView {

@@ -14,6 +14,7 @@ import type { LaneMeter } from "../observe/lane-meter.js";
 import { NodeAccess, type NodeAccessOptions } from "./access/node-access.js";
 import { Buckets } from "./buckets.js";
 import type { ClusterStore } from "./cluster-store.js";
+import { givenUpError, refuseGivenUp } from "./given-up.js";
 import type { Identity } from "./identity.js";
 import { JoinGate } from "./join-gate.js";
 import type { LocalNode } from "./local-node.js";
@@ -38,6 +39,8 @@ export interface ClusterOptions {
   readonly disk: Disk;
   readonly lanes: LaneMeter;
   readonly onRefusedCall: NodeAccessOptions["onRefused"];
+  /** Called if this node must stop. */
+  readonly onFatal: (error: QuorumError) => void;
   readonly network: Network;
   readonly clock: Clock;
   readonly random: Random;
@@ -73,7 +76,8 @@ export class Cluster {
     const { refresh } = this;
     this.#options = options;
     this.#superNode = new SuperNode({ network, address: supernode, self, store, clock });
-    const peers = (this.peers = new Peers({ self, store, network, clock, random, log, lanes }));
+    const onGivenUp = () => options.onFatal(givenUpError());
+    const peers = (this.peers = new Peers({ self, store, network, clock, random, log, lanes, onGivenUp }));
     const superNode = this.#superNode;
     this.#access = new NodeAccess({
       self,
@@ -117,7 +121,7 @@ export class Cluster {
 
   /** Rejects unauthorized calls. */
   protect(routes: readonly Route[]): readonly Route[] {
-    return this.#access.protect(routes);
+    return refuseGivenUp(this.#access.protect(routes), this.#options.local.store);
   }
 
   /** Joins the cluster. @throws QuorumError as {@link Membership.enter}; `cancelled` by `signal` */

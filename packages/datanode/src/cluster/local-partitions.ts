@@ -12,6 +12,7 @@
  */
 import { Buffer } from "node:buffer";
 import {
+  assignmentAt,
   assignmentsOf,
   type Disk,
   layoutNumberAt,
@@ -194,7 +195,10 @@ export class LocalPartitions implements ViewCompanion {
   }
 
   #roleIn(view: ClusterView | undefined, partition: PartitionId): "holds" | "joins" | "none" {
-    return roleAt(view?.layout, partition, this.#options.self.member?.nodeId);
+    const role = roleAt(view?.layout, partition, this.#options.self.member?.nodeId);
+    const isHeir = role === "holds" && assignmentAt(view?.layout, partition)?.survivors === true;
+    // A node that a recovery gives a partition which it does not hold begins with nothing, like one that joins.
+    return isHeir && this.#written.get(partition)?.state !== "held" ? "joins" : role;
   }
 
   #lacksNone(): boolean {

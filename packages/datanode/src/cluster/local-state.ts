@@ -31,6 +31,6 @@ export async function openLocalState(options: {
   const { incarnation, member } = identity;
   const self = new LocalNode({ incarnation, version, member, certificateId });
   const localPartitions = new LocalPartitions({ disk, self, log });
-  const store = new ClusterStore({ disk, log, companion: localPartitions });
+  const store = new ClusterStore({ disk, log, companion: localPartitions, self });
   return { identity, self, store, localPartitions };
 }

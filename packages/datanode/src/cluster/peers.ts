@@ -55,8 +55,9 @@ export class Peer {
     readonly log: Log;
     readonly identity: ReadonlyMap<string, string>;
     readonly lanes: LaneMeter;
+    readonly onGivenUp?: PeersOptions["onGivenUp"];
   }) {
-    const { id, address, certificateId, network, clock, random, log, identity, lanes } = options;
+    const { id, address, certificateId, network, clock, random, log, identity, lanes, onGivenUp } = options;
     this.id = id;
     this.address = address;
     this.certificateId = certificateId;
@@ -82,6 +83,9 @@ export class Peer {
       queuedMax,
       onFrame: lanes.onFrame("votes"),
       onChange: (up) => log.info(up ? "peer.up" : "peer.lost", { peer: id, address }),
+      onDenied: ({ details }) => {
+        if (details.storeFault === "retired") onGivenUp?.();
+      },
     });
   }
 
@@ -182,6 +186,8 @@ export class Peers {
 }
 
 export interface PeersOptions {
+  /** Called when a peer says that the cluster has recovered without this node. */
+  readonly onGivenUp?: (() => void) | undefined;
   readonly lanes: LaneMeter;
   readonly self: LocalNode;
   readonly store: ClusterStore;

@@ -16,6 +16,7 @@ import {
 } from "@quorumfs/core";
 import { type Cluster, NodeRole, NodeState } from "@quorumfs/proto";
 import type { ClusterStore } from "./cluster-store.js";
+import { givenUpError, wasGivenUp } from "./given-up.js";
 import { type FinalFault, isFinalFault, rememberFault } from "./identity.js";
 import { stopped } from "./join-errors.js";
 import type { LocalNode } from "./local-node.js";
@@ -109,6 +110,7 @@ export class Refusals {
         const { revision, layoutNumber } = store.view;
         const isOurs = cluster.clusterId === member.clusterId;
         const isOlder = cluster.revision < revision || (cluster.layout?.number ?? 0) < layoutNumber;
+        if (isOurs && wasGivenUp(cluster.layout, member.nodeId)) return givenUpError();
         if (isOurs && !isOlder && isDispensable(cluster, member.nodeId)) return refusal;
         if (!wasTold)
           log.error("membership.store-kept", { reason: "the other DataNodes do not have all its files yet" });
@@ -158,5 +160,8 @@ export function isDispensable(cluster: Cluster, node: number): boolean {
     Math.max(Math.floor(size / 2) + 1, ...quorums.map((first) => quorumsFor(first, size).read));
   const goesOn = (group: readonly number[]): boolean =>
     !group.includes(node) || group.filter((id) => id !== node && up.has(id)).length >= needed(group.length);
-  return assignmentsOf(layout).every((partition) => goesOn(partition.nodes) && goesOn(partition.joining));
+  return assignmentsOf(layout).every(
+    ({ nodes: holders, joining, survivors }) =>
+      (survivors ? !holders.includes(node) : goesOn(holders)) && goesOn(joining),
+  );
 }

@@ -10,6 +10,7 @@ import { TombstoneCollector } from "./gc/tombstone-collector.js";
 import type { MaintenanceSources } from "./metrics.js";
 import { ChunkSource } from "./rebalance/chunk-source.js";
 import { Rebalance } from "./rebalance/rebalance.js";
+import { recoveryRoutes } from "./recovery/recovery-routes.js";
 import type { Digests } from "./resync/digests.js";
 import { PartitionGate } from "./resync/partition-gate.js";
 import { Resync } from "./resync/resync.js";
@@ -52,7 +53,7 @@ export class Maintenance {
     const { cluster } = options;
     const { peers, refresh } = cluster;
     const { context, replica, links, coordinator, isLocal, onPeerConnected } = options.vote;
-    const { large, isBusy } = options.serve;
+    const { large, lister, history, isBusy } = options.serve;
     const { conditions, events } = observe;
 
     const integrity = (this.integrity = new DataIntegrity({
@@ -126,7 +127,8 @@ export class Maintenance {
       isBusy,
       graceMs: options.tombstoneGraceMs,
     }));
-    this.routes = [...integrity.routes, ...resync.routes, chunkSource.route];
+    const recovery = recoveryRoutes({ store, context, chunks, large, lister, history, clock });
+    this.routes = [...integrity.routes, ...resync.routes, ...recovery, chunkSource.route];
     this.metrics = { upkeep: integrity, sync: resync, tombstones };
   }
 

@@ -50,6 +50,8 @@ export class Serving {
   readonly metrics: AdmissionSources;
   readonly large: LargeContent;
   readonly loadMeter: LoadMeter;
+  readonly lister: Lister;
+  readonly history: VersionHistory;
   readonly #files: FileRoutes;
   readonly #chunks: ChunkRoutes;
 
@@ -75,8 +77,8 @@ export class Serving {
     const { operations, lanes, meter, hotFiles, chunkTraffic: traffic } = observe;
 
     const ranges = new RangeQuorum({ replica, context, isLocal, peers, clock, log });
-    const lister = new Lister({ store, ranges, coordinator, clock, refresh: follow });
-    const history = new VersionHistory({ coordinator, lister });
+    const lister = (this.lister = new Lister({ store, ranges, coordinator, clock, refresh: follow }));
+    const history = (this.history = new VersionHistory({ coordinator, lister }));
     const admission = new Admission(limits, clock);
     const loadMeter = (this.loadMeter = new LoadMeter({ ...options, admission, replica, chunks }));
     const large = (this.large = new LargeContent({

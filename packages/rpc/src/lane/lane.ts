@@ -41,6 +41,8 @@ export interface LaneOptions<Request extends LaneMessage, Response extends LaneM
    * `unavailable`.
    */
   readonly tellsDenials?: boolean;
+  /** Called each time the peer refuses the stream with `permission_denied`. */
+  readonly onDenied?: (error: QuorumError) => void;
   /** Called for each frame sent, with its number of requests. */
   readonly onFrame?: (requests: number) => void;
 }
@@ -360,6 +362,7 @@ export class Lane<Request extends LaneMessage, Response extends LaneMessage, Req
     this.#retryAtMs = clock.nowMs() + delayMs;
     this.#cancelRetry = clock.after(delayMs, () => this.#connect("down"));
     if (wasUp) onChange?.(false);
+    if (cause instanceof QuorumError && cause.code === "permission_denied") this.#options.onDenied?.(cause);
     this.#denial = this.#options.tellsDenials === true ? denialIn(cause) : undefined;
     const reason = cause === undefined ? "it closed the stream" : cause.message;
     const what = wasUp ? `lost the connection to ${peer}` : `${peer} cannot be reached`;

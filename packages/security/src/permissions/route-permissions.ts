@@ -23,6 +23,7 @@ import type {
   FileRequest,
   FileServiceService,
   MaintenanceServiceService,
+  RecoveryServiceService,
   ReplicaServiceService,
   StateFilter,
   SuperNodeServiceService,
@@ -42,6 +43,7 @@ type AnyMethod =
   | MethodIn<FeedServiceService>
   | MethodIn<FileServiceService>
   | MethodIn<MaintenanceServiceService>
+  | MethodIn<RecoveryServiceService>
   | MethodIn<ReplicaServiceService>
   | MethodIn<SuperNodeServiceService>
   | MethodIn<SyncServiceService>
@@ -209,6 +211,13 @@ export const routePermissions = {
   "/quorumfs.v1.MaintenanceService/PauseScrub": operate,
   "/quorumfs.v1.MaintenanceService/ProbeDisk": operate,
   "/quorumfs.v1.MaintenanceService/StartScrub": operate,
+
+  "/quorumfs.v1.RecoveryService/CheckFiles": operate,
+  "/quorumfs.v1.RecoveryService/FinishRecovery": operate,
+  "/quorumfs.v1.RecoveryService/ListLostVersions": operate,
+  "/quorumfs.v1.RecoveryService/PlanRecovery": operate,
+  "/quorumfs.v1.RecoveryService/ReinstateVersions": operate,
+  "/quorumfs.v1.RecoveryService/StartRecovery": operate,
 
   "/quorumfs.v1.ReplicaService/Exchange": dataNodes,
   "/quorumfs.v1.ReplicaService/Inspect": dataNodes,

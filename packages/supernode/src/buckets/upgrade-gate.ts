@@ -21,7 +21,8 @@ export interface UpgradeGateOptions {
 
 /**
  * Asks the other SuperNodes for their release, which may take seconds. Call the result under the lock for changes, so
- * that no DataNode joins in between; it throws `precondition_failed` with all that is left to upgrade.
+ * that no DataNode joins in between; it throws `precondition_failed` with all that is left to upgrade, apart from
+ * the DataNodes `without`.
  *
  * @param format the format that the change gives the store
  */
@@ -29,7 +30,7 @@ export async function prepareUpgradeCheck(
   options: UpgradeGateOptions,
   refusal = "buckets cannot have settings",
   format = settingsFormat,
-): Promise<() => void> {
+): Promise<(without?: readonly number[]) => void> {
   const { state, roster, gateways } = options;
   const upgrade = (who: string) => `upgrade ${who}, which runs an earlier release`;
   const followers = state.storeFormat >= format ? [] : roster.list().filter(({ leader }) => !leader);
@@ -40,10 +41,10 @@ export async function prepareUpgradeCheck(
       return (answer.storeFormat ?? 0) < format ? [upgrade(`the SuperNode at ${address}`)] : [];
     }),
   );
-  return () => {
+  return (without = []) => {
     if (state.storeFormat >= format) return;
     const dataNodes = state.members.filter(
-      ({ fileRules, role }) => fileRules < fileRulesFor(format) && role !== "lost",
+      ({ id, fileRules, role }) => fileRules < fileRulesFor(format) && role !== "lost" && !without.includes(id),
     );
     const obstacles = [
       ...superNodes.flat(),

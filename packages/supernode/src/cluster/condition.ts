@@ -4,6 +4,7 @@ import {
   destinations,
   holdersOf,
   isInternalBucket,
+  isRecovering,
   type NodeId,
   firstQuorumsOf,
   quorumsFor,
@@ -20,6 +21,8 @@ export interface ClusterCondition {
   /** One human-readable sentence: `ready`, or what is missing. */
   readonly text: string;
 }
+
+const recoveryNote = "files may have been lost: read quorumfs recover report, then run quorumfs recover finish";
 
 type Roster = Pick<ClusterState, "members" | "healthOf">;
 
@@ -43,6 +46,7 @@ export function conditionOf(
   const { lost, total, bucket } = partitionsWithoutQuorum(state);
   const notes = [
     ...changeNote(state),
+    ...(isRecovering(state.layout) ? [recoveryNote] : []),
     ...crowdedNote(state, holders),
     ...idleNote(roster, holders),
     ...drainedNote(state, holders),

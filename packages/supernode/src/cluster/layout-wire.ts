@@ -1,4 +1,4 @@
-import { type Layout, nodeId } from "@quorumfs/core";
+import { type Layout, nodeId, type Recovery } from "@quorumfs/core";
 import type { Layout as LayoutMessage } from "@quorumfs/proto";
 
 export function layoutToWire(layout: Layout): LayoutMessage {
@@ -6,10 +6,12 @@ export function layoutToWire(layout: Layout): LayoutMessage {
     number: layout.number,
     replicas: layout.replicas,
     resizedAt: layout.resizedAt,
-    partitions: layout.partitions.map(({ nodes, joining, layout: number }) => ({
+    ...(layout.recovery && { recovery: recoveryToWire(layout.recovery) }),
+    partitions: layout.partitions.map(({ nodes, joining, layout: number, survivors }) => ({
       nodes: [...nodes],
       joining: [...joining],
       layout: number,
+      ...(survivors && { survivors }),
     })),
   };
 }
@@ -19,10 +21,17 @@ export function layoutFromWire(message: LayoutMessage): Layout {
     number: message.number,
     replicas: message.replicas,
     resizedAt: message.resizedAt,
-    partitions: message.partitions.map(({ nodes, joining, layout }) => ({
+    ...(message.recovery && { recovery: message.recovery }),
+    partitions: message.partitions.map(({ nodes, joining, layout, survivors }) => ({
       nodes: nodes.map(nodeId),
       joining: joining.map(nodeId),
       layout,
+      ...(survivors && { survivors }),
     })),
   };
+}
+
+function recoveryToWire(recovery: Recovery): LayoutMessage["recovery"] {
+  const losses = recovery.losses.map((loss) => ({ ...loss, partitions: [...loss.partitions] }));
+  return { ...recovery, lostNodes: [...recovery.lostNodes], losses };
 }

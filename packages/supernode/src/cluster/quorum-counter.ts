@@ -1,5 +1,11 @@
 import { assignmentsOf, type Layout, type NodeId } from "@quorumfs/core";
 
+interface Group {
+  readonly size: number;
+  readonly present: number;
+  readonly needsAll: boolean;
+}
+
 /**
  * Returns a function that counts the partitions in which a group has fewer nodes present than it needs. That function
  * is cheap enough to call for each of a thousand buckets, because partitions in the same situation are counted together.
@@ -8,17 +14,20 @@ export function quorumCounter(
   layout: Layout | undefined,
   isThere: (node: NodeId) => boolean,
 ): (neededOf: (groupSize: number) => number) => number {
-  const situations = new Map<string, { groups: readonly { size: number; present: number }[]; partitions: number }>();
-  for (const { nodes, joining } of assignmentsOf(layout)) {
+  const situations = new Map<string, { groups: readonly Group[]; partitions: number }>();
+  for (const { nodes, joining, survivors } of assignmentsOf(layout)) {
     const groups = (joining.length > 0 ? [nodes, joining] : [nodes]).map((members) => ({
       size: members.length,
       present: members.filter(isThere).length,
+      needsAll: survivors === true && members === nodes,
     }));
     const key = JSON.stringify(groups);
     situations.set(key, { groups, partitions: (situations.get(key)?.partitions ?? 0) + 1 });
   }
   return (neededOf) =>
     [...situations.values()]
-      .filter(({ groups }) => groups.some(({ size, present }) => present < neededOf(size)))
+      .filter(({ groups }) =>
+        groups.some(({ size, present, needsAll }) => present < (needsAll ? size : neededOf(size))),
+      )
       .reduce((sum, { partitions }) => sum + partitions, 0);
 }

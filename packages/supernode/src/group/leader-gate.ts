@@ -6,6 +6,7 @@ import {
   ClusterServiceService,
   FeedServiceService,
   MaintenanceServiceService,
+  RecoveryServiceService,
   SuperNodeServiceService,
   TrustServiceService,
 } from "@quorumfs/proto";
@@ -24,6 +25,9 @@ const leaderMethods: readonly Method<unknown, unknown>[] = [
   FeedServiceService.startFeed,
   FeedServiceService.setFeed,
   MaintenanceServiceService.listPlaintextCallers,
+  RecoveryServiceService.planRecovery,
+  RecoveryServiceService.startRecovery,
+  RecoveryServiceService.finishRecovery,
 ];
 
 /**

@@ -1,8 +1,10 @@
 /** Starts, stops and ends layout changes. Each transition is one commit, so a crash cannot leave it half done. */
 import { isDeepStrictEqual } from "node:util";
 import {
+  assignmentsOf,
   type Clock,
   completeQuorum,
+  isMoving,
   type Layout,
   type Log,
   type NodeId,
@@ -40,6 +42,8 @@ interface Beginning {
   readonly without: readonly NodeId[];
   /** The caller that asked for it. Default: the SuperNode itself. */
   readonly by?: string;
+  /** Publishes the plan's base, which is a new layout, in the same commit. */
+  readonly isNewBase?: boolean;
 }
 
 export interface ApplyTerms {
@@ -90,7 +94,8 @@ export class LayoutChanges {
       const plan = makePlan(this.view(), wish);
       const isResize = plan.replicas !== plan.base.replicas;
       if (isResize) requireUpgraded();
-      const isSame = plan.moves.length === 0 && !plan.reorders && !this.#withTables(plan.tables).shardTables;
+      const moves = plan.moves.length > 0 || assignmentsOf(plan.base).some((one) => one.survivors && !isMoving(one));
+      const isSame = !moves && !plan.reorders && !this.#withTables(plan.tables).shardTables;
       const isIdle = !isResize && isSame && plan.members.length === 0;
       // The running change may still be making the moves that this plan counts as done. Let it finish.
       if (isIdle && (!state.change || state.change.state === "moving")) return state.change;
@@ -119,7 +124,7 @@ export class LayoutChanges {
     return stopping;
   }
 
-  async begin(plan: Plan, { reason, automatic, without, by = "the SuperNode" }: Beginning): Promise<Change> {
+  async begin(plan: Plan, { reason, automatic, without, by = "the SuperNode", isNewBase }: Beginning): Promise<Change> {
     const { state, notice, instruments, clock, log } = this.#options;
     const { number } = plan.base;
     const known = state.changes;
@@ -141,6 +146,7 @@ export class LayoutChanges {
     const oldest = known.length >= changesKept ? known[0] : undefined;
     const resized = { ...plan.base, number: number + 1, replicas: plan.replicas, resizedAt: number + 1 };
     await state.apply({
+      ...(isNewBase && { layout: layoutToWire(plan.base) }),
       ...(plan.replicas !== plan.base.replicas && { layout: layoutToWire(resized) }),
       members: plan.members,
       targets: plan.targets,

@@ -15,6 +15,7 @@ import {
   assignmentAt,
   assignmentsOf,
   destinationOf,
+  holderGroup,
   type Layout,
   type NodeId,
   type PartitionAssignment,
@@ -90,7 +91,7 @@ export function nextStep(view: StepView): Step {
       joint.push(partition);
       if (mayEnd(view, partition, assignment, obstacles)) ready.push(partition);
       else if (mustTurn(view, assignment, target)) turning.push(partition);
-    } else if (!sameSet(assignment.nodes, target)) {
+    } else if (mustMove(assignment, target)) {
       waiting.push(partition);
     } else if (assignment.nodes.some((node, rank) => node !== target[rank])) {
       reordered.push(partition);
@@ -116,9 +117,14 @@ export function nextStep(view: StepView): Step {
 
 /** Counts the partitions that are not at their target yet. */
 export function remainingIn(layout: Layout, targets: Targets): number {
-  const isDue = ({ nodes, joining }: PartitionAssignment, partition: number): boolean =>
-    joining.length > 0 || !sameSet(nodes, targets[partition] ?? nodes);
+  const isDue = (assignment: PartitionAssignment, partition: number): boolean =>
+    assignment.joining.length > 0 || mustMove(assignment, targets[partition] ?? assignment.nodes);
   return assignmentsOf(layout).filter(isDue).length;
+}
+
+/** Survivors take their partition over even from themselves: only then are ordinary quorums enough. */
+function mustMove({ nodes, survivors }: PartitionAssignment, target: readonly NodeId[]): boolean {
+  return survivors === true || !sameSet(nodes, target);
 }
 
 export function sameSet(a: readonly NodeId[], b: readonly NodeId[]): boolean {
@@ -188,15 +194,16 @@ function hasRoom(view: StepView, taken: ReadonlyMap<NodeId, number>, node: NodeI
  * Whether enough sources and all targets are up. A move that cannot end would only reduce its partition's availability.
  */
 function canBeCopied(view: StepView, partition: number, obstacles: Obstacles): boolean {
-  const { nodes = [] } = assignmentAt(view.layout, partition) ?? {};
+  const { nodes = [], survivors } = assignmentAt(view.layout, partition) ?? {};
   const absent = (view.targets[partition] ?? []).filter((node) => !isThere(view, node));
   for (const node of absent) obstacles.add(partition, away(view, node));
   const silent = nodes.filter((node) => !isThere(view, node) && view.roleOf(node) !== "lost");
   const sources = nodes.filter((node) => isThere(view, node));
-  const reads = Math.max(1, ...view.quorums.map((first) => quorumsFor(first, nodes.length).read));
+  const reads = Math.max(1, ...view.quorums.map((first) => holderGroup({ nodes, survivors }, first).read));
   const canTell = nodes.length - silent.length >= fencesNeeded(view, nodes) && sources.length >= reads;
   if (!canTell) for (const node of silent) obstacles.add(partition, mustLearn(view, node));
-  if (!canTell && silent.length === 0) obstacles.add(partition, "too few replicas are left to copy the files from");
+  if (!canTell && silent.length === 0)
+    obstacles.add(partition, "too few replicas are left to copy the files from; see quorumfs recover");
   return absent.length === 0 && canTell;
 }
 
@@ -235,12 +242,12 @@ function published(
     joining: [],
     layout: number,
   }));
-  change(steps.turning, ({ nodes }, target) =>
-    sameSet(nodes, target)
-      ? { nodes: target, joining: [], layout: number }
-      : { nodes, joining: target, layout: number },
+  change(steps.turning, (from, target) =>
+    mustMove(from, target)
+      ? { ...from, joining: target, layout: number }
+      : { nodes: target, joining: [], layout: number },
   );
-  change(steps.begun, ({ nodes }, target) => ({ nodes, joining: target, layout: number }));
+  change(steps.begun, (from, target) => ({ ...from, joining: target, layout: number }));
   // The order only says which node to ask first. No vote depends on it, so the partition keeps its layout number.
   change(steps.reordered, (from, target) => ({ ...from, nodes: target }));
   const isResizing = assignmentsOf(layout).some(

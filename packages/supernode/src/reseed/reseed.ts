@@ -23,6 +23,8 @@ export interface ReseedOptions {
   readonly addresses: readonly string[];
   /** The generation of the new group, if the cluster has had several SuperNodes; 0: not given. */
   readonly generation: number;
+  /** The DataNodes that are gone for good, and so need not answer. */
+  readonly lost: readonly number[];
   readonly disk: Disk;
   readonly network: Network;
   /** Whether to connect to the DataNodes over TLS, with the cluster's authority. */
@@ -42,7 +44,7 @@ export interface ReseedOptions {
  *   or the store
  */
 export async function reseed(options: ReseedOptions): Promise<boolean> {
-  const { addresses, generation, disk, network, hasTls, clock, random, log, version } = options;
+  const { addresses, generation, lost, disk, network, hasTls, clock, random, log, version } = options;
   const { group } = readVoter(disk);
   if (group && generation <= group.generation) {
     const reason = `this SuperNode is in a group; if its majority is lost for good, add --generation ${group.generation + 1}`;
@@ -55,8 +57,8 @@ export async function reseed(options: ReseedOptions): Promise<boolean> {
   const stored = identity && ControlStore.peek(disk, identity).read();
   const { members = [], formers = [] } = stored ?? {};
   const seed =
-    seedFrom(memories, { identity, members, formers, leftAtMs: clock.wallMs() }) ??
-    (isNewGroup && identity && stored ? seedFromStore(memories, identity, stored) : undefined);
+    seedFrom(memories, { identity, members, formers, lost, leftAtMs: clock.wallMs() }) ??
+    (isNewGroup && identity && stored ? seedFromStore(memories, identity, stored, lost) : undefined);
   if (!seed) {
     log.info("reseed.not-needed", { cluster: identity?.clusterId, asked: addresses });
     return false;

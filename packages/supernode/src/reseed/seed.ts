@@ -4,7 +4,8 @@
  * Changes that none of the queried nodes has seen are lost with the store. To make that harmless, all counters continue
  * far above the values that were seen, and every partition gets a new layout number: anything published but not
  * recovered is older than all that is published from now on. A majority of each partition's nodes must have answered.
- * Any layout that was ever voted under was known to a majority of its nodes, so it cannot be missed.
+ * Any layout that was ever voted under was known to a majority of its nodes, so it cannot be missed. The exception is
+ * a partition of which all nodes have answered that the operator has not given up: it can only go on by a recovery.
  */
 import { assignmentsOf, type NodeId, nodeId, QuorumError } from "@quorumfs/core";
 import type { Bucket, Cluster, Layout, Node, ShardTables } from "@quorumfs/proto";
@@ -33,6 +34,8 @@ export interface Remains {
   readonly members: readonly Member[];
   readonly formers: readonly FormerNode[];
   readonly leftAtMs: number;
+  /** The DataNodes that the operator declares lost. */
+  readonly lost?: readonly number[];
 }
 
 /**
@@ -40,12 +43,12 @@ export interface Remains {
  * @throws QuorumError `precondition_failed` if they contradict each other or the store, or are too few
  */
 export function seedFrom(memories: readonly Memory[], remains: Remains): Seed | undefined {
-  const { identity } = remains;
+  const { identity, lost = [] } = remains;
   checkOneCluster(memories, identity);
   const newest = newestOf(memories);
   const changes = Math.floor(newest.revision / revisionsPerChange);
   if (identity && identity.changes >= changes) return undefined;
-  checkEnough(newest, memories);
+  checkEnough(newest, memories, lost);
   const bucketsMade = Math.max(0, ...memories.flatMap(({ cluster }) => cluster.buckets.map(({ id }) => id)));
   const isResized = newest.layout?.resizedAt !== undefined;
   return {
@@ -59,7 +62,10 @@ export function seedFrom(memories: readonly Memory[], remains: Remains): Seed | 
       changes: changes + gap,
       bucketsMade: Math.max(bucketsMade, identity?.bucketsMade ?? 0) + gap,
     },
-    members: newest.nodes.map((node) => memberOf(node, memories, remains)),
+    members: withLost(
+      newest.nodes.map((node) => memberOf(node, memories, remains)),
+      lost,
+    ),
     formers: newest.formerNodes.map((id) => formerOf(nodeId(id), remains, newest.buckets)),
     layout: newest.layout && renumbered(newest.layout),
     shardTables: newest.shardTables,
@@ -73,10 +79,16 @@ export function seedFrom(memories: readonly Memory[], remains: Remains): Seed | 
  *
  * @throws QuorumError `precondition_failed` if too few DataNodes were asked
  */
-export function seedFromStore(memories: readonly Memory[], identity: Identity, stored: StoredCluster): Seed {
-  checkEnough(newestOf(memories), memories);
+export function seedFromStore(
+  memories: readonly Memory[],
+  identity: Identity,
+  stored: StoredCluster,
+  lost: readonly number[],
+): Seed {
+  checkEnough(newestOf(memories), memories, lost);
   return {
     ...stored,
+    members: withLost(stored.members, lost),
     identity: { ...identity, changes: identity.changes + gap, bucketsMade: identity.bucketsMade + gap },
     layout: stored.layout && renumbered(stored.layout),
   };
@@ -104,17 +116,34 @@ function checkOneCluster(memories: readonly Memory[], identity: Identity | undef
   }
 }
 
-function checkEnough({ layout, nodes }: Cluster, memories: readonly Memory[]): void {
+/** They are refused from the start: they may know a newer layout, under which they would go on voting. */
+function withLost(members: readonly Member[], lost: readonly number[]): readonly Member[] {
+  return members.map((member) => (lost.includes(member.id) ? { ...member, role: "lost" } : member));
+}
+
+function checkEnough(
+  { layout, nodes, formerNodes }: Cluster,
+  memories: readonly Memory[],
+  lost: readonly number[],
+): void {
   const told = new Set(memories.map(({ node }) => node));
+  for (const node of lost) {
+    if (told.has(node)) throw refused(`DataNode ${node} has answered, so it is not lost; remove it from --reseed-lost`);
+    if (!nodes.some(({ id }) => id === node) && !formerNodes.includes(node))
+      throw refused(`there is no DataNode ${node}`);
+  }
+  const isSilent = ({ id, role }: Node): boolean =>
+    !told.has(id) && !lost.includes(id) && roleFromWire(role) !== "lost";
   const groups = assignmentsOf(layout).flatMap(({ nodes: old, joining }) =>
     joining.length > 0 ? [old, joining] : [old],
   );
   const short = groups.filter((group) => group.filter((id) => told.has(id)).length * 2 <= group.length);
-  if (short.length === 0) return;
-  const missing = nodes.filter(({ id }) => !told.has(id) && short.some((group) => group.includes(id)));
+  const missing = nodes.filter((node) => isSilent(node) && short.some((group) => group.includes(node.id)));
+  if (missing.length === 0) return;
   const others = missing.map(({ id, address }) => `node ${id} at ${address}`).join(", ");
   throw refused(
-    `there may be a newer layout: for some partitions, no majority of the DataNodes was asked; add more of these: ${others}`,
+    `there may be a newer layout: for some partitions, no majority of the DataNodes was asked; add more of these: ${others}. ` +
+      "If they are gone for good, give their numbers with --reseed-lost",
   );
 }
 

@@ -19,13 +19,21 @@ function scopeOf({
   formerNodes = [],
   gaps = [],
   resizedAt,
-}: { number?: number; joining?: number[]; formerNodes?: number[]; gaps?: number[]; resizedAt?: number } = {}) {
+  recovery,
+}: {
+  recovery?: { layout: number };
+  number?: number;
+  joining?: number[];
+  formerNodes?: number[];
+  gaps?: number[];
+  resizedAt?: number;
+} = {}) {
   const view = ClusterView.of(
     Cluster.fromPartial({
       replicas: 3,
       nodes: [1, 2, 3, 4, 5].map((id) => ({ id })),
       buckets: [{ id: 1, name: "files", readQuorum: 2, writeQuorum: 2 }],
-      layout: { number, replicas: 3, resizedAt, partitions: [{ nodes: [1, 2, 3], joining, layout: number }] },
+      layout: { number, replicas: 3, resizedAt, recovery, partitions: [{ nodes: [1, 2, 3], joining, layout: number }] },
       formerNodes,
     }),
   );
@@ -86,6 +94,11 @@ const rules: readonly {
     rule: "nodes that have left count as missing",
     without: ["log-merge", "missing + departed", "missing"],
     holds: (feed) => feed.hasLostWrites(scopeOf({ number: 3, formerNodes: [6, 7] }), pagesOf([1, 2, 3, 4, 5])),
+  },
+  {
+    rule: "a cursor from before a recovery expires",
+    without: ["log-merge", "view.layout?.recovery?.layout ?? 0", "0"],
+    holds: (feed) => feed.hasLostWrites(scopeOf({ number: 2, recovery: { layout: 2 } }), pagesOf([1, 2, 3, 4, 5])),
   },
   {
     rule: "a log with a gap does not count",

@@ -109,11 +109,13 @@ export class Leaving {
     if (!signal.aborted) for (const partition of due) this.#cleared.add(partition);
   }
 
-  /** The number of the joint layout in which this node joins the partition; undefined if it is not joining. */
+  /** The number of the layout in which this node joins the partition, or gets it by a recovery; otherwise undefined. */
   #joinedIn(partition: PartitionId): number | undefined {
     const { self, store } = this.#options;
     const node = self.member?.nodeId;
     const assignment = assignmentAt(store.view.layout, partition);
-    return node !== undefined && assignment?.joining.includes(node) ? assignment.layout : undefined;
+    if (node === undefined || !assignment) return undefined;
+    const { nodes, joining, survivors, layout } = assignment;
+    return joining.includes(node) || (survivors && nodes.includes(node)) ? layout : undefined;
   }
 }

@@ -6,13 +6,13 @@
 import {
   assignmentAt,
   type BucketId,
+  holderGroup,
   layoutNumberAt,
   type NodeId,
   type PartitionId,
   QuorumError,
   type Takeover,
   takeoverOf,
-  voterGroup,
 } from "@quorumfs/core";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { BucketView } from "../../cluster/cluster-view.js";
@@ -107,7 +107,8 @@ export class RecordTakeover {
   #blockShort(pass: Pass, { told, failures }: RecordWindow): void {
     const { view } = this.#options.store;
     for (const { partition, sources } of [...pass.open.values()]) {
-      const needed = Math.max(1, ...view.quorumsAt(sources.length).map(({ read }) => read));
+      const reads = view.quorumsAt(sources.length).map(({ read }) => read);
+      const needed = assignmentAt(view.layout, partition)?.survivors ? sources.length : Math.max(1, ...reads);
       const got = sources.filter((node) => told.has(node)).length;
       if (got >= needed && told.has(this.#options.self)) continue;
       const silent = [...failures]
@@ -147,11 +148,12 @@ export class RecordTakeover {
     const { partition, told } = asked;
     const { path } = file;
     const { sources, layout } = partition;
+    const survivors = assignmentAt(this.#options.store.view.layout, partition.partition)?.survivors;
     let { held } = file;
     const bucket = await this.#bucketOf(pass, file);
     // The bucket is deleted or being deleted, so its files take no votes.
     if (!bucket || bucket.deleting) return nothingToTake;
-    const from = voterGroup(sources, bucket.quorums);
+    const from = holderGroup({ nodes: sources, survivors }, bucket.quorums);
     const heard = sources.filter((node) => told.has(node));
     const listed = new Map(heard.map((node) => [node, held.get(node) ?? ({ kind: "none" } as const)]));
     let takeover: Takeover = takeoverOf({ self, from, answers: listed });

@@ -64,6 +64,8 @@ function hasGap(cursor: FeedCursor, pages: LogPages, node: NodeId): boolean {
  * Whether the logs of some nodes contain every write since a reader last caught up (PROTOCOL.md, "The change feed").
  */
 export function coversAllWrites({ view, bucket, cursor }: FeedScope, counts: (node: NodeId) => boolean): boolean {
+  // No log tells which files a recovery has set back.
+  if (cursor.layout < (view.layout?.recovery?.layout ?? 0)) return false;
   const missing = [...view.nodes.keys()].filter((node) => !counts(node)).length;
   // Under layouts that the reader has not seen, any W nodes may have been a write quorum, even nodes that have left.
   const departed = view.formerNodeCount - cursor.formerNodes;

@@ -268,7 +268,9 @@ function electoratesOf(view: ClusterView, bucket: BucketView): readonly Electora
   for (const partition of assignmentsOf(view.layout).keys()) {
     const place = view.placeOf(bucket, partition as PartitionId);
     if (!place) continue;
-    const groups = place.voters.groups.map(({ members }) => [...members].sort((a, b) => a - b).join(","));
+    const groups = place.voters.groups.map(
+      ({ members, read }) => `${read} of ${members.toSorted((a, b) => a - b).join()}`,
+    );
     different.set(groups.join(";"), place.voters);
   }
   const electorates = [...different.values()];

@@ -169,7 +169,8 @@ export class VersionedChanges {
   async #attempt(run: Run, head: Value | undefined): Promise<Changed | undefined> {
     const { coordinator, onChunksRemoved } = this.#options;
     const { bucket, path, condition, signal } = run;
-    if (head && !(await this.#completePending(run, head, signal))) return undefined;
+    // The entry of a head that a recovery has set back may have been amended again since.
+    if (head && !(await this.#completePending(run, head, signal)) && run.change.kind !== "reinstate") return undefined;
     const { plan, target } = await this.#plan(run, head);
     // If the condition fails at this revision, the vote will say so.
     const needsCopy = head && plan.copiesHead && conditionHolds(condition, head);
@@ -238,7 +239,9 @@ export class VersionedChanges {
     }
     const entry = await history.entry(file, pending.id, { withContent: true, signal });
     const source = entry && visibleEntry(block, entry.value);
-    return source !== undefined && (await this.#writeEntry(file, { source, revision }, signal));
+    if (source) return this.#writeEntry(file, { source, revision }, signal);
+    // Unless the head has changed, the entry was lost with its replicas.
+    return blockOf((await history.read(file, { withContent: false, signal }))?.value).revision === revision;
   }
 
   /** @returns false if the head no longer has this revision */

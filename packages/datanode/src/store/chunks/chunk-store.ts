@@ -12,7 +12,6 @@ import {
   type ContentFiles,
   type Disk,
   isLeaseOver,
-  isZeroBallot,
   type Log,
   pieceBytesMax,
   QuorumError,
@@ -277,10 +276,15 @@ export class ChunkStore {
 
   /** Whether this node knows of a chosen version of the file. It remembers that while it has any of its chunks. */
   wasNamed(owner: FileOwner): boolean {
+    return this.namedVersion(owner) > 0;
+  }
+
+  /** The counter of the newest chosen version of the file that this node has heard of; 0 if none. */
+  namedVersion(owner: FileOwner): number {
     const ownerKey = ownerKeyBytes(owner);
     const row = this.#index.tables.owners.get(ownerKey);
     const version = row && openOwnerRow(ownerKey, Buffer.from(row));
-    return version !== undefined && !isZeroBallot(version);
+    return version?.counter ?? 0;
   }
 
   /**

@@ -152,19 +152,22 @@ export class LocalReplica {
     return copy;
   }
 
-  /** Highest ballot counter that this node knows of the file; 0 if none. A hint: it may be ahead of the disk. */
+  /**
+   * Highest ballot counter that this node knows of the file; 0 if none. It may be ahead of the disk. After a recovery, it
+   * is also above all counters that were lost.
+   */
   counterHint(bucket: BucketId, path: string): number {
     const name = nameOf(bucket, path);
     let file = this.#state.files.find(name);
     const partition = file?.partition ?? this.#state.partitionOf(bucket, path);
-    if (!this.#options.context.holds(partition)) return 0;
+    if (!this.#options.context.holds(partition)) return this.#counterBase;
     if (!file) {
       file = this.#state.files.load({ name, bucket, path, partition });
       // The caller is about to send a PREPARE.
       this.#state.files.keep(file);
     }
     const highest = this.#state.files.ballotsOf(file)?.promised.counter ?? file.forgotten?.ceiling ?? 0;
-    return Math.max(highest, this.#floorOf(file) ?? 0);
+    return Math.max(highest, this.#floorOf(file) ?? 0, this.#counterBase);
   }
 
   /** This node's record of the file, without content; undefined if it has none to vote with. It may be ahead of the disk. */
@@ -319,9 +322,10 @@ export class LocalReplica {
         : this.#state.files.registerOf(file, { withPromise: request.kind !== "read" });
     if (floor === undefined) return { reply: corrupt };
     const { forgotten } = file;
+    const counterBase = this.#counterBase;
     // The reply to an ACCEPT carries no state, so hints need not be looked up.
     if (request.kind === "accept")
-      return answer({ register, forgotten, floor, erased: 0, committed: zeroBallot }, request);
+      return answer({ register, forgotten, floor, counterBase, erased: 0, committed: zeroBallot }, request);
     if (request.kind === "read" && request.withContent && register?.value?.kind === "live") {
       const content = this.#state.files.contentOf(file);
       if (!content) return { reply: corrupt };
@@ -332,7 +336,10 @@ export class LocalReplica {
       };
     }
     const erased = floor === 0 ? 0 : this.#state.erasures.highestOf(file);
-    return answer({ register, forgotten, floor, erased, committed: this.#committedOf(file.name) }, request);
+    return answer(
+      { register, forgotten, floor, counterBase, erased, committed: this.#committedOf(file.name) },
+      request,
+    );
   }
 
   #copyOf(file: FileState): InspectedCopy {
@@ -347,6 +354,10 @@ export class LocalReplica {
     assert(reply.kind === "state", "a replica whose record is intact must answer with its state");
     const isContentDamaged = register?.value?.kind === "live" && this.#state.files.contentOf(file) === undefined;
     return { kind: "readable", state: reply, promised: register?.promised ?? zeroBallot, isContentDamaged };
+  }
+
+  get #counterBase(): number {
+    return this.#options.context.layout()?.recovery?.counterBase ?? 0;
   }
 
   #floorOf(file: FileState): number | undefined {

@@ -14,6 +14,7 @@ const pages = [
   "docs/AUDIT.md",
   "docs/ENCRYPTION.md",
   "docs/SUPERNODES.md",
+  "docs/RECOVERY.md",
 ] as const;
 export type Page = (typeof pages)[number];
 

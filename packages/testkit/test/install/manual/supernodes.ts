@@ -1,8 +1,9 @@
-/** The installation by hand in docs/OPERATIONS.md, and then docs/SUPERNODES.md. */
+/** The installation by hand in docs/OPERATIONS.md, then docs/SUPERNODES.md, and then docs/RECOVERY.md. */
 import { expect, test } from "@jest/globals";
 import type { Installation } from "../installation.js";
 import { type Job, timeoutMs } from "../shell.js";
 import { describeHosts } from "./hosts.js";
+import { recoverySteps } from "./recovery.js";
 
 const page = "docs/SUPERNODES.md";
 const placeholder = "TOKEN@10.0.0.11:7000";
@@ -10,6 +11,7 @@ const placeholder = "TOKEN@10.0.0.11:7000";
 export function describeSuperNodes(installation: Installation): void {
   describeHosts("three machines, and several SuperNodes", { installation, numbers: [11, 12, 13, 14] }, (host, step) => {
     const superNodes = new Map<number, Job>();
+    const dataNodes = new Map<number, Job>();
     const admin = async (script: string): Promise<string> => (await host(11).run(script)).trim();
     let join = "";
 
@@ -24,7 +26,9 @@ export function describeSuperNodes(installation: Installation): void {
     step("docs/OPERATIONS.md", "--join qfs1-", "start the DataNodes; commands go to the cluster", async (block) => {
       const fill = (address: string) =>
         block.fill({ "qfs1-…@10.0.0.11:7000": join, "--host 10.0.0.11": `--host ${address}` });
-      await Promise.all([host(11), host(12), host(13)].map((each) => each.serve(fill(each.address))));
+      const start = async (number: 11 | 12 | 13) =>
+        dataNodes.set(number, await host(number).serve(fill(host(number).address)));
+      await Promise.all([start(11), start(12), start(13)]);
       await admin("quorumfs wait --in-sync; echo kept | quorumfs put - files/a");
     });
 
@@ -79,9 +83,11 @@ export function describeSuperNodes(installation: Installation): void {
 
     step(page, "--generation 2", "recover after losing a majority", async (block) => {
       await Promise.all([superNodes.get(14)?.stop("SIGKILL"), superNodes.get(13)?.stop()]);
-      await host(13).serve(block);
+      superNodes.set(13, await host(13).serve(block));
       await admin("quorumfs wait --in-sync; quorumfs bucket list; quorumfs key list; quorumfs layout show");
       expect(await admin("quorumfs cat files/a")).toBe("kept");
     });
+
+    recoverySteps({ host, step, superNodes, dataNodes });
   });
 }

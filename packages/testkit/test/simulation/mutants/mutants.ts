@@ -150,8 +150,8 @@ export const mutants: readonly Mutant[] = [
     patches: [
       {
         file: `${register}/replica.ts`,
-        find: "accept({ register: undefined, floor: ceiling, committed: zeroBallot }, request)",
-        replace: "accept({ register: undefined, floor: 0, committed: zeroBallot }, request)",
+        find: "accept({ register: undefined, floor: ceiling, committed: zeroBallot, counterBase }, request)",
+        replace: "accept({ register: undefined, floor: 0, committed: zeroBallot, counterBase }, request)",
       },
     ],
     plan: drawn("3/2/2", decaying),
@@ -162,8 +162,8 @@ export const mutants: readonly Mutant[] = [
     patches: [
       {
         file: `${register}/replica.ts`,
-        find: "accept({ register: undefined, floor: ceiling, committed: zeroBallot }, request)",
-        replace: "accept({ register: undefined, floor: ceiling - 1, committed: zeroBallot }, request)",
+        find: "accept({ register: undefined, floor: ceiling, committed: zeroBallot, counterBase }, request)",
+        replace: "accept({ register: undefined, floor: ceiling - 1, committed: zeroBallot, counterBase }, request)",
       },
     ],
     plan: drawn("3/2/2", {
@@ -656,8 +656,8 @@ export const mutants: readonly Mutant[] = [
     patches: [
       {
         file: layout,
-        find: "const groups = [voterGroup(nodes, first)];",
-        replace: "const groups = [{ ...voterGroup(nodes, first), ...(joining.length > 0 && { write: 0 }) }];",
+        find: "const groups = [holderGroup(assignment, first)];",
+        replace: "const groups = [{ ...holderGroup(assignment, first), ...(joining.length > 0 && { write: 0 }) }];",
       },
     ],
     plan: drawn("3/2/2", moving),

@@ -73,6 +73,7 @@ export class OwnerWalks {
     const { chunks, current } = this.#options;
     return this.#walk(this.#lapsedOwners(), signal, async (owner, file) => {
       if (!file) return chunks.release(owner);
+      if (this.#isAtRisk(file)) return;
       const found = await current.settle({ ...file, orTombstone: true }, signal);
       await chunks.keep(owner, found?.value.version ?? zeroBallot, found?.ranges ?? [], { afterIdentityRound: true });
     });
@@ -83,11 +84,20 @@ export class OwnerWalks {
     const { chunks, current } = this.#options;
     return this.#walk(named ?? chunks.owners(), signal, async (owner, file) => {
       if (!file) return chunks.release(owner);
+      if (this.#isAtRisk(file)) {
+        const left = await current.read(file, signal);
+        return left && chunks.keep(owner, left.value.version, left.ranges, { adds: true });
+      }
       // A read shows that the file is absent, but only an identity round shows since which version.
       const found =
         (await current.read(file, signal)) ?? (await current.settle(file, signal)) ?? (await this.#end(file, signal));
       if (found) await chunks.keep(owner, found.value.version, found.ranges);
     });
+  }
+
+  /** Until the operator has finished a recovery, the walks retire no chunk of a file that may have lost versions. */
+  #isAtRisk({ bucket, path }: FileRequest): boolean {
+    return this.#options.store.view.isAtRisk(bucket, path);
   }
 
   /** If a deleted file's tombstone was collected, writes a new one. A file that never existed is left alone. */
@@ -100,7 +110,7 @@ export class OwnerWalks {
   holders(audience: Audience, signal: AbortSignal): Promise<WalkResult> {
     const { current, notices } = this.#options;
     return this.#walk(this.#largeFilesHere(signal), signal, async (owner, file) => {
-      const found = file && (await current.read(file, signal));
+      const found = file && !this.#isAtRisk(file) && (await current.read(file, signal));
       if (!found || found.ranges.length === 0) return;
       const notice = { owner, version: found.value.version, ranges: found.ranges };
       if (audience === "all") notices.tellAll(notice);

@@ -349,7 +349,29 @@ export interface Layout {
   replicas: number;
   partitions: Partition[];
   /** Absent if N has never changed. Otherwise, the newest layout that had to do with a change of N. */
-  resizedAt?: number | undefined;
+  resizedAt?:
+    | number
+    | undefined;
+  /** Absent if the cluster has never lost more DataNodes than its quorums allow. */
+  recovery?: Recovery | undefined;
+}
+
+/** What remains of all recoveries so far; see PROTOCOL.md, "Recovery". */
+export interface Recovery {
+  /** The layout that began the last one. */
+  layout: number;
+  /** Every ballot from that layout on has a higher counter. */
+  counterBase: number;
+  lostNodes: number[];
+  /** The groups that lost their quorum. Empty once the operator has finished the recovery. */
+  losses: GroupLoss[];
+}
+
+/** Partitions whose group had `replicas` members, of which `lost` are gone. */
+export interface GroupLoss {
+  replicas: number;
+  lost: number;
+  partitions: number[];
 }
 
 export interface Partition {
@@ -362,6 +384,8 @@ export interface Partition {
   joining: number[];
   /** Number of the layout that changed this partition last. Every vote carries it. */
   layout: number;
+  /** `nodes` are the survivors of a group that lost its quorum. Every quorum among them needs all of them. */
+  survivors?: boolean | undefined;
 }
 
 /** Everything that a node or client needs for routing. A full snapshot, not a delta. */
@@ -2239,7 +2263,7 @@ export const Node: MessageFns<Node> = {
 };
 
 function createBaseLayout(): Layout {
-  return { number: 0, replicas: 0, partitions: [], resizedAt: undefined };
+  return { number: 0, replicas: 0, partitions: [], resizedAt: undefined, recovery: undefined };
 }
 
 export const Layout: MessageFns<Layout> = {
@@ -2255,6 +2279,9 @@ export const Layout: MessageFns<Layout> = {
     }
     if (message.resizedAt !== undefined) {
       writer.uint32(32).uint64(message.resizedAt);
+    }
+    if (message.recovery !== undefined) {
+      Recovery.encode(message.recovery, writer.uint32(122).fork()).join();
     }
     return writer;
   },
@@ -2304,6 +2331,14 @@ export const Layout: MessageFns<Layout> = {
             message.resizedAt = reader.safeUint64();
             continue;
           }
+          case 15: {
+            if (tag !== 122) {
+              break;
+            }
+
+            message.recovery = Recovery.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2325,12 +2360,213 @@ export const Layout: MessageFns<Layout> = {
     message.replicas = object.replicas ?? 0;
     message.partitions = object.partitions?.map((e) => Partition.fromPartial(e)) || [];
     message.resizedAt = object.resizedAt ?? undefined;
+    message.recovery = (object.recovery !== undefined && object.recovery !== null)
+      ? Recovery.fromPartial(object.recovery)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseRecovery(): Recovery {
+  return { layout: 0, counterBase: 0, lostNodes: [], losses: [] };
+}
+
+export const Recovery: MessageFns<Recovery> = {
+  encode(message: Recovery, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.layout !== 0) {
+      writer.uint32(8).uint64(message.layout);
+    }
+    if (message.counterBase !== 0) {
+      writer.uint32(16).uint64(message.counterBase);
+    }
+    if (message.lostNodes.length !== 0) {
+      writer.uint32(26).fork();
+      for (const v of message.lostNodes) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    for (const v of message.losses) {
+      GroupLoss.encode(v!, writer.uint32(34).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Recovery {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRecovery();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.layout = reader.safeUint64();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.counterBase = reader.safeUint64();
+            continue;
+          }
+          case 3: {
+            if (tag === 24) {
+              message.lostNodes.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 26) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.lostNodes.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.losses.push(GroupLoss.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<Recovery>, I>>(base?: I): Recovery {
+    return Recovery.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<Recovery>, I>>(object: I): Recovery {
+    const message = createBaseRecovery();
+    message.layout = object.layout ?? 0;
+    message.counterBase = object.counterBase ?? 0;
+    message.lostNodes = object.lostNodes?.map((e) => e) || [];
+    message.losses = object.losses?.map((e) => GroupLoss.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseGroupLoss(): GroupLoss {
+  return { replicas: 0, lost: 0, partitions: [] };
+}
+
+export const GroupLoss: MessageFns<GroupLoss> = {
+  encode(message: GroupLoss, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.replicas !== 0) {
+      writer.uint32(8).uint32(message.replicas);
+    }
+    if (message.lost !== 0) {
+      writer.uint32(16).uint32(message.lost);
+    }
+    if (message.partitions.length !== 0) {
+      writer.uint32(26).fork();
+      for (const v of message.partitions) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GroupLoss {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGroupLoss();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.replicas = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.lost = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag === 24) {
+              message.partitions.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 26) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.partitions.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<GroupLoss>, I>>(base?: I): GroupLoss {
+    return GroupLoss.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<GroupLoss>, I>>(object: I): GroupLoss {
+    const message = createBaseGroupLoss();
+    message.replicas = object.replicas ?? 0;
+    message.lost = object.lost ?? 0;
+    message.partitions = object.partitions?.map((e) => e) || [];
     return message;
   },
 };
 
 function createBasePartition(): Partition {
-  return { nodes: [], joining: [], layout: 0 };
+  return { nodes: [], joining: [], layout: 0, survivors: undefined };
 }
 
 export const Partition: MessageFns<Partition> = {
@@ -2351,6 +2587,9 @@ export const Partition: MessageFns<Partition> = {
     }
     if (message.layout !== 0) {
       writer.uint32(24).uint64(message.layout);
+    }
+    if (message.survivors !== undefined) {
+      writer.uint32(120).bool(message.survivors);
     }
     return writer;
   },
@@ -2412,6 +2651,14 @@ export const Partition: MessageFns<Partition> = {
             message.layout = reader.safeUint64();
             continue;
           }
+          case 15: {
+            if (tag !== 120) {
+              break;
+            }
+
+            message.survivors = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2432,6 +2679,7 @@ export const Partition: MessageFns<Partition> = {
     message.nodes = object.nodes?.map((e) => e) || [];
     message.joining = object.joining?.map((e) => e) || [];
     message.layout = object.layout ?? 0;
+    message.survivors = object.survivors ?? undefined;
     return message;
   },
 };

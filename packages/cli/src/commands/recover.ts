@@ -1,0 +1,153 @@
+import type { FileLoss, RecoveryPlan, RecoveryRisk } from "@quorumfs/client";
+import { formatBytes, invalidArgument, QuorumError } from "@quorumfs/core";
+import { command, group } from "../command.js";
+import { type Context, operationOptions } from "../context.js";
+import { applyFlags } from "../layout/apply-change.js";
+import { roleChanges } from "../layout/node-names.js";
+import { printable, timeText } from "../output/wording.js";
+
+const { yes } = applyFlags;
+
+const start = command({
+  names: ["start"],
+  operands: "[id..]",
+  shape: "[ID...]",
+  describe: "Give up DataNodes for ever, and serve the files that the others have",
+  details:
+    "Name every DataNode or machine that is gone, unless it is already declared lost. All others must be up. Shows what is at\n" +
+    "risk, and asks for confirmation. If the nodes can be started again, do that instead: then nothing is lost.",
+  options: { plan: { type: "boolean", default: false, describe: "Only show what is at risk" }, yes },
+  examples: [
+    ["$0 recover start 1 2 --plan", "What going on without nodes 1 and 2 would cost"],
+    ["$0 recover start n1 n2", "Go on without the machines n1 and n2"],
+  ],
+  async run({ operands, values }, context) {
+    const { printer } = context;
+    const cluster = await context.cluster();
+    const options = operationOptions(context);
+    const lost = roleChanges(operands, "lost", await cluster.nodes(options)).map(({ node }) => node);
+    const plan = await cluster.recovery.plan(lost, options);
+    if (values.plan || printer.format === "table") await printer.one({ plan }, planText(plan));
+    if (values.plan) return;
+    if (!values.yes) await confirm(context, `Give up ${nodesText(plan)} for ever?`);
+    const change = await cluster.recovery.start(plan, options);
+    await printer.one(
+      { plan, change },
+      "\nThe surviving files are served again. To see what is lost, run: quorumfs recover report",
+    );
+  },
+});
+
+const report = command({
+  names: ["report"],
+  operands: "",
+  shape: "",
+  describe: "List the files that are lost or may be old",
+  details:
+    "unreadable    a part of the content is gone\n" +
+    "missing       some content survives, but not the file; it may also have been deleted, or never been completed\n" +
+    "old           a newer version was acknowledged, and is gone\n" +
+    "possibly old  a newer version, or a delete, may have been acknowledged\n\n" +
+    "A file drops out of the report when it is written again.",
+  options: { certain: { type: "boolean", default: false, describe: "Only count the files that are possibly old" } },
+  endsWithReader: true,
+  examples: [
+    ["$0 recover report --certain", "What is known to be lost"],
+    ["$0 recover report -o json > losses.json", "Keep the whole report"],
+  ],
+  async run({ values: { certain } }, context) {
+    const { recovery } = await context.cluster();
+    const options = operationOptions(context);
+    const atRisk = await recovery.status(options);
+    const totals = { unreadable: 0, missing: 0, old: 0, possibly_old: 0 };
+    const rows = context.printer.rows<FileLoss>({ line: lossText, under: "files" });
+    for await (const loss of recovery.report(options)) {
+      totals[loss.kind] += 1;
+      if (!certain || loss.kind !== "possibly_old") await rows.add(loss);
+    }
+    const counts = Object.entries(totals).map(([kind, count]) => `${count} ${kindText(kind)}`);
+    const rest = atRisk ? unknownText(atRisk) : "No recovery is unfinished, so only unreadable files were looked for.";
+    await rows.end({ value: { totals, atRisk }, text: `${counts.join(", ")}\n${rest}` });
+  },
+});
+
+const finish = command({
+  names: ["finish"],
+  operands: "",
+  shape: "",
+  describe: "Accept the losses, and end the recovery",
+  details: "Save the report first: from now on it lists only unreadable files. The remains of lost files are deleted.",
+  options: { yes },
+  examples: [["$0 recover finish", "After reading the report"]],
+  async run({ values }, context) {
+    const { recovery } = await context.cluster();
+    const options = operationOptions(context);
+    if (!(await recovery.status(options)))
+      return context.printer.one({ finished: false }, "No recovery is unfinished.");
+    if (!values.yes) await confirm(context, "Forget which files may be old, and delete the remains of lost files?");
+    await recovery.finish(options);
+    await context.printer.one({ finished: true }, "The recovery is finished.");
+  },
+});
+
+async function confirm({ printer, terminal }: Context, question: string): Promise<void> {
+  const answer = printer.format === "table" ? await terminal.confirm(question) : undefined;
+  if (answer === undefined) throw invalidArgument("this cannot be undone, and needs confirmation; add --yes");
+  if (!answer) throw new QuorumError({ code: "cancelled", message: "nothing was changed" });
+}
+
+function planText(plan: RecoveryPlan): string {
+  const { partitions, partitionsWithoutQuorum, partitionsWithoutSurvivor, replicas } = plan;
+  const risks = sharesAtRisk(plan);
+  return [
+    `Without ${nodesText(plan)}, ${partitionsWithoutQuorum} of ${partitions} partitions have no quorum.`,
+    partitionsWithoutSurvivor === 0
+      ? "Each of them has a surviving copy."
+      : `${partitionsWithoutSurvivor} of them have no surviving copy, and start empty.`,
+    ...(risks.length === 0
+      ? ["No acknowledged write is at risk."]
+      : ["Writes that only the lost nodes had stored are gone. That can affect:", ...risks]),
+    `Afterwards, each file has ${replicas === 1 ? "1 copy" : `${replicas} copies`}.`,
+    "Stop quorumfs replicate first: it would copy the losses to its target.",
+  ].join("\n");
+}
+
+function unknownText(risk: RecoveryRisk): string {
+  const risks = sharesAtRisk(risk);
+  if (risks.length === 0) return "No file can be gone without a trace.";
+  return ["Files that only the lost nodes had stored can be gone without a trace. That can affect:", ...risks].join(
+    "\n",
+  );
+}
+
+function sharesAtRisk({ buckets, partitions: all }: RecoveryRisk): readonly string[] {
+  return buckets
+    .filter(({ partitions }) => partitions > 0)
+    .map(
+      ({ name, partitions }) =>
+        `  ${name}: ${partitions === all ? "any path" : `${Math.ceil((100 * partitions) / all)} % of all paths`}`,
+    );
+}
+
+function nodesText({ lostNodes }: RecoveryRisk): string {
+  return `DataNode${lostNodes.length === 1 ? "" : "s"} ${lostNodes.join(", ")}`;
+}
+
+function lossText({ kind, name, versionId, size, modifiedAt, lostBytes }: FileLoss): string {
+  const facts = [
+    ...(versionId === undefined ? [] : [`version ${versionId}`]),
+    ...(lostBytes === undefined ? [] : [`${formatBytes(lostBytes)} of ${formatBytes(size ?? 0)} lost`]),
+    ...(modifiedAt === undefined ? [] : [`written ${timeText(modifiedAt)}`]),
+  ];
+  return `${kindText(kind).padEnd(12)}  ${printable(name)}${facts.length === 0 ? "" : `  (${facts.join(", ")})`}`;
+}
+
+function kindText(kind: string): string {
+  return kind.replace("_", " ");
+}
+
+export const recover = group({
+  name: "recover",
+  describe: "Go on after losing more DataNodes than the quorums allow",
+  commands: [start, report, finish],
+});

@@ -1,0 +1,151 @@
+import {
+  assignmentsOf,
+  type Channel,
+  firstQuorumsOf,
+  invalidArgument,
+  isInternalBucket,
+  isRecovering,
+  membersOf,
+  partitionsAtRisk,
+  QuorumError,
+} from "@quorumfs/core";
+import {
+  AdminServiceService,
+  type Bucket,
+  type Cluster,
+  NodeRole,
+  NodeState,
+  RecoveryServiceService,
+} from "@quorumfs/proto";
+import type { MaintainedNodes } from "../cluster/ask-nodes.js";
+import type { ControlPlane } from "../cluster/control-plane.js";
+import { type LayoutChange, toLayoutChange } from "../model/layout.js";
+import { type FileLoss, type Recovery, type RecoveryPlan, type RecoveryRisk, toFileLoss } from "../model/recovery.js";
+import { required } from "../model/required.js";
+import { callWith } from "../operation/call-options.js";
+import type { OperationOptions } from "../options.js";
+
+// A DataNode goes through a whole bucket, or all of its chunks, in one call.
+const walkTimeoutMs = 24 * 3_600_000;
+
+export class ClusterRecovery implements Recovery {
+  readonly #control: ControlPlane;
+  readonly #nodes: MaintainedNodes;
+
+  constructor(options: { readonly control: ControlPlane; readonly nodes: MaintainedNodes }) {
+    this.#control = options.control;
+    this.#nodes = options.nodes;
+  }
+
+  async plan(lost: readonly number[] = [], options: OperationOptions = {}): Promise<RecoveryPlan> {
+    for (const id of lost) {
+      if (!Number.isInteger(id) || id < 1 || id > 0xffff_ffff)
+        throw invalidArgument(`${id} is not the id of a DataNode`);
+    }
+    const { plan } = await this.#control.ask(
+      RecoveryServiceService.planRecovery,
+      { lostNodes: [...lost] },
+      callWith(options),
+    );
+    return required(plan, "plan");
+  }
+
+  async start({ lostNodes, baseLayout }: RecoveryPlan, options: OperationOptions = {}): Promise<LayoutChange> {
+    const request = { lostNodes: [...lostNodes], baseLayout };
+    const call = { title: "the recovery", ...callWith(options) };
+    const { change } = await this.#control.command(RecoveryServiceService.startRecovery, request, call);
+    try {
+      await this.#reinstate(await this.#cluster(options), options);
+    } catch (cause) {
+      const { code, message } = QuorumError.from(cause);
+      const what = "the recovery has begun, but some versioned files may still be hidden; its report brings them back";
+      throw new QuorumError({ code, message: `${what} (${message})`, cause });
+    }
+    return toLayoutChange(required(change, "change"));
+  }
+
+  async status(options: OperationOptions = {}): Promise<RecoveryRisk | undefined> {
+    const cluster = await this.#cluster(options);
+    const { layout, replicas } = cluster;
+    if (!layout?.recovery || !isRecovering(layout)) return undefined;
+    const buckets = usersBuckets(cluster).map((bucket) => ({
+      name: bucket.name,
+      partitions: partitionsAtRisk(layout.recovery, firstQuorumsOf(bucket, replicas)).size,
+    }));
+    return { lostNodes: layout.recovery.lostNodes, partitions: assignmentsOf(layout).length, buckets };
+  }
+
+  async *report(options: OperationOptions = {}): AsyncGenerator<FileLoss> {
+    const cluster = await this.#cluster(options);
+    // The caller of `start` may have died before this step.
+    await this.#reinstate(cluster, options);
+    const layout = cluster.layout?.number ?? 0;
+    const call = callWith({ ...options, timeoutMs: walkTimeoutMs });
+    const channels = this.#survivors(cluster);
+    const lostVersions = new Map<string, FileLoss>();
+    for (const channel of channels) {
+      for await (const { files } of channel.serverStream(RecoveryServiceService.listLostVersions, { layout }, call)) {
+        for (const loss of files.map(toFileLoss)) lostVersions.set(loss.name, loss);
+      }
+    }
+    for (const { name: bucket } of usersBuckets(cluster)) {
+      for await (const { files } of channels[0].serverStream(
+        RecoveryServiceService.checkFiles,
+        { layout, bucket },
+        call,
+      )) {
+        for (const loss of files.map(toFileLoss)) {
+          const known = loss.versionId === undefined ? lostVersions.get(loss.name) : undefined;
+          if (known) lostVersions.delete(loss.name);
+          yield known && loss.kind === "possibly_old" ? known : loss;
+        }
+      }
+    }
+    yield* lostVersions.values();
+  }
+
+  async finish(options: OperationOptions = {}): Promise<void> {
+    await this.#reinstate(await this.#cluster(options), options);
+    await this.#control.command(
+      RecoveryServiceService.finishRecovery,
+      {},
+      { title: "finishing the recovery", ...callWith(options) },
+    );
+  }
+
+  async #reinstate(cluster: Cluster, options: OperationOptions): Promise<void> {
+    if (!isRecovering(cluster.layout)) return;
+    const layout = cluster.layout?.number ?? 0;
+    const call = callWith({ ...options, timeoutMs: walkTimeoutMs });
+    for (const { name: bucket } of cluster.buckets.filter(({ versioning }) => versioning)) {
+      await this.#survivors(cluster)[0].unary(RecoveryServiceService.reinstateVersions, { layout, bucket }, call);
+    }
+  }
+
+  async #cluster(options: OperationOptions): Promise<Cluster> {
+    const { cluster } = await this.#control.ask(AdminServiceService.getStatus, {}, callWith(options));
+    return required(cluster, "cluster");
+  }
+
+  /** The DataNodes that can have chunks. @throws QuorumError `unavailable` */
+  #survivors({ nodes, layout }: Cluster): readonly [Channel, ...Channel[]] {
+    const holders = new Set(assignmentsOf(layout).flatMap(membersOf));
+    const [first, ...others] = nodes
+      .filter(({ role }) => role !== NodeRole.NODE_ROLE_LOST)
+      .filter(({ id, state }) => holders.has(id) || state === NodeState.NODE_STATE_UP)
+      .map(({ id, state }) => {
+        const channel = this.#nodes().get(id)?.channel;
+        if (channel && state !== NodeState.NODE_STATE_DOWN) return channel;
+        throw new QuorumError({
+          code: "unavailable",
+          message: `DataNode ${id} does not answer; start it, and try again`,
+        });
+      });
+    if (!first) throw new QuorumError({ code: "unavailable", message: "the cluster has no DataNode" });
+    return [first, ...others];
+  }
+}
+
+function usersBuckets({ buckets }: Cluster): readonly Bucket[] {
+  return buckets.filter(({ name }) => !isInternalBucket(name));
+}

@@ -1,0 +1,104 @@
+import { type FileLoss as FileLossMessage, LossKind } from "@quorumfs/proto";
+import { type WallDate, wallDate } from "../adapters/wall-date.js";
+import type { OperationOptions } from "../options.js";
+import type { LayoutChange } from "./layout.js";
+
+/**
+ * Going on after more DataNodes were lost than the quorums allow; see docs/RECOVERY.md. Every call needs the right
+ * `operate`.
+ */
+export interface Recovery {
+  /**
+   * What {@link start} would do. Changes nothing.
+   *
+   * @param lost ids of DataNodes that are gone for good, in addition to those that are already declared lost
+   * @throws QuorumError `precondition_failed` if one of them is up, if another DataNode with files is down, or if no
+   * partition has lost its quorum
+   */
+  plan(lost?: readonly number[], options?: OperationOptions): Promise<RecoveryPlan>;
+
+  /**
+   * Gives up the plan's nodes for ever, with all writes that only they have. Resolves when the surviving files are
+   * served again; `timeoutMs` does not limit the work on versioned buckets that this includes.
+   *
+   * @returns the layout change that makes new copies
+   * @throws QuorumError as {@link plan}, and `precondition_failed` if the layout has changed since
+   */
+  start(plan: RecoveryPlan, options?: OperationOptions): Promise<LayoutChange>;
+
+  /** The buckets that may have lost acknowledged writes; undefined if there is no unfinished recovery. */
+  status(options?: OperationOptions): Promise<RecoveryRisk | undefined>;
+
+  /**
+   * The files that are lost or may be old, each once. A file drops out when it is written again. It lists every bucket,
+   * and reads a block of every chunk; `timeoutMs` does not limit that. After {@link finish}, only `unreadable` is left.
+   *
+   * @throws QuorumError `unavailable` if a DataNode does not answer, since the report would be wrong
+   */
+  report(options?: OperationOptions): AsyncIterable<FileLoss>;
+
+  /** Accepts the losses: the cluster forgets which files may be old, and collects chunks without a record. Idempotent. */
+  finish(options?: OperationOptions): Promise<void>;
+}
+
+export interface RecoveryRisk {
+  readonly lostNodes: readonly number[];
+  /** How many partitions there are. */
+  readonly partitions: number;
+  /**
+   * For each bucket, the partitions in which the lost nodes alone may have acknowledged writes. Files that were created
+   * by such writes can be gone without a trace.
+   */
+  readonly buckets: readonly { readonly name: string; readonly partitions: number }[];
+}
+
+export interface RecoveryPlan extends RecoveryRisk {
+  /** The layout that the plan was made for. */
+  readonly baseLayout: number;
+  /** N after the recovery: lower than before if too few machines are left. */
+  readonly replicas: number;
+  /** These go on with their survivors alone. */
+  readonly partitionsWithoutQuorum: number;
+  /** Of these, the ones that start empty. */
+  readonly partitionsWithoutSurvivor: number;
+}
+
+export interface FileLoss {
+  /**
+   * - `unreadable`: a part of its content is gone.
+   * - `missing`: some of its content survives, but not the file. It may also have been deleted, or never been completed.
+   * - `old`: a newer version was acknowledged, and is gone.
+   * - `possibly_old`: a newer version, or a delete, may have been acknowledged.
+   */
+  readonly kind: "unreadable" | "missing" | "old" | "possibly_old";
+  /** `BUCKET/PATH`. */
+  readonly name: string;
+  /** Set if this is about an older version of the file. */
+  readonly versionId?: string;
+  /** Of the surviving version; absent if there is none. */
+  readonly size?: number;
+  readonly modifiedAt?: WallDate;
+  /** With `unreadable`: how much is gone. */
+  readonly lostBytes?: number;
+}
+
+const kinds: Readonly<Record<LossKind, FileLoss["kind"]>> = {
+  [LossKind.LOSS_KIND_UNREADABLE]: "unreadable",
+  [LossKind.LOSS_KIND_MISSING]: "missing",
+  [LossKind.LOSS_KIND_OLD]: "old",
+  [LossKind.LOSS_KIND_POSSIBLY_OLD]: "possibly_old",
+  [LossKind.LOSS_KIND_UNSPECIFIED]: "possibly_old",
+  [LossKind.UNRECOGNIZED]: "possibly_old",
+};
+
+export function toFileLoss(message: FileLossMessage): FileLoss {
+  const { bucket, path, versionId, size, modifiedAtMs, lostBytes } = message;
+  const kind = kinds[message.kind];
+  return {
+    kind,
+    name: `${bucket}/${path}`,
+    ...(versionId !== undefined && { versionId }),
+    ...(kind !== "missing" && { size, modifiedAt: wallDate(modifiedAtMs) }),
+    ...(kind === "unreadable" && { lostBytes }),
+  };
+}

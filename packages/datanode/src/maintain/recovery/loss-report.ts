@@ -1,0 +1,165 @@
+/**
+ * Finds out what a recovery has cost, from what has survived (PROTOCOL.md, "Recovery"). It keeps no state, so a file
+ * drops out of the report once it has been written again.
+ *
+ * If a node that could know better does not answer, the report fails: an operator may delete what it calls unreadable.
+ */
+import {
+  blockOf,
+  type CancelSignal,
+  type ChunkPiece,
+  chunksOf,
+  type Clock,
+  type Extent,
+  extentsBytes,
+  inlineBytesMax,
+  type ListedVersion,
+  QuorumError,
+  revisionOf,
+  Semaphore,
+  type Value,
+  versionIdText,
+} from "@quorumfs/core";
+import { type FileLoss, LossKind } from "@quorumfs/proto";
+import { decodeManifest } from "@quorumfs/rpc";
+import type { ClusterStore } from "../../cluster/cluster-store.js";
+import type { BucketView } from "../../cluster/cluster-view.js";
+import { wasGivenUp } from "../../cluster/given-up.js";
+import type { LargeContent } from "../../serve/large-files/large-content.js";
+import type { VersionHistory, VersionQuery } from "../../serve/versions/history.js";
+import type { FileOwner } from "../../store/chunks/chunk-key.js";
+import type { ChunkStore } from "../../store/chunks/chunk-store.js";
+import { patiently } from "./patience.js";
+
+export interface LossReportOptions {
+  readonly store: Pick<ClusterStore, "view">;
+  readonly chunks: Pick<ChunkStore, "entries" | "namedVersion">;
+  readonly large: Pick<LargeContent, "peers" | "places" | "pages">;
+  readonly history: VersionHistory;
+  readonly clock: Clock;
+}
+
+const versionsPerPage = 1000;
+// Hides the round trips, and leaves the nodes time for clients.
+const filesAtOnce = 8;
+
+export class LossReport {
+  readonly #options: LossReportOptions;
+
+  constructor(options: LossReportOptions) {
+    this.#options = options;
+  }
+
+  /** The files of which this node has chunks that belong to a lost version. */
+  async *lostVersions(signal: CancelSignal): AsyncGenerator<FileLoss> {
+    const { store, chunks, history, clock } = this.#options;
+    let before: FileOwner | undefined;
+    for await (const { key, isRetired } of chunks.entries()) {
+      const { owner } = key;
+      if (signal.aborted) return;
+      if (isRetired || (before?.bucket === owner.bucket && before.path === owner.path)) continue;
+      before = owner;
+      const bucket = store.view.buckets.get(owner.bucket);
+      if (!bucket || !store.view.isAtRisk(bucket, owner.path)) continue;
+      // This comes first, so that the read finds a version at least as new, unless that is lost.
+      const named = chunks.namedVersion(owner);
+      const read = (deadlineMs: number) =>
+        history.read({ bucket, path: owner.path, deadlineMs }, { withContent: false, signal });
+      const value = (await patiently(clock, signal, read))?.value;
+      if (value && revisionOf(value) >= named) continue;
+      const live = value?.kind === "live" ? value : undefined;
+      yield lossOf(live ? LossKind.LOSS_KIND_OLD : LossKind.LOSS_KIND_MISSING, {
+        bucket,
+        path: owner.path,
+        value: live,
+      });
+    }
+  }
+
+  /** The files of a bucket that may be old, and the versions that lack chunks, in pages. */
+  async *checkFiles(bucket: BucketView, signal: CancelSignal): AsyncGenerator<FileLoss[]> {
+    const { history, clock } = this.#options;
+    const turns = new Semaphore({ unitsMax: filesAtOnce });
+    let query: VersionQuery = { prefix: "", delimiter: "", after: "", afterVersion: undefined, limit: versionsPerPage };
+    for (;;) {
+      const { versions, next } = await patiently(clock, signal, (deadlineMs) =>
+        history.list({ bucket, query, deadlineMs }, signal),
+      );
+      const found = await Promise.all(versions.map((version) => turns.run(() => this.#check(bucket, version, signal))));
+      yield found.filter((loss) => loss !== undefined);
+      if (!next) return;
+      query = { ...query, after: next.path, afterVersion: next.id === 0 ? undefined : next.id };
+    }
+  }
+
+  async #check(bucket: BucketView, version: ListedVersion, signal: CancelSignal): Promise<FileLoss | undefined> {
+    const { path, value, isLatest } = version;
+    const { view } = this.#options.store;
+    const block = blockOf(value);
+    const lostBytes = value.size > inlineBytesMax ? await this.#lostBytes(bucket, version, signal) : 0;
+    if (lostBytes > 0) {
+      const versionId = isLatest ? undefined : versionIdText(block);
+      return { ...lossOf(LossKind.LOSS_KIND_UNREADABLE, { bucket, path, value }), versionId, lostBytes };
+    }
+    const isFromBefore = block.id <= (view.layout?.recovery?.counterBase ?? 0);
+    if (!isLatest || !isFromBefore || !view.isAtRisk(bucket, path)) return undefined;
+    return lossOf(LossKind.LOSS_KIND_POSSIBLY_OLD, { bucket, path, value });
+  }
+
+  async #lostBytes(bucket: BucketView, { path, value }: ListedVersion, signal: CancelSignal): Promise<number> {
+    const { history, large, clock } = this.#options;
+    const found = await patiently(clock, signal, (deadlineMs) =>
+      history.version({ bucket, path, deadlineMs }, blockOf(value).id, { withContent: true, signal }),
+    );
+    // It has been replaced since it was listed.
+    if (found?.value.content.kind !== "manifest") return 0;
+    const owner = { bucket: bucket.id, path };
+    const { size } = found.value;
+    const manifest = decodeManifest(found.value.content.bytes);
+    if (manifest.pages && (await this.#lostBytesOf(owner, [manifest.pages], signal)) > 0) return size;
+    return this.#lostBytesOf(owner, await large.pages.extentsOf(owner, { manifest, size }, signal), signal);
+  }
+
+  async #lostBytesOf(owner: FileOwner, extents: readonly Extent[], signal: CancelSignal): Promise<number> {
+    let bytes = 0;
+    for (const chunk of chunksOf(extents, { offset: 0, length: extentsBytes(extents) })) {
+      const isReadable = await patiently(this.#options.clock, signal, () => this.#isReadable(owner, chunk, signal));
+      if (!isReadable) bytes += chunk.bytes;
+    }
+    return bytes;
+  }
+
+  /** Reads the first block from the nodes that a client would ask. */
+  async #isReadable(owner: FileOwner, chunk: ChunkPiece, signal: CancelSignal): Promise<boolean> {
+    const { store, large } = this.#options;
+    const { layout, nodes } = store.view;
+    const others = large.places.elsewhere(chunk).filter((node) => nodes.get(node)?.state !== "down");
+    let silence: QuorumError | undefined;
+    for (const node of [...large.places.nearestFirst(chunk), ...others]) {
+      if (wasGivenUp(layout, node)) continue;
+      try {
+        for await (const _ of large.peers.read(node, { owner, ...chunk }, { offset: 0, length: 1 }, signal));
+        return true;
+      } catch (thrown) {
+        const error = QuorumError.from(thrown);
+        if (error.code !== "not_found" && error.code !== "corrupt") silence = error;
+      }
+    }
+    if (silence) throw silence;
+    return false;
+  }
+}
+
+function lossOf(
+  kind: LossKind,
+  { bucket, path, value }: { readonly bucket: BucketView; readonly path: string; readonly value: Value | undefined },
+): FileLoss {
+  return {
+    kind,
+    bucket: bucket.name,
+    path,
+    size: value?.size ?? 0,
+    modifiedAtMs: value?.modifiedAtMs ?? 0,
+    lostBytes: 0,
+  };
+}

@@ -1,0 +1,43 @@
+import { QuorumError, type Route, serverStreamRoute, unaryRoute } from "@quorumfs/core";
+import { RecoveryServiceService } from "@quorumfs/proto";
+import type { BucketView } from "../../cluster/cluster-view.js";
+import type { ReplicaContext } from "../../vote/replica/replica-context.js";
+import { LossReport, type LossReportOptions } from "./loss-report.js";
+import { type ReinstateOptions, reinstateVersions } from "./reinstate.js";
+
+export type RecoveryRoutesOptions = LossReportOptions &
+  ReinstateOptions & { readonly context: Pick<ReplicaContext, "newerLayout"> };
+
+/** The DataNode's routes of RecoveryService. */
+export function recoveryRoutes(options: RecoveryRoutesOptions): readonly Route[] {
+  const { store, context } = options;
+  const report = new LossReport(options);
+
+  // Under an older layout, this node would answer that nothing is at risk.
+  async function follow(layout: number): Promise<void> {
+    if (await context.newerLayout(() => store.view.layoutNumber >= layout)) return;
+    throw new QuorumError({ code: "unavailable", message: `this DataNode does not know layout ${layout} yet` });
+  }
+
+  function bucketNamed(name: string): BucketView {
+    const bucket = store.view.bucketNamed(name);
+    if (bucket) return bucket;
+    throw new QuorumError({ code: "not_found", message: `bucket ${JSON.stringify(name)} does not exist` });
+  }
+
+  return [
+    unaryRoute(RecoveryServiceService.reinstateVersions, async ({ layout, bucket }, { signal }) => {
+      await follow(layout);
+      await reinstateVersions(options, bucketNamed(bucket), signal);
+      return {};
+    }),
+    serverStreamRoute(RecoveryServiceService.listLostVersions, async function* ({ layout }, { signal }) {
+      await follow(layout);
+      for await (const file of report.lostVersions(signal)) yield { files: [file] };
+    }),
+    serverStreamRoute(RecoveryServiceService.checkFiles, async function* ({ layout, bucket }, { signal }) {
+      await follow(layout);
+      for await (const files of report.checkFiles(bucketNamed(bucket), signal)) yield { files };
+    }),
+  ];
+}

@@ -1,0 +1,86 @@
+/**
+ * A recovery can set the head of a versioned file back, or lose it, while newer entries survive in other partitions.
+ * They would be invisible, and their chunks would be collected. This makes the newest of them current (PROTOCOL.md,
+ * "Recovery").
+ */
+import { blockOf, type CancelSignal, type Clock, parseEntryPath, type VersionBlock } from "@quorumfs/core";
+import type { ClusterStore } from "../../cluster/cluster-store.js";
+import { type BucketView, twinOf } from "../../cluster/cluster-view.js";
+import { finished } from "../../serve/large-files/current-file.js";
+import type { LargeContent } from "../../serve/large-files/large-content.js";
+import type { Lister, ListPage } from "../../serve/listing/lister.js";
+import type { VersionHistory } from "../../serve/versions/history.js";
+import { type FileRequest, noRequestId } from "../../vote/coordinator/operations.js";
+import { patiently } from "./patience.js";
+
+export interface ReinstateOptions {
+  readonly store: Pick<ClusterStore, "view">;
+  readonly lister: Pick<Lister, "list">;
+  readonly history: VersionHistory;
+  readonly large: Pick<LargeContent, "versions">;
+  readonly clock: Clock;
+}
+
+/** The entries of one file, newest first. */
+interface Entries {
+  readonly path: string;
+  readonly blocks: [VersionBlock, ...VersionBlock[]];
+}
+
+const entriesPerPage = 1000;
+
+/** Idempotent. @throws QuorumError as a listing or a write */
+export async function reinstateVersions(
+  options: ReinstateOptions,
+  bucket: BucketView,
+  signal: CancelSignal,
+): Promise<void> {
+  const { store, clock } = options;
+  for await (const { path, blocks } of entriesOf(options, bucket, signal)) {
+    if (!store.view.isAtRisk(bucket, path)) continue;
+    await patiently(clock, signal, (deadlineMs) => reinstate(options, { bucket, path, deadlineMs, blocks }, signal));
+  }
+}
+
+async function reinstate(
+  { history, large }: ReinstateOptions,
+  { blocks, ...file }: FileRequest & Entries,
+  signal: CancelSignal,
+): Promise<void> {
+  const head = blockOf((await history.read(file, { withContent: false, signal }))?.value);
+  // Every entry was written on behalf of a chosen revision of the head.
+  if (blocks.every(({ revision }) => revision <= head.revision)) return;
+  const entry = await history.entry(file, blocks[0].id, { withContent: true, signal });
+  if (!entry) return;
+  const nullId = blocks.find(({ isNull }) => isNull)?.id;
+  const isHeadCopied = blocks.some(({ id }) => id === head.id);
+  const change = { kind: "reinstate", entry: entry.value, nullId, isHeadCopied } as const;
+  const terms = { requestId: noRequestId, mayHaveRun: false, mayBeRepeated: false, seenVersion: 0 };
+  await large.versions.change({ ...file, ...terms, condition: { kind: "none" }, change }, signal);
+}
+
+async function* entriesOf(
+  { lister, clock }: ReinstateOptions,
+  bucket: BucketView,
+  signal: CancelSignal,
+): AsyncGenerator<Entries> {
+  let entries: Entries | undefined;
+  let after = "";
+  do {
+    const query = { prefix: "", delimiter: "", after, limit: entriesPerPage };
+    const page = await patiently(clock, signal, (deadlineMs) =>
+      finished<ListPage>((done) => lister.list({ bucket: twinOf(bucket), query, deadlineMs }, done), signal),
+    );
+    for (const listed of page.files) {
+      const { path } = parseEntryPath(listed.path);
+      if (entries?.path === path) {
+        entries.blocks.push(blockOf(listed.value));
+        continue;
+      }
+      if (entries) yield entries;
+      entries = { path, blocks: [blockOf(listed.value)] };
+    }
+    after = page.nextAfter;
+  } while (after !== "");
+  if (entries) yield entries;
+}

@@ -1,0 +1,128 @@
+/**
+ * Computes the layout with which a cluster goes on after losing more DataNodes than its quorums allow (PROTOCOL.md,
+ * "Recovery"). Pure.
+ *
+ * A partition that has lost its quorum is given to its survivors, with quorums of all of them. That is a working register
+ * again, whatever state each of them was left in, so an ordinary layout change can do the rest.
+ */
+import {
+  assignmentsOf,
+  byMachine,
+  type GroupLoss,
+  holderGroup,
+  holdersOf,
+  type Layout,
+  membersOf,
+  type NodeId,
+  type PartitionAssignment,
+  QuorumError,
+  type QuorumSettings,
+  quorumSize,
+} from "@quorumfs/core";
+import { makePlan, type Plan, type PlanView } from "../layout/planning.js";
+import { dataNodes } from "../layout/reason.js";
+
+/**
+ * How far a recovery raises all counters. Nobody knows how high the lost ones were, but a file that is written 10,000
+ * times a second needs three years to get this far. It leaves room for 9,000 recoveries below 2^53.
+ */
+const counterStride = 10 ** 12;
+
+export interface RecoveryView extends PlanView {
+  /** The quorums that each bucket was created with. */
+  readonly quorums: readonly QuorumSettings[];
+  readonly hasLearned: (id: NodeId, layout: number) => boolean;
+}
+
+export interface RecoveryPlan {
+  readonly lost: readonly NodeId[];
+  /** Of this recovery alone. */
+  readonly losses: readonly GroupLoss[];
+  readonly withoutSurvivor: number;
+  /** The change that makes new copies. Its base is the layout that begins the recovery. */
+  readonly change: Plan;
+}
+
+/**
+ * @param named lost nodes, in addition to the members that are already declared lost
+ * @throws QuorumError `not_found`, `precondition_failed`
+ */
+export function planRecovery(view: RecoveryView, named: readonly NodeId[]): RecoveryPlan {
+  const { layout, members } = view;
+  const declared = members.filter(({ role }) => role === "lost").map(({ id }) => id);
+  const lost = [...new Set([...declared, ...named])].sort((a, b) => a - b);
+  checkNodes(view, lost);
+  const heirs = members.filter(({ id, role }) => role === "active" && !lost.includes(id) && view.healthOf(id) === "up");
+  if (heirs.length === 0) throw refused("no active DataNode is left; start a new one, or activate one that is drained");
+
+  const number = layout.number + 1;
+  const losses = new Map<string, GroupLoss & { readonly partitions: number[] }>();
+  let withoutSurvivor = 0;
+  // Every partition gets the new number, so that no vote counts whose coordinator does not know the new counter base.
+  const partitions = assignmentsOf(layout).map((assignment, partition): PartitionAssignment => {
+    if (hasQuorum(view, assignment, lost)) return { ...assignment, layout: number };
+    const loss = lossOf(assignment, lost);
+    const key = `${loss.lost} of ${loss.replicas}`;
+    if (!losses.has(key)) losses.set(key, { ...loss, partitions: [] });
+    losses.get(key)?.partitions.push(partition);
+    // A joining node may have copied what only the lost nodes had.
+    const nodes = membersOf(assignment).filter((node) => !lost.includes(node));
+    if (nodes.length === 0) withoutSurvivor += 1;
+    const heir = heirs.filter((_, index) => index === partition % heirs.length).map(({ id }) => id);
+    return { nodes: nodes.length > 0 ? nodes : heir, joining: [], layout: number, survivors: true };
+  });
+  if (losses.size === 0) {
+    throw refused("every partition still has a quorum, so nothing is lost; use quorumfs node remove --lost");
+  }
+
+  const before = layout.recovery;
+  const base: Layout = {
+    ...layout,
+    number,
+    replicas: Math.min(layout.replicas, byMachine(heirs).length),
+    resizedAt: number,
+    recovery: {
+      layout: number,
+      counterBase: (before?.counterBase ?? 0) + counterStride,
+      lostNodes: [...new Set([...(before?.lostNodes ?? []), ...lost])],
+      losses: [...(before?.losses ?? []), ...losses.values()],
+    },
+    partitions,
+  };
+  const changes = lost.map((node) => ({ node, role: "lost" as const, replacedBy: undefined }));
+  const wish = { changes, without: [], replacements: new Map(), from: undefined, rebalance: true, holdersOnly: false };
+  return { lost, losses: [...losses.values()], withoutSurvivor, change: makePlan({ ...view, layout: base }, wish) };
+}
+
+/** Whether an ordinary layout change can take the partition over from the nodes that are left. */
+function hasQuorum({ quorums }: RecoveryView, assignment: PartitionAssignment, lost: readonly NodeId[]): boolean {
+  const { nodes, survivors } = assignment;
+  const needed = quorums.map((first) => quorumSize(holderGroup(assignment, first), "promise"));
+  const least = survivors ? nodes.length : Math.floor(nodes.length / 2) + 1;
+  return nodes.filter((node) => !lost.includes(node)).length >= Math.max(least, ...needed);
+}
+
+function lossOf({ nodes, survivors }: PartitionAssignment, lost: readonly NodeId[]): Omit<GroupLoss, "partitions"> {
+  const replicas = nodes.length;
+  // Each survivor of an earlier loss may have had the only vote for a value.
+  return { replicas, lost: survivors ? replicas : nodes.filter((node) => lost.includes(node)).length };
+}
+
+/** Each node that holds anything must be either lost or running: one that is merely down may have the newest versions. */
+function checkNodes({ layout, members, healthOf, hasLearned }: RecoveryView, lost: readonly NodeId[]): void {
+  for (const node of lost) {
+    if (!members.some(({ id }) => id === node)) {
+      throw new QuorumError({ code: "not_found", message: `there is no DataNode ${node}` });
+    }
+    if (healthOf(node) === "up") throw refused(`DataNode ${node} is up, so it cannot be declared lost`);
+  }
+  const isReady = (node: NodeId): boolean => healthOf(node) === "up" && hasLearned(node, layout.number);
+  const silent = [...holdersOf(layout)].filter((node) => !lost.includes(node) && !isReady(node)).sort((a, b) => a - b);
+  if (silent.length === 0) return;
+  const [does, it] = silent.length === 1 ? ["does", "it"] : ["do", "them"];
+  throw refused(`${dataNodes(silent)} ${does} not answer; start ${it}, or name ${it} as lost`);
+}
+
+function refused(message: string): QuorumError {
+  return new QuorumError({ code: "precondition_failed", message });
+}

@@ -1,0 +1,124 @@
+import {
+  assignmentsOf,
+  type CallContext,
+  describePrincipal,
+  firstQuorumsOf,
+  invalidArgument,
+  isInternalBucket,
+  isRecovering,
+  nodeId,
+  partitionsAtRisk,
+  QuorumError,
+  type Route,
+  type Semaphore,
+  unaryRoute,
+} from "@quorumfs/core";
+import {
+  type PlanRecoveryRequest,
+  type PlanRecoveryResponse,
+  RecoveryServiceService,
+  type StartRecoveryRequest,
+  type StartRecoveryResponse,
+} from "@quorumfs/proto";
+import { prepareUpgradeCheck, type UpgradeGateOptions } from "../buckets/upgrade-gate.js";
+import { checkCallersCluster } from "../caller.js";
+import { layoutToWire } from "../cluster/layout-wire.js";
+import type { Notice } from "../events/event-log.js";
+import type { LayoutChanges } from "../layout/layout-changes.js";
+import type { LayoutDriver } from "../layout/layout-driver.js";
+import { dataNodes } from "../layout/reason.js";
+import { planRecovery, type RecoveryPlan } from "./recovery-plan.js";
+
+export interface RecoveryRoutesOptions extends UpgradeGateOptions {
+  readonly layoutChanges: LayoutChanges;
+  readonly driver: LayoutDriver;
+  /** The lock that serializes all changes to the cluster. */
+  readonly changes: Semaphore;
+  readonly notice: Notice;
+}
+
+/** The SuperNode's routes of RecoveryService. */
+export function recoveryRoutes(options: RecoveryRoutesOptions): readonly Route[] {
+  const service = new RecoveryService(options);
+  return [
+    unaryRoute(RecoveryServiceService.planRecovery, (request, call) => service.plan(request, call)),
+    unaryRoute(RecoveryServiceService.startRecovery, (request, call) => service.start(request, call)),
+    unaryRoute(RecoveryServiceService.finishRecovery, (_, call) => service.finish(call)),
+  ];
+}
+
+class RecoveryService {
+  readonly #options: RecoveryRoutesOptions;
+
+  constructor(options: RecoveryRoutesOptions) {
+    this.#options = options;
+  }
+
+  async plan({ lostNodes }: PlanRecoveryRequest, call: CallContext): Promise<PlanRecoveryResponse> {
+    const { state, layoutChanges } = this.#options;
+    checkCallersCluster(call, state.clusterId);
+    const { lost, losses, withoutSurvivor, change } = this.#plan(lostNodes);
+    const buckets = state.buckets.filter(({ name }) => !isInternalBucket(name));
+    return {
+      plan: {
+        baseLayout: layoutChanges.requireLayout().number,
+        lostNodes: [...lost],
+        replicas: change.replicas,
+        partitions: assignmentsOf(change.base).length,
+        partitionsWithoutQuorum: losses.reduce((sum, { partitions }) => sum + partitions.length, 0),
+        partitionsWithoutSurvivor: withoutSurvivor,
+        buckets: buckets.map((bucket) => ({
+          name: bucket.name,
+          partitions: partitionsAtRisk({ losses }, firstQuorumsOf(bucket, state.replicas)).size,
+        })),
+      },
+    };
+  }
+
+  async start({ lostNodes, baseLayout }: StartRecoveryRequest, call: CallContext): Promise<StartRecoveryResponse> {
+    const { state, layoutChanges, driver, changes, notice } = this.#options;
+    checkCallersCluster(call, state.clusterId);
+    const by = describePrincipal(call.principal);
+    const requireUpgraded = await prepareUpgradeCheck(this.#options, "the cluster cannot recover");
+    const begun = await changes.run(async () => {
+      const { number } = layoutChanges.requireLayout();
+      if (baseLayout !== number) {
+        const message = `the plan is for layout ${baseLayout}, but the cluster now has layout ${number}; plan again`;
+        throw new QuorumError({ code: "precondition_failed", message });
+      }
+      const { lost, change } = this.#plan(lostNodes);
+      requireUpgraded(lost);
+      const reason = `recovery from the loss of ${dataNodes(lost)}`;
+      const started = await layoutChanges.begin(change, { reason, automatic: false, without: [], by, isNewBase: true });
+      notice("layout.recovered", `${reason}, confirmed by ${by}`, { fields: { lost: lost.join(" "), by } });
+      return started;
+    });
+    driver.wake();
+    return { change: driver.describe(begun) };
+  }
+
+  async finish(call: CallContext): Promise<object> {
+    const { state, layoutChanges, changes } = this.#options;
+    checkCallersCluster(call, state.clusterId);
+    await changes.run(async () => {
+      const layout = layoutChanges.requireLayout();
+      if (!layout.recovery || !isRecovering(layout)) return;
+      const finished = { ...layout, number: layout.number + 1, recovery: { ...layout.recovery, losses: [] } };
+      await layoutChanges.publish(state.change, { layout: layoutToWire(finished) });
+    });
+    return {};
+  }
+
+  #plan(lostNodes: readonly number[]): RecoveryPlan {
+    const { state, layoutChanges } = this.#options;
+    if (lostNodes.includes(0)) throw invalidArgument("0 is not the id of a DataNode");
+    return planRecovery(
+      {
+        ...layoutChanges.view(),
+        quorums: state.buckets.map((bucket) => firstQuorumsOf(bucket, state.replicas)),
+        hasLearned: (id, layout) => state.hasLearned(id, layout),
+      },
+      lostNodes.map(nodeId),
+    );
+  }
+}

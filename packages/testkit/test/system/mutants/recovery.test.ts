@@ -1,0 +1,111 @@
+/** The rules of PROTOCOL.md, "Recovery": without each of them, a story goes wrong. `feed-rules.test.ts` has rule 9. */
+import { afterAll, beforeAll, expect, test } from "@jest/globals";
+import { loadPatched, type SourcePatch } from "../../patched-sources.js";
+import type { stories } from "../recovery/stories.js";
+
+const versions = "older versions outlive their head, and chunks outlive their record until the recovery is finished";
+const onlyOne = "a write survives that only one of the survivors has";
+const alone = "one of three machines goes on alone, and grows to three again";
+
+/** Each patch replaces an expression. */
+const mutants: readonly (SourcePatch & { rule: string; story: keyof typeof stories; failure: RegExp })[] = [
+  {
+    rule: "1: every node that is not lost takes part",
+    story: "a recovery needs every node that is not lost, and a partition without a quorum",
+    file: "supernode/src/recovery/recovery-plan.ts",
+    find: "silent.length === 0",
+    replace: "true",
+    failure: /does not answer/,
+  },
+  {
+    rule: "2: a quorum of survivors is all of them",
+    story: onlyOne,
+    file: "core/src/layout/layout.ts",
+    find: "{ members: nodes, read: nodes.length, write: nodes.length }",
+    replace: "voterGroup(nodes, first)",
+    failure: /older version/,
+  },
+  {
+    rule: "3: a node that gets a partition without survivors begins it",
+    story: versions,
+    file: "datanode/src/cluster/local-partitions.ts",
+    find: 'this.#written.get(partition)?.state !== "held"',
+    replace: "false",
+    failure: /deleting old copies/,
+  },
+  {
+    rule: "4: survivors take their partition over even from themselves",
+    story: onlyOne,
+    file: "supernode/src/layout/next-step.ts",
+    find: "survivors === true",
+    replace: "false",
+    failure: /not a read quorum again/,
+  },
+  {
+    rule: "5: counters go on above all that were lost",
+    story: alone,
+    file: "supernode/src/recovery/recovery-plan.ts",
+    find: "(before?.counterBase ?? 0) + counterStride",
+    replace: "2",
+    failure: /given out twice/,
+  },
+  {
+    rule: "6: a lost node keeps its store",
+    story: "a lost node that comes back stops, and keeps its store",
+    file: "datanode/src/cluster/refusals.ts",
+    find: "isOurs && wasGivenUp(cluster.layout, member.nodeId)",
+    replace: "false",
+    failure: /still runs|recovered without/,
+  },
+  {
+    rule: "6: a lost node does not follow the new layout",
+    story: "a lost node that was only cut off does not delete its files when it hears of the recovery",
+    file: "datanode/src/cluster/cluster-store.ts",
+    find: "wasGivenUp(cluster.layout, this.#self?.member?.nodeId)",
+    replace: "false",
+    failure: /has deleted/,
+  },
+  {
+    rule: "6: survivors tell lost nodes to stop",
+    story: "lost nodes that come back with their own SuperNode stop",
+    file: "datanode/src/cluster/peers.ts",
+    find: "onGivenUp?.()",
+    replace: "undefined",
+    failure: /still runs/,
+  },
+  {
+    rule: "7: the newest entry replaces a head that is older",
+    story: versions,
+    file: "datanode/src/maintain/recovery/reinstate.ts",
+    find: "revision <= head.revision",
+    replace: "true",
+    failure: /surviving version/,
+  },
+  {
+    rule: "8: chunks without a record stay until the recovery is finished",
+    story: versions,
+    file: "datanode/src/serve/large-files/retention/owner-walks.ts",
+    find: "this.#options.store.view.isAtRisk(bucket, path)",
+    replace: "false",
+    failure: /were collected/,
+  },
+];
+
+let mutant: { stories: typeof stories };
+
+// One build for all, in which a global variable chooses the rule to leave out.
+beforeAll(async () => {
+  const patches = mutants.map(({ file, find, replace }, index) => ({
+    file,
+    find,
+    replace: `(globalThis.removedRule === ${index} ? ${replace} : ${find})`,
+  }));
+  mutant = await loadPatched("testkit/test/system/recovery/stories.ts", patches);
+});
+
+afterAll(() => void delete globalThis.removedRule);
+
+test.each(mutants)("a recovery goes wrong without this rule: $rule", async (row) => {
+  globalThis.removedRule = mutants.indexOf(row);
+  await expect(mutant.stories[row.story]()).rejects.toThrow(row.failure);
+});

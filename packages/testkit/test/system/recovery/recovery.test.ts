@@ -1,0 +1,10 @@
+import { test } from "@jest/globals";
+import { isSoak } from "../../../../../scripts/test-suite.mjs";
+import { playRandomDisaster } from "./random-disaster.js";
+import { stories } from "./stories.js";
+
+test.each(Object.entries(stories))("%s", (_, story) => story());
+
+const seeds = Array.from({ length: isSoak ? 400 : 4 }, (_, index) => index + 1);
+
+test.each(seeds)("what survives is served, and the report has all else: seed %i", playRandomDisaster);

@@ -1,0 +1,206 @@
+/** Losses beyond the quorums, written by hand (PROTOCOL.md, "Recovery"). */
+import assert from "node:assert/strict";
+import { partitionOf, twinBucketId, entryPath } from "@quorumfs/core";
+import { all, large, play } from "./disaster.js";
+
+/** Node 3 misses the last writes. Then nodes 1 and 2 are lost with the SuperNode, and a new one is seeded from node 3. */
+async function loseTwoMachines(disaster) {
+  const { cluster, fs } = disaster;
+  await fs.buckets.create("box");
+  await fs.put("box/kept", large("kept"));
+  await fs.put("box/stale", "first");
+  await disaster.kill(3);
+  let lostVersion = 0;
+  for (const text of ["second", "third"]) lostVersion = (await fs.put("box/stale", text)).file.version;
+  await fs.put("box/gone", "never seen by node 3");
+  await disaster.kill(1, 2);
+  cluster.superNode.kill("killed");
+  const oldStore = cluster.superNode.volume.snapshot();
+  cluster.superNode.volume.lose();
+  await disaster.restart(3);
+
+  const reseedFrom = ["node3:7001"];
+  cluster.flags.set(cluster.superNode.machine, { reseedFrom });
+  await cluster.superNode.start();
+  assert.match(cluster.superNode.ended[0].message, /--reseed-lost/);
+  await disaster.world.sleep(10);
+  cluster.flags.set(cluster.superNode.machine, { reseedFrom, reseedLost: [1, 2] });
+  await cluster.superNode.start();
+  await disaster.world.sleep(6000);
+  await disaster.connect();
+  return { lostVersion, oldStore };
+}
+
+async function assertStopsWithItsStore(disaster, id: number): Promise<void> {
+  const { volume } = disaster.node(id);
+  const sizes = () => [volume.rows("records").size, volume.files.size];
+  const before = sizes();
+  for (let start = 0; start < 2; start += 1) {
+    await disaster.restart(id);
+    assert(!disaster.node(id).isAlive, `node ${id} still runs`);
+  }
+  assert.match(disaster.node(id).ended.at(-1).message, /recovered without this DataNode/);
+  assert.deepEqual(sizes(), before);
+}
+
+/** A path whose head is in one partition, and whose first entries are in others. */
+function pathWithHeadIn(partition: number, bucket: number, prefix: string, partitions: number): string {
+  for (let index = 0; ; index += 1) {
+    const path = `${prefix}-${index}`;
+    const entries = [1, 2, 3, 4].map((id) => partitionOf(twinBucketId(bucket), entryPath(path, id), partitions));
+    if (partitionOf(bucket, path, partitions) === partition && !entries.includes(partition)) return path;
+  }
+}
+
+export const stories = {
+  "one of three machines goes on alone, and grows to three again": () =>
+    play({ nodes: 3, replicas: 3 }, async (disaster) => {
+      const { lostVersion } = await loseTwoMachines(disaster);
+      const { fs } = disaster;
+      assert.deepEqual(await disaster.recover(), {
+        baseLayout: 1001,
+        lostNodes: [1, 2],
+        replicas: 1,
+        partitions: 8,
+        partitionsWithoutQuorum: 8,
+        partitionsWithoutSurvivor: 0,
+        buckets: ["box", "files"].map((name) => ({ name, partitions: 8 })),
+      });
+      assert.equal(await disaster.read("box/stale"), "first");
+      assert.deepEqual(await disaster.report(), { "box/kept": "possibly_old", "box/stale": "possibly_old" });
+
+      const { file } = await fs.put("box/stale", "restored");
+      assert(file.version > lostVersion, "a version number was given out twice");
+      assert.deepEqual(await disaster.report(), { "box/kept": "possibly_old" });
+      await fs.recovery.finish();
+      assert.deepEqual(await disaster.report(), {});
+
+      await disaster.add(2);
+      await fs.layout.apply([], { replicas: 3 });
+      await disaster.moved();
+      await disaster.kill(3);
+      assert.equal(await disaster.read("box/stale"), "restored");
+      assert.equal(await disaster.read("box/kept"), large("kept").toString());
+    }),
+
+  "a lost node that comes back stops, and keeps its store": () =>
+    play({ nodes: 3, replicas: 3 }, async (disaster) => {
+      await loseTwoMachines(disaster);
+      await disaster.recover();
+      await disaster.moved();
+      disaster.separate(disaster.node(1), disaster.node(3));
+      await assertStopsWithItsStore(disaster, 1);
+    }),
+
+  "lost nodes that come back with their own SuperNode stop": () =>
+    play({ nodes: 3, replicas: 3 }, async (disaster) => {
+      const { oldStore } = await loseTwoMachines(disaster);
+      await disaster.recover();
+      const { cluster } = disaster;
+      cluster.superNode.kill("killed");
+      cluster.superNode.volume.restore(oldStore);
+      cluster.flags.clear();
+      await cluster.superNode.start();
+      for (const id of [1, 2]) await assertStopsWithItsStore(disaster, id);
+    }),
+
+  "a lost node that was only cut off does not delete its files when it hears of the recovery": () =>
+    play({ nodes: 2, replicas: 2 }, async (disaster) => {
+      const { cluster, fs } = disaster;
+      await fs.buckets.create("box");
+      await fs.put("box/file", "text");
+      disaster.separate(disaster.node(1), disaster.node(2));
+      const heal = disaster.separate(disaster.node(1), cluster.superNode);
+      await disaster.world.sleep(3000);
+      assert.deepEqual((await disaster.recover(1)).buckets[0], { name: "box", partitions: 0 });
+      heal();
+      await disaster.world.sleep(5000);
+      assert.equal(disaster.node(1).volume.rows("records").size, 1, "the node has deleted its record");
+      assert.deepEqual(await disaster.report(), {});
+    }),
+
+  "a write survives that only one of the survivors has": () =>
+    play({ nodes: 5, replicas: 5, partitions: 2 }, async (disaster) => {
+      const { fs } = disaster;
+      // In a group of two, these quorums would be R = 1 and W = 2.
+      await fs.buckets.create("box", { readQuorum: 2, writeQuorum: 4 });
+      await fs.put("box/file", "first");
+      const heal = disaster.separate(disaster.node(4), disaster.node(5));
+      for (const id of [1, 2, 3]) disaster.separate(disaster.node(id), disaster.node(4));
+      await fs.put("box/file", "second");
+      await disaster.kill(1, 2, 3);
+      await disaster.recover(1, 2, 3);
+
+      // The survivors cannot reach each other yet, so neither may answer, nor finish the takeover.
+      await disaster.world.sleep(15_000);
+      await disaster.kill(5);
+      assert.notEqual(await disaster.read("box/file"), "first", "an older version was served");
+      heal();
+      await disaster.restart(5);
+      await disaster.moved();
+      assert.equal(await disaster.read("box/file"), "second");
+      await disaster.kill(5);
+      assert.notEqual((await fs.explain("box/file")).verdict, "no_quorum", "one node is not a read quorum again");
+    }),
+
+  "a recovery needs every node that is not lost, and a partition without a quorum": () =>
+    play({ nodes: 3, replicas: 3 }, async (disaster) => {
+      const { recovery } = disaster.fs;
+      await disaster.fs.buckets.create("box");
+      await assert.rejects(recovery.plan([1, 2]), /DataNode 1 is up/);
+      await disaster.kill(1);
+      await assert.rejects(recovery.plan([1]), /still has a quorum/);
+      await disaster.kill(2);
+      await assert.rejects(recovery.plan([1]), /DataNode 2 does not answer/);
+      await assert.rejects(recovery.plan([1, 2, 9]), { code: "not_found" });
+      const plan = await recovery.plan([1, 2]);
+      await assert.rejects(recovery.start({ ...plan, baseLayout: 7 }), /plan again/);
+      await disaster.restart(2);
+      await assert.rejects(recovery.start(plan), /DataNode 2 is up/);
+    }),
+
+  "a reader of the change feed has to start again": () =>
+    play({ nodes: 3, replicas: 3 }, async (disaster) => {
+      const { fs } = disaster;
+      await fs.buckets.create("box");
+      const cursor = await fs.watchCursor("box");
+      await disaster.kill(1, 2);
+      await disaster.recover(1, 2);
+      await assert.rejects(
+        fs.watch("box", { since: cursor, follow: false })[Symbol.asyncIterator]().next(),
+        /no longer kept/,
+      );
+    }),
+
+  "older versions outlive their head, and chunks outlive their record until the recovery is finished": () =>
+    play({ nodes: 2, replicas: 1, partitions: 2, dataNode: { retireAfterMs: 1000 } }, async (disaster) => {
+      const { fs } = disaster;
+      const versioned = await fs.buckets.create("history", { versioning: "enabled" });
+      await fs.buckets.create("box");
+      const lostPartition = (await fs.layout.partitions()).findIndex(({ nodes }) => nodes.includes(1));
+      const name = `history/${pathWithHeadIn(lostPartition, versioned.id, "file", 2)}`;
+      for (const text of ["first", "second", "third"]) await fs.put(name, text);
+      for (let index = 0; index < 16; index += 1) await fs.put(`box/${index}`, large(`${index}`));
+      await disaster.kill(1);
+      assert.equal((await disaster.recover(1)).partitionsWithoutSurvivor, 1);
+      await disaster.moved();
+      assert.equal(await disaster.read(name), "second", "the newest surviving version is not current");
+      await fs.put(name, "fourth");
+      assert.equal((await all(fs.versions("history"))).length, 3);
+
+      const report = await disaster.report();
+      assert.deepEqual(new Set(Object.values(report)), new Set(["missing", "unreadable"]), "the chunks were collected");
+      const { files } = disaster.node(2).volume;
+      const chunks = files.size;
+      const collect = async () => {
+        await disaster.node(2).stop();
+        await disaster.restart(2);
+        await disaster.world.sleep(15_000);
+      };
+      await collect();
+      assert.deepEqual(await disaster.report(), report, "the chunks were collected");
+      await fs.recovery.finish();
+      await collect();
+      assert.equal(files.size, chunks - Object.values(report).filter((kind) => kind === "missing").length);
+    }),
+};
