@@ -1,6 +1,6 @@
 /** The command line of each process that the server runs. Pure. */
 import { join } from "node:path";
-import { addressAt, portOffsets, type ServerConfig } from "./config.js";
+import { addressAt, endpointsOf, portOffsets, type ServerConfig } from "./config.js";
 import type { Role } from "./flags.js";
 
 export interface Circumstances {
@@ -24,7 +24,7 @@ export function commandLine(role: Role, config: ServerConfig, circumstances: Cir
 
 function ownSettings(role: Role, config: ServerConfig, { founds, secretFile }: Circumstances) {
   const { self, listen, tlsNames } = config;
-  const superNodes = config.superNodes.map((peer) => addressAt(peer)).join(",");
+  const superNodes = endpointsOf(config).join(",");
   switch (role) {
     case "supernode":
       return {
@@ -52,7 +52,7 @@ function ownSettings(role: Role, config: ServerConfig, { founds, secretFile }: C
         port: config.s3Port,
         processes: config.s3Processes,
         endpoint: superNodes,
-        "tls-name": [self.host, ...tlsNames].join(","),
+        "tls-name": [...tlsNames, self.host].join(","),
         "metrics-host": listen,
         "metrics-port": self.port + portOffsets.s3Metrics,
       };

@@ -22,9 +22,14 @@ export function addressAt({ host, port }: Peer, service: keyof typeof portOffset
   return addressOf(host, port + portOffsets[service]);
 }
 
+/** HOST:PORT of the SuperNodes. */
+export function endpointsOf({ superNodes }: ServerConfig): readonly string[] {
+  return superNodes.map((peer) => addressAt(peer));
+}
+
 /** The settings of the process, as `--print-config` shows them. */
 export interface ServerConfig extends LogConfig {
-  /** One of `peers`. */
+  /** One of `peers`, unless this machine is not listed. */
   readonly self: Peer;
   readonly peers: readonly Peer[];
   /** The peers that run a SuperNode. */
@@ -34,6 +39,7 @@ export interface ServerConfig extends LogConfig {
   readonly s3Processes: number;
   /** For a new cluster. */
   readonly replicas: number;
+  readonly rebalances: boolean;
   /** Undefined: the machine is alone, and keeps a secret of its own. */
   readonly secretFile: string | undefined;
   readonly firstKey: { readonly accessKey: string; readonly secretKey: Secret } | undefined;
@@ -62,6 +68,9 @@ export function serverConfigOf(values: Values, machine: Machine): ServerConfig {
   const host = values.host?.replace(/^\[(.*)\]$/, "$1").toLowerCase();
   const listen = values.listen ?? (isWildcard(host) ? host : undefined);
   const named = isWildcard(host) ? undefined : host;
+  if (named !== undefined && isIP(named) === 0 && !/^[\w.-]+$/.test(named)) {
+    throw invalidArgument(`--host takes a name or an address without a port, got ${JSON.stringify(named)}`);
+  }
   const self =
     listed.length === 0
       ? { host: named ?? (isWildcard(listen) ? machine.name.toLowerCase() : (listen ?? "127.0.0.1")), port }
@@ -70,7 +79,7 @@ export function serverConfigOf(values: Values, machine: Machine): ServerConfig {
   const { supernodes, replicas = Math.min(3, peers.length), "secret-file": secretFile } = values;
   const twice = peers.map((peer) => addressAt(peer)).find((address, index, all) => all.indexOf(address) !== index);
   if (twice !== undefined) throw invalidArgument(`--peers lists ${twice} twice`);
-  if (peers.length > 1 && secretFile === undefined) {
+  if (peers.some((peer) => peer !== self) && secretFile === undefined) {
     throw invalidArgument("--peers needs --secret-file: run `quorumfs secret > secret`, and copy it to all machines");
   }
   if (![1, 3, 5].includes(supernodes)) throw invalidArgument(`--supernodes must be 1, 3 or 5, got ${supernodes}`);
@@ -86,6 +95,7 @@ export function serverConfigOf(values: Values, machine: Machine): ServerConfig {
     s3Port: checkPort("--s3-port", values["s3-port"], 0),
     s3Processes: values["s3-processes"],
     replicas,
+    rebalances: values.rebalance,
     secretFile: secretFile === undefined ? undefined : resolve(secretFile),
     firstKey: firstKeyOf(values),
     buckets: listOf(values.buckets).map((name) => (checkBucketName(name), name)),
@@ -136,11 +146,8 @@ function findSelf(peers: readonly Peer[], given: { host: string | undefined; por
     ({ host, port }) => port === given.port && (given.host === undefined ? isThisMachine(host) : host === given.host),
   );
   if (self && (!other || other.host === self.host)) return self;
-  throw invalidArgument(
-    given.host === undefined
-      ? "cannot tell which of --peers is this machine; name it with --host"
-      : `--peers must include this machine, ${addressOf(given.host, given.port)}`,
-  );
+  if (given.host !== undefined) return { host: given.host, port: given.port };
+  throw invalidArgument("cannot tell which of --peers is this machine; name it with --host");
 }
 
 function firstKeyOf({ "access-key": accessKey, "secret-key": secretKey }: Values): ServerConfig["firstKey"] {

@@ -9,9 +9,10 @@ import { consoleFlags } from "./supernode/console-flags.js";
 export const ownFlags = {
   peers: {
     type: "string",
-    default: "",
+    array: true,
+    default: [],
     defaultDescription: "only this machine",
-    describe: "HOST[:PORT],... of all machines, this one included, in the same order on each",
+    describe: "HOST[:PORT],... of the machines, in the same order on each; one that is not listed only joins",
   },
   "secret-file": {
     type: "string",
@@ -42,10 +43,16 @@ export const ownFlags = {
     defaultDescription: "3, or as many as there are --peers",
     describe: "Copies of each file in a new cluster; `quorumfs layout apply --replicas` changes it later",
   },
+  rebalance: {
+    type: "boolean",
+    default: false,
+    describe:
+      "When this machine or one of its disks is new, run `quorumfs layout apply` unasked, and raise the copies to --replicas",
+  },
   "access-key": {
     type: "string",
     defaultDescription: "none",
-    describe: "Create the access key `default`, for all buckets, with this id, unless it exists",
+    describe: "Id of an access key for all buckets, named `default`, which is created or changed to match",
   },
   "secret-key": {
     type: "string",
@@ -54,7 +61,8 @@ export const ownFlags = {
   },
   buckets: {
     type: "string",
-    default: "",
+    array: true,
+    default: [],
     defaultDescription: "none",
     describe: "NAME,... of buckets to create unless they exist",
   },

@@ -23,6 +23,8 @@ export type PeerAnswer = PeerState | { readonly address: string; readonly failur
 
 /** @returns what an empty machine waits for; undefined if it founds the cluster now */
 export function foundingObstacle(self: PeerState, others: readonly PeerAnswer[]): string | undefined {
+  const isListed = self.peers.includes(self.address);
+  if (!isListed) return `a running cluster: this machine, ${self.address}, is not one of --peers`;
   const states = others.filter((answer) => "peers" in answer);
   const member = states.find(({ isEmpty }) => !isEmpty);
   if (member) return `a SuperNode of the cluster that ${member.address} belongs to`;

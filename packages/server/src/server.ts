@@ -9,14 +9,15 @@ import type { ClusterSecret } from "@quorumfs/security";
 import { type Supervised, Supervisor } from "@quorumfs/service/process";
 import type { DataDirectory } from "./adapters/data-directory.js";
 import { askPeer } from "./adapters/handshake.js";
-import { type Launch, spawnRole } from "./adapters/role-process.js";
+import { spawnRole } from "./adapters/role-process.js";
 import { ClusterAccess } from "./cluster-access.js";
-import { commandLine } from "./command-lines.js";
-import { addressAt, type ServerConfig } from "./config.js";
+import { addressAt, endpointsOf, type ServerConfig } from "./config.js";
 import { prepareFirstUse } from "./first-use.js";
 import type { Role } from "./flags.js";
 import { foundingObstacle, type PeerAnswer, type PeerState } from "./founding.js";
-import { hasNoShare, readinessObstacle } from "./readiness.js";
+import { prepareLaunch } from "./launcher.js";
+import { quickly, readinessObstacle } from "./readiness.js";
+import { claimShare } from "./share.js";
 
 export interface ServerOptions {
   readonly config: ServerConfig;
@@ -35,8 +36,6 @@ const retryMs = 500;
 /** A restarted DataNode still shows its old state until its next heartbeat, half a second later. */
 const confirmAfterMs = 1000;
 const remindEveryMs = 30_000;
-/** How long a process that has joined before waits for a token. It needs one only for a new disk or an expired certificate. */
-const spareTokenWaitMs = 3000;
 
 type ProcessState = "starting" | "serving" | "left" | QuorumError;
 
@@ -47,15 +46,14 @@ export class Server {
   /** In the order in which they were started. */
   readonly #supervisors: Supervisor<Supervised>[] = [];
   readonly #states = new Map<Role, ProcessState>();
-  #founds = false;
   #isPrepared = false;
   #waitingFor: string | undefined = "its start";
   #toldAtMs = 0;
 
   constructor(options: ServerOptions) {
-    const { secret, directory } = options;
+    const { config, secret, directory } = options;
     this.#options = options;
-    this.#access = new ClusterAccess({ endpoints: this.#endpoints, key: secret.key, directory });
+    this.#access = new ClusterAccess({ endpoints: endpointsOf(config), key: secret.key, directory });
   }
 
   /** Undefined: the machine is ready. It stays so until one of its own processes fails, whatever its peers do. */
@@ -82,7 +80,8 @@ export class Server {
     await this.#becomeReady();
     if (signal.aborted) return;
     onReady();
-    void this.#advise().catch(noop);
+    void this.#reportStrangers();
+    void claimShare(await this.#access.client(), { ...this.#options, signal });
     while (!signal.aborted) {
       if (this.#waitingFor !== undefined) await this.#becomeReady();
       await pause(clock, retryMs, signal);
@@ -94,10 +93,6 @@ export class Server {
     this.#closing.abort();
     for (const supervisor of [...this.#supervisors].reverse()) await supervisor.close();
     await this.#access.close();
-  }
-
-  get #endpoints(): readonly string[] {
-    return this.#options.config.superNodes.map((peer) => addressAt(peer));
   }
 
   #askPeers(): Promise<readonly PeerAnswer[]> {
@@ -115,7 +110,6 @@ export class Server {
       const obstacle =
         failure.code === "unavailable" ? foundingObstacle(this.state, answers) : `a SuperNode: ${failure.message}`;
       if (obstacle === undefined) {
-        this.#founds = true;
         directory.beginFounding();
         return log.info("server.founding", { peers: this.state.peers.join(",") });
       }
@@ -138,59 +132,25 @@ export class Server {
     this.#supervisors.push(supervisor);
     this.#states.set(role, "starting");
     supervisor.keepRunning(() => {
-      const child = spawnRole(role, (signal) => this.#launch(role, signal));
+      const child = spawnRole(role, (signal) =>
+        prepareLaunch(role, { ...this.#options, access: this.#access }, signal),
+      );
       child.ready.then(() => this.#states.set(role, "serving"), noop);
       return child;
     });
-    void supervisor.ended().then(() => {
-      this.#states.set(role, "left");
-      if (!this.#closing.signal.aborted) log.info("server.process-left", { process: role });
+    void supervisor.ended().then(() => this.#closing.signal.aborted || this.#onLeft(role));
+  }
+
+  /** The process was removed from the cluster. If the settings still ask for it, it joins anew at the next start. */
+  #onLeft(role: Role): void {
+    const { directory, log } = this.#options;
+    this.#states.set(role, "left");
+    log.info("server.process-left", { process: role });
+    if (role !== "supernode") return;
+    // A DataNode sets its old store aside by itself.
+    directory.setSuperNodeAside().catch((thrown: unknown) => {
+      log.error("server.store-not-set-aside", { reason: errorOf(thrown).message });
     });
-  }
-
-  async #launch(role: Role, signal: AbortSignal): Promise<Launch> {
-    const { config, directory } = this.#options;
-    const { secretFile } = directory;
-    const args = commandLine(role, config, { founds: false, secretFile });
-    if (role !== "supernode") return { args, join: await this.#joinWithToken(role, signal) };
-    // It founds only once: if the SuperNode's directory is lost later, the cluster is not.
-    const mayFound = this.#founds && directory.clusterId === "";
-    if (!directory.hasSuperNodeJoined && (mayFound || config.reseeds || directory.has(role, "control"))) {
-      // A crash may have interrupted the founding. The authority is the last thing that it stores.
-      const founds = !config.reseeds && !directory.has(role, "authority", "cluster-id");
-      return { args: commandLine(role, config, { founds, secretFile }), join: "" };
-    }
-    if (directory.isEnrolled(role)) return { args, join: this.#endpoints.join(",") };
-    const join = await this.#joinWithToken(role, signal);
-    signal.throwIfAborted();
-    await directory.setSuperNodeJoined();
-    return { args, join };
-  }
-
-  /** @returns `TOKEN@HOST:PORT,...`; empty if the process has joined before and no SuperNode answers */
-  async #joinWithToken(role: Role, stopping: AbortSignal): Promise<string> {
-    const { directory, clock } = this.#options;
-    const done = new AbortController();
-    const signal = AbortSignal.any([stopping, done.signal]);
-    const ask = async (): Promise<string> => {
-      const cluster = await this.#access.client();
-      const { token } = await (role === "supernode" ? cluster.superNodes : cluster.security).createJoinToken({
-        signal,
-      });
-      return `${token}@${cluster.superNodes.known().join(",")}`;
-    };
-    const keepAsking = async (): Promise<string> => {
-      while (!signal.aborted) {
-        const join = await ask().catch(noop);
-        if (join) return join;
-        await pause(clock, retryMs, signal);
-      }
-      return "";
-    };
-    if (!directory.isEnrolled(role)) return keepAsking();
-    return Promise.race([keepAsking(), pause(clock, spareTokenWaitMs, signal).then(() => "")]).finally(() =>
-      done.abort(),
-    );
   }
 
   async #becomeReady(): Promise<void> {
@@ -200,7 +160,7 @@ export class Server {
       for (const state of this.#states.values()) {
         if (state instanceof QuorumError && state.code === "invalid_argument") throw state;
       }
-      const obstacle = (await this.#clusterObstacle()) ?? this.#processObstacle();
+      const obstacle = await this.#obstacle();
       if (obstacle === undefined && wasReady) {
         this.#waitingFor = undefined;
         return log.info("server.ready");
@@ -223,40 +183,35 @@ export class Server {
     return role && `its ${names[role]} to start`;
   }
 
-  async #clusterObstacle(): Promise<string | undefined> {
+  async #obstacle(): Promise<string | undefined> {
     const { config, log } = this.#options;
     const runs = (role: Role) => (this.#states.get(role) ?? "left") !== "left";
     try {
       const cluster = await this.#access.client();
-      const obstacle = await readinessObstacle(cluster, config.self, {
-        superNode: runs("supernode"),
-        dataNode: runs("datanode"),
-      });
-      if (obstacle !== undefined || this.#isPrepared) return obstacle;
-      await prepareFirstUse(cluster, config, log);
+      const status = await cluster.status(quickly);
+      if (status.layout === undefined) return `the first DataNodes: ${status.condition}`;
+      const own = { self: config.self, superNode: runs("supernode"), dataNode: runs("datanode") };
+      const obstacle = this.#processObstacle() ?? (await readinessObstacle(cluster, status, own));
+      if (obstacle !== undefined) return obstacle;
+      if (!this.#isPrepared) await prepareFirstUse(cluster, config, log);
       this.#isPrepared = true;
-      return undefined;
+      // A process may have failed in the meantime.
+      return this.#processObstacle();
     } catch (thrown) {
       const { code, message } = errorOf(thrown);
-      return code === "unavailable"
-        ? `a leader among the SuperNodes at ${this.#endpoints.join(",")}`
-        : `the cluster: ${message}`;
+      if (code !== "unavailable") return `the cluster: ${message}`;
+      return `a majority of the SuperNodes at ${endpointsOf(config).join(",")}`;
     }
   }
 
-  /** Logs what only an operator can decide. */
-  async #advise(): Promise<void> {
-    const { config, directory, log } = this.#options;
+  /** Machines that were first started without `--peers` have each founded a cluster. */
+  async #reportStrangers(): Promise<void> {
+    const { directory, log } = this.#options;
     for (const answer of await this.#askPeers()) {
       if (!("clusterId" in answer) || [directory.clusterId, ""].includes(answer.clusterId)) continue;
       const reason = "two clusters cannot be merged; start one of the machines with an empty data directory";
       log.error("server.peer-in-other-cluster", { peer: answer.address, cluster: answer.clusterId, reason });
     }
-    const cluster = await this.#access.client();
-    if (!(await hasNoShare(cluster, config.self))) return;
-    const { replicas } = await cluster.status();
-    const command = `quorumfs layout apply${replicas < config.replicas ? ` --replicas ${config.replicas}` : ""}`;
-    log.warn("server.no-share", { reason: `this machine holds no files until you run: ${command}` });
   }
 
   #waitFor(what: string): void {

@@ -72,7 +72,7 @@ export function checkReplicas(facts: Facts): readonly Judgement[] {
     return [
       warning(
         `${what}: each file has only one copy, and is lost if that disk fails`,
-        "create a cluster with --replicas 3",
+        "add two machines, and run: quorumfs layout apply --replicas 3",
       ),
     ];
   }
@@ -80,7 +80,7 @@ export function checkReplicas(facts: Facts): readonly Judgement[] {
     return [
       warning(
         `${what}: writes need both copies, so one node that is down stops them`,
-        "create a cluster with --replicas 3, which keeps working with one node down",
+        "run quorumfs layout apply --replicas 3, which keeps working with one node down",
       ),
     ];
   }

@@ -1,5 +1,6 @@
 /** The server's data directory: one directory for each of its processes, and the id of the cluster that it belongs to. */
 import { existsSync, mkdirSync } from "node:fs";
+import { rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { invalidArgument, QuorumError } from "@quorumfs/core";
 import { localError, lockFile, LockHeld, privateFile, systemRandom } from "@quorumfs/platform";
@@ -12,6 +13,7 @@ export class DataDirectory {
   readonly #config: ServerConfig;
   #clusterId = "";
   #isEmpty = false;
+  #hasBegunFounding = false;
 
   private constructor(config: ServerConfig) {
     this.#config = config;
@@ -59,6 +61,12 @@ export class DataDirectory {
   /** From now on, the machine no longer tells its peers that it is empty. */
   beginFounding(): void {
     this.#isEmpty = false;
+    this.#hasBegunFounding = true;
+  }
+
+  /** It founds only once: if the SuperNode's directory is lost later, the cluster is not. */
+  get isFounding(): boolean {
+    return this.#hasBegunFounding && this.#clusterId === "";
   }
 
   /** Ties the machine to a cluster for good. */
@@ -76,6 +84,12 @@ export class DataDirectory {
 
   setSuperNodeJoined(): Promise<void> {
     return privateFile(this.path("supernode", "joined")).write("");
+  }
+
+  /** A removed SuperNode refuses to start on its old directory. */
+  async setSuperNodeAside(): Promise<void> {
+    await rm(this.path("supernode-removed"), { recursive: true, force: true });
+    await rename(this.path("supernode"), this.path("supernode-removed"));
   }
 
   async #open(): Promise<void> {

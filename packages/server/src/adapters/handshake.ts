@@ -3,6 +3,7 @@
  * plain HTTP. The answer is signed with the secret, together with the caller's challenge, so it cannot be replayed.
  */
 import { randomBytes, timingSafeEqual } from "node:crypto";
+import { get, type IncomingMessage } from "node:http";
 import { readSmallStream } from "@quorumfs/platform";
 import type { ClusterSecret } from "@quorumfs/security";
 import { type HttpHandler, Query, sendJson } from "@quorumfs/service/http";
@@ -28,7 +29,7 @@ export async function askPeer(peer: Peer, secret: ClusterSecret): Promise<PeerAn
   const challenge = randomBytes(16).toString("hex");
   let body: string;
   try {
-    body = await get(`http://${addressAt(peer, "server")}${handshakePath}?challenge=${challenge}`);
+    body = await fetchText(`http://${addressAt(peer, "server")}${handshakePath}?challenge=${challenge}`);
   } catch {
     return { address, failure: `does not answer at ${addressAt(peer, "server")}` };
   }
@@ -38,10 +39,13 @@ export async function askPeer(peer: Peer, secret: ClusterSecret): Promise<PeerAn
   return state.address === address ? state : { address, failure: `is answered by ${state.address}` };
 }
 
-async function get(url: string): Promise<string> {
-  const response = await fetch(url, { signal: AbortSignal.timeout(timeoutMs), redirect: "error" });
-  if (!response.ok || !response.body) throw new Error(`status ${response.status}`);
-  return (await readSmallStream(response.body, { name: url, bytesMax: answerBytesMax })).toString("utf8");
+async function fetchText(url: string): Promise<string> {
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+    get(url, { agent: false, signal: AbortSignal.timeout(timeoutMs) }, resolve).on("error", reject);
+  });
+  const body = await readSmallStream(response, { name: url, bytesMax: answerBytesMax });
+  if (response.statusCode !== 200) throw new Error(`status ${response.statusCode}`);
+  return body.toString("utf8");
 }
 
 function verified(body: string, sign: (text: string) => string): PeerState | undefined {

@@ -1,0 +1,61 @@
+/** Decides how each process starts: whether it founds the cluster, joins with a token, or continues on its store. */
+import { type Clock, noop, pause } from "@quorumfs/core";
+import type { DataDirectory } from "./adapters/data-directory.js";
+import type { Launch } from "./adapters/role-process.js";
+import type { ClusterAccess } from "./cluster-access.js";
+import { commandLine } from "./command-lines.js";
+import { endpointsOf, type ServerConfig } from "./config.js";
+import type { Role } from "./flags.js";
+
+export interface LaunchOptions {
+  readonly config: ServerConfig;
+  readonly directory: DataDirectory;
+  readonly access: ClusterAccess;
+  readonly clock: Clock;
+}
+
+const retryMs = 500;
+/** A process that has joined before needs a token only for a new disk or an expired certificate, so it waits only this long. */
+const spareTokenWaitMs = 3000;
+
+/** Waits for a join token if the process cannot start without one. @throws if the signal is aborted meanwhile */
+export async function prepareLaunch(role: Role, options: LaunchOptions, signal: AbortSignal): Promise<Launch> {
+  const { config, directory } = options;
+  const { secretFile } = directory;
+  const args = commandLine(role, config, { founds: false, secretFile });
+  if (role !== "supernode") return { args, join: await joinWithToken(role, options, signal) };
+  if (!directory.hasSuperNodeJoined && (directory.isFounding || config.reseeds || directory.has(role, "control"))) {
+    // A crash may have interrupted the founding. The authority is the last thing that it stores.
+    const founds = !config.reseeds && !directory.has(role, "authority", "cluster-id");
+    return { args: commandLine(role, config, { founds, secretFile }), join: "" };
+  }
+  if (directory.isEnrolled(role)) return { args, join: endpointsOf(config).join(",") };
+  const join = await joinWithToken(role, options, signal);
+  await directory.setSuperNodeJoined();
+  return { args, join };
+}
+
+/** @returns `TOKEN@HOST:PORT,...`; empty if the process has joined before and no SuperNode answers */
+async function joinWithToken(role: Role, options: LaunchOptions, stopping: AbortSignal): Promise<string> {
+  const { directory, access, clock } = options;
+  const done = new AbortController();
+  const signal = AbortSignal.any([stopping, done.signal]);
+  const ask = async (): Promise<string> => {
+    const cluster = await access.client();
+    const { token } = await (role === "supernode" ? cluster.superNodes : cluster.security).createJoinToken({ signal });
+    return `${token}@${cluster.superNodes.known().join(",")}`;
+  };
+  const keepAsking = async (): Promise<string> => {
+    for (; !signal.aborted; await pause(clock, retryMs, signal)) {
+      // The server's check of readiness meets the same failure, and reports it.
+      const join = await ask().catch(noop);
+      if (join) return join;
+    }
+    return "";
+  };
+  const timeout = directory.isEnrolled(role) ? [pause(clock, spareTokenWaitMs, signal).then(() => "")] : [];
+  const join = await Promise.race([keepAsking(), ...timeout]);
+  done.abort();
+  stopping.throwIfAborted();
+  return join;
+}

@@ -1,0 +1,49 @@
+/** A DataNode that joins a running cluster holds no files until the layout changes. */
+import type { QuorumFs } from "@quorumfs/client";
+import { type Clock, type Log, pause, QuorumError } from "@quorumfs/core";
+import { goneNodes } from "@quorumfs/diagnostics";
+import type { ServerConfig } from "./config.js";
+import { isOn } from "./readiness.js";
+
+const lookEveryMs = 2000;
+
+export interface ShareOptions {
+  readonly config: ServerConfig;
+  readonly signal: AbortSignal;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+/** With `--rebalance`, gives this machine's DataNodes their share of the files. Without it, logs the command for that. */
+export async function claimShare(cluster: QuorumFs, options: ShareOptions): Promise<void> {
+  const { signal, clock, log } = options;
+  for (let told = ""; !signal.aborted; await pause(clock, lookEveryMs, signal)) {
+    const reason = await tryToClaim(cluster, options).catch((thrown: unknown) => QuorumError.from(thrown).message);
+    if (reason === undefined) return;
+    if (reason !== told && !signal.aborted) log.info("server.rebalance-delayed", { reason });
+    told = reason;
+  }
+}
+
+/** @returns why it has to be tried again; undefined if there is nothing more to do */
+async function tryToClaim(cluster: QuorumFs, { config, signal, log }: ShareOptions): Promise<string | undefined> {
+  const status = await cluster.status({ signal });
+  const { shares } = await cluster.layout.show({ signal });
+  const own = status.nodes.filter((node) => isOn(config.self, node) && node.role === "active" && node.state === "up");
+  if (own.every(({ id }) => shares.some(({ node, partitions }) => node === id && partitions > 0))) return undefined;
+  if (status.change) return "files are being moved";
+  const replicas = status.replicas < config.replicas ? config.replicas : undefined;
+  if (!config.rebalances) {
+    const command = `quorumfs layout apply${replicas === undefined ? "" : ` --replicas ${replicas}`}`;
+    return void log.warn("server.no-share", { reason: `new DataNodes hold no files until you run: ${command}` });
+  }
+  // Otherwise files would move twice, or away from a machine that is only restarting.
+  const missing = config.peers.find((peer) => !status.nodes.some((node) => isOn(peer, node)));
+  if (missing) return `${missing.host} has not joined`;
+  const gone = await goneNodes(cluster, status, { signal });
+  const away = status.nodes.find((node) => node.state !== "up" && !gone.includes(node));
+  if (away) return `DataNode ${away.id} is not up`;
+  const { baseLayout } = await cluster.layout.plan([], { replicas, signal });
+  await cluster.layout.apply([], { replicas, baseLayout, signal });
+  return void log.info("server.rebalancing", { replicas: replicas ?? status.replicas });
+}
