@@ -26,6 +26,7 @@ export const mount = command({
     "read-only": { ...flag, describe: "Refuse all changes" },
     "as-of": { ...text, describe: "Show a versioned bucket, read-only, as it was at this time or this long ago (2h)" },
     "allow-other": { ...flag, describe: "Let other users in, as far as the modes of the files allow" },
+    noexec: { ...flag, describe: "Refuse to run programs from the mount" },
     "local-locks": { ...flag, describe: "Let flock and fcntl lock on this machine only; otherwise they fail" },
     "state-dir": {
       ...text,
@@ -35,6 +36,7 @@ export const mount = command({
     "scratch-size": { ...text, default: "4GiB", describe: "Store open files early once their changes take this much" },
     "cache-dir": { ...text, describe: "Cache what is read of large files here; reads are never stale" },
     "cache-size": { ...text, describe: "The limit of that cache", defaultDescription: "10GiB" },
+    "dry-run": { ...flag, describe: "Only check the flags" },
   },
   examples: [
     ["$0 mount files /mnt/files --daemon", "Mount in the background; umount /mnt/files ends it"],
@@ -53,6 +55,7 @@ export const mount = command({
     }
     const bytesMax = parseBytes(values["cache-size"] ?? "10GiB");
     const stateDirectory = resolve(values["state-dir"] ?? defaultStateDirectory(context.environment));
+    if (values["dry-run"]) return;
     if (values.daemon && (await startDaemon(stateDirectory, terminal))) return;
 
     const { startMount } = await import("@quorumfs/mount");
@@ -72,6 +75,7 @@ export const mount = command({
       scratchBytesMax,
       readOnly: values["read-only"],
       allowOther: values["allow-other"],
+      noExec: values.noexec,
       localLocks: values["local-locks"],
       timeoutMs: config.timeoutMs,
       clock,

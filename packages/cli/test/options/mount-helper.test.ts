@@ -7,3 +7,9 @@ test("the options of an fstab line become flags, and none that matters is droppe
     "mount --daemon files/a /mnt --read-only --allow-other --state-dir=/var/my_state --noexec",
   );
 });
+
+test("a user's mount stays noexec, and a fake mount only checks the flags", () => {
+  expect(mountHelperArguments(["files", "/mnt", "-f", "-v", "-o", "rw,noexec,relatime,user=ann"]).join(" ")).toBe(
+    "mount --daemon files /mnt --dry-run --noexec",
+  );
+});

@@ -171,7 +171,8 @@ async function shell(script) {
     const output = await shell(`
       ${process.execPath} ${commandScript("quorumfs")} mount files c 2>/dev/null & until mountpoint -q c; do sleep 0.1; done
       kill -9 $!; wait
-      ln -s ${commandScript("quorumfs")} mount.quorumfs; ${process.execPath} mount.quorumfs files c -o ro,_netdev,scratch_size=1GiB
+      ln -s ${commandScript("quorumfs")} mount.quorumfs; ${process.execPath} mount.quorumfs files c -o ro,noexec,_netdev,scratch_size=1GiB
+      grep -q "/c .*noexec" /proc/mounts
       cat c/both; touch c/both 2>&1 || umount c`);
     expect(output).toMatch(/^AAA\n.*Read-only file system$/);
   });

@@ -12,6 +12,7 @@ export interface AttachOptions {
   readonly source: string;
   readonly readOnly: boolean;
   readonly allowOther: boolean;
+  readonly noExec: boolean;
 }
 
 const fuseMagic = 0x65735546;
@@ -69,12 +70,13 @@ export class MountPoint {
   }
 
   /** @returns the descriptor of the connection */
-  async attach({ source, readOnly, allowOther }: AttachOptions): Promise<number> {
+  async attach({ source, readOnly, allowOther, noExec }: AttachOptions): Promise<number> {
     const { uid, gid } = this.user;
     const fd = openDevice();
     // A user who can write to the bucket must not gain privileges on this machine.
     const options = ["nosuid", "nodev", "noatime", "default_permissions", readOnly ? "ro" : "rw"];
     if (allowOther) options.push("allow_other");
+    if (noExec) options.push("noexec");
     try {
       if (uid === 0) {
         options.push("fd=3", "rootmode=40000", `user_id=${uid}`, `group_id=${gid}`);
