@@ -95,6 +95,9 @@ importers:
       winston-daily-rotate-file:
         specifier: 5.0.0
         version: 5.0.0(winston@3.19.0)
+      yaml:
+        specifier: 2.9.1
+        version: 2.9.1
       yargs:
         specifier: 17.7.3
         version: 17.7.3
@@ -243,6 +246,9 @@ importers:
       tinyglobby:
         specifier: 0.2.17
         version: 0.2.17
+      yaml:
+        specifier: 2.9.1
+        version: 2.9.1
       yargs:
         specifier: 17.7.3
         version: 17.7.3

@@ -1,23 +1,10 @@
 import type { BucketSettings, BucketSettingsChange, BucketSettingsInfo, CorsRule } from "@quorumfs/client";
-import {
-  type Grant,
-  grantsOf,
-  invalidArgument,
-  type PolicyAction,
-  publicAccessBlock,
-  withPublicAccess,
-} from "@quorumfs/core";
+import { type Grant, grantsOf, invalidArgument, publicAccessBlock, withPublicAccess } from "@quorumfs/core";
 import { readText } from "../adapters/read-text.js";
 import { command } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
-import { protectionFacts, protectionOf, protectionOptions } from "../options/bucket-options.js";
+import { protectionFacts, protectionOf, protectionOptions, publicActions } from "../options/bucket-options.js";
 import { printable } from "../output/wording.js";
-
-const publicActions: Readonly<Record<"none" | "read" | "list", readonly PolicyAction[]>> = {
-  none: [],
-  read: ["GetObject"],
-  list: ["GetObject", "ListBucket"],
-};
 
 const text = { type: "string", requiresArg: true } as const;
 

@@ -1,4 +1,5 @@
 import type { Command } from "../command.js";
+import { apply, exportCommand } from "./apply.js";
 import { audit } from "./audit.js";
 import { backup } from "./backup.js";
 import { bucket } from "./bucket.js";
@@ -73,6 +74,8 @@ export const commands: readonly Command[] = [
   bucket,
   lifecycle,
   key,
+  apply,
+  exportCommand,
   context,
   login,
   logout,

@@ -1,6 +1,13 @@
 /** Versioning, Object Lock and the quota of a bucket, as `bucket create` and `bucket set` take and show them. */
 import type { BucketInfo, BucketSettingsChange, DefaultRetention, ObjectLockSettings } from "@quorumfs/client";
-import { countText, formatBytes, invalidArgument, parseBytes } from "@quorumfs/core";
+import { countText, formatBytes, invalidArgument, parseBytes, type PolicyAction } from "@quorumfs/core";
+
+/** What `--public` lets everybody do. */
+export const publicActions: Readonly<Record<"none" | "read" | "list", readonly PolicyAction[]>> = {
+  none: [],
+  read: ["GetObject"],
+  list: ["GetObject", "ListBucket"],
+};
 
 export const protectionOptions = {
   versioning: {
@@ -31,7 +38,7 @@ export function protectionOf(values: {
   readonly quota?: string | undefined;
 }): Protection {
   const { lock, quota, versioning = lock === undefined ? undefined : "on" } = values;
-  if (lock !== undefined && versioning === "suspended") throw invalidArgument("--lock needs --versioning on");
+  if (lock !== undefined && versioning === "suspended") throw invalidArgument("Object Lock needs versioning to be on");
   return {
     ...(versioning && { versioning: versioning === "on" ? "enabled" : "suspended" }),
     ...(lock !== undefined && { objectLock: parseLock(lock) }),
@@ -43,7 +50,7 @@ function parseLock(text: string): ObjectLockSettings {
   if (text === "on") return {};
   const [, mode, count, unit] = /^(\w+):(\d+)([dy])$/.exec(text) ?? [];
   if (mode !== "governance" && mode !== "compliance") {
-    throw invalidArgument(`write --lock as on, governance:30d or compliance:7y, got ${JSON.stringify(text)}`);
+    throw invalidArgument(`write the lock as on, governance:30d or compliance:7y, got ${JSON.stringify(text)}`);
   }
   return { defaultRetention: { mode, ...(unit === "d" ? { days: Number(count) } : { years: Number(count) }) } };
 }

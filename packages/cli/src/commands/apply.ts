@@ -1,0 +1,78 @@
+import { readText } from "../adapters/read-text.js";
+import { command } from "../command.js";
+import { operationOptions } from "../context.js";
+import type { Step } from "../declare/step.js";
+
+/** Loaded on demand, so that other commands do not wait for the YAML library. */
+const declarations = () => import("../declare/declaration.js");
+
+export const apply = command({
+  names: ["apply"],
+  operands: "<file>",
+  shape: "FILE",
+  describe: "Create and change buckets and access keys so that they match a YAML or JSON file",
+  details:
+    "What the file does not name stays as it is, and applying it again changes nothing. - reads standard input.\n\n" +
+    "buckets:\n" +
+    "- {name: app, versioning: on, quota: 500GiB}\n" +
+    "keys:\n" +
+    '- {name: app, allow: ["all:app"], secretKey: {env: APP_SECRET}}',
+  options: {
+    "dry-run": { type: "boolean", default: false, describe: "Only show what would change" },
+    prune: {
+      type: "boolean",
+      default: false,
+      describe: "Also delete the keys, empty buckets and bucket settings that the file does not name",
+    },
+  },
+  examples: [
+    ["$0 apply buckets.yaml --dry-run", "Check the file, and show what would change"],
+    ["$0 apply buckets.yaml", "Make these changes"],
+  ],
+  async run({ operands: [file = ""], values: { "dry-run": dryRun, prune } }, context) {
+    const { plan, readDeclaration } = await declarations();
+    const declaration = await readDeclaration(await readText(file, context.terminal), { ...context, file });
+    const steps = await plan(declaration, { fs: await context.cluster(), options: operationOptions(context), prune });
+    const rows = context.printer.rows<Outcome>({ line: (outcome) => outcomeText(outcome, dryRun) });
+    try {
+      for (const step of steps) {
+        const { action, kind, name, fields = [], entry } = step;
+        const pair = dryRun
+          ? undefined
+          : await step.run().catch((thrown: unknown) => Promise.reject(entry.blame(thrown)));
+        await rows.add({ action, kind, name, fields, ...(pair ?? {}) });
+      }
+    } finally {
+      await rows.end();
+    }
+    if (steps.length === 0 && context.printer.format === "table") await context.printer.one({}, "nothing to change");
+  },
+});
+
+type Outcome = Required<Omit<Step, "entry" | "run">> & { readonly accessKey?: string; readonly secretKey?: string };
+
+function outcomeText({ action, kind, name, fields, accessKey, secretKey }: Outcome, dryRun: boolean): string {
+  const line = `${dryRun ? `would ${action}` : `${action}d`} ${kind} ${name}`;
+  if (secretKey) return `${line}\n  access key    ${accessKey}\n  secret key    ${secretKey} (not shown again)`;
+  return fields.length === 0 ? line : `${line}: ${fields.join(", ")}`;
+}
+
+export const exportCommand = command({
+  names: ["export"],
+  operands: "",
+  shape: "",
+  describe: "Print the cluster's buckets and access keys as a file for apply, without secrets",
+  options: {
+    keys: { type: "boolean", default: true, describe: "Include the keys, which needs the right operate" },
+  },
+  examples: [
+    ["$0 export > cluster.yaml", "As YAML; -o json gives JSON"],
+    ["$0 export --no-keys", "Only the buckets"],
+  ],
+  async run({ values }, context) {
+    const { describe } = await declarations();
+    const cluster = { fs: await context.cluster(), options: operationOptions(context) };
+    const { value, yaml } = await describe(cluster, { withKeys: values.keys });
+    await context.printer.one(value, yaml);
+  },
+});

@@ -1,0 +1,43 @@
+/** A bucket's field `store`: a scheme alone, or a map of `scheme`, `after` and `classes`. */
+import { isDeepStrictEqual } from "node:util";
+import type { BucketStoreChange, BucketStoreInfo } from "@quorumfs/client";
+import { parseDuration, parseScheme, schemeName } from "@quorumfs/core";
+import type { Entry } from "./entry.js";
+
+export type DeclaredStore = Partial<BucketStoreInfo>;
+
+/** @throws QuorumError `invalid_argument` */
+export function readStore(entry: Entry): DeclaredStore {
+  if (!entry.isMap) return { scheme: readScheme(entry) };
+  const { scheme, after, classes } = entry.fields(["scheme", "after", "classes"]);
+  return {
+    ...(scheme && { scheme: readScheme(scheme) }),
+    ...(after && { afterMs: after.check(() => parseDuration(after.word())) }),
+    ...(classes && { classes: Object.fromEntries(classes.entries().map(([name, one]) => [name, readScheme(one)])) }),
+  };
+}
+
+function readScheme(entry: Entry): string {
+  return entry.word() === "default" ? "default" : entry.check(() => schemeName(parseScheme(entry.word())));
+}
+
+/** Undefined if the bucket already matches. Declared classes replace all that it has. */
+export function storeChange(
+  declared: DeclaredStore,
+  had: DeclaredStore = { scheme: "default", classes: {} },
+): BucketStoreChange | undefined {
+  if (isDeepStrictEqual({ ...had, ...declared }, had)) return undefined;
+  const removed = Object.fromEntries(Object.keys(had.classes ?? {}).map((name) => [name, null]));
+  return { ...declared, ...(declared.classes && { classes: { ...removed, ...declared.classes } }) };
+}
+
+/** The inverse of {@link readStore}. */
+export function declaredStore({ scheme, afterMs, classes }: BucketStoreInfo): object {
+  return { scheme, after: exactDuration(afterMs), ...(Object.keys(classes).length > 0 && { classes }) };
+}
+
+/** In the largest unit that divides it. */
+export function exactDuration(ms: number): string {
+  const unit = ["d", "h", "m", "s"].find((one) => ms % parseDuration(`1${one}`) === 0) ?? "ms";
+  return `${ms / parseDuration(`1${unit}`)}${unit}`;
+}

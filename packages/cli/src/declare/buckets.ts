@@ -1,0 +1,202 @@
+/** Buckets as a file declares them: how they are read and written, and which steps make the cluster match. */
+import { isDeepStrictEqual } from "node:util";
+import type {
+  AuditSetting,
+  BucketInfo,
+  BucketSettings,
+  BucketSettingsChange,
+  CreateBucketOptions,
+} from "@quorumfs/client";
+import {
+  changeSettings,
+  checkBucketName,
+  checkFeedKeepMs,
+  checkSettingsChange,
+  formatBytes,
+  parseBytes,
+  parseDuration,
+  publicAccessBlock,
+  withPublicAccess,
+} from "@quorumfs/core";
+import { protectionOf, publicActions, versioningText } from "../options/bucket-options.js";
+import { declaredStore, type DeclaredStore, exactDuration, readStore, storeChange } from "./bucket-store.js";
+import type { Entry } from "./entry.js";
+import type { Planning, Step } from "./step.js";
+
+/** Settings that a file gives in the same form as the SDK. */
+const documents = [
+  "policy",
+  "acl",
+  "publicAccessBlock",
+  "cors",
+  "encryption",
+  "tags",
+  "lifecycle",
+  "notifications",
+] as const;
+/** Settings that cannot change once the bucket exists. */
+const fixed = ["readQuorum", "writeQuorum", "durability"] as const;
+const fieldNames = [
+  "name",
+  ...fixed,
+  "store",
+  "audit",
+  "feed",
+  "versioning",
+  "lock",
+  "quota",
+  "public",
+  ...documents,
+] as const;
+const fieldOfSetting: Readonly<Record<string, string>> = { objectLock: "lock", quotaBytes: "quota" };
+
+export interface DeclaredBucket {
+  readonly entry: Entry;
+  readonly fields: Partial<Record<(typeof fieldNames)[number], Entry>>;
+  readonly name: string;
+  readonly creation: Pick<CreateBucketOptions, (typeof fixed)[number]>;
+  readonly store: DeclaredStore | undefined;
+  readonly audit: AuditSetting | undefined;
+  readonly feedKeepMs: number | undefined;
+  readonly access: keyof typeof publicActions | undefined;
+  readonly settings: BucketSettingsChange;
+}
+
+/** @throws QuorumError `invalid_argument` */
+export function readBucket(entry: Entry): DeclaredBucket {
+  const fields = entry.fields(fieldNames);
+  const { name: named, readQuorum, writeQuorum, durability, store, audit, feed } = fields;
+  if (!named) throw entry.error("a bucket needs a name");
+  const name = named.check(() => checkBucketName(named.text()));
+  const settings: BucketSettingsChange = {};
+  for (const kind of documents) if (fields[kind]) Object.assign(settings, readDocument(fields[kind], { kind, name }));
+  const versioning = fields.versioning?.oneOf(["on", "suspended"]);
+  for (const flag of ["versioning", "lock", "quota"] as const) {
+    const given = fields[flag];
+    const read = () =>
+      checkSettingsChange(protectionOf({ [flag]: given?.word(), ...(versioning && { versioning }) }), name);
+    Object.assign(settings, given?.check(read));
+  }
+  return {
+    entry,
+    fields,
+    name,
+    creation: {
+      ...(readQuorum && { readQuorum: readQuorum.count() }),
+      ...(writeQuorum && { writeQuorum: writeQuorum.count() }),
+      ...(durability && { durability: durability.oneOf(["fsync", "memory"]) }),
+    },
+    store: store && readStore(store),
+    audit: audit?.oneOf(["off", "writes", "all"]),
+    feedKeepMs: feed?.check(() => (feed.word() === "off" ? 0 : checkFeedKeepMs(parseDuration(feed.word())))),
+    access: fields.public?.oneOf(["none", "read", "list"]),
+    settings,
+  };
+}
+
+function readDocument(entry: Entry, { kind, name }: Record<"kind" | "name", string>): BucketSettingsChange {
+  const check = (part: Entry, value: unknown) => part.check(() => checkSettingsChange({ [kind]: value }, name));
+  const { value } = entry;
+  const isEmpty = typeof value === "object" && Object.keys(value ?? {}).length === 0;
+  if (value === "none" || isEmpty) return { [kind]: null };
+  if (kind === "policy" && entry.isMap) return check(entry, JSON.stringify(value));
+  // Check each rule alone first, to name the line of the one that is wrong.
+  if (Array.isArray(value)) for (const rule of entry.items()) check(rule, [rule.value]);
+  return check(entry, value);
+}
+
+/** @throws QuorumError `precondition_failed` or `permission_denied` if the bucket cannot become what is declared */
+export async function planBucket(
+  declared: DeclaredBucket,
+  bucket: BucketInfo | undefined,
+  { fs, options, prune }: Planning,
+): Promise<Step[]> {
+  const { entry, fields, name, creation, audit, feedKeepMs } = declared;
+  for (const field of fixed) {
+    const given = fields[field];
+    if (!bucket || !given || creation[field] === bucket[field]) continue;
+    throw given.error(`bucket ${name} has ${field} ${bucket[field]}, which cannot be changed`, "precondition_failed");
+  }
+  const { settings: before, revision } = bucket
+    ? await fs.buckets.settings(name, options)
+    : { settings: {}, revision: undefined };
+  const change = settingsChange(declared, before, prune);
+  // Fails now if the SuperNode is going to refuse the change.
+  changeSettings(before, change, name);
+  const store = declared.store && storeChange(declared.store, bucket?.store);
+  if (store) await fs.buckets.planStore(name, store, { ...options, ...creation });
+  const changed = Object.keys(change).map((kind) => fieldOfSetting[kind] ?? kind);
+  const setAudit = audit !== undefined && audit !== (bucket?.audit ?? "off");
+  const setFeed = feedKeepMs !== undefined && feedKeepMs !== bucket?.feedKeepMs;
+  const all = [...changed, ...(store ? ["store"] : []), ...(setAudit ? ["audit"] : []), ...(setFeed ? ["feed"] : [])];
+  if (bucket && all.length === 0) return [];
+  const run = async (): Promise<void> => {
+    if (!bucket)
+      await fs.buckets.create(name, { ...options, ...creation, ...protectionIn(change), ...(audit && { audit }) });
+    else if (setAudit) await fs.buckets.setAudit(name, audit, options);
+    if (store) await fs.buckets.setStore(name, store, options);
+    // Notifications need the feed: it is turned on before they are set, and off after they are removed.
+    if (setFeed && feedKeepMs > 0) await fs.buckets.setFeed(name, feedKeepMs, options);
+    const unchanged = revision === undefined ? {} : { ifRevision: revision };
+    if (changed.length > 0) await fs.buckets.setSettings(name, change, { ...options, ...unchanged });
+    if (setFeed && feedKeepMs === 0) await fs.buckets.setFeed(name, 0, options);
+  };
+  return [{ action: bucket ? "change" : "create", kind: "bucket", name, fields: all, entry, run }];
+}
+
+/** A new bucket gets these at once, so that no file is written to it without them. */
+function protectionIn({ versioning, objectLock, quotaBytes }: BucketSettingsChange): CreateBucketOptions {
+  return { ...(versioning && { versioning }), ...(objectLock && { objectLock }), ...(quotaBytes && { quotaBytes }) };
+}
+
+/** The settings that differ from what the bucket has. */
+function settingsChange(
+  { name, settings, access }: DeclaredBucket,
+  before: BucketSettings,
+  prune: boolean,
+): BucketSettingsChange {
+  const removed: BucketSettingsChange = Object.fromEntries(
+    prune ? [...documents, "quotaBytes"].map((kind) => [kind, null]) : [],
+  );
+  const wanted = { ...before, ...removed, ...settings };
+  if (access !== undefined) {
+    // The same as `bucket set --public`, except for what the file says itself.
+    const opened = { bucket: name, actions: publicActions[access], prefixes: [""] };
+    wanted.policy = withPublicAccess(wanted.policy ?? undefined, opened) ?? null;
+    wanted.acl = settings.acl ?? null;
+    if (access === "none" && settings.publicAccessBlock === undefined) {
+      wanted.publicAccessBlock = { ...(wanted.publicAccessBlock ?? publicAccessBlock(false)), ignorePublicAcls: true };
+    }
+  }
+  const had = new Map<string, unknown>(Object.entries(before));
+  const meaning = (kind: string, value: unknown): unknown =>
+    kind === "policy" && typeof value === "string" ? JSON.parse(value) : (value ?? null);
+  return Object.fromEntries(
+    Object.entries(wanted).filter(
+      ([kind, value]) => !isDeepStrictEqual(meaning(kind, value), meaning(kind, had.get(kind))),
+    ),
+  );
+}
+
+/** The inverse of {@link readBucket}. Defaults are left out, so that the result fits a cluster of another size too. */
+export function declaredBucket(bucket: BucketInfo, settings: BucketSettings): object {
+  const { name, replicas, readQuorum, writeQuorum, durability, audit, feedKeepMs, store } = bucket;
+  const { objectLock, quotaBytes, policy } = settings;
+  const isDefault = readQuorum === Math.floor(replicas / 2) + 1 && readQuorum + writeQuorum === replicas + 1;
+  const { mode, days, years } = objectLock?.defaultRetention ?? {};
+  return {
+    name,
+    ...(!isDefault && { readQuorum, writeQuorum }),
+    ...(durability !== "fsync" && { durability }),
+    ...(store && { store: declaredStore(store) }),
+    ...(audit !== "off" && { audit }),
+    ...(feedKeepMs !== undefined && { feed: feedKeepMs === 0 ? "off" : exactDuration(feedKeepMs) }),
+    ...(bucket.versioning && { versioning: versioningText(bucket) }),
+    ...(objectLock && { lock: mode ? `${mode}:${years ? `${years}y` : `${days}d`}` : "on" }),
+    ...(quotaBytes && {
+      quota: parseBytes(formatBytes(quotaBytes)) === quotaBytes ? formatBytes(quotaBytes) : quotaBytes,
+    }),
+    ...Object.fromEntries(documents.flatMap((kind) => (settings[kind] === undefined ? [] : [[kind, settings[kind]]]))),
+    ...(policy !== undefined && { policy: JSON.parse(policy) as unknown }),
+  };
+}

@@ -1,0 +1,126 @@
+import { invalidArgument, QuorumError } from "@quorumfs/core";
+import { isMap, isNode, isScalar, isSeq, LineCounter, parseDocument } from "yaml";
+
+type Path = readonly (string | number)[];
+
+/** A value in a YAML or JSON file. Errors about it name its line. */
+export class Entry {
+  readonly value: unknown;
+  readonly #path: Path;
+  readonly #placeOf: (path: Path) => string;
+
+  private constructor(value: unknown, path: Path, placeOf: (path: Path) => string) {
+    this.value = value;
+    this.#path = path;
+    this.#placeOf = placeOf;
+  }
+
+  /** @throws QuorumError `invalid_argument` */
+  static parse(text: string, file: string): Entry {
+    const lineCounter = new LineCounter();
+    // Pretty errors would quote the text, in which somebody may have put a secret.
+    const document = parseDocument(text, { lineCounter, merge: true, prettyErrors: false });
+    const placeAt = (offset: number) => `${file}:${Math.max(1, lineCounter.linePos(offset).line)}`;
+    const [error] = [...document.errors, ...document.warnings];
+    if (error) throw invalidArgument(`${placeAt(error.pos[0])}: ${error.message}`);
+    try {
+      return new Entry(document.toJS(), [], (path) => placeAt(offsetOf(document.contents, path) ?? 0));
+    } catch (thrown) {
+      throw invalidArgument(`${file}: ${QuorumError.from(thrown).message}`);
+    }
+  }
+
+  /** @throws QuorumError `invalid_argument` unless it is a map with only these fields */
+  fields<Name extends string>(names: readonly Name[]): Partial<Record<Name, Entry>> {
+    const fields: Partial<Record<Name, Entry>> = {};
+    for (const [key, entry] of this.entries()) {
+      const name = names.find((known) => known === key);
+      if (name === undefined) throw entry.error(`unknown field ${JSON.stringify(key)}; use ${names.join(", ")}`);
+      fields[name] = entry;
+    }
+    return fields;
+  }
+
+  entries(): (readonly [string, Entry])[] {
+    if (!this.isMap) throw this.#needs("a map of names and values");
+    return Object.entries(this.value ?? {}).map(([key, value]) => [key, this.#child(key, value)]);
+  }
+
+  get isMap(): boolean {
+    return typeof this.value === "object" && this.value !== null && !Array.isArray(this.value);
+  }
+
+  items(): Entry[] {
+    if (!Array.isArray(this.value)) throw this.#needs("a list");
+    return this.value.map((item, index) => this.#child(index, item));
+  }
+
+  text(): string {
+    if (typeof this.value === "string") return this.value;
+    throw this.#needs("text; put quotes around numbers");
+  }
+
+  /** A word or a number, as a flag would take it. Helm, which reads YAML 1.1, turns `on` and `off` into booleans. */
+  word(): string {
+    if (typeof this.value === "boolean") return this.value ? "on" : "off";
+    if (typeof this.value === "string" || typeof this.value === "number") return String(this.value);
+    throw this.#needs("a single value");
+  }
+
+  oneOf<Word extends string>(words: readonly Word[]): Word {
+    const word = words.find((known) => known === this.word());
+    if (word === undefined) throw this.#needs(`one of ${words.join(", ")}`);
+    return word;
+  }
+
+  count(): number {
+    if (typeof this.value === "number" && Number.isInteger(this.value) && this.value > 0) return this.value;
+    throw this.#needs("a whole number from 1");
+  }
+
+  flag(): boolean {
+    if (typeof this.value === "boolean") return this.value;
+    throw this.#needs("true or false");
+  }
+
+  /** Runs a check, and adds this entry's line to what it throws. */
+  check<Result>(action: () => Result): Result {
+    try {
+      return action();
+    } catch (thrown) {
+      throw this.blame(thrown);
+    }
+  }
+
+  /** Adds this entry's line to an error. */
+  blame(thrown: unknown): QuorumError {
+    if (thrown instanceof PlacedError) return thrown;
+    const { code, message, details } = QuorumError.from(thrown);
+    return new PlacedError({ code, message: `${this.#placeOf(this.#path)}: ${message}`, details, cause: thrown });
+  }
+
+  error(message: string, code: QuorumError["code"] = "invalid_argument"): QuorumError {
+    return this.blame(new QuorumError({ code, message }));
+  }
+
+  #needs(what: string): QuorumError {
+    const last = this.#path.at(-1) ?? "the file";
+    return this.error(`${typeof last === "number" ? `each item of ${this.#path.at(-2)}` : last} must be ${what}`);
+  }
+
+  #child(key: string | number, value: unknown): Entry {
+    return new Entry(value, [...this.#path, key], this.#placeOf);
+  }
+}
+
+/** Its message already names a line. */
+class PlacedError extends QuorumError {}
+
+/** Where the path ends, or where it enters an alias. */
+function offsetOf(node: unknown, [step, ...rest]: Path): number | undefined {
+  const start = (of: unknown) => (isNode(of) ? of.range?.[0] : undefined);
+  if (step === undefined) return undefined;
+  if (isSeq(node)) return offsetOf(node.items[Number(step)], rest) ?? start(node.items[Number(step)]);
+  const pair = isMap(node) ? node.items.find(({ key }) => isScalar(key) && String(key.value) === step) : undefined;
+  return pair && (offsetOf(pair.value, rest) ?? start(pair.key));
+}

@@ -1,0 +1,118 @@
+/** Access keys as a file declares them: how they are read and written, and which steps make the cluster match. */
+import { dirname, resolve } from "node:path";
+import type { AccessKeyInfo, SetAccessKeyOptions } from "@quorumfs/client";
+import {
+  anonymousName,
+  checkAnonymousRules,
+  checkKeyName,
+  checkKeyPair,
+  isAllowedInCluster,
+  parseAccessRule,
+} from "@quorumfs/core";
+import { readSecret } from "../adapters/read-text.js";
+import type { Context } from "../context.js";
+import { parseExpiry } from "../options/moment.js";
+import type { Entry } from "./entry.js";
+import type { Planning, Step } from "./step.js";
+
+const fieldOfOption = { allow: "allow", expiresAt: "expires", pair: "secretKey" } as const;
+
+export interface DeclaredKey extends Pick<SetAccessKeyOptions, "expiresAt"> {
+  readonly entry: Entry;
+  readonly name: string;
+  readonly allow: readonly string[];
+  readonly pair: SetAccessKeyOptions["pair"];
+  readonly enabled: boolean | undefined;
+}
+
+/** Where secrets come from. Their files are relative to `file`. */
+export type Sources = Pick<Context, "environment" | "terminal" | "clock"> & { readonly file: string };
+
+/** @throws QuorumError `invalid_argument`, and what reading a local file throws */
+export async function readKey(entry: Entry, sources: Sources): Promise<DeclaredKey> {
+  const fields = entry.fields(["name", "allow", "accessKey", "secretKey", "expires", "enabled"]);
+  const { name: named, allow: rules, accessKey, secretKey, expires, enabled } = fields;
+  if (!named) throw entry.error("a key needs a name");
+  const name = named.check(() => checkKeyName(named.text()));
+  if (!rules || rules.items().length === 0) throw entry.error(`key ${name} needs allow, such as ["read,write:BUCKET"]`);
+  for (const rule of rules.items()) {
+    const parsed = rule.check(() => parseAccessRule(rule.text()));
+    if (name === anonymousName) rule.check(() => checkAnonymousRules([parsed]));
+  }
+  const needless = name === anonymousName && (accessKey ?? secretKey ?? expires);
+  if (needless) throw needless.error(`${name} is for requests without a key, so it has no secret and no expiry`);
+  if (accessKey && !secretKey) throw accessKey.error("accessKey needs its secretKey");
+  if (secretKey && !secretKey.isMap) {
+    throw secretKey.error("keep the secret out of this file: write {env: VARIABLE} or {file: PATH}");
+  }
+  if (expires && !/^(never$|\d{4}-)/.test(expires.word())) {
+    throw expires.error("expires must be a time like 2027-01-31T00:00:00Z, or never");
+  }
+  const pair = secretKey && {
+    accessKey: accessKey ? await readValue(accessKey, sources) : name,
+    secretKey: await readValue(secretKey, sources),
+  };
+  return {
+    entry,
+    name,
+    allow: rules.items().map((rule) => rule.text()),
+    pair: pair && entry.check(() => checkKeyPair(pair)),
+    expiresAt: expires?.check(() => parseExpiry(expires.word(), sources.clock)),
+    enabled: enabled?.flag(),
+  };
+}
+
+async function readValue(entry: Entry, { environment, terminal, file: own }: Sources): Promise<string> {
+  if (!entry.isMap) return entry.text();
+  const { env, file } = entry.fields(["env", "file"]);
+  if (file && !env) {
+    return readSecret(resolve(dirname(own), file.text()), terminal).catch((thrown: unknown) => {
+      throw file.blame(thrown);
+    });
+  }
+  if (!env || file) throw entry.error("give either env or file");
+  const value = environment[env.text()];
+  if (value) return value;
+  throw env.error(`the environment variable ${env.text()} is not set`);
+}
+
+export async function planKey(
+  { entry, name, allow, pair, expiresAt, enabled }: DeclaredKey,
+  key: AccessKeyInfo | undefined,
+  { fs, options }: Planning,
+): Promise<Step[]> {
+  const wanted = { ...options, allow, expiresAt, ...(pair && { pair }) };
+  const isSwitched = enabled !== undefined && enabled !== (key?.enabled ?? true);
+  const switchIt = async () => isSwitched && fs.keys[enabled ? "enable" : "disable"](name, options);
+  if (!key) {
+    const run: Step["run"] = async () => {
+      const { accessKey, secretKey } = await fs.keys.create(name, wanted);
+      await switchIt();
+      return pair || secretKey === "" ? undefined : { accessKey, secretKey };
+    };
+    return [{ action: "create", kind: "key", name, entry, run }];
+  }
+  const { changed } = await fs.keys.set(name, { ...wanted, dryRun: true });
+  const fields = [...changed.map((option) => fieldOfOption[option]), ...(isSwitched ? ["enabled"] : [])];
+  const run = async (): Promise<void> => {
+    await fs.keys.set(name, wanted);
+    await switchIt();
+  };
+  return fields.length === 0 ? [] : [{ action: "change", kind: "key", name, fields, entry, run }];
+}
+
+/** The cluster manages these keys itself. */
+export function isClustersOwn({ name, isGateway }: AccessKeyInfo): boolean {
+  // Keys of gateways that joined with an earlier release are not marked.
+  return isGateway === true || /^gateway-[\da-f]{8,}$/.test(name) || name === "share-links";
+}
+
+/** Deleting a key that can operate the cluster might lock its administrators out. */
+export function mayPrune(key: AccessKeyInfo): boolean {
+  return !isClustersOwn(key) && !isAllowedInCluster(key.allow.map(parseAccessRule), "operate");
+}
+
+/** The inverse of {@link readKey}, without the secret. */
+export function declaredKey({ name, allow, expiresAt, enabled }: AccessKeyInfo): object {
+  return { name, allow, ...(expiresAt && { expires: expiresAt.toISOString() }), ...(!enabled && { enabled }) };
+}

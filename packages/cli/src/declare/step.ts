@@ -1,0 +1,22 @@
+import type { OperationOptions, QuorumFs } from "@quorumfs/client";
+import type { Entry } from "./entry.js";
+
+export interface Planning {
+  readonly fs: QuorumFs;
+  readonly options: OperationOptions;
+  /** Removes what the file does not name. */
+  readonly prune: boolean;
+}
+
+/** One change that brings the cluster closer to the file. */
+export interface Step {
+  readonly action: "create" | "change" | "delete";
+  readonly kind: "bucket" | "key" | "notification target";
+  readonly name: string;
+  /** The fields that change, as the file names them. */
+  readonly fields?: readonly string[];
+  /** The part of the file that asks for it. */
+  readonly entry: Entry;
+  /** @returns a secret that was generated, which cannot be shown again */
+  run(): Promise<{ readonly accessKey: string; readonly secretKey: string } | void>;
+}
