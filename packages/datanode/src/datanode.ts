@@ -94,6 +94,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     files: options.content,
     storeMeter: options.storeMeter,
     belongsHere: (upload, index) => holdsChunk(context, upload, index),
+    hasStore: (bucket) => local.store.view.buckets.get(bucket)?.store !== undefined,
     leaseMs: config.uploadLeaseMs,
     retireAfterMs: config.retireAfterMs,
     fullBelow: config.fullBelow,
@@ -130,6 +131,8 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     vote,
     sync,
     damage: () => maintain.integrity.damage,
+    coding: () => maintain.coding.status(),
+    onReview: (chunks) => maintain.coding.urge(chunks),
     probe: options.probe,
     countsOperations: options.countsOperations ?? true,
   });

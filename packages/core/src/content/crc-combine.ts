@@ -4,6 +4,7 @@
  * bytes multiplies it by a power of x. The method is Mark Adler's from zlib (`crc32_combine`), with Castagnoli's
  * polynomial.
  */
+import { blockBytes } from "./manifest.js";
 
 /** Castagnoli's polynomial, with the lowest power in the highest bit. */
 const polynomial = 0x82f63b78;
@@ -24,6 +25,20 @@ export function combineCrc32c(first: number, second: number, secondBytes: number
     if (rest % 2 === 1) power = multiply(squares[square % squares.length] ?? one, power);
   }
   return (multiply(power, first) ^ second) >>> 0;
+}
+
+/** The CRC-32C of `size` bytes, from those of their blocks. */
+export function checksumOfBlocks({
+  size,
+  blocks,
+}: {
+  readonly size: number;
+  readonly blocks: readonly number[];
+}): number {
+  return blocks.reduce(
+    (whole, block, at) => combineCrc32c(whole, block, Math.min(blockBytes, size - at * blockBytes)),
+    0,
+  );
 }
 
 function squaresOfX(): number[] {

@@ -2,6 +2,7 @@ import {
   bucketAssignmentAt,
   type BucketId,
   bucketId,
+  type BucketStore,
   type BucketVersioning,
   checkQuorum,
   type Electorate,
@@ -17,6 +18,7 @@ import {
   QuorumError,
   type QuorumSettings,
   quorumsFor,
+  type ShardTable,
   twinBucketId,
   votersOf,
 } from "@quorumfs/core";
@@ -50,6 +52,8 @@ export interface BucketView {
   /** Undefined if it has never been versioned. */
   readonly versioning?: BucketVersioning | undefined;
   readonly objectLock?: ObjectLockSettings | undefined;
+  /** Undefined if its chunks have only ever been N copies. */
+  readonly store?: BucketStore | undefined;
   /** Undefined while its change feed is off. */
   readonly feed?: { readonly bucket: number; readonly epoch: number; readonly keepMs: number } | undefined;
 }
@@ -92,6 +96,7 @@ export class ClusterView {
   readonly superNodes: Cluster["superNodes"];
   /** Undefined while the cluster is forming. */
   readonly layout: Layout | undefined;
+  readonly shardTables: readonly ShardTable<NodeId>[];
   /** The number of replicas, N; while it is being changed, the smallest that any partition has. */
   readonly replicas: number;
   readonly nodes: ReadonlyMap<NodeId, NodeView>;
@@ -115,6 +120,7 @@ export class ClusterView {
     this.revision = cluster.revision;
     this.superNodes = cluster.superNodes;
     this.layout = cluster.layout && layoutFrom(cluster.layout);
+    this.shardTables = cluster.shardTables?.tables.map((table) => ({ ...table, nodes: table.nodes.map(nodeId) })) ?? [];
     this.replicas = cluster.replicas;
     this.nodes = new Map(cluster.nodes.map(nodeView).map((node) => [node.id, node]));
     this.earlierNodes = cluster.nodes.filter(isEarlier).map(({ id }) => id);
@@ -279,6 +285,7 @@ export function bucketView(bucket: Bucket, replicas: number): BucketView {
     durability: bucket.durability === Durability.DURABILITY_MEMORY ? "memory" : "fsync",
     deleting: bucket.deleting,
     full: bucket.full,
+    store: bucket.store,
     audit: auditOf(bucket.audit),
     ...versioningFromWire(bucket),
     feed: bucket.feed && bucket.feed.keepMs > 0 ? { bucket: bucket.id, ...bucket.feed } : undefined,

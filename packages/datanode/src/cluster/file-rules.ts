@@ -7,7 +7,7 @@ import { invalidArgument } from "@quorumfs/core";
 import type { ClusterView } from "./cluster-view.js";
 
 /** Version of the file rules that this release supports, reported on joining; see `JoinRequest`. */
-export const fileRules = 2;
+export const fileRules = 3;
 
 const earlierPath =
   /^(?!\.{1,2}(?:\/|$))[^/\u0000-\u001f\u007f-\u009f]+(?:\/(?!\.{1,2}(?:\/|$))[^/\u0000-\u001f\u007f-\u009f]+)*$/u;

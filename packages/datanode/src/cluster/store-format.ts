@@ -1,5 +1,6 @@
 /**
- * The format number of a DataNode's store. A store has none until it learns of a versioned bucket or a change of N, and then has format 2.
+ * The format number of a DataNode's store. A store has none until it learns of a versioned bucket or a change of N, and
+ * then has format 2. It has format 3 once a bucket may have shards.
  *
  * Earlier releases would take versioned records for damage and count votes wrongly, and they look for no format number. They do refuse to start on
  * a row of unknown length in the table `holdings`, so the number is kept there.
@@ -9,6 +10,7 @@ import type { Cluster } from "@quorumfs/proto";
 import { SealedTable } from "@quorumfs/storage";
 
 const versionsFormat = 2;
+const shardsFormat = 3;
 const formatKey = Buffer.from("format");
 
 export function isFormatKey(key: Uint8Array): boolean {
@@ -17,16 +19,21 @@ export function isFormatKey(key: Uint8Array): boolean {
 
 /** What must be committed together with this cluster view. */
 export function formatWrites(disk: Disk, { buckets, layout }: Cluster): readonly TableWrite[] {
-  const isNeeded = buckets.some(({ versioning }) => versioning) || layout?.resizedAt !== undefined;
-  return isNeeded ? [tableOn(disk).write(formatKey, Uint8Array.of(versionsFormat))] : [];
+  const hasVersions = buckets.some(({ versioning }) => versioning) || layout?.resizedAt !== undefined;
+  const format = buckets.some(({ store }) => store) ? shardsFormat : hasVersions ? versionsFormat : 0;
+  return format > formatOf(disk) ? [tableOn(disk).write(formatKey, Uint8Array.of(format))] : [];
 }
 
 /** @throws QuorumError `precondition_failed` if a later release has written the store */
 export function checkStoreFormat(disk: Disk): void {
-  const [format = 0] = tableOn(disk).get(formatKey) ?? [];
-  if (format <= versionsFormat) return;
-  const message = `this DataNode's store has format ${format}, and this release knows only ${versionsFormat}; start a newer release`;
+  const format = formatOf(disk);
+  if (format <= shardsFormat) return;
+  const message = `this DataNode's store has format ${format}, and this release knows only ${shardsFormat}; start a newer release`;
   throw new QuorumError({ code: "precondition_failed", message });
+}
+
+function formatOf(disk: Disk): number {
+  return tableOn(disk).get(formatKey)?.[0] ?? 0;
 }
 
 function tableOn(disk: Disk): SealedTable {

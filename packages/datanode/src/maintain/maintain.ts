@@ -6,6 +6,7 @@ import type { Serving } from "../serve/serve.js";
 import type { Store } from "../store/store.js";
 import { RecordRepair } from "../vote/coordinator/record-repair.js";
 import type { Voting } from "../vote/vote.js";
+import { CodingLoop } from "./coding/coding-loop.js";
 import { TombstoneCollector } from "./gc/tombstone-collector.js";
 import type { MaintenanceSources } from "./metrics.js";
 import { ChunkSource } from "./rebalance/chunk-source.js";
@@ -37,11 +38,12 @@ export interface MaintenanceOptions {
   readonly log: Log;
 }
 
-/** A node's background work: repair, rebalancing, catch-up and tombstone collection. */
+/** A node's background work: repair, rebalancing, erasure coding, catch-up and tombstone collection. */
 export class Maintenance {
   readonly routes: readonly Route[];
   readonly metrics: MaintenanceSources;
   readonly integrity: DataIntegrity;
+  readonly coding: CodingLoop;
   readonly rebalance: Rebalance;
   readonly resync: Resync;
   readonly tombstones: TombstoneCollector;
@@ -69,8 +71,12 @@ export class Maintenance {
       isBusy,
       conditions,
       events,
-      onScrubbed: () => large.ownerChecks.checkAll(),
+      onScrubbed: () => {
+        large.ownerChecks.checkAll();
+        coding.rescan();
+      },
     }));
+    const coding = (this.coding = new CodingLoop({ self, store, chunks, large, clock, log, isBusy }));
     const gate = new PartitionGate(context);
     const chunkSource = new ChunkSource({ chunks, context, gate, clock, isBusy });
     const rebalance = (this.rebalance = new Rebalance({
@@ -89,6 +95,7 @@ export class Maintenance {
       log,
       isBusy,
       refresh,
+      hasPiecesToLeave: () => coding.hasPiecesToLeave,
       onSynced: () => {
         cluster.hurry();
         large.ownerChecks.checkHere();
@@ -137,10 +144,12 @@ export class Maintenance {
     this.resync.start();
     this.tombstones.start();
     this.rebalance.start();
+    this.coding.start();
   }
 
   /** Idempotent. */
   async close(): Promise<void> {
-    await Promise.all([this.integrity.close(), this.resync.close(), this.tombstones.close(), this.rebalance.close()]);
+    const parts = [this.integrity, this.resync, this.tombstones, this.rebalance, this.coding];
+    await Promise.all(parts.map((part) => part.close()));
   }
 }

@@ -9,7 +9,7 @@ import { Admission, type AdmissionLimits } from "./admission/admission.js";
 import { LoadMeter, type LoadMeterOptions } from "./admission/load-meter.js";
 import { auditRoutes } from "./audit/audit-routes.js";
 import type { FileAudit } from "./audit/file-audit.js";
-import { type ChunkRoutes, chunkRoutes } from "./chunks/chunk-routes.js";
+import { type ChunkRoutes, chunkRoutes, type ChunkRoutesOptions } from "./chunks/chunk-routes.js";
 import { Explainer, explainRoutes } from "./explain/explainer.js";
 import { Inspector } from "./explain/inspector.js";
 import { FileDispatcher, hasOtherWriter } from "./files/file-dispatcher.js";
@@ -22,7 +22,10 @@ import type { AdmissionSources } from "./metrics.js";
 import { VersionHistory } from "./versions/history.js";
 import { VersionCalls } from "./versions/version-calls.js";
 
-export interface ServingOptions extends Pick<LoadMeterOptions, "probe" | "disk" | "damage" | "sync"> {
+export interface ServingOptions
+  extends
+    Pick<LoadMeterOptions, "probe" | "disk" | "damage" | "sync" | "coding">,
+    Pick<ChunkRoutesOptions, "onReview"> {
   readonly local: LocalState;
   readonly store: Store;
   readonly cluster: Cluster;
@@ -125,7 +128,17 @@ export class Serving {
     });
     const inspector = new Inspector({ replica, context, localPartitions });
     const explainer = new Explainer({ self, store, buckets, inspector, peers, links, large, clock, follow });
-    this.#chunks = chunkRoutes({ store: chunks, context, clock, traffic, audit: fileAudit, fetch: large.fetch, log });
+    const { fetch, assembler, pieces } = large;
+    this.#chunks = chunkRoutes({
+      ...options,
+      store: chunks,
+      context,
+      traffic,
+      audit: fileAudit,
+      fetch,
+      assembler,
+      pieces,
+    });
     this.routes = [
       ...this.#files.routes,
       ...explainRoutes({ explainer, inspector, context }),

@@ -1,7 +1,7 @@
 /**
  * Drops the chunks of partitions that have moved away. An upload may have added a chunk during the move, so each is
  * kept until all current replicas confirm that they have it; a replica that lacks it gets a copy. Retired chunks expire
- * in place.
+ * in place, and shards follow their own tables.
  */
 import {
   assignmentAt,
@@ -21,7 +21,7 @@ import type { ChunkPeers } from "../../serve/large-files/chunk-peers.js";
 import type { Peers } from "../../cluster/peers.js";
 import { BackgroundThrottle } from "../background-throttle.js";
 import type { MovePace } from "./move-pace.js";
-import { pushChunk } from "./chunk-push.js";
+import { pushChunk } from "../../serve/chunks/chunk-push.js";
 
 /** Chunks that are checked and dropped together, usually those of one file. */
 const batchChunks = 256;
@@ -82,7 +82,7 @@ export class ChunkDeparture {
       rows += 1;
       if (rows % rowsPerTurn === 0) await new Promise<void>((resolve) => clock.endOfTurn(resolve));
       const partition = chunkPartition(layout, entry.key.upload, entry.key.index);
-      if (entry.isRetired || !partitions.has(partition)) continue;
+      if (entry.isRetired || entry.key.shard || !partitions.has(partition)) continue;
       if (batch.length >= batchChunks || (batch[0] && !isSameFile(batch[0], entry))) {
         yield batch;
         batch = [];

@@ -51,7 +51,7 @@ export class ChunkSource {
   }
 
   /**
-   * Lists the live local chunks of some partitions, producing each message on demand.
+   * Lists the live local copies of some partitions, producing each message on demand.
    *
    * @throws QuorumError what {@link PartitionGate.check} throws, also at the end if a layout changed meanwhile;
    * `resource_exhausted`: too many concurrent scans
@@ -80,7 +80,7 @@ export class ChunkSource {
     for await (const { key, content, isRetired } of store.entries()) {
       if (signal.aborted) return;
       const { owner, upload, index } = key;
-      if (content && !isRetired && wanted.has(chunkPartition(layout, upload, index))) {
+      if (content && !isRetired && !key.shard && wanted.has(chunkPartition(layout, upload, index))) {
         chunks.push({
           bucket: owner.bucket,
           path: owner.path,

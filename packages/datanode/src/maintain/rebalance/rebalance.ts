@@ -52,6 +52,8 @@ export interface RebalanceOptions {
   readonly isBusy: () => boolean;
   /** Asks the SuperNode for the newest view. */
   readonly refresh: () => Promise<void>;
+  /** Whether this node may hold shards that belong elsewhere. */
+  readonly hasPiecesToLeave: () => boolean;
   /** Called when partitions are fully copied. It is not yet known which versions reference their chunks. */
   readonly onSynced: () => void;
 }
@@ -60,11 +62,13 @@ export interface RebalanceOptions {
 export class Rebalance {
   readonly #takeover: Takeover;
   readonly #leaving: Leaving;
+  readonly #hasPiecesToLeave: () => boolean;
   #joinedRecords = 0;
   #joinedBytes = 0;
 
   constructor(options: RebalanceOptions) {
     const { self, clock, isBusy } = options;
+    this.#hasPiecesToLeave = options.hasPiecesToLeave;
     const files = new FileTakeover(options);
     const pace = new MovePace({ clock, isBusy });
     const onTaken = (bytes: number): void => {
@@ -118,7 +122,8 @@ export class Rebalance {
       joinedRecords: this.#joinedRecords,
       joinedBytes: this.#joinedBytes,
       remainingMs: this.#takeover.remainingMs,
-      leavingPartitions: this.#leaving.left,
+      // The SuperNode lets a node leave when this is 0.
+      leavingPartitions: this.#leaving.left || (this.#hasPiecesToLeave() ? 1 : 0),
       obstacle: this.#takeover.obstacle || this.#leaving.obstacle,
     };
   }

@@ -5,10 +5,10 @@ import type { RepairOutcome } from "./repair-queue.js";
 
 export interface ChunkRepairOptions {
   readonly store: Pick<ChunkStore, "verify" | "replace">;
-  readonly fetch: Pick<ChunkFetch, "fetch">;
+  readonly fetch: Pick<ChunkFetch, "restore">;
 }
 
-/** Gets a damaged chunk back from another node that holds its partition. */
+/** Gets a damaged copy or shard back from the other holders of its chunk. */
 export class ChunkRepair {
   readonly #options: ChunkRepairOptions;
 
@@ -26,7 +26,7 @@ export class ChunkRepair {
     const { store, fetch } = this.#options;
     const found = await store.verify(key);
     if (found === "damaged") {
-      await fetch.fetch(key, { into: (content, ended) => store.replace(key, content, ended), signal });
+      await fetch.restore(key, { into: (content, ended) => store.replace(key, content, ended), signal });
     }
     // It can be intact without a fetch if a repeated upload has rewritten it.
     const left = found === "damaged" ? await store.verify(key) : found;

@@ -1,5 +1,5 @@
 import type { Clock, Disk } from "@quorumfs/core";
-import type { DamageCounts, Load, SyncStatus } from "@quorumfs/proto";
+import type { CodingStatus, DamageCounts, Load, SyncStatus } from "@quorumfs/proto";
 import type { Admission } from "./admission.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
@@ -26,6 +26,8 @@ export interface LoadMeterOptions {
   readonly damage: () => DamageCounts;
   /** How far this node is behind the other replicas. */
   readonly sync: () => SyncStatus;
+  /** Undefined while no bucket has a store. */
+  readonly coding?: () => CodingStatus | undefined;
 }
 
 // Counting records means inspecting pending writes, so it is done every few seconds instead of on every heartbeat.
@@ -84,6 +86,7 @@ export class LoadMeter {
       full: chunks.isFull,
       damage: damage(),
       sync: sync(),
+      coding: this.#options.coding?.(),
     };
   }
 }

@@ -22,6 +22,8 @@ import {
   ChunkServiceService,
   type CopyChunkRequest,
   type CopyChunkResponse,
+  type FindPiecesRequest,
+  type FindPiecesResponse,
   type KeepChunksRequest,
   type KeepChunksResponse,
   type ListUploadsRequest,
@@ -39,7 +41,7 @@ import { AuditedCaller, type FileAudit } from "../audit/file-audit.js";
 import { isFromNode, votingCaller } from "../../vote/replica/caller.js";
 import type { ReplicaContext } from "../../vote/replica/replica-context.js";
 import type { ChunkKey, FileOwner } from "../../store/chunks/chunk-key.js";
-import { ReadCall } from "./read-call.js";
+import { ReadCall, type ReadSource } from "./read-call.js";
 import { type ChunkStore, statChunksMax } from "../../store/chunks/chunk-store.js";
 import {
   chunkKeyFromWire,
@@ -52,6 +54,10 @@ import { WriteCall } from "./write-call.js";
 import { checkRanges } from "../../store/chunks/retention/named-chunks.js";
 import { tooManyUnderWay } from "../../store/chunks/too-many-under-way.js";
 import type { ChunkFetch } from "../large-files/fetch/chunk-fetch.js";
+import type { ChunkAssembler } from "../coding/chunk-assembler.js";
+import type { PiecePeers } from "../coding/piece-peers.js";
+import { isOf } from "../coding/piece-search.js";
+import type { ChunkContent, ChunkWrite } from "../../store/chunks/chunk.js";
 import { ChunkExchange } from "./chunk-exchange.js";
 
 /** Concurrent reads. Each buffers up to 1 MiB including read-ahead (4 MiB for the first sixteen): 80 MiB in total. */
@@ -73,6 +79,10 @@ export interface ChunkRoutesOptions {
   readonly traffic: ChunkTraffic;
   readonly audit: FileAudit;
   readonly fetch: Pick<ChunkFetch, "copy">;
+  readonly assembler: Pick<ChunkAssembler, "read" | "codedAs">;
+  readonly pieces: Pick<PiecePeers, "findHere">;
+  /** Another node has asked this one to check whether it has work to do on these chunks. */
+  readonly onReview: (chunks: readonly ChunkKey[]) => void;
   readonly log: Log;
 }
 
@@ -94,6 +104,7 @@ export function chunkRoutes(options: ChunkRoutesOptions): ChunkRoutes {
     unaryRoute(ChunkServiceService.copyChunk, (request, call) => service.copyChunk(request, call)),
     unaryRoute(ChunkServiceService.statChunks, (request, call) => service.statChunks(request, call)),
     unaryRoute(ChunkServiceService.keepChunks, (request, call) => service.keepChunks(request, call)),
+    unaryRoute(ChunkServiceService.findPieces, (request, call) => service.findPieces(request, call)),
     unaryRoute(ChunkServiceService.listUploads, async (request, call) => service.listUploads(request, call)),
     unaryRoute(ChunkServiceService.abortUpload, (request, call) => service.abortUpload(request, call)),
     duplexRoute(ChunkServiceService.exchangeCalls, (stream, call) => {
@@ -106,11 +117,9 @@ export function chunkRoutes(options: ChunkRoutesOptions): ChunkRoutes {
 
 class ChunkService {
   readonly #options: ChunkRoutesOptions;
-  readonly #reads = new Semaphore({
-    unitsMax: readsMax,
-    waitingMax: readsWaitingMax,
-    refusal: tooManyUnderWay("chunk reads", retryAfterMs),
-  });
+  readonly #reads = readLimit();
+  /** Reads that assemble a chunk wait for these, so a shared limit could deadlock two nodes. */
+  readonly #pieceReads = readLimit();
   readonly #questions = new Semaphore({
     unitsMax: askedMax,
     waitingMax: questionsWaitingMax,
@@ -122,48 +131,80 @@ class ChunkService {
   }
 
   writeChunk(stream: ServedDuplex<WriteChunkResponse, WriteChunkRequest>, call: CallContext): void {
-    const { store, clock, traffic } = this.#options;
+    const { clock, traffic } = this.#options;
     const { signal } = call;
     const counts = traffic.of(call);
     new WriteCall({
       stream,
       signal,
-      store,
       clock,
       counts,
-      fromClient: !isFromNode(call),
+      begin: (key, content) => this.#begin(key, content, call),
       keyOf: (header) => this.#keyToWrite(header, call),
     });
   }
 
+  /**
+   * The replicas of a coded chunk have no copy that would make them refuse other bytes under its name, and a CRC is
+   * easy to forge. Where older versions must stay as they are, a client's chunk is therefore compared with the shards.
+   */
+  async #begin(key: ChunkKey, content: ChunkContent, call: CallContext): Promise<"held" | ChunkWrite> {
+    const { store, context, assembler } = this.#options;
+    const bucket = context.bucket(key.owner.bucket);
+    const isGuarded = bucket?.store && bucket.versioning && !key.shard && !isNodeCall(call);
+    const coded = isGuarded ? await assembler.codedAs(key, call.signal) : undefined;
+    if (!coded) return store.begin(key, content, call.signal, { fromClient: !isFromNode(call) });
+    if (isOf(coded, content)) return "held";
+    throw invalidArgument("a different chunk is already stored under this upload and index");
+  }
+
   readChunk(stream: ServedDuplex<ReadChunkResponse, ReadChunkRequest>, call: CallContext): void {
-    const { store, clock, traffic } = this.#options;
+    const { clock, traffic } = this.#options;
     const { signal } = call;
-    const counts = traffic.of(call);
     new ReadCall({
       stream,
       signal,
-      store,
       clock,
-      counts,
-      reads: this.#reads,
-      keyOf: (request) => {
-        const key = chunkKeyFromWire(request);
-        this.#require(call, key.owner, ["read"]);
-        return key;
-      },
+      counts: traffic.of(call),
+      sourceOf: (request) => this.#sourceOf(request, call),
     });
   }
 
+  #sourceOf(request: ReadChunkRequest, call: CallContext): ReadSource {
+    const { store, assembler, context } = this.#options;
+    const key = chunkKeyFromWire(request);
+    this.#require(call, key.owner, ["read"]);
+    if (request.stored || key.shard) {
+      requireNode(call, context);
+      return { reads: this.#pieceReads, read: (pieceBytes) => store.read(key, request, pieceBytes) };
+    }
+    if (context.bucket(key.owner.bucket)?.store) {
+      return {
+        reads: this.#reads,
+        read: (pieceBytes) => assembler.read(key, request, { pieceBytes, signal: call.signal }),
+      };
+    }
+    return { reads: this.#reads, read: (pieceBytes) => store.read(key, request, pieceBytes) };
+  }
+
+  async findPieces({ chunks, withBlocks, review }: FindPiecesRequest, call: CallContext): Promise<FindPiecesResponse> {
+    const { pieces, context, onReview } = this.#options;
+    votingCaller(call, context);
+    const keys = chunks.map(chunkKeyFromWire);
+    const found = await pieces.findHere(keys, withBlocks);
+    if (review) onReview(keys);
+    return found;
+  }
+
   async copyChunk(request: CopyChunkRequest, call: CallContext): Promise<CopyChunkResponse> {
-    const { store, fetch } = this.#options;
+    const { fetch } = this.#options;
     const { target } = request;
     const source = chunkKeyFromWire(request);
     this.#require(call, source.owner, ["read"]);
     if (!target) throw invalidArgument("a copy must have a target");
     const key = this.#keyToWrite(target, call);
     await fetch.copy(source, {
-      into: (content, signal) => store.begin(key, content, signal, { fromClient: !isFromNode(call) }),
+      into: (content) => this.#begin(key, content, call),
       expected: { size: target.size, checksum: target.crc32c },
       signal: call.signal,
     });
@@ -234,6 +275,12 @@ class ChunkService {
     if (bucket.deleting) {
       throw new QuorumError({ code: "not_found", message: `bucket ${key.owner.bucket} is being deleted` });
     }
+    if (key.shard) {
+      // Any node may take a shard: it counts only where the table puts it, and moves on from anywhere else.
+      requireNode(call, context);
+      if (bucket.store) return key;
+      throw unavailable(`this DataNode does not know yet that bucket ${key.owner.bucket} has shards`);
+    }
     if (!isFromNode(call)) checkQuota(bucket);
     const layout = context.layout();
     if (!layout) throw unavailable("this DataNode has no layout yet");
@@ -246,6 +293,22 @@ class ChunkService {
 export function holdsChunk(context: ReplicaContext, upload: Uint8Array, index: number): boolean {
   const layout = context.layout();
   return holds(layout, context.self, chunkPartition(layout, upload, index));
+}
+
+/** For requests on routes that clients may use too. */
+function requireNode(call: CallContext, context: ReplicaContext): void {
+  if (!isNodeCall(call)) throw notAllowed(call.principal, "to handle shards");
+  votingCaller(call, context);
+}
+
+/** Unlike {@link isFromNode}, an access key cannot claim this. */
+function isNodeCall(call: CallContext): boolean {
+  return isFromNode(call) && (call.principal?.kind === "trusted" || call.principal?.kind === "datanode");
+}
+
+function readLimit(): Semaphore {
+  const refusal = tooManyUnderWay("chunk reads", retryAfterMs);
+  return new Semaphore({ unitsMax: readsMax, waitingMax: readsWaitingMax, refusal });
 }
 
 function unavailable(message: string): QuorumError {

@@ -11,9 +11,7 @@ import {
 } from "@quorumfs/core";
 import type { ReadChunkRequest, ReadChunkResponse } from "@quorumfs/proto";
 import type { TrafficCounts } from "../../observe/chunk-traffic.js";
-import type { ChunkKey } from "../../store/chunks/chunk-key.js";
 import type { StoredPiece } from "../../store/chunks/chunk.js";
-import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import { stallMs } from "./write-call.js";
 import { ProgressWatch } from "./progress-watch.js";
 
@@ -24,14 +22,18 @@ export interface ReadCallOptions {
   readonly stream: ServedDuplex<ReadChunkResponse, ReadChunkRequest>;
   /** Aborted when the caller disconnects. */
   readonly signal: CancelSignal;
-  readonly store: Pick<ChunkStore, "read">;
   readonly clock: Clock;
   /** Traffic counters for this kind of caller. */
   readonly counts: TrafficCounts;
+  /** Validates the request, and finds out how to serve it. @throws QuorumError */
+  readonly sourceOf: (request: ReadChunkRequest) => ReadSource;
+}
+
+export interface ReadSource {
   /** Bounds the reads under way. */
   readonly reads: Semaphore;
-  /** Decodes and validates the chunk's key. @throws QuorumError */
-  readonly keyOf: (request: ReadChunkRequest) => ChunkKey;
+  /** As `ChunkStore.read`. */
+  readonly read: (pieceBytes: number) => AsyncIterable<StoredPiece>;
 }
 
 /** One ReadChunk call: a request, then pieces as fast as the caller takes them. */
@@ -64,13 +66,13 @@ export class ReadCall {
   }
 
   async #serve(request: ReadChunkRequest): Promise<void> {
-    const { store, stream, reads, signal, counts, keyOf } = this.#options;
-    const key = keyOf(request);
+    const { stream, signal, counts, sourceOf } = this.#options;
+    const { reads, read } = sourceOf(request);
     const leave = await reads.acquire(1, signal);
     try {
       const isLarge = request.largePieces && stream.isBulk && reads.taken <= largeReadsMax;
       let isFirst = true;
-      for await (const piece of store.read(key, request, isLarge ? bulkPieceBytesMax : pieceBytesMax)) {
+      for await (const piece of read(isLarge ? bulkPieceBytesMax : pieceBytesMax)) {
         await this.#untilUnsent(1);
         if (this.#ended) return;
         counts.bytesRead += piece.data.length;

@@ -12,8 +12,7 @@ import type { ChunkHeader, WriteChunkRequest, WriteChunkResponse } from "@quorum
 import type { TrafficCounts } from "../../observe/chunk-traffic.js";
 import { damagedOnTheWay } from "../../store/chunks/write/chunk-file-write.js";
 import type { ChunkKey } from "../../store/chunks/chunk-key.js";
-import type { ChunkWrite } from "../../store/chunks/chunk.js";
-import type { ChunkStore } from "../../store/chunks/chunk-store.js";
+import type { ChunkContent, ChunkWrite } from "../../store/chunks/chunk.js";
 import { ProgressWatch } from "./progress-watch.js";
 
 /** A sender that delivers no block within this time is holding buffer space that others are waiting for. */
@@ -26,12 +25,11 @@ export interface WriteCallOptions {
   readonly stream: ServedDuplex<WriteChunkResponse, WriteChunkRequest>;
   /** Aborted when the caller disconnects. */
   readonly signal: CancelSignal;
-  readonly store: Pick<ChunkStore, "begin">;
   readonly clock: Clock;
   /** Traffic counters for this kind of caller. */
   readonly counts: TrafficCounts;
-  /** False if the sender is another DataNode. */
-  readonly fromClient: boolean;
+  /** As `ChunkStore.begin`. */
+  readonly begin: (key: ChunkKey, content: ChunkContent) => Promise<"held" | ChunkWrite>;
   /** Decodes and validates the chunk's key. @throws QuorumError */
   readonly keyOf: (header: ChunkHeader) => ChunkKey;
 }
@@ -85,10 +83,10 @@ export class WriteCall {
   }
 
   async #begin(header: ChunkHeader): Promise<void> {
-    const { store, stream, signal, keyOf, fromClient } = this.#options;
-    const begun = await store.begin(keyOf(header), { size: header.size, checksum: header.crc32c }, signal, {
-      fromClient,
-    });
+    const { stream, keyOf, begin } = this.#options;
+    const whole = header.whole && { size: header.whole.size, blocks: header.whole.blockCrc32c };
+    const content = { size: header.size, checksum: header.crc32c, whole };
+    const begun = await begin(keyOf(header), content);
     if (begun === "held") return this.#finish();
     if (this.#ended || this.#halfClosed) {
       // Meanwhile the sender has disconnected, or closed its side without sending data.

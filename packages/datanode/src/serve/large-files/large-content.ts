@@ -4,6 +4,8 @@ import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
 import type { Peers } from "../../cluster/peers.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
+import { ChunkAssembler } from "../coding/chunk-assembler.js";
+import { PiecePeers } from "../coding/piece-peers.js";
 import { ChunkFetch } from "./fetch/chunk-fetch.js";
 import { ChunkPeers } from "./chunk-peers.js";
 import { ChunkPlaces } from "./chunk-places.js";
@@ -49,11 +51,14 @@ export class LargeContent {
   readonly places: ChunkPlaces;
   readonly pages: ManifestPages;
   readonly fetch: ChunkFetch;
+  readonly pieces: PiecePeers;
+  readonly assembler: ChunkAssembler;
+  readonly needed: NeededChunks;
   readonly changes: FileChanges;
   readonly versions: VersionedChanges;
   readonly ownerChecks: OwnerChecks;
   readonly ownerWalks: OwnerWalks;
-  readonly #notices: KeepNotices;
+  readonly notices: KeepNotices;
   readonly #missing: MissingChunks;
 
   constructor(options: LargeContentOptions) {
@@ -71,12 +76,14 @@ export class LargeContent {
     const mutate: Coordinator["mutate"] = (request, done) =>
       request.bucket.versioning ? versions.mutate(request, done) : coordinator.mutate(request, done);
     const largePuts = new LargePuts({ coordinator, mutate, check, clock });
-    const fetch = (this.fetch = new ChunkFetch({ peers, places, isLocal }));
-    this.#notices = new KeepNotices({ peers, store, clock, log });
+    const pieces = (this.pieces = new PiecePeers(options));
+    const assembler = (this.assembler = new ChunkAssembler({ ...options, pieces }));
+    const fetch = (this.fetch = new ChunkFetch({ peers, places, isLocal, assembler }));
+    this.notices = new KeepNotices({ peers, store, clock, log });
     this.#missing = new MissingChunks({ ...options, fetch });
-    this.changes = new FileChanges({ mutate, largePuts, notices: this.#notices, chunks });
-    const needed = new NeededChunks({ coordinator, history, current, clock });
-    const walks = (this.ownerWalks = new OwnerWalks({ ...options, current: needed, notices: this.#notices }));
+    this.changes = new FileChanges({ mutate, largePuts, notices: this.notices, chunks });
+    const needed = (this.needed = new NeededChunks({ coordinator, history, current, clock }));
+    const walks = (this.ownerWalks = new OwnerWalks({ ...options, current: needed, notices: this.notices }));
     this.ownerChecks = new OwnerChecks({ walks, store, isLocal, clock, log, sweepEveryMs });
   }
 
@@ -92,7 +99,7 @@ export class LargeContent {
 
   /** Stops background work. Idempotent. */
   async close(): Promise<void> {
-    this.#notices.close();
+    this.notices.close();
     await Promise.all([this.ownerChecks.close(), this.#missing.close()]);
   }
 }

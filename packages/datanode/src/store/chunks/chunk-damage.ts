@@ -1,5 +1,5 @@
 import { Buffer } from "node:buffer";
-import { type Log, QuorumError } from "@quorumfs/core";
+import { type Log, QuorumError, schemeName } from "@quorumfs/core";
 import type { ChunkKey } from "./chunk-key.js";
 
 /** Limit on remembered damaged chunks. Damage beyond it is simply detected again. */
@@ -44,8 +44,9 @@ export class ChunkDamage {
 }
 
 /** A chunk's name in logs. */
-export function fieldsOf({ owner, upload, index }: ChunkKey) {
-  return { bucket: owner.bucket, path: owner.path, upload: Buffer.from(upload).toString("hex"), index };
+export function fieldsOf({ owner, upload, index, shard }: ChunkKey) {
+  const fields = { bucket: owner.bucket, path: owner.path, upload: Buffer.from(upload).toString("hex"), index };
+  return shard ? { ...fields, shard: `${shard.number} of ${schemeName(shard)}` } : fields;
 }
 
 function nameOf(keyBytes: Buffer): string {

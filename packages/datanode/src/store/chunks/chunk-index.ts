@@ -4,8 +4,9 @@
  * thousand chunks that finish at once cost one fsync.
  */
 import type { Buffer } from "node:buffer";
-import { type Clock, type Disk, QuorumError, type Table } from "@quorumfs/core";
+import { type BucketId, type Clock, type Disk, QuorumError, type Table } from "@quorumfs/core";
 import { asBuffer } from "../records/as-buffer.js";
+import { bucketPartOf, isShardKey } from "./chunk-key.js";
 import { type ChunkRow, type LeaseRow, openChunkRow, openLeaseRow, retiredKey } from "./chunk-rows.js";
 import { IndexChange, type IndexChangeOptions } from "./index-change.js";
 import { type KeyRange, pageOf, rangeAfter, type RowEntry, wholeTable } from "./row-range.js";
@@ -32,6 +33,9 @@ export interface ChunkTables {
 export interface ChunkTotals {
   chunks: number;
   bytes: number;
+  /** The shards among them. */
+  shards: number;
+  shardBytes: number;
   retiredBytes: number;
   /** Bytes of uploads that no version has referenced. */
   leasedBytes: number;
@@ -46,6 +50,8 @@ export interface ChunkIndexOptions {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly leaseMs: number;
+  /** Whether the bucket may have shards. */
+  readonly hasStore: (bucket: BucketId) => boolean;
   /** Called when a chunk arrives for an upload that is already kept. The newest version may no longer reference it. */
   readonly onLateChunk: (ownerKey: Buffer) => void;
   /** A commit failed. Called once; the index accepts no further changes. */
@@ -55,7 +61,7 @@ export interface ChunkIndexOptions {
 export class ChunkIndex {
   readonly tables: ChunkTables;
   /** Covers durable rows only. */
-  readonly totals: ChunkTotals = { chunks: 0, bytes: 0, retiredBytes: 0, leasedBytes: 0 };
+  readonly totals: ChunkTotals = { chunks: 0, bytes: 0, shards: 0, shardBytes: 0, retiredBytes: 0, leasedBytes: 0 };
   /**
    * Uploads that are abortable although their row does not say so yet, by key in Latin-1. Most uploads are voted on
    * within milliseconds, and protecting one that is still in this set needs no commit. The others are persisted about
@@ -71,7 +77,7 @@ export class ChunkIndex {
   readonly #idle: (() => void)[] = [];
 
   constructor(options: ChunkIndexOptions) {
-    const { disk, clock, leaseMs, onLateChunk } = options;
+    const { disk, clock, leaseMs, hasStore, onLateChunk } = options;
     this.#options = options;
     this.tables = {
       chunks: disk.table("chunks"),
@@ -82,7 +88,8 @@ export class ChunkIndex {
       owners: disk.table("chunk-owners"),
     };
     const leaseFromNow = () => clock.wallMs() + leaseMs;
-    this.#changeOptions = { tables: this.tables, newUploads: this.newUploads, leaseFromNow, onLateChunk };
+    const keptStamp = (uploadKey: Buffer) => (hasStore(bucketPartOf(uploadKey)) ? clock.wallMs() : undefined);
+    this.#changeOptions = { tables: this.tables, newUploads: this.newUploads, leaseFromNow, keptStamp, onLateChunk };
   }
 
   /**
@@ -95,6 +102,10 @@ export class ChunkIndex {
       const row = openChunkRow(key, value);
       totals.chunks += 1;
       totals.bytes += row?.size ?? 0;
+      if (isShardKey(key)) {
+        totals.shards += 1;
+        totals.shardBytes += row?.size ?? 0;
+      }
       if (!row || row.retiredAtMs === 0) continue;
       totals.retiredBytes += row.size;
       if (tables.retired.get(retiredKey(row.retiredAtMs, key))) continue;

@@ -4,12 +4,14 @@
  *     owner    bucket (u32, high byte first), path in UTF-8, a NUL
  *     upload   the owner, 16 bytes of upload id
  *     chunk    the upload, index (u32, high byte first)
+ *     shard    the chunk, the scheme's data and parity shards, the shard's number (u8 each)
  *
- * No path has a NUL, so all rows of a file are contiguous, and within it those of an upload, in order of index.
+ * No path has a NUL, so all rows of a file are contiguous, and within it those of an upload, in order of index. The
+ * store treats a shard like a chunk with a longer key, so the two share their lease, their retirement and the scrub.
  */
 import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
-import { type BucketId, bucketId, bucketOfTwin, isTwinBucketId, parseEntryPath } from "@quorumfs/core";
+import { type BucketId, bucketId, bucketOfTwin, isTwinBucketId, parseEntryPath, type ShardId } from "@quorumfs/core";
 
 /** The file that a chunk belongs to. */
 export interface FileOwner {
@@ -22,12 +24,15 @@ export interface ChunkKey {
   /** 16 bytes. */
   readonly upload: Uint8Array;
   readonly index: number;
+  /** Undefined for a copy of the whole chunk. */
+  readonly shard?: ShardId | undefined;
 }
 
 export const uploadIdBytes = 16;
 const bucketBytes = 4;
 const indexBytes = 4;
 const nulBytes = 1;
+const shardIdBytes = 3;
 
 export function ownerKeyBytes({ bucket, path }: FileOwner): Buffer {
   const bytes = Buffer.allocUnsafe(bucketBytes + Buffer.byteLength(path) + nulBytes);
@@ -41,8 +46,9 @@ export function uploadKeyBytes(owner: FileOwner, upload: Uint8Array): Buffer {
   return Buffer.concat([ownerKeyBytes(owner), upload]);
 }
 
-export function chunkKeyBytes({ owner, upload, index }: ChunkKey): Buffer {
-  return indexedKeyBytes(uploadKeyBytes(owner, upload), index);
+export function chunkKeyBytes({ owner, upload, index, shard }: ChunkKey): Buffer {
+  const bytes = indexedKeyBytes(uploadKeyBytes(owner, upload), index);
+  return shard ? Buffer.concat([bytes, Buffer.of(shard.data, shard.parity, shard.number)]) : bytes;
 }
 
 /** Builds a chunk key from an upload key that is already encoded. */
@@ -56,9 +62,28 @@ export function indexedKeyBytes(uploadKey: Uint8Array, index: number): Buffer {
 /** The inverse of {@link chunkKeyBytes}; shares no memory with `bytes`. @returns undefined if it is invalid */
 export function chunkKeyOf(bytes: Uint8Array): ChunkKey | undefined {
   const key = Buffer.from(bytes);
-  const uploadEnd = key.length - indexBytes;
-  const upload = uploadKeyOf(key.subarray(0, Math.max(0, uploadEnd)));
-  return upload && { ...upload, index: key.readUInt32BE(uploadEnd) };
+  const uploadKey = uploadPartOf(key);
+  const upload = uploadKeyOf(uploadKey);
+  if (!upload) return undefined;
+  const chunk = { ...upload, index: key.readUInt32BE(uploadKey.length) };
+  if (!isShardKey(key)) return chunk;
+  const [data = 0, parity = 0, number = 0] = key.subarray(-shardIdBytes);
+  return { ...chunk, shard: { data, parity, number } };
+}
+
+export function isShardKey(chunkKey: Uint8Array): boolean {
+  const ownerEnd = chunkKey.indexOf(0, bucketBytes) + nulBytes;
+  return chunkKey.length === ownerEnd + uploadIdBytes + indexBytes + shardIdBytes;
+}
+
+/** The prefix of all keys of a bucket. */
+export function bucketKeyBytes(bucket: BucketId): Buffer {
+  return ownerKeyBytes({ bucket, path: "" }).subarray(0, bucketBytes);
+}
+
+/** The bucket of any of these keys. */
+export function bucketPartOf(key: Buffer): BucketId {
+  return bucketId(key.readUInt32BE(0));
 }
 
 /** @returns undefined if the key is invalid */
@@ -79,7 +104,7 @@ export function ownerKeyOf(key: Buffer): FileOwner | undefined {
 
 /** The upload prefix of a chunk key. */
 export function uploadPartOf(chunkKey: Buffer): Buffer {
-  return chunkKey.subarray(0, chunkKey.length - indexBytes);
+  return chunkKey.subarray(0, Math.max(0, chunkKey.length - indexBytes - (isShardKey(chunkKey) ? shardIdBytes : 0)));
 }
 
 /** The owner prefix of an upload key. */

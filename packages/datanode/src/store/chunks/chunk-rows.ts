@@ -3,11 +3,12 @@
  * what follows, started from a hash of its key, so that a row under the wrong key counts as damaged.
  *
  *     chunks          chunk   → u32 CRC, u32 size, u32 CRC-32C of the bytes, f64 retired at (wall ms; 0: live), place
+ *                     shard   → the same, and before the place: u32 size of its chunk, u32 CRC-32C of each block of that
  *     chunk-places    place   → the chunk's key (no CRC: it is compared with the chunk's row)
  *     chunk-retired   time (48 bits, high byte first), chunk → nothing: the chunks that are retired, oldest first
  *     chunk-leases    upload  → u32 CRC, f64 leased until (wall ms), f64 bytes of its chunks that are not retired,
  *                               and one more byte while the upload can be aborted (see `ChunkIndex.newUploads`)
- *     chunk-kept      upload  → u32 CRC
+ *     chunk-kept      upload  → u32 CRC; in a bucket with a store, also f64 kept since (wall ms)
  *     chunk-owners    owner   → u32 CRC, ballot of the newest chosen version heard of
  *
  * An upload has a row in `chunk-leases` until a version references it, and in `chunk-kept` from then on. Few uploads
@@ -22,12 +23,12 @@ import type { Ballot } from "@quorumfs/core";
 import { asBuffer } from "../records/as-buffer.js";
 import { ballotAt, ballotBytes, writeBallot } from "../records/ballot-codec.js";
 import { keySeed } from "../records/record-key.js";
+import type { ChunkContent } from "./chunk.js";
+import { blocksIn } from "./chunk-file.js";
+import { isShardKey } from "./chunk-key.js";
 
 /** The metadata of a stored chunk. */
-export interface ChunkRow {
-  readonly size: number;
-  /** CRC-32C of the bytes. */
-  readonly checksum: number;
+export interface ChunkRow extends ChunkContent {
   /** Wall clock, ms; 0 if the chunk is not retired. */
   readonly retiredAtMs: number;
   readonly place: string;
@@ -44,28 +45,35 @@ export interface LeaseRow {
 const checksumBytes = 4;
 const chunkAt = { size: 4, checksum: 8, retiredAt: 12, place: 20 } as const;
 const leaseAt = { until: 4, bytes: 12, end: 20 } as const;
+const keptAt = { since: 4, end: 12 } as const;
 const timeBytes = 6;
 /** The largest 48-bit value. */
 const timeMax = 2 ** 48 - 1;
 
 export function encodeChunkRow(key: Uint8Array, row: ChunkRow): Buffer {
-  const bytes = Buffer.allocUnsafe(chunkAt.place + row.place.length);
+  const digest = row.whole ? [row.whole.size, ...row.whole.blocks] : [];
+  const placeAt = chunkAt.place + digest.length * checksumBytes;
+  const bytes = Buffer.allocUnsafe(placeAt + row.place.length);
   bytes.writeUInt32LE(row.size, chunkAt.size);
   bytes.writeUInt32LE(row.checksum, chunkAt.checksum);
   bytes.writeDoubleLE(row.retiredAtMs, chunkAt.retiredAt);
-  bytes.write(row.place, chunkAt.place, "latin1");
+  for (const [at, word] of digest.entries()) bytes.writeUInt32LE(word, chunkAt.place + at * checksumBytes);
+  bytes.write(row.place, placeAt, "latin1");
   return sealed(key, bytes);
 }
 
 /** @returns undefined if it is damaged */
 export function openChunkRow(key: Uint8Array, bytes: Buffer): ChunkRow | undefined {
   if (bytes.length <= chunkAt.place || !isWhole(key, bytes)) return undefined;
-  return {
-    size: bytes.readUInt32LE(chunkAt.size),
-    checksum: bytes.readUInt32LE(chunkAt.checksum),
-    retiredAtMs: bytes.readDoubleLE(chunkAt.retiredAt),
-    place: bytes.toString("latin1", chunkAt.place),
-  };
+  const size = bytes.readUInt32LE(chunkAt.size);
+  const checksum = bytes.readUInt32LE(chunkAt.checksum);
+  const retiredAtMs = bytes.readDoubleLE(chunkAt.retiredAt);
+  if (!isShardKey(key)) return { size, checksum, retiredAtMs, place: bytes.toString("latin1", chunkAt.place) };
+  const wholeSize = bytes.readUInt32LE(chunkAt.place);
+  const blocks: number[] = [];
+  let at = chunkAt.place + checksumBytes;
+  for (let left = blocksIn(wholeSize); left > 0; left -= 1, at += checksumBytes) blocks.push(bytes.readUInt32LE(at));
+  return { size, checksum, retiredAtMs, whole: { size: wholeSize, blocks }, place: bytes.toString("latin1", at) };
 }
 
 export function encodeLeaseRow(key: Uint8Array, row: LeaseRow): Buffer {
@@ -84,12 +92,16 @@ export function openLeaseRow(key: Uint8Array, value: Uint8Array): LeaseRow | und
   return abortable ? { ...row, abortable } : row;
 }
 
-export function encodeKeptRow(key: Uint8Array): Buffer {
-  return sealed(key, Buffer.allocUnsafe(checksumBytes));
+export function encodeKeptRow(key: Uint8Array, sinceMs?: number): Buffer {
+  const bytes = Buffer.allocUnsafe(sinceMs === undefined ? checksumBytes : keptAt.end);
+  if (sinceMs !== undefined) bytes.writeDoubleLE(sinceMs, keptAt.since);
+  return sealed(key, bytes);
 }
 
-export function isKeptRow(key: Uint8Array, bytes: Buffer): boolean {
-  return bytes.length === checksumBytes && isWhole(key, bytes);
+/** @returns since when the upload is kept, or 0 if the row does not say; undefined if it is damaged */
+export function openKeptRow(key: Uint8Array, bytes: Buffer): number | undefined {
+  if ((bytes.length !== checksumBytes && bytes.length !== keptAt.end) || !isWhole(key, bytes)) return undefined;
+  return bytes.length === keptAt.end ? bytes.readDoubleLE(keptAt.since) : 0;
 }
 
 export function encodeOwnerRow(key: Uint8Array, version: Ballot): Buffer {

@@ -6,6 +6,7 @@
 import { Buffer } from "node:buffer";
 import {
   type Ballot,
+  type BucketId,
   type CancelSignal,
   type ChunkRange,
   type Clock,
@@ -20,6 +21,7 @@ import {
 import type { ChunkContent, ChunkEntry, ChunkWrite, ChunkUsage, KeepOptions, StoredPiece } from "./chunk.js";
 import { ChunkDamage } from "./chunk-damage.js";
 import { ChunkIndex } from "./chunk-index.js";
+import { LocalPieces } from "./local-pieces.js";
 import { ChunkWriter } from "./write/chunk-writer.js";
 import { ChunkKeeper } from "./retention/chunk-keeper.js";
 import {
@@ -56,6 +58,8 @@ export interface ChunkStoreOptions {
   readonly log: Log;
   /** Whether this node is among the replicas of a chunk. */
   readonly belongsHere: (upload: Uint8Array, index: number) => boolean;
+  /** Whether the bucket may have shards. Default: none has. */
+  readonly hasStore?: (bucket: BucketId) => boolean;
   /** How long an upload is kept while no version references it. */
   readonly leaseMs: number;
   /** How long a chunk stays readable after it is retired. */
@@ -67,6 +71,8 @@ export interface ChunkStoreOptions {
 }
 
 export class ChunkStore {
+  /** The copies and shards of buckets that have a store. */
+  readonly pieces: LocalPieces;
   readonly #options: ChunkStoreOptions;
   readonly #index: ChunkIndex;
   readonly #reader: ChunkFileReader;
@@ -86,10 +92,12 @@ export class ChunkStore {
 
   private constructor(options: ChunkStoreOptions) {
     const { disk, files, clock, random, log, fullBelow, leaseMs, retireAfterMs, belongsHere } = options;
+    const { hasStore = () => false } = options;
     const index = new ChunkIndex({
       disk,
       clock,
       leaseMs,
+      hasStore,
       onLateChunk: (ownerKey) => this.#keeper.cameLate(ownerKey),
       onFailure: (error) => this.#fail(error),
     });
@@ -100,7 +108,11 @@ export class ChunkStore {
     const onUse = (uploadKey: Buffer) => reaper.used(uploadKey);
     const leases = new UploadLeases({ index, damage, clock, leaseMs, onUse });
     const onDiskError = (error: QuorumError) => this.#fail(error);
-    const writer = new ChunkWriter({ index, files, reader, damage, leases, room, random, log, onDiskError });
+    const drop = (select: () => readonly ChunkKey[]) => this.#drop(select);
+    const pieces = (this.pieces = new LocalPieces({ index, damage, hasStore, drop }));
+    const onChanged = (chunk: ChunkKey) => pieces.changed(chunk);
+    const parts = { index, files, reader, damage, leases, room };
+    const writer = new ChunkWriter({ ...parts, random, log, onStored: onChanged, onDiskError });
     const onMissing = (chunk: ChunkKey) => this.#onMissing(chunk);
     const onForeign = (chunk: ChunkKey) => this.#onForeign(chunk);
     this.#options = options;
@@ -111,7 +123,7 @@ export class ChunkStore {
     this.#unfinished = new UnfinishedUploads({ index, files, reader, leaseMs, clock });
     this.#writer = writer;
     this.#chunks = new ChunkReader({ index, reader, damage, onUse });
-    this.#keeper = new ChunkKeeper({ index, clock, belongsHere, onMissing, onForeign });
+    this.#keeper = new ChunkKeeper({ index, clock, belongsHere, hasStore, onChanged, onMissing, onForeign });
     this.#reaper = reaper;
     this.#leftovers = new Leftovers({ index, files, reader, clock, log, underWay: () => writer.settled() });
     this.#room = room;
@@ -247,20 +259,22 @@ export class ChunkStore {
    *
    * @throws QuorumError `unavailable`: the disk failed
    */
-  async dropForeign(keys: readonly ChunkKey[]): Promise<void> {
+  dropForeign(keys: readonly ChunkKey[]): Promise<void> {
+    return this.#drop(() => keys.filter(({ upload, index }) => !this.#options.belongsHere(upload, index)));
+  }
+
+  /** @param select called within the deleting change of the index */
+  async #drop(select: () => readonly ChunkKey[]): Promise<void> {
     this.#checkOpen();
-    const { belongsHere, clock, files } = this.#options;
+    const { clock, files } = this.#options;
     const nowMs = Math.floor(clock.wallMs());
-    const places = await this.#index.change((change) => {
-      const foreign = keys.filter(({ upload, index }) => !belongsHere(upload, index));
-      return foreign.flatMap((key) => {
-        const place = change.drop(chunkKeyBytes(key), nowMs);
-        return place === undefined ? [] : [place];
-      });
-    });
+    const places = await this.#index.change((change) =>
+      select().flatMap((key) => change.drop(chunkKeyBytes(key), nowMs) ?? []),
+    );
     for (const place of places) this.#reader.forget(place);
     // Files left by a crash here are removed after the next start.
     await files.remove(places);
+    this.#room.freed();
   }
 
   /**
@@ -343,6 +357,11 @@ export class ChunkStore {
   /** Whether new content is refused. Cheap enough to call for every operation. */
   get isFull(): boolean {
     return this.#room.isFull;
+  }
+
+  /** Whether the disk will soon be full. */
+  get isScarce(): boolean {
+    return this.#room.isScarce;
   }
 
   /** Chunks that were refused because the disk was full, since the start. */

@@ -1,5 +1,14 @@
 /** Converts ChunkService messages for the store. Results are validated, and share no memory with the input. */
-import { bucketId, checkPath, checkPrefix, type ChunkRange, invalidArgument } from "@quorumfs/core";
+import {
+  bucketId,
+  checkPath,
+  checkPrefix,
+  checkScheme,
+  type ChunkRange,
+  invalidArgument,
+  type ShardId,
+  widthOf,
+} from "@quorumfs/core";
 import type { ChunkOwner, ChunkRange as RangeMessage } from "@quorumfs/proto";
 import { type ChunkKey, type FileOwner, uploadIdBytes } from "./chunk-key.js";
 
@@ -20,8 +29,13 @@ export function chunkKeyFromWire(message: {
   readonly owner: ChunkOwner | undefined;
   readonly upload: Uint8Array;
   readonly index: number;
+  readonly shard?: ShardId | undefined;
 }): ChunkKey {
-  return { owner: ownerFromWire(message.owner), upload: uploadFromWire(message.upload), index: message.index };
+  const { owner, upload, index, shard } = message;
+  const key = { owner: ownerFromWire(owner), upload: uploadFromWire(upload), index };
+  if (!shard) return key;
+  if (shard.number >= widthOf(checkScheme(shard))) throw invalidArgument("the scheme has no shard with this number");
+  return { ...key, shard };
 }
 
 /** @throws QuorumError `invalid_argument` */

@@ -6,6 +6,25 @@ export interface ChunkContent {
   readonly size: number;
   /** CRC-32C of the whole chunk. */
   readonly checksum: number;
+  /** For a shard, whose own size and checksum the fields above are: the chunk that it belongs to. */
+  readonly whole?: ChunkDigest | undefined;
+}
+
+export interface ChunkDigest {
+  readonly size: number;
+  /** CRC-32C of each block. */
+  readonly blocks: readonly number[];
+}
+
+/** A copy or a shard on this node. */
+export interface LocalPiece {
+  readonly key: ChunkKey;
+  /** Undefined if it is known to be damaged. */
+  readonly content: ChunkContent | undefined;
+  /** A chosen version has named its upload, and it is not retired. */
+  readonly isKept: boolean;
+  /** When this node first heard of that version: wall clock, ms. 0 if its bucket had no store then. */
+  readonly keptAtMs: number;
 }
 
 /** Part of a chunk, made of whole, verified blocks. */

@@ -1,7 +1,7 @@
 import { Buffer } from "node:buffer";
 import { type Ballot, type Table, type TableWrite, type UploadStanding, zeroBallot } from "@quorumfs/core";
 import { asBuffer } from "../records/as-buffer.js";
-import { ownerPartOf, uploadPartOf } from "./chunk-key.js";
+import { isShardKey, ownerPartOf, uploadPartOf } from "./chunk-key.js";
 import type { ChunkTables, ChunkTotals } from "./chunk-index.js";
 import {
   type ChunkRow,
@@ -9,9 +9,9 @@ import {
   encodeKeptRow,
   encodeLeaseRow,
   encodeOwnerRow,
-  isKeptRow,
   type LeaseRow,
   openChunkRow,
+  openKeptRow,
   openLeaseRow,
   openOwnerRow,
   placeKey,
@@ -33,6 +33,8 @@ export interface IndexChangeOptions {
   readonly newUploads: Set<string>;
   /** When a lease that begins now will end; wall clock, ms. */
   readonly leaseFromNow: () => number;
+  /** The time to record for an upload that is kept from now on, if any. */
+  readonly keptStamp: (uploadKey: Buffer) => number | undefined;
   readonly onLateChunk: (ownerKey: Buffer) => void;
 }
 
@@ -44,7 +46,7 @@ export class IndexChange {
   readonly #options: IndexChangeOptions;
   readonly #tables: ChunkTables;
   readonly #written = new Map<Table, Map<string, TableWrite>>();
-  readonly #totals: ChunkTotals = { chunks: 0, bytes: 0, retiredBytes: 0, leasedBytes: 0 };
+  readonly #totals: ChunkTotals = { chunks: 0, bytes: 0, shards: 0, shardBytes: 0, retiredBytes: 0, leasedBytes: 0 };
 
   constructor(options: IndexChangeOptions) {
     this.#options = options;
@@ -86,6 +88,8 @@ export class IndexChange {
   addTo(totals: ChunkTotals): void {
     totals.chunks += this.#totals.chunks;
     totals.bytes += this.#totals.bytes;
+    totals.shards += this.#totals.shards;
+    totals.shardBytes += this.#totals.shardBytes;
     totals.retiredBytes += this.#totals.retiredBytes;
     totals.leasedBytes += this.#totals.leasedBytes;
   }
@@ -112,6 +116,12 @@ export class IndexChange {
     return this.#upload(uploadKey)?.standing;
   }
 
+  /** When a version first referenced the upload, as {@link openKeptRow}; undefined if none has. */
+  keptAtMs(uploadKey: Buffer): number | undefined {
+    const mark = this.#get(this.#tables.kept, uploadKey);
+    return mark && openKeptRow(uploadKey, mark);
+  }
+
   /**
    * Changes the state of an upload, unless it is already kept (referenced by a version).
    *
@@ -129,7 +139,7 @@ export class IndexChange {
     if (standing.kind === "kept") {
       if (before) this.#delete(leases, uploadKey);
       this.#totals.leasedBytes -= bytes;
-      this.#put(kept, uploadKey, encodeKeptRow(uploadKey));
+      this.#put(kept, uploadKey, encodeKeptRow(uploadKey, this.#options.keptStamp(uploadKey)));
       this.#touchOwner(uploadKey);
     } else if (standing.abortable && (wasNew || !before)) {
       newUploads.add(name);
@@ -154,8 +164,7 @@ export class IndexChange {
   addChunk(key: Buffer, row: ChunkRow): void {
     const uploadKey = uploadPartOf(key);
     this.#putChunk(key, row);
-    this.#totals.chunks += 1;
-    this.#totals.bytes += row.size;
+    this.#count(key, 1, row.size);
     this.enterPlace(row.place, key);
     this.#touchOwner(uploadKey);
     if (!this.#addLeased(uploadKey, row.size)) this.#noteIfLate(uploadKey);
@@ -165,7 +174,7 @@ export class IndexChange {
   moveChunk(key: Buffer, before: ChunkRow | "damaged", row: ChunkRow): void {
     this.#putChunk(key, row);
     if (before === "damaged") {
-      this.#totals.bytes += row.size;
+      this.#count(key, 0, row.size);
       this.#noteIfLate(uploadPartOf(key));
     } else this.#delete(this.#tables.places, placeKey(before.place));
     this.enterPlace(row.place, key);
@@ -194,8 +203,7 @@ export class IndexChange {
     this.#delete(this.#tables.retired, retiredKey(row.retiredAtMs, key));
     this.#delete(this.#tables.chunks, key);
     this.#delete(this.#tables.places, placeKey(row.place));
-    this.#totals.chunks -= 1;
-    this.#totals.bytes -= row.size;
+    this.#count(key, -1, -row.size);
     this.#totals.retiredBytes -= row.size;
   }
 
@@ -219,7 +227,7 @@ export class IndexChange {
   /** Forgets a chunk whose row is damaged. */
   dropDamaged(key: Buffer): void {
     this.#delete(this.#tables.chunks, key);
-    this.#totals.chunks -= 1;
+    this.#count(key, -1, 0);
   }
 
   dropRetiredEntry(key: Buffer): void {
@@ -244,6 +252,14 @@ export class IndexChange {
     if (!this.hasAny(leases, ownerKey) && !this.hasAny(kept, ownerKey)) this.#delete(owners, ownerKey);
   }
 
+  #count(key: Buffer, chunks: number, bytes: number): void {
+    this.#totals.chunks += chunks;
+    this.#totals.bytes += bytes;
+    if (!isShardKey(key)) return;
+    this.#totals.shards += chunks;
+    this.#totals.shardBytes += bytes;
+  }
+
   #upload(uploadKey: Buffer): Upload | undefined {
     const { chunks, leases, kept } = this.#tables;
     const lease = this.#get(leases, uploadKey);
@@ -254,7 +270,7 @@ export class IndexChange {
       return { standing: abortable ? { kind: "leased", untilMs, abortable } : { kind: "leased", untilMs }, bytes };
     }
     const mark = this.#get(kept, uploadKey);
-    if (mark && isKeptRow(uploadKey, mark)) return { standing: { kind: "kept" }, bytes: 0 };
+    if (mark && openKeptRow(uploadKey, mark) !== undefined) return { standing: { kind: "kept" }, bytes: 0 };
     return lease || mark || this.hasAny(chunks, uploadKey) ? this.#restore(uploadKey) : undefined;
   }
 

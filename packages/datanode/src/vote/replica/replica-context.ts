@@ -1,4 +1,4 @@
-import type { BucketId, Layout, NodeId } from "@quorumfs/core";
+import type { BucketId, BucketStore, BucketVersioning, Layout, NodeId } from "@quorumfs/core";
 
 /** What a replica needs to know about a bucket. */
 export interface ReplicaBucket {
@@ -7,6 +7,9 @@ export interface ReplicaBucket {
   readonly deleting: boolean;
   /** It has reached its quota. */
   readonly full?: boolean | undefined;
+  readonly versioning?: BucketVersioning | undefined;
+  /** Undefined if its chunks have only ever been N copies. */
+  readonly store?: BucketStore | undefined;
   /** `memory`: votes count before the disk has them. */
   readonly durability: "fsync" | "memory";
 }

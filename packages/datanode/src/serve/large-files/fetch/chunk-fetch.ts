@@ -2,6 +2,8 @@ import { type CancelSignal, type NodeId, QuorumError } from "@quorumfs/core";
 import { crc32c } from "@quorumfs/platform";
 import type { ChunkKey } from "../../../store/chunks/chunk-key.js";
 import type { ChunkContent, ChunkWrite } from "../../../store/chunks/chunk.js";
+import type { ChunkAssembler } from "../../coding/chunk-assembler.js";
+import { buildPieces } from "../../coding/build-pieces.js";
 import type { ChunkPeers } from "../chunk-peers.js";
 import type { ChunkPlaces } from "../chunk-places.js";
 import { uploadName } from "../upload-name.js";
@@ -18,6 +20,8 @@ export interface FetchOptions {
   readonly signal: CancelSignal;
 }
 
+type Assembler = Pick<ChunkAssembler, "mayHaveShards" | "whole">;
+
 interface Source {
   readonly node: NodeId;
   readonly content: ChunkContent;
@@ -33,12 +37,15 @@ export class ChunkFetch {
   readonly #peers: Pick<ChunkPeers, "stat" | "read">;
   readonly #places: Pick<ChunkPlaces, "nearestFirst" | "elsewhere">;
   readonly #isLocal: (node: NodeId) => boolean;
+  readonly #assembler: Assembler | undefined;
 
   constructor(options: {
     readonly peers: Pick<ChunkPeers, "stat" | "read">;
     readonly places: Pick<ChunkPlaces, "nearestFirst" | "elsewhere">;
     readonly isLocal: (node: NodeId) => boolean;
+    readonly assembler?: Assembler;
   }) {
+    this.#assembler = options.assembler;
     this.#peers = options.peers;
     this.#places = options.places;
     this.#isLocal = options.isLocal;
@@ -70,12 +77,25 @@ export class ChunkFetch {
   }
 
   /**
-   * Like {@link fetch}, but stores the chunk under another key. Tries the nearest replica first, which may be this
+   * Like {@link restore}, but stores the chunk under another key. Tries the nearest replica first, which may be this
    * node.
    */
   copy(key: ChunkKey, options: Required<Omit<FetchOptions, "from">>): Promise<void> {
     const [from] = this.#places.nearestFirst(key);
-    return this.fetch(key, from === undefined ? options : { ...options, from });
+    return this.restore(key, from === undefined ? options : { ...options, from });
+  }
+
+  /** Like {@link fetch}, but the chunk may exist only as shards, and `key` may be that of a shard. */
+  async restore(key: ChunkKey, options: FetchOptions): Promise<void> {
+    if (!this.#assembler?.mayHaveShards(key)) return this.fetch(key, options);
+    const { into, expected, signal } = options;
+    const whole = await this.#assembler.whole({ ...key, shard: undefined }, { expected, signal });
+    for (const { content, bytes } of buildPieces(whole, [key.shard])) {
+      const write = await into(content, signal);
+      if (write === "held") return;
+      await write.write(bytes);
+      await write.commit();
+    }
   }
 
   /** Yields the nodes that have the chunk, with what each reports. Queries more nodes only if earlier ones fail. */

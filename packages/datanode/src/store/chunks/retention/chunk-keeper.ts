@@ -9,6 +9,7 @@
 import { Buffer } from "node:buffer";
 import {
   type Ballot,
+  type BucketId,
   type ChunkRange,
   type Clock,
   fateOf,
@@ -26,6 +27,7 @@ import {
   type ChunkKey,
   type FileOwner,
   indexedKeyBytes,
+  isShardKey,
   ownerKeyBytes,
   uploadIdBytes,
   uploadPartOf,
@@ -54,6 +56,10 @@ export interface ChunkKeeperOptions {
   readonly clock: Clock;
   /** Whether this node is among the replicas of a chunk. */
   readonly belongsHere: (upload: Uint8Array, index: number) => boolean;
+  /** Whether the bucket may have shards. */
+  readonly hasStore: (bucket: BucketId) => boolean;
+  /** In a bucket with a store: a copy or shard of this chunk is now kept, or retired. */
+  readonly onChanged: (chunk: ChunkKey) => void;
   readonly onMissing: (chunk: ChunkKey) => void;
   readonly onForeign: (chunk: ChunkKey) => void;
 }
@@ -73,9 +79,23 @@ interface Job extends Notice {
   readonly ownerKey: Buffer;
   /** `ownerKey` as the key of a map. */
   readonly name: string;
+  readonly hasStore: boolean;
   /** Reported once the current change is durable. */
+  readonly changed: ChunkKey[];
   readonly missing: ChunkKey[];
   readonly foreign: ChunkKey[];
+}
+
+/** Chunks of one upload that a notice names. */
+interface NamedSpan {
+  readonly upload: Uint8Array;
+  readonly start: number;
+  readonly end: number;
+  /**
+   * False if the bucket has a store and the upload was kept before. A replica without a copy has then most likely
+   * dropped it for shards, and only the coding loop can tell.
+   */
+  readonly isNew: boolean;
 }
 
 /** Yields when it has done enough for one change, and is resumed with the next. */
@@ -137,7 +157,9 @@ export class ChunkKeeper {
   async #submit(notice: Notice): Promise<void> {
     if (this.#underWay.size >= keepsMax) throw overloaded();
     const ownerKey = ownerKeyBytes(notice.owner);
-    const job: Job = { ...notice, ownerKey, name: ownerKey.toString("latin1"), missing: [], foreign: [] };
+    const name = ownerKey.toString("latin1");
+    const hasStore = this.#options.hasStore(notice.owner.bucket);
+    const job: Job = { ...notice, ownerKey, name, hasStore, changed: [], missing: [], foreign: [] };
     const applied = this.#turns.run(job.name, () => this.#run(job));
     this.#underWay.add(applied);
     try {
@@ -148,7 +170,7 @@ export class ChunkKeeper {
   }
 
   async #run(job: Job): Promise<void> {
-    const { index, onMissing, onForeign } = this.#options;
+    const { index, onChanged, onMissing, onForeign } = this.#options;
     const { version } = job;
     let steps: Steps | undefined;
     const step = (change: IndexChange) => {
@@ -158,6 +180,7 @@ export class ChunkKeeper {
     try {
       for (let done = false; !done;) {
         done = await index.change(step);
+        for (const chunk of job.changed.splice(0)) onChanged(chunk);
         for (const chunk of job.foreign.splice(0)) onForeign(chunk);
         for (const chunk of job.missing.splice(0)) onMissing(chunk);
       }
@@ -176,10 +199,11 @@ export class ChunkKeeper {
     let concernsUs = false;
     let rows = 0;
     for (const upload of named.uploads) {
+      const isNew = !job.hasStore || change.keptAtMs(Buffer.concat([ownerKey, upload])) === undefined;
       for (const span of named.spansOf(upload)) {
         for (let start = span.first; start < span.end; start += stepRows) {
           const end = Math.min(span.end, start + stepRows);
-          if (this.#protect(change, job, { upload, start, end })) concernsUs = true;
+          if (this.#protect(change, job, { upload, start, end, isNew })) concernsUs = true;
           rows += end - start;
           if (rows < stepRows) continue;
           rows = 0;
@@ -208,21 +232,26 @@ export class ChunkKeeper {
   /** Marks the upload as kept and revives its referenced chunks. @returns whether any is here, or should be */
   #protect(
     change: IndexChange,
-    { owner, ownerKey, missing, foreign }: Job,
-    { upload, start, end }: { readonly upload: Uint8Array; readonly start: number; readonly end: number },
+    { owner, ownerKey, hasStore, changed, missing, foreign }: Job,
+    { upload, start, end, isNew }: NamedSpan,
   ): boolean {
     const { index, belongsHere } = this.#options;
     const uploadKey = Buffer.concat([ownerKey, upload]);
-    // Look up the last chunk separately: its index may be the highest possible, and a single chunk then needs no scan.
     const lastKey = indexedKeyBytes(uploadKey, end - 1);
-    const others = { start: indexedKeyBytes(uploadKey, start), end: lastKey };
-    const keys = end - start > 1 ? change.rows(index.tables.chunks, others, stepRows).map(({ key }) => key) : [];
-    if (change.chunk(lastKey)) keys.push(lastKey);
-    const here = new Set(keys.map((key) => key.readUInt32BE(uploadKey.length)));
+    let keys = change.chunk(lastKey) ? [lastKey] : [];
+    // A single chunk without shards needs no scan.
+    if (hasStore || end - start > 1) {
+      const range = { ...prefixRange(lastKey), start: indexedKeyBytes(uploadKey, start) };
+      keys = change.rows(index.tables.chunks, range, Infinity).map(({ key }) => key);
+    }
+    const indexOf = (key: Buffer) => key.readUInt32BE(uploadKey.length);
+    const here = new Set(keys.map(indexOf));
+    const copies = hasStore ? new Set(keys.filter((key) => !isShardKey(key)).map(indexOf)) : here;
     const missingBefore = missing.length;
     for (let at = start; at < end; at += 1) {
-      if (here.has(at) !== belongsHere(upload, at))
-        (here.has(at) ? foreign : missing).push({ owner, upload, index: at });
+      if (copies.has(at) && !belongsHere(upload, at)) foreign.push({ owner, upload, index: at });
+      if (isNew && !here.has(at) && belongsHere(upload, at)) missing.push({ owner, upload, index: at });
+      if (isNew && hasStore && here.has(at)) changed.push({ owner, upload, index: at });
     }
     if (here.size === 0 && missing.length === missingBefore) return false;
     change.updateUpload(uploadKey, () => kept);
@@ -269,13 +298,14 @@ export class ChunkKeeper {
   /** @param scan.withChunks collects the uploads that have an unreferenced chunk here */
   #retire(
     change: IndexChange,
-    { ownerKey, named, afterIdentityRound }: Job,
+    { owner, ownerKey, named, afterIdentityRound, hasStore, changed }: Job,
     { page, withChunks }: { readonly page: readonly RowEntry[]; readonly withChunks: Set<string> },
   ): void {
     const nowMs = Math.floor(this.#options.clock.wallMs());
     const uploadEnd = ownerKey.length + uploadIdBytes;
     for (const { key, value } of page) {
-      if (named.has(key.subarray(ownerKey.length, uploadEnd), key.readUInt32BE(uploadEnd))) continue;
+      const chunk = { owner, upload: key.subarray(ownerKey.length, uploadEnd), index: key.readUInt32BE(uploadEnd) };
+      if (named.has(chunk.upload, chunk.index)) continue;
       const row = openChunkRow(key, value);
       if (row) withChunks.add(key.toString("latin1", 0, uploadEnd));
       if (row && row.retiredAtMs > 0) continue;
@@ -283,6 +313,7 @@ export class ChunkKeeper {
       if (!upload || fateOf({ named: false, upload, afterIdentityRound, nowMs }) !== "retire") continue;
       if (row) change.retire(key, row, nowMs);
       else change.dropDamaged(key);
+      if (hasStore) changed.push(chunk);
     }
   }
 }

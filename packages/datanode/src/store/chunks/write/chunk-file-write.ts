@@ -1,7 +1,7 @@
 import {
   assert,
   blockBytes,
-  combineCrc32c,
+  checksumOfBlocks,
   type ContentDraft,
   invalidArgument,
   noop,
@@ -94,10 +94,7 @@ export class ChunkFileWrite implements ChunkWrite {
     const { draft, keyBytes, expected, enter, turnToPublish, onReceived } = this.#options;
     const size = this.#size;
     const blocks = this.#blocks;
-    const checksum = blocks.reduce(
-      (whole, block, index) => combineCrc32c(whole, block, Math.min(blockBytes, size - index * blockBytes)),
-      0,
-    );
+    const checksum = checksumOfBlocks({ size, blocks });
     if (size !== expected.size || checksum !== expected.checksum) {
       await this.discard();
       throw damagedOnTheWay(

@@ -9,9 +9,10 @@ import {
   QuorumError,
   type Random,
   Semaphore,
+  sizeOfShard,
 } from "@quorumfs/core";
 import { type ChunkDamage, fieldsOf } from "../chunk-damage.js";
-import { footerBytes } from "../chunk-file.js";
+import { blocksIn, footerBytes } from "../chunk-file.js";
 import type { ChunkIndex } from "../chunk-index.js";
 import { ChunkFileWrite } from "./chunk-file-write.js";
 import { type ChunkKey, chunkKeyBytes, chunkKeyHash, uploadPartOf } from "../chunk-key.js";
@@ -44,6 +45,8 @@ export interface ChunkWriterOptions {
   readonly room: DiskRoom;
   readonly random: Random;
   readonly log: Log;
+  /** A copy or shard is durable, new or repaired. */
+  readonly onStored: (key: ChunkKey) => void;
   readonly onDiskError: (error: QuorumError) => void;
 }
 
@@ -88,14 +91,15 @@ export class ChunkWriter {
     if (await this.#isHeld(chunk)) return "held";
     const bytes = content.size + footerBytes({ size: content.size, keyBytes: chunk.keyBytes.length });
     const { room } = this.#options;
-    room.check();
+    const isShard = key.shard !== undefined;
+    room.check(isShard);
     const leave = await this.#incoming.acquire(unitsOf(content), signal);
     try {
       // The same chunk may have arrived from another sender while this one waited.
       if (!(await this.#isHeld(chunk))) {
         return this.#open(chunk, {
           leave,
-          giveBack: room.promise(bytes),
+          giveBack: room.promise(bytes, isShard),
           enter: (place) => this.#enter(chunk, place),
         });
       }
@@ -187,8 +191,10 @@ export class ChunkWriter {
 
   /** Adds a chunk to the index once its file is durable. */
   async #enter(chunk: Announced, place: string): Promise<void> {
-    const { index, damage, leases } = this.#options;
-    const { keyBytes, content } = chunk;
+    const { index, damage, leases, onStored } = this.#options;
+    const { key, keyBytes, content } = chunk;
+    // Other nodes drop their copies once they see the shard's row.
+    if (key.shard) await this.#readBack(chunk, place);
     const wasDamaged = damage.has(keyBytes);
     const before = await index.change((change): ChunkRow | "damaged" | undefined => {
       const row = change.chunk(keyBytes);
@@ -200,7 +206,7 @@ export class ChunkWriter {
       if (row !== undefined) leases.renew(change, uploadPartOf(keyBytes), [keyBytes]);
       return row;
     });
-    if (before === undefined) return;
+    if (before === undefined) return onStored(key);
     if (before !== "damaged" && !(wasDamaged && isSame(before, content))) {
       // Two callers sent the same chunk at the same time, and this one was slower.
       await this.#remove(place);
@@ -210,16 +216,17 @@ export class ChunkWriter {
     await this.#onReplaced(chunk, before);
   }
 
+  /** @throws QuorumError `corrupt`, after removing the file */
+  async #readBack({ keyBytes, content }: Announced, place: string): Promise<void> {
+    if (await this.#options.reader.isIntact({ keyBytes, row: { ...content, retiredAtMs: 0, place } })) return;
+    await this.#remove(place);
+    throw new QuorumError({ code: "corrupt", message: "the new copy of a chunk could not be read back correctly" });
+  }
+
   async #enterReplacement(chunk: Announced, place: string): Promise<void> {
-    const { index, reader } = this.#options;
+    const { index } = this.#options;
     const { keyBytes, content } = chunk;
-    if (!(await reader.isIntact({ keyBytes, row: { ...content, retiredAtMs: 0, place } }))) {
-      await this.#remove(place);
-      throw new QuorumError({
-        code: "corrupt",
-        message: "the new copy of a chunk could not be read back correctly",
-      });
-    }
+    await this.#readBack(chunk, place);
     const before = await index.change((change): ChunkRow | "damaged" | undefined => {
       const row = change.chunk(keyBytes);
       if (row !== undefined) {
@@ -234,6 +241,7 @@ export class ChunkWriter {
   async #onReplaced({ key, keyBytes }: Announced, before: ChunkRow | "damaged"): Promise<void> {
     const { files, reader, damage, log } = this.#options;
     damage.forget(keyBytes);
+    this.#options.onStored(key);
     log.info("chunk.replaced", { ...fieldsOf(key) });
     // The file of a damaged row is unknown; the leftover scan removes it.
     if (before === "damaged") return;
@@ -262,7 +270,14 @@ function announced(key: ChunkKey, content: ChunkContent): Announced {
   const { size } = content;
   if (size < 1 || size > chunkBytesMax)
     throw invalidArgument(`a chunk must have 1 to ${chunkBytesMax} bytes, got ${size}`);
+  if (!fitsItsChunk(key, content)) throw invalidArgument("the shard does not fit the description of its chunk");
   return { key, keyBytes: chunkKeyBytes(key), content, fromClient: false };
+}
+
+function fitsItsChunk({ shard }: ChunkKey, { size, whole }: ChunkContent): boolean {
+  if (!shard || !whole) return !shard && !whole;
+  const isValid = whole.size <= chunkBytesMax && whole.blocks.length === blocksIn(whole.size);
+  return isValid && size === sizeOfShard(shard, whole.size);
 }
 
 /** A short chunk counts as one block, because it also costs a stream and an open file. */

@@ -30,6 +30,7 @@ export class DiskRoom {
   #refusals = 0;
   #sampledAtMs = -Infinity;
   #spareBytes = Infinity;
+  #totalBytes = 0;
   #recordsFull = false;
 
   constructor(options: DiskRoomOptions) {
@@ -41,13 +42,24 @@ export class DiskRoom {
     return this.#recordsFull || this.#spareBytes - this.#promised < chunkFileBytesMax;
   }
 
+  /** Less than a tenth of the volume is left for new content. */
+  get isScarce(): boolean {
+    this.#sample();
+    return this.#spareBytes < this.#totalBytes / 10;
+  }
+
   get refusals(): number {
     return this.#refusals;
   }
 
-  /** @throws QuorumError `resource_exhausted` if the node is full */
-  check(): void {
+  /**
+   * @param isShard shards may take half of the reserve, or a full cluster could never shrink by coding
+   * @throws QuorumError `resource_exhausted` if the node is full
+   */
+  check(isShard = false): void {
     if (!this.isFull) return;
+    const reserveBytes = (this.#totalBytes * this.#options.fullBelow) / 2;
+    if (isShard && this.#spareBytes + reserveBytes - this.#promised >= chunkFileBytesMax) return;
     this.#refusals += 1;
     throw full();
   }
@@ -63,8 +75,8 @@ export class DiskRoom {
    * @returns a function that releases the reservation; call it when the data is written or abandoned
    * @throws QuorumError `resource_exhausted`
    */
-  promise(bytes: number): () => void {
-    this.check();
+  promise(bytes: number, isShard = false): () => void {
+    this.check(isShard);
     this.#promised += bytes;
     let kept = true;
     return () => {
@@ -81,12 +93,13 @@ export class DiskRoom {
     const nowMs = clock.nowMs();
     if (nowMs - this.#sampledAtMs < sampleMs) return;
     this.#sampledAtMs = nowMs;
-    this.#spareBytes = this.#spareOf(files);
-    this.#recordsFull = this.#spareOf(disk) <= 0;
+    const space = files.space();
+    this.#totalBytes = space.totalBytes;
+    this.#spareBytes = this.#spareOf(space);
+    this.#recordsFull = this.#spareOf(disk.space()) <= 0;
   }
 
-  #spareOf(volume: Pick<Disk, "space">): number {
-    const { freeBytes, totalBytes } = volume.space();
+  #spareOf({ freeBytes, totalBytes }: ReturnType<Disk["space"]>): number {
     // A volume that does not report its size never counts as full.
     return totalBytes > 0 ? freeBytes - totalBytes * this.#options.fullBelow : Infinity;
   }

@@ -1,25 +1,35 @@
-import { type CancelSignal, type Channel, type Clock, type Duplex, QuorumError } from "@quorumfs/core";
+import {
+  bulkPieceBytesMax,
+  type CancelSignal,
+  type Channel,
+  type Clock,
+  type Duplex,
+  pieceBytesMax,
+  QuorumError,
+} from "@quorumfs/core";
 import { ChunkServiceService, type WriteChunkRequest, type WriteChunkResponse } from "@quorumfs/proto";
 import type { ChunkKey } from "../../store/chunks/chunk-key.js";
 import type { ChunkContent, StoredPiece } from "../../store/chunks/chunk.js";
-import { ProgressWatch } from "../../serve/chunks/progress-watch.js";
+import { ProgressWatch } from "./progress-watch.js";
 
 // A healthy node accepts a chunk within 100 ms, but one that is out of buffer space makes callers wait.
 const stallMs = 20_000;
+
+type Bytes = Pick<StoredPiece, "data">;
 
 export interface ChunkPushOptions {
   /** For bulk data. */
   readonly channel: Channel;
   readonly key: ChunkKey;
   readonly content: ChunkContent;
-  /** The whole chunk, in order. */
-  readonly pieces: () => AsyncIterable<StoredPiece>;
+  /** All of its bytes, in order. They must not change afterwards. */
+  readonly pieces: () => AsyncIterable<Bytes> | Iterable<Bytes>;
   readonly clock: Clock;
   readonly signal: CancelSignal;
 }
 
 /**
- * Gives a chunk to another node just as a client would. Resolves when it is durable there.
+ * Gives a chunk or a shard to another node just as a client would. Resolves when it is durable there.
  *
  * @throws QuorumError the other node's error: `unavailable` if its layout does not make it a replica, or
  * `resource_exhausted`; `corrupt`: the chunk cannot be read here; `cancelled` by `signal`
@@ -31,19 +41,22 @@ export async function pushChunk(options: ChunkPushOptions): Promise<void> {
   const watch = new ProgressWatch({ clock, limitMs: stallMs, onStall: () => flow.fail(stalled()) });
   let isStored = false;
   try {
-    const { owner, upload, index } = key;
     const { size, checksum: crc32c } = content;
+    const whole = content.whole && { size: content.whole.size, blockCrc32c: [...content.whole.blocks] };
+    const pieceBytes = stream.isBulk ? bulkPieceBytesMax : pieceBytesMax;
     watch.wait();
-    stream.write({ part: { $case: "header", value: { owner: { ...owner }, upload, index, size, crc32c } } });
+    stream.write({ part: { $case: "header", value: { ...key, size, crc32c, whole } } });
     if ((await flow.nextStep()) === "stored") {
       isStored = true;
       stream.end();
       return;
     }
     for await (const { data } of pieces()) {
-      watch.wait();
-      const isFree = stream.write({ part: { $case: "data", value: data } });
-      if (!isFree) await flow.drained();
+      for (let at = 0; at < data.length; at += pieceBytes) {
+        watch.wait();
+        const isFree = stream.write({ part: { $case: "data", value: data.subarray(at, at + pieceBytes) } });
+        if (!isFree) await flow.drained();
+      }
     }
     watch.wait();
     stream.end();

@@ -3,7 +3,7 @@ import { bucketId, type Channel, duplexRoute, type Listener, silentLog } from "@
 import { systemClock } from "@quorumfs/platform";
 import { ChunkServiceService } from "@quorumfs/proto";
 import { grpcNetwork } from "@quorumfs/rpc";
-import { pushChunk } from "../../../src/maintain/rebalance/chunk-push.js";
+import { pushChunk } from "../../../src/serve/chunks/chunk-push.js";
 
 const data = Buffer.alloc(1024, 7);
 const network = grpcNetwork({ log: silentLog });

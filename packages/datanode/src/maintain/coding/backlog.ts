@@ -1,0 +1,159 @@
+import type { CodingStatus, DegradedChunks } from "@quorumfs/proto";
+import { type ChunkKey, chunkKeyBytes } from "../../store/chunks/chunk-key.js";
+
+/** Per queue: 128 GiB of chunks in about 15 MiB of memory. A later scan finds the rest again. */
+const queuedMax = 32_768;
+
+/** Chunks that have lost pieces are ranked by what they can still lose, and all others come last. */
+const lastRank = 3;
+
+/** What a chunk adds to this node's status. */
+export interface Tally {
+  readonly waitingBytes?: number;
+  readonly convertingBytes?: number;
+  readonly leavingBytes?: number;
+  readonly degraded?: { readonly spare: number; readonly bytes: number } | undefined;
+}
+
+/** A chunk that needs another look. */
+export interface Task {
+  readonly chunk: ChunkKey;
+  /** By the monotonic clock. */
+  readonly dueAtMs: number;
+  /** How many more pieces the chunk can lose, if it has lost any. */
+  readonly spare?: number | undefined;
+  /** Looks in a row that could not settle it. */
+  readonly attempts?: number;
+  /** Another holder finds the chunk old enough, or needs the space. */
+  readonly isUrged?: boolean;
+  /** It only waits for its age. */
+  readonly isYoung?: boolean;
+  readonly obstacle?: string | undefined;
+  readonly tally?: Tally;
+}
+
+type Totals = Pick<CodingStatus, "waitingBytes" | "convertingBytes" | "leavingBytes" | "degraded" | "obstacle">;
+
+/** The chunks that this node still has to look at, the least protected first. Its memory is bounded. */
+export class Backlog {
+  readonly #ready = Array.from({ length: lastRank + 1 }, () => new Map<string, Task>());
+  readonly #later = new Map<string, Task>();
+  /** Taken, and not yet settled or put back. */
+  #taken: readonly Task[] = [];
+  #overflow = new Sum();
+  /** The best rank and the earliest time among the tasks that did not fit. */
+  #missed: { readonly rank: number; readonly dueAtMs: number } | undefined;
+
+  /** Whether no task is waiting, here or beyond the limit. */
+  get isEmpty(): boolean {
+    return !this.#missed && this.#queues.every(({ size }) => size === 0);
+  }
+
+  /** Replaces any task for the same chunk. */
+  put(task: Task, nowMs: number): void {
+    const name = nameOf(task.chunk);
+    for (const queue of this.#queues) queue.delete(name);
+    const queue = task.dueAtMs > nowMs ? this.#later : this.#ready[rankOf(task)];
+    if (queue && queue.size < queuedMax) queue.set(name, task);
+    else {
+      this.#overflow.add(task);
+      const { rank = lastRank, dueAtMs = Infinity } = this.#missed ?? {};
+      this.#missed = { rank: Math.min(rank, rankOf(task)), dueAtMs: Math.min(dueAtMs, task.dueAtMs) };
+    }
+  }
+
+  get(chunk: ChunkKey): Task | undefined {
+    const name = nameOf(chunk);
+    return this.#queues.find((queue) => queue.has(name))?.get(name);
+  }
+
+  remove(chunk: ChunkKey): void {
+    const name = nameOf(chunk);
+    for (const queue of this.#queues) queue.delete(name);
+  }
+
+  /** Makes ready the tasks that are due, and with `isScarce` those that only wait for their age. */
+  promote(nowMs: number, isScarce: boolean): void {
+    for (const task of this.#later.values()) {
+      if (task.dueAtMs <= nowMs || (isScarce && task.isYoung)) this.put({ ...task, dueAtMs: nowMs }, nowMs);
+    }
+  }
+
+  /** Removes the most urgent tasks that are ready. They count in the totals until the next call. */
+  take(count: number): readonly Task[] {
+    const queue = this.#ready.find(({ size }) => size > 0);
+    const taken: Task[] = [];
+    for (const [name, task] of queue ?? []) {
+      queue?.delete(name);
+      if (taken.push(task) === count) break;
+    }
+    return (this.#taken = taken);
+  }
+
+  /** The tasks that were taken are settled, or have been put back. */
+  release(): void {
+    this.#taken = [];
+  }
+
+  /** Whether tasks that did not fit are due, and more urgent than any that are here. */
+  needsScan(nowMs: number, isScarce: boolean): boolean {
+    if (!this.#missed || (this.#missed.dueAtMs > nowMs && !isScarce)) return false;
+    return this.#ready.slice(0, this.#missed.rank + 1).every(({ size }) => size === 0);
+  }
+
+  /** A scan begins, and will find again what did not fit. */
+  forgetOverflow(): void {
+    this.#overflow = new Sum();
+    this.#missed = undefined;
+  }
+
+  totals(): Totals {
+    const sum = this.#overflow.copy();
+    for (const queue of [this.#taken, ...this.#queues]) for (const task of queue.values()) sum.add(task);
+    return sum.totals;
+  }
+
+  get #queues(): readonly Map<string, Task>[] {
+    return [...this.#ready, this.#later];
+  }
+}
+
+class Sum {
+  totals: Totals = { waitingBytes: 0, convertingBytes: 0, leavingBytes: 0, degraded: [], obstacle: "" };
+
+  add({ tally = {}, obstacle }: Task): void {
+    const { totals } = this;
+    totals.waitingBytes += Math.round(tally.waitingBytes ?? 0);
+    totals.convertingBytes += Math.round(tally.convertingBytes ?? 0);
+    totals.leavingBytes += tally.leavingBytes ?? 0;
+    totals.obstacle ||= obstacle ?? "";
+    if (!tally.degraded) return;
+    const group = this.#groupOf(tally.degraded.spare);
+    group.chunks += 1;
+    group.bytes += tally.degraded.bytes;
+  }
+
+  copy(): Sum {
+    const copy = new Sum();
+    copy.totals = { ...this.totals, degraded: this.totals.degraded.map((group) => ({ ...group })) };
+    return copy;
+  }
+
+  #groupOf(spare: number): DegradedChunks {
+    const { degraded } = this.totals;
+    const known = degraded.find((group) => group.spare === spare);
+    if (known) return known;
+    const group = { spare, chunks: 0, bytes: 0 };
+    degraded.push(group);
+    degraded.sort((a, b) => a.spare - b.spare);
+    return group;
+  }
+}
+
+function rankOf({ spare }: Task): number {
+  return spare === undefined || spare < 0 ? lastRank : Math.min(spare, lastRank - 1);
+}
+
+function nameOf(chunk: ChunkKey): string {
+  return chunkKeyBytes(chunk).toString("latin1");
+}

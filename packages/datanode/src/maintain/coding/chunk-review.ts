@@ -1,0 +1,134 @@
+/** Takes chunks one step toward their target (PROTOCOL.md, "Erasure coding"), and says when to look at each again. */
+import { type Clock, includesPiece, type NodeId } from "@quorumfs/core";
+import type { ClusterStore } from "../../cluster/cluster-store.js";
+import type { LocalNode } from "../../cluster/local-node.js";
+import type { ChunkStore } from "../../store/chunks/chunk-store.js";
+import type { Tally, Task } from "./backlog.js";
+import type { PieceDelivery } from "./piece-delivery.js";
+import type { Finding, HeldChunk, Survey } from "./survey.js";
+
+// Most obstacles are over in a moment. A node that returns, or a new layout, starts a scan without waiting for these.
+const retryFirstMs = 500;
+const retryLongestMs = 30_000;
+
+/** By then the other replicas have their copies and the notice too, so that all agree on the driver. */
+const arrivalMs = 500;
+
+export interface ChunkReviewOptions {
+  readonly self: Pick<LocalNode, "id">;
+  readonly store: Pick<ClusterStore, "view">;
+  readonly chunks: Pick<ChunkStore, "pieces">;
+  readonly survey: Survey;
+  readonly delivery: Pick<PieceDelivery, "deliver">;
+  readonly clock: Clock;
+}
+
+export class ChunkReview {
+  readonly #options: ChunkReviewOptions;
+
+  constructor(options: ChunkReviewOptions) {
+    this.#options = options;
+  }
+
+  /** For a scan: changes nothing. @returns tasks for the chunks that are not as they should be */
+  async assess(tasks: readonly Task[], signal: AbortSignal): Promise<readonly Task[]> {
+    const { survey, clock } = this.#options;
+    const findings = await survey.askOthers(await survey.lookHere(tasks), { withBlocks: false, signal });
+    return findings.flatMap((finding) => {
+      const task = this.#taskFor(finding);
+      const canAct = finding.step.send.length > 0 || finding.step.mayDrop || finding.step.spare === -1;
+      return task ? [canAct ? { ...task, dueAtMs: clock.nowMs() } : task] : [];
+    });
+  }
+
+  /** For chunks that have just arrived or been kept: asks no other node. @returns tasks as {@link assess} */
+  async admit(tasks: readonly Task[]): Promise<readonly Task[]> {
+    const { survey, clock } = this.#options;
+    return (await survey.lookHere(tasks)).flatMap(({ task, targets, content, strays, youngForMs }) => {
+      if (strays.length === 0) return [];
+      const isYoung = youngForMs > 0 && targets.shards !== undefined && strays.every(({ key }) => !key.shard);
+      // Each replica has such a task.
+      const share = content.size / targets.replicas;
+      const tally = isYoung ? { waitingBytes: share } : { convertingBytes: share, leavingBytes: bytesOf(strays) };
+      return [{ ...task, dueAtMs: clock.nowMs() + Math.max(arrivalMs, isYoung ? youngForMs : 0), isYoung, tally }];
+    });
+  }
+
+  /** Sends and drops what it can. @returns tasks for the chunks that need another look */
+  async advance(tasks: readonly Task[], signal: AbortSignal): Promise<readonly Task[]> {
+    const { store, survey, delivery } = this.#options;
+    const look = async (some: readonly Task[], withBlocks: boolean) =>
+      survey.askOthers(await survey.lookHere(some), { withBlocks, signal });
+    const first = await look(tasks, true);
+    // Too few pieces are also what is left of a deleted file, on a node that has missed the notice.
+    const active = first.filter(({ step }) => step.send.length > 0 || step.spare === -1);
+    const failures = await delivery.deliver(active, signal);
+    const again = await look(
+      active.map((finding) => ({ ...finding.task, obstacle: failures.get(finding) })),
+      false,
+    );
+    const findings = [...first.filter((finding) => !active.includes(finding)), ...again];
+    await this.#drop(findings);
+    await survey.urge(again, holdersOfStrays, signal);
+    await survey.urge(findings, lateDriver, signal);
+    return findings.flatMap((finding) => {
+      // A drop does nothing if the cluster has changed meanwhile.
+      if (finding.step.mayDrop && store.view.revision === finding.view.revision) return [];
+      return this.#taskFor(finding, again.includes(finding) ? finding.task.obstacle : undefined) ?? [];
+    });
+  }
+
+  async #drop(findings: readonly Finding[]): Promise<void> {
+    const { chunks, store } = this.#options;
+    await Promise.all(
+      findings.map(async ({ step, strays, view }) => {
+        if (!step.mayDrop || strays.length === 0) return;
+        const keys = strays.map(({ key }) => key);
+        await chunks.pieces.drop(keys, () => store.view.revision === view.revision);
+      }),
+    );
+  }
+
+  /** Undefined if this node has nothing to do or to report. */
+  #taskFor(finding: Finding, failure?: string): Task | undefined {
+    const { self, clock } = this.#options;
+    const { task, step, strays, youngForMs } = finding;
+    const isDriver = step.driver === self.id;
+    if (strays.length === 0 && !(isDriver && (step.missing.length > 0 || step.isWaiting))) return undefined;
+    const isYoung = step.isWaiting && youngForMs > 0 && step.missing.length === 0;
+    const attempts = isYoung ? 0 : (task.attempts ?? 0) + 1;
+    const waitMs = isYoung ? youngForMs : Math.min(retryLongestMs, retryFirstMs * 2 ** (attempts - 1));
+    const obstacle = failure ?? finding.obstacle;
+    const tally = tallyOf(finding, self.id);
+    return { ...task, dueAtMs: clock.nowMs() + waitMs, spare: step.spare, attempts, isYoung, obstacle, tally };
+  }
+}
+
+function tallyOf({ step, content, strays, reported }: Finding, self: NodeId): Tally {
+  const { size } = content;
+  const isDriver = step.driver === self;
+  const degraded = isDriver && step.spare !== undefined ? { spare: step.spare, bytes: size } : undefined;
+  if (step.isWaiting) {
+    // Copies are needed for now, and each of their holders reports its share.
+    const copies = reported.filter(({ shard }) => !shard);
+    const hasCopy = copies.some(({ node }) => node === self);
+    return { degraded, waitingBytes: hasCopy ? size / copies.length : 0 };
+  }
+  const isConverting = isDriver && !degraded && step.missing.length > 0;
+  return { degraded, convertingBytes: isConverting ? size : 0, leavingBytes: bytesOf(strays) };
+}
+
+/** Once the target is complete, they can drop theirs. */
+function holdersOfStrays({ step, reported }: Finding): readonly NodeId[] {
+  return step.mayDrop ? reported.filter((piece) => !includesPiece(step.target, piece)).map(({ node }) => node) : [];
+}
+
+/** The driver may think the chunk too young, or may not know of it. */
+function lateDriver({ task, step }: Finding): readonly NodeId[] {
+  const isLate = (task.attempts ?? 0) > 0 && step.missing.length > 0 && !step.isWaiting;
+  return isLate && step.driver !== undefined ? [step.driver] : [];
+}
+
+function bytesOf(pieces: HeldChunk["strays"]): number {
+  return pieces.reduce((sum, { content }) => sum + (content?.size ?? 0), 0);
+}

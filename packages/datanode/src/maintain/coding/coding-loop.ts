@@ -1,0 +1,257 @@
+/**
+ * Schedules a DataNode's share of erasure coding. Chunks come to its attention when they are kept, when another holder
+ * asks, and in a scan of all chunks after each change of the cluster that can affect them.
+ */
+import { type CancelTimer, type Clock, holdersOf, type Log } from "@quorumfs/core";
+import type { CodingStatus } from "@quorumfs/proto";
+import type { ClusterStore } from "../../cluster/cluster-store.js";
+import type { ClusterView } from "../../cluster/cluster-view.js";
+import type { LocalNode } from "../../cluster/local-node.js";
+import { findChunksMax } from "../../serve/coding/piece-peers.js";
+import type { LargeContent } from "../../serve/large-files/large-content.js";
+import type { ChunkKey } from "../../store/chunks/chunk-key.js";
+import type { ChunkStore } from "../../store/chunks/chunk-store.js";
+import { BackgroundThrottle } from "../background-throttle.js";
+import { Worker } from "../rebalance/worker.js";
+import { Backlog, type Task } from "./backlog.js";
+import { ChunkReview } from "./chunk-review.js";
+import { PieceDelivery } from "./piece-delivery.js";
+import { Survey } from "./survey.js";
+
+/** Chunks that share their queries: about half a second of work, after which more urgent ones get their turn. */
+const batchChunks = 32;
+
+/** How often waiting chunks are checked for being due. */
+const tickMs = 250;
+
+/** Beyond this many changed chunks that have not been looked at, a scan is cheaper. */
+const changedMax = 32_768;
+
+const stuckScanPauseMs = 60_000;
+
+/** The period over which the rate is averaged. */
+const rateMs = 10_000;
+
+export interface CodingLoopOptions {
+  readonly self: Pick<LocalNode, "id">;
+  readonly store: Pick<ClusterStore, "view" | "onInstalled">;
+  readonly chunks: ChunkStore;
+  readonly large: LargeContent;
+  readonly clock: Clock;
+  readonly log: Log;
+  /** Whether the node is currently busy with clients. */
+  readonly isBusy: () => boolean;
+}
+
+export class CodingLoop {
+  readonly #options: CodingLoopOptions;
+  readonly #backlog = new Backlog();
+  readonly #review: ChunkReview;
+  readonly #worker: Worker;
+  readonly #unsubscribe: () => void;
+  readonly #changed: ChunkKey[] = [];
+  #isAdmitting = false;
+  #inputs = "";
+  #isScanDue = false;
+  #isScanning = false;
+  #lastScan = { endedAtMs: -Infinity, elapsedMs: 0 };
+  #hasSettledSinceScan = false;
+  #cancelTick: CancelTimer | undefined;
+  #doneBytes = 0;
+  #lately: { readonly atMs: number; readonly doneBytes: number }[] = [];
+
+  constructor(options: CodingLoopOptions) {
+    const { store, chunks, large, clock, log } = options;
+    this.#options = options;
+    const survey = new Survey({ ...options, pieces: large.pieces });
+    const delivery = new PieceDelivery({ ...options, onDelivered: (bytes) => (this.#doneBytes += bytes) });
+    this.#review = new ChunkReview({ ...options, survey, delivery });
+    this.#worker = new Worker({ clock, log, name: "coding", work: (signal) => this.#work(signal) });
+    this.#unsubscribe = store.onInstalled((view) => this.#follow(view));
+    this.#follow(store.view);
+    chunks.pieces.onChange((chunk) => {
+      if (this.#changed.length >= changedMax) return this.rescan();
+      this.#changed.push(chunk);
+      this.#worker.wake();
+    });
+  }
+
+  start(): void {
+    this.#worker.start();
+  }
+
+  /** Idempotent. */
+  async close(): Promise<void> {
+    this.#unsubscribe();
+    await this.#worker.close();
+    this.#cancelTick?.();
+  }
+
+  /** Goes through all chunks again. */
+  rescan(): void {
+    this.#isScanDue = this.#inputs !== "";
+    this.#worker.wake();
+  }
+
+  /** Another holder of these chunks thinks that this node has work to do on them. */
+  urge(chunks: readonly ChunkKey[]): void {
+    const nowMs = this.#options.clock.nowMs();
+    for (const chunk of chunks) {
+      this.#backlog.put({ ...this.#backlog.get(chunk), chunk, dueAtMs: nowMs, isUrged: true }, nowMs);
+    }
+    this.#worker.wake();
+  }
+
+  /** Whether this node is out of the layout, but may still have copies or shards that others must hold first. */
+  get hasPiecesToLeave(): boolean {
+    const { self, store } = this.#options;
+    if (this.#inputs === "" || holdersOf(store.view.layout).has(self.id)) return false;
+    return this.#isLooking || this.#backlog.totals().leavingBytes > 0;
+  }
+
+  /** Undefined while no bucket has a store. */
+  status(): CodingStatus | undefined {
+    if (this.#inputs === "") return undefined;
+    const done = { doneBytes: this.#doneBytes, bytesPerSecond: this.#rate() };
+    return { ...this.#backlog.totals(), ...this.#options.chunks.pieces.usage(), ...done, scanning: this.#isLooking };
+  }
+
+  get #isLooking(): boolean {
+    return this.#isScanDue || this.#isScanning || this.#isAdmitting || this.#changed.length > 0;
+  }
+
+  /** Scans leave time for the work that they find, also while a node keeps coming and going. */
+  #shouldScan(nowMs: number): boolean {
+    const { endedAtMs, elapsedMs } = this.#lastScan;
+    if (this.#isScanDue) return nowMs >= endedAtMs + elapsedMs;
+    // If the backlog is stuck, as when a node is down, another scan would only find the same.
+    const pauseMs = this.#hasSettledSinceScan ? 4 * elapsedMs : Math.max(stuckScanPauseMs, 20 * elapsedMs);
+    return nowMs >= endedAtMs + pauseMs && this.#backlog.needsScan(nowMs, this.#options.chunks.isScarce);
+  }
+
+  #follow(view: ClusterView): void {
+    const inputs = inputsOf(view);
+    if (inputs === this.#inputs) return;
+    this.#inputs = inputs;
+    this.rescan();
+  }
+
+  async #work(signal: AbortSignal): Promise<boolean> {
+    const { chunks, clock, isBusy } = this.#options;
+    const backlog = this.#backlog;
+    const throttle = new BackgroundThrottle({ clock, isBusy });
+    this.#cancelTick?.();
+    for (let promotedAtMs = -Infinity; !signal.aborted;) {
+      const nowMs = clock.nowMs();
+      if (this.#shouldScan(nowMs)) await this.#scan(throttle, signal);
+      await this.#admitChanged();
+      if (nowMs - promotedAtMs >= tickMs) backlog.promote((promotedAtMs = nowMs), chunks.isScarce);
+      const tasks = backlog.take(batchChunks);
+      if (tasks.length === 0) break;
+      await this.#advance(tasks, signal);
+      // Neither a repair nor a disk that is filling up can wait for a quiet moment.
+      if (tasks[0]?.spare === undefined && !chunks.isScarce) await throttle.yieldToClients(signal);
+    }
+    if (this.#isScanDue || !backlog.isEmpty) this.#cancelTick = clock.after(tickMs, () => this.#worker.wake());
+    return true;
+  }
+
+  async #advance(tasks: readonly Task[], signal: AbortSignal): Promise<void> {
+    let left = tasks;
+    try {
+      left = await this.#review.advance(tasks, signal);
+      this.#hasSettledSinceScan ||= left.length < tasks.length;
+    } finally {
+      this.#backlog.release();
+      // A task that has come in meanwhile is newer.
+      this.#putAll(left.filter(({ chunk }) => !this.#backlog.get(chunk)));
+    }
+  }
+
+  async #admitChanged(): Promise<void> {
+    const dueAtMs = this.#options.clock.nowMs();
+    this.#isAdmitting = true;
+    try {
+      while (this.#changed.length > 0) {
+        const tasks = this.#changed.splice(0, findChunksMax).map((chunk) => ({ chunk, dueAtMs }));
+        const admitted = await this.#review.admit(tasks);
+        for (const { chunk } of tasks) {
+          // A task that knows more than a local look can is checked again, in case the chunk is gone.
+          const known = this.#backlog.get(chunk);
+          if (known) this.#putAll([{ ...known, dueAtMs }]);
+        }
+        this.#putAll(admitted.filter(({ chunk }) => !this.#backlog.get(chunk)));
+      }
+    } finally {
+      this.#isAdmitting = false;
+    }
+  }
+
+  async #scan(throttle: BackgroundThrottle, signal: AbortSignal): Promise<void> {
+    const { clock, log } = this.#options;
+    const beganAtMs = clock.nowMs();
+    this.#isScanDue = false;
+    this.#isScanning = true;
+    this.#backlog.forgetOverflow();
+    let chunks = 0;
+    try {
+      for await (const batch of this.#allChunks(signal)) {
+        const tasks = batch.map((chunk) => ({
+          chunk,
+          dueAtMs: 0,
+          isUrged: this.#backlog.get(chunk)?.isUrged ?? false,
+        }));
+        const open = await this.#review.assess(tasks, signal);
+        for (const chunk of batch) this.#backlog.remove(chunk);
+        this.#putAll(open);
+        chunks += batch.length;
+        await throttle.yieldToClients(signal);
+      }
+    } catch (thrown) {
+      this.#isScanDue = true;
+      throw thrown;
+    } finally {
+      this.#isScanning = false;
+    }
+    const elapsedMs = clock.nowMs() - beganAtMs;
+    this.#lastScan = { endedAtMs: clock.nowMs(), elapsedMs };
+    this.#hasSettledSinceScan = false;
+    log.debug("coding.scanned", { chunks, elapsedMs: Math.round(elapsedMs) });
+  }
+
+  async *#allChunks(signal: AbortSignal): AsyncGenerator<readonly ChunkKey[]> {
+    const { store, chunks } = this.#options;
+    let batch: ChunkKey[] = [];
+    for (const bucket of store.view.buckets.values()) {
+      for await (const chunk of bucket.store ? chunks.pieces.chunksOf(bucket.id) : []) {
+        if (signal.aborted) return;
+        if (batch.push(chunk) < findChunksMax) continue;
+        yield batch;
+        batch = [];
+      }
+    }
+    if (batch.length > 0) yield batch;
+  }
+
+  #putAll(tasks: readonly Task[]): void {
+    const nowMs = this.#options.clock.nowMs();
+    for (const task of tasks) this.#backlog.put(task, nowMs);
+  }
+
+  #rate(): number {
+    const now = { atMs: this.#options.clock.nowMs(), doneBytes: this.#doneBytes };
+    // Keep one idle sample, so that a run that has just begun is not averaged with the pause before it.
+    const recent = this.#lately.filter(({ atMs }) => atMs > now.atMs - rateMs);
+    this.#lately = [...recent.filter(({ doneBytes }, at) => doneBytes !== recent[at + 1]?.doneBytes), now];
+    const [first = now] = this.#lately;
+    return now.atMs > first.atMs ? ((now.doneBytes - first.doneBytes) * 1000) / (now.atMs - first.atMs) : 0;
+  }
+}
+
+/** Everything in a view that decides where pieces belong or which can be reached. Empty while no bucket has a store. */
+function inputsOf({ buckets, shardTables, layoutNumber, nodes }: ClusterView): string {
+  const stores = [...buckets.values()].flatMap(({ id, store }) => (store ? [{ id, store }] : []));
+  if (stores.length === 0) return "";
+  const running = [...nodes.values()].map(({ id, state, incarnation }) => (state === "down" ? "" : [id, incarnation]));
+  return JSON.stringify([stores, shardTables, layoutNumber, running]);
+}

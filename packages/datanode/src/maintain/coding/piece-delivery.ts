@@ -1,0 +1,147 @@
+/** Builds missing copies and shards, and stores them on their holders. */
+import {
+  type Clock,
+  compareBallots,
+  includesPiece,
+  type NodeId,
+  QuorumError,
+  sameShard,
+  Semaphore,
+  type ShardId,
+} from "@quorumfs/core";
+import type { LocalNode } from "../../cluster/local-node.js";
+import { buildPieces } from "../../serve/coding/build-pieces.js";
+import type { BuiltPiece } from "../../serve/coding/piece-peers.js";
+import type { LargeContent } from "../../serve/large-files/large-content.js";
+import { ownerKeyBytes } from "../../store/chunks/chunk-key.js";
+import type { ChunkStore } from "../../store/chunks/chunk-store.js";
+import { NamedChunks } from "../../store/chunks/retention/named-chunks.js";
+import type { Finding } from "./survey.js";
+
+/** Each takes up to 12 MiB, and waits in turn for the network and for several disks. */
+const chunksAtOnce = 4;
+
+const readTimeoutMs = 10_000;
+
+export interface PieceDeliveryOptions {
+  readonly self: Pick<LocalNode, "id">;
+  readonly chunks: Pick<ChunkStore, "pieces">;
+  readonly large: Pick<LargeContent, "pieces" | "assembler" | "needed" | "peers" | "notices" | "ownerWalks">;
+  readonly clock: Clock;
+  /** Called for each chunk whose pieces have been stored. */
+  readonly onDelivered: (bytes: number) => void;
+}
+
+export class PieceDelivery {
+  readonly #options: PieceDeliveryOptions;
+  readonly #turns = new Semaphore({ unitsMax: chunksAtOnce });
+
+  constructor(options: PieceDeliveryOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Sends what each finding's step asks for. A finding that asks for nothing only has its file checked.
+   *
+   * @returns why some of them failed
+   */
+  async deliver(findings: readonly Finding[], signal: AbortSignal): Promise<ReadonlyMap<Finding, string>> {
+    const files = new Map<string, Finding[]>();
+    for (const finding of findings) {
+      const name = ownerKeyBytes(finding.task.chunk.owner).toString("latin1");
+      files.set(name, [...(files.get(name) ?? []), finding]);
+    }
+    const failures = new Map<Finding, string>();
+    await Promise.all(
+      [...files.values()].map(async (ofFile) => {
+        try {
+          // One signal per file, because many listeners on one signal look like a leak.
+          await this.#deliverFile(ofFile, failures, AbortSignal.any([signal]));
+        } catch (thrown) {
+          for (const finding of ofFile) failures.set(finding, QuorumError.from(thrown).message);
+        }
+      }),
+    );
+    return failures;
+  }
+
+  async #deliverFile(findings: readonly Finding[], failures: Map<Finding, string>, signal: AbortSignal): Promise<void> {
+    const { large, clock } = this.#options;
+    const owner = findings[0]?.task.chunk.owner;
+    const bucket = owner && findings[0]?.view.buckets.get(owner.bucket);
+    if (!owner || !bucket) return;
+    const read = () =>
+      large.needed.read({ bucket, path: owner.path, deadlineMs: clock.nowMs() + readTimeoutMs }, signal);
+    // This node may have missed that the file was replaced, and must not spread its chunks again.
+    const file = await read();
+    const named = new NamedChunks(file?.ranges ?? []);
+    const needed = findings.filter(({ task }) => named.has(task.chunk.upload, task.chunk.index));
+    if (needed.length < findings.length) await large.ownerWalks.owners(signal, [owner]);
+    const receivers = new Set<NodeId>();
+    await Promise.all(
+      needed.map(async (finding) => {
+        const stop = AbortSignal.any([signal]);
+        try {
+          await this.#turns.run(() => this.#deliverChunk(finding, receivers, stop), stop);
+        } catch (thrown) {
+          failures.set(finding, QuorumError.from(thrown).message);
+        }
+      }),
+    );
+    if (!file || receivers.size === 0) return;
+    // A piece counts only once its holder knows that a version names it.
+    await Promise.allSettled(
+      [...receivers].map((node) => large.peers.keep(node, owner, file.value.version, file.ranges)),
+    );
+    // The notice of a newer version may have reached the receivers before the pieces did.
+    const now = await read();
+    if (now && compareBallots(now.value.version, file.value.version) === 0) return;
+    await large.ownerWalks.sweep([owner], signal);
+  }
+
+  async #deliverChunk(finding: Finding, receivers: Set<NodeId>, signal: AbortSignal): Promise<void> {
+    const { large, onDelivered } = this.#options;
+    const { task, step, reported, content } = finding;
+    for (const { node } of step.send) receivers.add(node);
+    // A piece that is there, but not known to be kept, lacks only the notice.
+    const absent = step.send.filter((place) => !includesPiece(reported, place));
+    if (absent.length === 0) return;
+    const shards = absent.map(({ shard }) => shard);
+    const built = await this.#build(finding, shards, signal);
+    const results = await Promise.allSettled(
+      absent.map(async ({ node, shard }, at) => {
+        const piece = built[at];
+        if (piece) await large.pieces.write(node, { ...task.chunk, shard }, piece, AbortSignal.any([signal]));
+      }),
+    );
+    const failed = results.find((result) => result.status === "rejected");
+    if (failed) throw failed.reason;
+    onDelivered(content.size);
+  }
+
+  async #build(
+    { task, reported, content }: Finding,
+    shards: readonly (ShardId | undefined)[],
+    signal: AbortSignal,
+  ): Promise<readonly BuiltPiece[]> {
+    const { self, chunks, large } = this.#options;
+    const isHere = (shard: ShardId | undefined) =>
+      shard && reported.some((piece) => piece.node === self.id && sameShard(piece.shard, shard));
+    if (!shards.every(isHere)) {
+      return buildPieces(
+        await large.assembler.whole(task.chunk, { expected: content, known: reported, signal }),
+        shards,
+      );
+    }
+    return Promise.all(
+      shards.map(async (shard) => {
+        const key = { ...task.chunk, shard };
+        const stored = chunks.pieces.readable(key);
+        if (!stored) throw new QuorumError({ code: "not_found", message: "the shard is no longer here" });
+        const bytes = Buffer.allocUnsafeSlow(stored.size);
+        await large.pieces.read(self.id, key, { offset: 0, target: bytes }, signal);
+        return { bytes, content: { size: stored.size, checksum: stored.checksum, whole: stored.whole } };
+      }),
+    );
+  }
+}

@@ -1,0 +1,56 @@
+import { Buffer } from "node:buffer";
+import { assert, dataShardSpan, QuorumError, sameScheme, type Scheme, shardBytes, type ShardId } from "@quorumfs/core";
+import { computeShards, crc32c } from "@quorumfs/platform";
+import type { WholeChunk } from "./chunk-assembler.js";
+import type { BuiltPiece } from "./piece-peers.js";
+
+/**
+ * Makes pieces of a chunk whose bytes have been verified.
+ *
+ * @param wanted shards of one scheme; undefined stands for a copy
+ * @throws QuorumError `corrupt`: the parity that was computed does not restore the chunk
+ */
+export function buildPieces(chunk: WholeChunk, wanted: readonly (ShardId | undefined)[]): readonly BuiltPiece[] {
+  const { bytes, checksum, blocks } = chunk;
+  const scheme = wanted.find((shard) => shard);
+  const shards = scheme && shardsOf(bytes, scheme, wanted);
+  return wanted.map((shard) => {
+    if (!shard) return { bytes, content: { size: bytes.length, checksum } };
+    const own = shards?.get(shard.number);
+    assert(own !== undefined && sameScheme(shard, scheme), "the wanted shards must have one scheme");
+    return { bytes: own, content: { size: own.length, checksum: crc32c(own), whole: { size: bytes.length, blocks } } };
+  });
+}
+
+/** All data shards, and the wanted parity shards. */
+function shardsOf(
+  bytes: Uint8Array,
+  scheme: Scheme,
+  wanted: readonly (ShardId | undefined)[],
+): ReadonlyMap<number, Uint8Array> {
+  const data = new Map<number, Uint8Array>();
+  for (let number = 0; number < scheme.data; number += 1) {
+    const { offset, end } = dataShardSpan({ ...scheme, number }, bytes.length);
+    data.set(number, bytes.subarray(offset, end));
+  }
+  const numbers = wanted.flatMap((shard) => (shard && shard.number >= scheme.data ? [shard.number] : []));
+  if (scheme.data === 1) return new Map([0, ...numbers].map((number) => [number, bytes]));
+  const parity = new Map(numbers.map((number) => [number, Buffer.allocUnsafeSlow(shardBytes(scheme, bytes.length))]));
+  if (parity.size > 0) computeShards(scheme, data, parity);
+  for (const shard of parity) checkParity(scheme, data, shard);
+  return new Map([...data, ...parity]);
+}
+
+/** A fault in the codec or in memory must not become the only way back to the data: decode once with each new shard. */
+function checkParity(
+  scheme: Scheme,
+  data: ReadonlyMap<number, Uint8Array>,
+  [number, parity]: readonly [number, Uint8Array],
+): void {
+  const others = new Map(data).set(number, parity);
+  others.delete(0);
+  const restored = Buffer.allocUnsafeSlow(parity.length);
+  computeShards(scheme, others, new Map([[0, restored]]));
+  if (restored.equals(data.get(0) ?? Buffer.alloc(0))) return;
+  throw new QuorumError({ code: "corrupt", message: `parity shard ${number} does not restore its chunk` });
+}

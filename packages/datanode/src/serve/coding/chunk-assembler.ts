@@ -1,0 +1,270 @@
+/**
+ * Reads the chunks of buckets that have a store, wherever their copies and shards are. A node that has the wanted
+ * blocks serves them from its disk. Any other node fetches them, and decodes those of a missing shard.
+ */
+import { Buffer } from "node:buffer";
+import {
+  assert,
+  blockBytes,
+  type CancelSignal,
+  checksumOfBlocks,
+  type Clock,
+  dataShardSpan,
+  invalidArgument,
+  type NodeId,
+  QuorumError,
+  type Scheme,
+  Semaphore,
+  shardBytes,
+  shardsByScheme,
+  sizeOfShard,
+} from "@quorumfs/core";
+import { computeShards, crc32c } from "@quorumfs/platform";
+import type { ClusterStore } from "../../cluster/cluster-store.js";
+import type { ChunkContent, ChunkDigest, StoredPiece } from "../../store/chunks/chunk.js";
+import type { ChunkKey } from "../../store/chunks/chunk-key.js";
+import type { ChunkStore } from "../../store/chunks/chunk-store.js";
+import { shardPlacesOf } from "./chunk-targets.js";
+import type { PiecePeers, ReportedPiece } from "./piece-peers.js";
+import { isReadable, searchPieces } from "./piece-search.js";
+
+/** Each takes up to 8 MiB. */
+const assembliesMax = 8;
+
+/** Pieces may move or turn out to be damaged between the search and the read. */
+const searchesMax = 3;
+
+/** A chunk in memory, verified. */
+export interface WholeChunk {
+  readonly bytes: Uint8Array;
+  readonly checksum: number;
+  readonly blocks: readonly number[];
+}
+
+export interface ChunkAssemblerOptions {
+  readonly pieces: Pick<PiecePeers, "find" | "read">;
+  readonly chunks: Pick<ChunkStore, "pieces" | "read">;
+  readonly store: Pick<ClusterStore, "view">;
+  readonly isLocal: (node: NodeId) => boolean;
+  readonly clock: Clock;
+}
+
+/** A length of 0 reaches to the end of the chunk. */
+interface Range {
+  readonly offset: number;
+  readonly length: number;
+}
+
+interface AssemblyTerms {
+  readonly expected?: ChunkContent | undefined;
+  /** Pieces that were reported a moment ago, which saves the search. */
+  readonly known?: readonly ReportedPiece[];
+  readonly signal: CancelSignal;
+}
+
+/** Whole blocks of a chunk. */
+interface Blocks {
+  readonly offset: number;
+  readonly data: Uint8Array;
+  readonly digest: ChunkDigest;
+}
+
+/** One attempt to fill `data` with a chunk's bytes from `offset` on. */
+interface Attempt extends Omit<Blocks, "digest"> {
+  readonly size: number;
+  /** Reads from a piece. */
+  readonly read: (piece: ReportedPiece, offset: number, target: Uint8Array) => Promise<readonly number[]>;
+}
+
+export class ChunkAssembler {
+  readonly #options: ChunkAssemblerOptions;
+  readonly #assemblies = new Semaphore({ unitsMax: assembliesMax });
+
+  constructor(options: ChunkAssemblerOptions) {
+    this.#options = options;
+  }
+
+  mayHaveShards({ owner }: ChunkKey): boolean {
+    return this.#options.store.view.buckets.get(owner.bucket)?.store !== undefined;
+  }
+
+  /** As `ChunkStore.read`. @throws QuorumError as {@link searchPieces} */
+  async *read(
+    chunk: ChunkKey,
+    range: Range,
+    { pieceBytes, signal }: { readonly pieceBytes: number; readonly signal: CancelSignal },
+  ): AsyncGenerator<StoredPiece, void, undefined> {
+    let { offset } = range;
+    const stored = this.#readStored(chunk, range, pieceBytes);
+    try {
+      for await (const piece of stored ?? []) {
+        offset = piece.offset + piece.data.length;
+        yield piece;
+      }
+      if (stored) return;
+    } catch (thrown) {
+      // The piece was dropped while it was being read, or is damaged.
+      if (QuorumError.from(thrown).code === "invalid_argument") throw thrown;
+    }
+    const rest = { offset, length: range.length && range.offset + range.length - offset };
+    const { offset: start, data, digest } = await this.#assemble(chunk, rest, { signal });
+    const chunkChecksums = Uint32Array.from(digest.blocks);
+    for (let at = 0; at < data.length; at += pieceBytes) {
+      const piece = data.subarray(at, at + pieceBytes);
+      const first = (start + at) / blockBytes;
+      const checksums = digest.blocks.slice(first, first + Math.ceil(piece.length / blockBytes));
+      yield { offset: start + at, data: piece, checksums, chunkChecksums };
+    }
+  }
+
+  /** @throws QuorumError as {@link searchPieces} */
+  async whole(chunk: ChunkKey, terms: AssemblyTerms): Promise<WholeChunk> {
+    const { data, digest } = await this.#assemble(chunk, { offset: 0, length: 0 }, terms);
+    return { bytes: data, checksum: checksumOfBlocks(digest), blocks: digest.blocks };
+  }
+
+  /** A shard of the chunk that one of its holders keeps, if any that is up has one. */
+  async codedAs(chunk: ChunkKey, signal: CancelSignal): Promise<ReportedPiece | undefined> {
+    const { pieces, store } = this.#options;
+    const holders = new Set(shardPlacesOf(store.view, chunk).map(({ node }) => node));
+    const answers = await Promise.allSettled(
+      [...holders]
+        .filter((node) => store.view.nodes.get(node)?.state === "up")
+        .map((node) => pieces.find(node, [chunk], { signal })),
+    );
+    const found = answers.flatMap((answer) => (answer.status === "fulfilled" ? answer.value.pieces : []));
+    return found.find(({ shard, kept }) => shard && kept);
+  }
+
+  /** Undefined unless this node has a copy, or a data shard with all blocks of the range. */
+  #readStored(chunk: ChunkKey, range: Range, pieceBytes: number): AsyncIterable<StoredPiece> | undefined {
+    const { chunks, store, isLocal } = this.#options;
+    if (chunks.pieces.readable(chunk)) return chunks.read(chunk, range, pieceBytes);
+    for (const { node, shard } of shardPlacesOf(store.view, chunk)) {
+      const key = { ...chunk, shard };
+      const whole = isLocal(node) ? chunks.pieces.readable(key)?.whole : undefined;
+      if (!shard || !whole) continue;
+      const span = dataShardSpan(shard.data === 1 ? { ...shard, number: 0 } : shard, whole.size);
+      const { start, end } = blocksOf(range, whole.size);
+      if (span.offset % blockBytes !== 0 || start < span.offset || end > span.end) continue;
+      const pieces = chunks.read(key, { offset: start - span.offset, length: end - start }, pieceBytes);
+      return asPartOfChunk(pieces, span.offset, whole);
+    }
+    return undefined;
+  }
+
+  #assemble(chunk: ChunkKey, range: Range, terms: AssemblyTerms): Promise<Blocks> {
+    const { store } = this.#options;
+    const { expected, signal } = terms;
+    let usable = terms.known ?? [];
+    const read: Attempt["read"] = async (piece, offset, target) => {
+      try {
+        return await this.#options.pieces.read(
+          piece.node,
+          { ...chunk, shard: piece.shard },
+          { offset, target },
+          signal,
+        );
+      } catch (thrown) {
+        usable = usable.filter((other) => other !== piece);
+        throw thrown;
+      }
+    };
+    return this.#assemblies.run(async () => {
+      for (let searches = 0; ;) {
+        if (!isReadable(usable)) {
+          searches += 1;
+          usable = await searchPieces({ ...this.#options, view: store.view, chunk, expected, signal });
+        }
+        const tried = usable;
+        try {
+          return await this.#assembleFrom(tried, range, read);
+        } catch (thrown) {
+          const isOver = signal.aborted || usable === tried || (searches >= searchesMax && !isReadable(usable));
+          if (isOver) throw thrown;
+        }
+      }
+    }, signal);
+  }
+
+  async #assembleFrom(found: readonly ReportedPiece[], range: Range, read: Attempt["read"]): Promise<Blocks> {
+    const { isLocal } = this.#options;
+    const pieces = found.toSorted((a, b) => Number(isLocal(b.node)) - Number(isLocal(a.node)));
+    const copy = pieces.find(({ shard }) => !shard);
+    const group = shardsByScheme(pieces).find(({ scheme, shards }) => shards.size >= scheme.data);
+    const source = copy ?? group?.shards.values().next().value;
+    assert(source !== undefined, "the pieces must suffice to read their chunk");
+    const { size } = source;
+    const { start, end } = blocksOf(range, size);
+    const attempt = { offset: start, data: Buffer.allocUnsafeSlow(end - start), size, read };
+    if (!copy && group) await fillFromShards(attempt, group.scheme, group.shards);
+    const digest = { size, blocks: copy ? await read(copy, start, attempt.data) : source.blockCrc32c };
+    const blocks = { offset: start, data: attempt.data, digest };
+    if (checksumOfBlocks(digest) === source.crc32c && isIntact(blocks)) return blocks;
+    throw new QuorumError({ code: "corrupt", message: "the assembled chunk does not match its checksums" });
+  }
+}
+
+/** The whole blocks that overlap a range. @throws QuorumError `invalid_argument` */
+function blocksOf({ offset, length }: Range, size: number): { readonly start: number; readonly end: number } {
+  if (offset >= size) throw invalidArgument(`the chunk has ${size} bytes, so it has none at offset ${offset}`);
+  const end = length === 0 ? size : Math.min(size, Math.ceil((offset + length) / blockBytes) * blockBytes);
+  return { start: offset - (offset % blockBytes), end };
+}
+
+async function* asPartOfChunk(pieces: AsyncIterable<StoredPiece>, offset: number, { blocks }: ChunkDigest) {
+  const chunkChecksums = Uint32Array.from(blocks);
+  for await (const piece of pieces) yield { ...piece, offset: offset + piece.offset, chunkChecksums };
+}
+
+/** @param shards by number, the nearest first; at least as many as the scheme has data shards */
+async function fillFromShards(
+  { offset, data, size, read }: Attempt,
+  scheme: Scheme,
+  shards: ReadonlyMap<number, ReportedPiece>,
+): Promise<void> {
+  const bytes = shardBytes(scheme, size);
+  const parts: { readonly number: number; readonly from: number; readonly target: Uint8Array }[] = [];
+  for (let at = offset; at < offset + data.length;) {
+    const from = at % bytes;
+    const target = data.subarray(at - offset, at - offset + bytes - from);
+    parts.push({ number: Math.floor(at / bytes), from, target });
+    at += target.length;
+  }
+  const lost = parts.filter(({ number }) => !shards.has(number));
+  // The range of each shard that decoding needs.
+  const from = Math.min(...lost.map((part) => part.from));
+  const to = Math.max(...lost.map((part) => part.from + part.target.length));
+  const lengthIn = (number: number) => Math.max(0, Math.min(to, sizeOfShard({ ...scheme, number }, size)) - from);
+  const inputs = new Map<number, Uint8Array>();
+  const reads: Promise<unknown>[] = [];
+  const fetch = (number: number, start: number, target: Uint8Array): void => {
+    const piece = shards.get(number);
+    if (piece && target.length > 0) reads.push(read(piece, start, target));
+  };
+  for (const part of parts) {
+    fetch(part.number, part.from, part.target);
+    const isInput = shards.has(part.number) && part.from === from && part.target.length >= lengthIn(part.number);
+    if (isInput) inputs.set(part.number, part.target.subarray(0, lengthIn(part.number)));
+  }
+  for (const number of lost.length > 0 ? shards.keys() : []) {
+    if (inputs.size >= scheme.data || inputs.has(number)) continue;
+    const input = Buffer.allocUnsafeSlow(lengthIn(number));
+    inputs.set(number, input);
+    fetch(number, from, input);
+  }
+  // Wait for all, so that the next attempt knows of every piece that has failed.
+  const failed = (await Promise.allSettled(reads)).find((result) => result.status === "rejected");
+  if (failed) throw failed.reason;
+  for (const part of lost) {
+    const aligned = [...inputs].map(([number, input]) => [number, input.subarray(part.from - from)] as const);
+    computeShards(scheme, new Map(aligned), new Map([[part.number, part.target]]));
+  }
+}
+
+function isIntact({ offset, data, digest }: Blocks): boolean {
+  for (let at = 0; at < data.length; at += blockBytes) {
+    if (crc32c(data.subarray(at, at + blockBytes)) !== digest.blocks[(offset + at) / blockBytes]) return false;
+  }
+  return true;
+}

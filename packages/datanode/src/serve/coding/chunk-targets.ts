@@ -1,0 +1,42 @@
+/** Where the copies and shards of a chunk should be, under one view of the cluster. */
+import {
+  chunkAssignmentOf,
+  membersOf,
+  type NodeId,
+  type PiecePlace,
+  type Scheme,
+  schemeOfChunk,
+  shardHolders,
+  type ShardTable,
+  tableOf,
+} from "@quorumfs/core";
+import type { ClusterView } from "../../cluster/cluster-view.js";
+import type { ChunkKey } from "../../store/chunks/chunk-key.js";
+
+export interface ChunkTargets {
+  readonly copies: readonly PiecePlace<NodeId>[];
+  /** N. */
+  readonly replicas: number;
+  /** Undefined if the chunk should be copies. */
+  readonly shards: readonly PiecePlace<NodeId>[] | undefined;
+  readonly isCrowded: boolean;
+}
+
+/** @param bytes the size of the whole chunk */
+export function targetsOf(view: ClusterView, chunk: ChunkKey, bytes: number): ChunkTargets {
+  const assignment = chunkAssignmentOf(view.layout, chunk.upload, chunk.index);
+  const copies = (assignment ? membersOf(assignment) : []).map((node) => ({ node }));
+  const scheme = schemeOfChunk(view.buckets.get(chunk.owner.bucket)?.store, { ...chunk, bytes });
+  const table = scheme && tableOf(view.shardTables, scheme);
+  const shards = scheme && table && placesIn(table, scheme, chunk);
+  return { copies, replicas: assignment?.nodes.length ?? 0, shards, isCrowded: table?.crowded ?? false };
+}
+
+/** Where any table puts a shard of the chunk. It may still be stored under a scheme that its bucket had before. */
+export function shardPlacesOf(view: ClusterView, chunk: ChunkKey): readonly PiecePlace<NodeId>[] {
+  return view.shardTables.flatMap((table) => (table.scheme ? placesIn(table, table.scheme, chunk) : []));
+}
+
+function placesIn(table: ShardTable<NodeId>, { data, parity }: Scheme, chunk: ChunkKey): PiecePlace<NodeId>[] {
+  return shardHolders(table, chunk).map((node, number) => ({ node, shard: { data, parity, number } }));
+}

@@ -1,0 +1,208 @@
+import {
+  blockBytes,
+  bulkPieceBytesMax,
+  type CancelSignal,
+  checksumOfBlocks,
+  type Clock,
+  invalidArgument,
+  type NodeId,
+  QuorumError,
+} from "@quorumfs/core";
+import { plainBuffers } from "@quorumfs/platform";
+import { ChunkServiceService, type FindPiecesResponse, type FoundPiece } from "@quorumfs/proto";
+import type { ClusterStore } from "../../cluster/cluster-store.js";
+import type { Peer, Peers } from "../../cluster/peers.js";
+import type { ChunkContent, LocalPiece, StoredPiece } from "../../store/chunks/chunk.js";
+import type { ChunkKey } from "../../store/chunks/chunk-key.js";
+import type { ChunkStore } from "../../store/chunks/chunk-store.js";
+import { pushChunk } from "../chunks/chunk-push.js";
+import { ProgressWatch } from "../chunks/progress-watch.js";
+
+/** Chunks in one FindPieces call. */
+export const findChunksMax = 256;
+
+// A lookup only reads rows, but may wait for one commit.
+const findTimeoutMs = 5_000;
+// A live peer sends a piece in a few milliseconds. A reader can go on with other shards, so it need not wait long.
+const readStallMs = 5_000;
+
+/** A piece that a node has reported. `size` and `crc32c` are those of the whole chunk. */
+export interface ReportedPiece extends FoundPiece {
+  readonly node: NodeId;
+}
+
+export interface FindTerms {
+  readonly withBlocks?: boolean;
+  /** Asks the node to check whether it has work to do on these chunks. */
+  readonly review?: boolean;
+}
+
+export interface PiecePeersOptions {
+  readonly peers: Pick<Peers, "find">;
+  readonly chunks: Pick<ChunkStore, "pieces" | "read" | "begin">;
+  readonly store: Pick<ClusterStore, "view">;
+  readonly isLocal: (node: NodeId) => boolean;
+  readonly clock: Clock;
+}
+
+/** Access to the copies and shards that each DataNode stores: local ones directly, the others over the network. */
+export class PiecePeers {
+  readonly #options: PiecePeersOptions;
+
+  constructor(options: PiecePeersOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * The intact pieces that a node has of at most {@link findChunksMax} chunks, and the revision that it follows.
+   *
+   * @throws QuorumError `unavailable`
+   */
+  async find(
+    node: NodeId,
+    chunks: readonly ChunkKey[],
+    terms: FindTerms & { readonly signal: CancelSignal },
+  ): Promise<{ readonly pieces: readonly ReportedPiece[]; readonly revision: number }> {
+    const { withBlocks = false, review = false, signal } = terms;
+    const request = { chunks: [...chunks], withBlocks, review };
+    const { pieces, revision } = this.#options.isLocal(node)
+      ? await this.findHere(chunks, withBlocks)
+      : await this.#peer(node).bulk.unary(ChunkServiceService.findPieces, request, {
+          timeoutMs: findTimeoutMs,
+          signal,
+        });
+    return { pieces: pieces.map((piece) => ({ ...piece, node })), revision };
+  }
+
+  /** This node's answer to FindPieces. */
+  async findHere(chunks: readonly ChunkKey[], withBlocks: boolean): Promise<FindPiecesResponse> {
+    const { chunks: local, store } = this.#options;
+    if (chunks.length > findChunksMax) throw invalidArgument(`a request can name at most ${findChunksMax} chunks`);
+    const { pieces, revision } = await local.pieces.find(chunks, () => store.view.revision);
+    return {
+      pieces: pieces.flatMap((held, chunk) => held.flatMap((one) => reportOf(one, chunk, withBlocks))),
+      revision,
+    };
+  }
+
+  /**
+   * Fills `target` from a stored piece, beginning at `offset`. The bytes are verified on their node, but not again after
+   * the network: the caller checks what it assembles.
+   *
+   * @returns the checksums of all blocks of that piece
+   * @throws QuorumError `not_found`, `corrupt`, `unavailable`; `cancelled` by `signal`
+   */
+  async read(node: NodeId, key: ChunkKey, into: PieceTarget, signal: CancelSignal): Promise<readonly number[]> {
+    const filling = new Filling(into);
+    const range = { offset: into.offset, length: into.target.length };
+    if (this.#options.isLocal(node)) {
+      for await (const piece of this.#options.chunks.read(key, range, bulkPieceBytesMax)) {
+        filling.take(piece);
+        piece.release?.();
+      }
+    } else await this.#readRemote(node, { ...key, ...range }, filling, signal);
+    return filling.finish();
+  }
+
+  /**
+   * Stores a piece on a node. Resolves when it is durable there.
+   *
+   * @throws QuorumError as {@link pushChunk}
+   */
+  async write(node: NodeId, key: ChunkKey, piece: BuiltPiece, signal: CancelSignal): Promise<void> {
+    const { chunks, isLocal, clock } = this.#options;
+    const { content, bytes } = piece;
+    if (!isLocal(node)) {
+      const channel = this.#peer(node).bulk;
+      return pushChunk({ channel, key, content, pieces: () => [{ data: bytes }], clock, signal });
+    }
+    const write = await chunks.begin(key, content, signal);
+    if (write === "held") return;
+    await write.write(bytes);
+    await write.commit();
+  }
+
+  #readRemote(
+    node: NodeId,
+    wanted: ChunkKey & { readonly offset: number; readonly length: number },
+    filling: Filling,
+    signal: CancelSignal,
+  ): Promise<void> {
+    // A deadline would rule out a bulk connection.
+    const stream = this.#peer(node).bulk.duplex(ChunkServiceService.readChunk, { signal });
+    return new Promise((resolve, reject) => {
+      const onStall = () => {
+        reject(new QuorumError({ code: "unavailable", message: `DataNode ${node} is not sending any data` }));
+        stream.cancel();
+      };
+      const watch = new ProgressWatch({ clock: this.#options.clock, limitMs: readStallMs, onStall });
+      stream.onMessage(({ offset, data, chunkCrc32c }) => {
+        watch.wait();
+        filling.take({ offset, data, chunkChecksums: chunkCrc32c });
+        plainBuffers.giveBack(data);
+      });
+      stream.onEnd((error) => {
+        watch.end();
+        if (error) reject(error);
+        else resolve();
+      });
+      watch.wait();
+      stream.write({ ...wanted, stored: true, largePieces: stream.isBulk });
+      stream.end();
+    });
+  }
+
+  #peer(node: NodeId): Peer {
+    const peer = this.#options.peers.find(node);
+    if (peer) return peer;
+    throw new QuorumError({ code: "unavailable", message: `the address of DataNode ${node} is unknown` });
+  }
+}
+
+/** A copy or a shard in memory. */
+export interface BuiltPiece {
+  readonly content: ChunkContent;
+  readonly bytes: Uint8Array;
+}
+
+interface PieceTarget {
+  readonly offset: number;
+  /** At least one byte. */
+  readonly target: Uint8Array;
+}
+
+/** Copies the wanted bytes out of the whole blocks that a read yields. */
+class Filling {
+  readonly #into: PieceTarget;
+  #next: number;
+  #blocks: readonly number[] | undefined;
+
+  constructor(into: PieceTarget) {
+    this.#into = into;
+    this.#next = into.offset - (into.offset % blockBytes);
+  }
+
+  take(piece: Pick<StoredPiece, "offset" | "data"> & { readonly chunkChecksums?: Iterable<number> }): void {
+    const { offset, target } = this.#into;
+    if (piece.offset !== this.#next || piece.offset >= offset + target.length) return;
+    this.#blocks ??= [...(piece.chunkChecksums ?? [])];
+    this.#next += piece.data.length;
+    const wanted = piece.data.subarray(Math.max(0, offset - piece.offset), offset + target.length - piece.offset);
+    target.set(wanted, Math.max(0, piece.offset - offset));
+  }
+
+  finish(): readonly number[] {
+    if (this.#blocks && this.#next >= this.#into.offset + this.#into.target.length) return this.#blocks;
+    throw new QuorumError({ code: "corrupt", message: `the piece ended after ${this.#next} bytes` });
+  }
+}
+
+/** Nothing if the piece is damaged. */
+export function reportOf({ key, content, isKept }: LocalPiece, chunk: number, withBlocks = false): FoundPiece[] {
+  if (!content) return [];
+  const { whole } = content;
+  const size = whole?.size ?? content.size;
+  const crc32c = whole ? checksumOfBlocks(whole) : content.checksum;
+  const blockCrc32c = withBlocks && whole ? [...whole.blocks] : [];
+  return [{ chunk, shard: key.shard, size, crc32c, blockCrc32c, kept: isKept }];
+}

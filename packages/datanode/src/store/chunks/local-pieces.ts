@@ -1,0 +1,95 @@
+import { type BucketId, noop } from "@quorumfs/core";
+import type { ChunkContent, LocalPiece } from "./chunk.js";
+import type { ChunkDamage } from "./chunk-damage.js";
+import type { ChunkIndex } from "./chunk-index.js";
+import { bucketKeyBytes, type ChunkKey, chunkKeyBytes, chunkKeyOf, uploadPartOf } from "./chunk-key.js";
+import { openChunkRow } from "./chunk-rows.js";
+import type { IndexChange } from "./index-change.js";
+import { prefixRange } from "./row-range.js";
+
+export interface LocalPiecesOptions {
+  readonly index: ChunkIndex;
+  readonly damage: ChunkDamage;
+  readonly hasStore: (bucket: BucketId) => boolean;
+  /** Deletes what `select` returns when it is called within a change of the index. */
+  readonly drop: (select: () => readonly ChunkKey[]) => Promise<void>;
+}
+
+/** The chunk store as erasure coding sees it: by chunk, the copy and the shards that this node holds. */
+export class LocalPieces {
+  readonly #options: LocalPiecesOptions;
+  #listener: (chunk: ChunkKey) => void = noop;
+
+  constructor(options: LocalPiecesOptions) {
+    this.#options = options;
+  }
+
+  usage(): { readonly shards: number; readonly shardBytes: number } {
+    const { shards, shardBytes } = this.#options.index.totals;
+    return { shards, shardBytes };
+  }
+
+  /**
+   * The pieces of each chunk. The lookup is a change of the index, so it reports nothing that is not durable yet, and
+   * nothing that an earlier {@link drop} has decided to delete.
+   *
+   * @param revision called at the moment of the lookup
+   */
+  find(
+    chunks: readonly ChunkKey[],
+    revision: () => number,
+  ): Promise<{ readonly pieces: readonly (readonly LocalPiece[])[]; readonly revision: number }> {
+    return this.#options.index.change((change) => ({
+      pieces: chunks.map((chunk) => this.#piecesOf(change, chunk)),
+      revision: revision(),
+    }));
+  }
+
+  /** Undefined if the piece is not here, or is known to be damaged. Retired pieces can still be read. */
+  readable(key: ChunkKey): ChunkContent | undefined {
+    const { index, damage } = this.#options;
+    const keyBytes = chunkKeyBytes(key);
+    const row = index.chunk(keyBytes);
+    return row === "damaged" || damage.has(keyBytes) ? undefined : row;
+  }
+
+  /** Deletes pieces durably, unless `isAllowed` has become false by the time of the commit. */
+  drop(keys: readonly ChunkKey[], isAllowed: () => boolean): Promise<void> {
+    return this.#options.drop(() => (isAllowed() ? keys : []));
+  }
+
+  /** Each chunk of the bucket that has a piece here, once. */
+  async *chunksOf(bucket: BucketId): AsyncGenerator<ChunkKey, void, undefined> {
+    const { index } = this.#options;
+    let last: Buffer | undefined;
+    for await (const { key } of index.scan(index.tables.chunks, prefixRange(bucketKeyBytes(bucket)))) {
+      const piece = chunkKeyOf(key);
+      if (!piece || last?.equals(key.subarray(0, last.length))) continue;
+      const chunk = { ...piece, shard: undefined };
+      last = chunkKeyBytes(chunk);
+      yield chunk;
+    }
+  }
+
+  /** Reports a chunk of which a piece was stored, kept or retired, in a bucket with a store. At most one listener. */
+  onChange(listener: (chunk: ChunkKey) => void): void {
+    this.#listener = listener;
+  }
+
+  /** For the rest of the chunk store. */
+  changed({ owner, upload, index }: ChunkKey): void {
+    if (this.#options.hasStore(owner.bucket)) this.#listener({ owner, upload, index });
+  }
+
+  #piecesOf(change: IndexChange, chunk: ChunkKey): readonly LocalPiece[] {
+    const { index, damage } = this.#options;
+    const chunkKey = chunkKeyBytes(chunk);
+    const keptAtMs = change.keptAtMs(uploadPartOf(chunkKey));
+    return change.rows(index.tables.chunks, prefixRange(chunkKey), Infinity).flatMap(({ key: keyBytes, value }) => {
+      const key = chunkKeyOf(keyBytes);
+      const row = openChunkRow(keyBytes, value);
+      const isKept = keptAtMs !== undefined && (row?.retiredAtMs ?? 0) === 0;
+      return key ? [{ key, content: damage.has(keyBytes) ? undefined : row, isKept, keptAtMs: keptAtMs ?? 0 }] : [];
+    });
+  }
+}
