@@ -170,6 +170,7 @@ class SystemRun {
       admin,
       coverage: this.coverage,
       files: names,
+      published: () => this.#layouts.cluster,
       versionChunks: inventory?.chunks,
       skipsDays: !this.#plan.hasty,
       withinMs: healingMs + (this.#plan.hasty ? 0 : lingeringMs),
@@ -226,7 +227,7 @@ class SystemRun {
   }
 
   #userOf(caller: Caller): SimulatedUser {
-    const { buckets, filesPerBucket, largeShare, thinkMs } = this.#plan;
+    const { buckets, filesPerBucket, largeShare, largeBytes, thinkMs } = this.#plan;
     return new SimulatedUser({
       ...caller,
       world: this.#world,
@@ -236,6 +237,7 @@ class SystemRun {
       buckets: buckets.map((bucket) => bucket.name),
       filesPerBucket,
       largeShare,
+      largeBytes,
       thinkMs,
     });
   }

@@ -20,6 +20,8 @@ export interface VersionUserOptions {
   readonly files: number;
   /** Share of puts whose content is one chunk. */
   readonly largeShare: number;
+  /** The least size of a large version. Default: just too large to travel with votes. */
+  readonly largeBytes?: number | undefined;
   /** The user purges nothing from a history this short, so that old versions are there to be checked at the end. */
   readonly versionsKept: number;
   /** Each call gets one of these. */
@@ -102,9 +104,9 @@ export class VersionUser {
   }
 
   #put(file: string): Promise<void> {
-    const { client, random, largeShare } = this.#options;
+    const { client, random, largeShare, largeBytes = inlineBytesMax } = this.#options;
     const line = `${this.#unique()}|`;
-    const content = Buffer.alloc((random.chance(largeShare) ? inlineBytesMax : 0) + line.length, line);
+    const content = Buffer.alloc((random.chance(largeShare) ? largeBytes : 0) + line.length, line);
     const value = hash("sha256", content);
     return this.#perform(file, { kind: "create", value }, async (call) => [
       seenOf((await client.put(file, content, call)).file, value),

@@ -31,7 +31,7 @@ function subject(before: State, after: State = "intact") {
       },
     },
     fetch: {
-      fetch: async (_key, { into, signal }: FetchOptions) => {
+      restore: async (_key, { into, signal }: FetchOptions) => {
         const target = await into(content, signal);
         if (target !== "held") await target.commit();
       },
@@ -69,6 +69,6 @@ test("a chunk that was rewritten meanwhile is not fetched", async () => {
 test("the repair throws if no replica has the chunk", async () => {
   const failure = new QuorumError({ code: "not_found", message: "no other replica has it" });
   const store = { verify: async () => "damaged" as const, replace: () => Promise.reject(failure) };
-  const repair = new ChunkRepair({ store, fetch: { fetch: () => Promise.reject(failure) } });
+  const repair = new ChunkRepair({ store, fetch: { restore: () => Promise.reject(failure) } });
   await expect(repair.repair(key, never)).rejects.toBe(failure);
 });

@@ -15,7 +15,8 @@ test("a large piece may take minutes, as long as a block of it arrives every 30 
     write: jest.fn(),
     fail: jest.fn(),
   };
-  new WriteCall({ stream, signal: never, store, clock, counts: {}, fromClient: true, keyOf: () => keyOf(1, 0) });
+  const begin = (key, content) => store.begin(key, content, never);
+  new WriteCall({ stream, signal: never, begin, clock, counts: {}, keyOf: () => keyOf(1, 0) });
   deliver({ part: { $case: "header", value: { size: 16 * blockBytes, crc32c: 0 } } });
   await settle();
 

@@ -8,9 +8,11 @@
 import { Buffer } from "node:buffer";
 import type { QuorumFs } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
+import type { Cluster } from "@quorumfs/proto";
 import type { Coverage } from "../../simulation/coverage.js";
 import type { SimulatedCluster } from "../cluster/simulated-cluster.js";
 import type { Volume } from "../storage/volume.js";
+import { shardFaultOf } from "./shards.js";
 
 const firstPauseMs = 2_000;
 const longestPauseMs = 30_000;
@@ -25,6 +27,7 @@ export interface ChunkCheckOptions {
   readonly coverage: Coverage;
   /** Every file that may exist. */
   readonly files: readonly string[];
+  readonly published: () => Cluster | undefined;
   /** The chunks that the versions in a versioned bucket name. `explain` knows only those of current versions. */
   readonly versionChunks: number | undefined;
   /** Leases last hours, so each check advances all wall clocks by a day. Nodes are also told to scrub once. */
@@ -60,7 +63,10 @@ export async function untilOnlyNamedChunks(options: ChunkCheckOptions): Promise<
       latest && !hasLeft ? [{ name: machine.name, nodeId: latest.nodeId, volume }] : [],
     );
     const named = await namedBy(options);
-    const fault = typeof named === "string" ? named : faultOf(named, stores);
+    const published = options.published();
+    const check = (chunks: NamedChunks) =>
+      published?.shardTables ? shardFaultOf(published, chunks.chunks, stores) : faultOf(chunks, stores);
+    const fault = typeof named === "string" ? named : check(named);
     if (typeof named !== "string" && fault === undefined) {
       count(coverage, named, stores);
       return;

@@ -73,5 +73,8 @@ function whatNodeLacks({ id, state, load }: NodeInfo): string | undefined {
   if (sync.leavingPartitions > 0) return `node ${id} gives up ${sync.leavingPartitions} partitions: ${sync.obstacle}`;
   if (sync.behindRecords + sync.behindChunks > 0)
     return `node ${id} lacks ${sync.behindRecords} records, ${sync.behindChunks} chunks`;
+  const { coding } = load;
+  if (coding && (coding.scanning || coding.degraded.length + coding.convertingBytes + coding.leavingBytes > 0))
+    return `node ${id} is coding: ${JSON.stringify(coding)}`;
   return undefined;
 }

@@ -1,4 +1,4 @@
-import { ClusterServiceService, type Partition, type WatchLayoutResponse } from "@quorumfs/proto";
+import { type Cluster, ClusterServiceService, type Partition, type WatchLayoutResponse } from "@quorumfs/proto";
 
 /**
  * Checks that each published layout follows from the previous one by the rules of joint quorums.
@@ -10,6 +10,8 @@ export class LayoutWatch {
   #number = 0;
   #partitions: readonly Partition[] = [];
   #published = 0;
+  /** The newest that was published. */
+  cluster: Cluster | undefined;
 
   /** Layouts that differed from the one before. */
   get published(): number {
@@ -23,6 +25,7 @@ export class LayoutWatch {
     if (update?.$case !== "cluster" || update.value.revision <= this.#revision) return;
     const { revision, layout, replicas } = update.value;
     this.#revision = revision;
+    this.cluster = update.value;
     if (!layout) return;
     if (layout.number < this.#number) throw new Error(`layout ${layout.number} was published after ${this.#number}`);
     if (layout.number > this.#number) this.#published += 1;

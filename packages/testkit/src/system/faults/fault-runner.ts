@@ -201,6 +201,15 @@ export class FaultRunner {
         await this.#change("resize", () => this.#options.admin.layout.apply([], terms));
         break;
       }
+      case "scheme": {
+        const { buckets } = this.#options.admin;
+        const { scheme, afterMs } = fault;
+        await this.#change("scheme", async () => {
+          const terms = { timeoutMs: 10_000 };
+          for (const { name } of await buckets.list(terms)) await buckets.setStore(name, { scheme, afterMs }, terms);
+        });
+        break;
+      }
       case "stop change":
         await this.#change("stop change", () => this.#options.admin.layout.stop({ timeoutMs: 10_000 }));
         break;

@@ -1,3 +1,4 @@
+import { parseScheme, widthOf } from "@quorumfs/core";
 import type { Prng } from "../../simulation/prng.js";
 
 interface Timed {
@@ -55,6 +56,8 @@ export type Change =
   | (OnServer & { readonly kind: "replace" })
   /** N is changed. Only `withResizes` plans this. */
   | (Timed & { readonly kind: "resize"; readonly replicas: number })
+  /** All buckets get this scheme. Only `withSchemes` plans this. */
+  | (Timed & { readonly kind: "scheme"; readonly scheme: string; readonly afterMs: number })
   /** The layout change in progress is stopped. */
   | (Timed & { readonly kind: "stop change" })
   /** The disk is wiped. */
@@ -63,7 +66,7 @@ export type Change =
   | (OnServer & { readonly kind: "old disk" });
 
 export type FaultKind = Fault["kind"];
-type DrawnKind = Exclude<FaultKind, "resize">;
+type DrawnKind = Exclude<FaultKind, "resize" | "scheme">;
 
 export interface FaultRanges {
   readonly nodes: number;
@@ -144,6 +147,22 @@ export function withResizes(
     replicas: least + random.below(nodes - least + 1),
   }));
   return [...faults, ...resizes].sort((a, b) => a.atMs - b.atMs);
+}
+
+/** Adds a scheme at the start, and changes of it. Each of them survives the one loss that a run may have. */
+export function withSchemes(
+  random: Prng,
+  { faults, nodes, troubleMs }: Pick<FaultRanges, "nodes" | "troubleMs"> & { readonly faults: readonly Fault[] },
+): readonly Fault[] {
+  const schemes = ["2+1", "2x", "3+1", "2+2", "3+2", "4+2"].filter((name) => widthOf(parseScheme(name)) <= nodes);
+  const changes = Array.from({ length: 1 + random.below(5) }, (_, index): Fault => ({
+    kind: "scheme",
+    atMs: index === 0 ? 0 : random.between(0, troubleMs),
+    forMs: 0,
+    scheme: index > 0 && random.chance(0.3) ? "default" : random.pick(schemes),
+    afterMs: random.pick([0, 0, 2_000]),
+  }));
+  return [...changes, ...faults].sort((a, b) => a.atMs - b.atMs);
 }
 
 /** Each run uses only a few kinds, so that some runs are calm and others repeat one fault often. */

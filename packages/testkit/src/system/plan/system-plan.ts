@@ -2,7 +2,7 @@
 import type { DurabilityClass } from "@quorumfs/client";
 import type { QuorumSettings } from "@quorumfs/core";
 import { Prng } from "../../simulation/prng.js";
-import { drawFaults, type Fault, makesForget } from "./faults.js";
+import { drawFaults, type Fault, makesForget, withResizes, withSchemes } from "./faults.js";
 
 export interface PlannedBucket extends QuorumSettings {
   readonly name: string;
@@ -29,6 +29,8 @@ export interface SystemPlan {
   readonly filesPerBucket: number;
   /** Share of puts that are too large to travel with votes. */
   readonly largeShare: number;
+  /** The least size of such a put, if it is more than needed for that. */
+  readonly largeBytes?: number;
   /** Longest pause of a client between two operations. */
   readonly thinkMs: number;
   /** How long faults happen. */
@@ -104,5 +106,20 @@ export function drawSystemPlan(seed: number): SystemPlan {
     clients: plan.clients + 1,
     largeShare: random.pick([0, 0.2, 0.5]),
     versions: { files: 1 + random.below(2), switchesAtMs: switches.sort((a, b) => a - b) },
+  };
+}
+
+/** A plan with files that are large enough to be coded, and with changes of their scheme and sometimes of N. */
+export function drawCodedPlan(seed: number): SystemPlan {
+  const random = new Prng(seed);
+  const plan = drawSystemPlan(seed);
+  const faults = withSchemes(random, plan);
+  return {
+    ...plan,
+    operations: Math.min(plan.operations, 25),
+    largeShare: random.pick([0.4, 0.8]),
+    // Shards of the second size end at block boundaries under some schemes, and not under others.
+    largeBytes: random.pick([256, 382]) * 1024,
+    faults: random.chance(0.3) ? withResizes(random, { ...plan, faults }) : faults,
   };
 }

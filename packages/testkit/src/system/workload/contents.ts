@@ -26,8 +26,8 @@ export class Contents {
     return piece;
   }
 
-  static largeSize(extraBytes: number): number {
-    return largeBytesMin + extraBytes;
+  static largeSize(extraBytes: number, leastBytes = largeBytesMin): number {
+    return leastBytes + extraBytes;
   }
 
   etagOf(name: string): string {

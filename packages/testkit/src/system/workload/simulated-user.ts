@@ -16,6 +16,7 @@ export interface WorkloadOptions {
   readonly buckets: readonly string[];
   readonly filesPerBucket: number;
   readonly largeShare: number;
+  readonly largeBytes?: number | undefined;
   readonly thinkMs: number;
 }
 
@@ -202,11 +203,11 @@ export class SimulatedUser {
     kind: "put" | "put if version" | "put if absent" | "put if match",
     name: string,
   ): Promise<QuorumError | undefined> {
-    const { history, contents, largeShare } = this.#options;
+    const { history, contents, largeShare, largeBytes } = this.#options;
     this.#writes += 1;
     const value = `${this.#name}-${this.#writes}`;
     const isLarge = this.#isLarge(name) && this.#random.chance(largeShare);
-    const size = isLarge ? Contents.largeSize(this.#random.below(2_000)) : this.#random.below(300);
+    const size = isLarge ? Contents.largeSize(this.#random.below(2_000), largeBytes) : this.#random.below(300);
     const content = contents.make(value, size);
     const known = this.#known.get(name);
     const condition = conditionOf(kind, known);

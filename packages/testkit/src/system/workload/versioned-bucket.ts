@@ -79,13 +79,14 @@ export class VersionedBucket {
 
   #userOf(caller: Caller): VersionUser {
     const { files } = this.#versions;
-    const { largeShare } = this.#plan;
+    const { largeShare, largeBytes } = this.#plan;
     const nowMs = () => this.#world.nowMs;
     return new VersionUser({
       ...caller,
       bucket,
       files,
       largeShare,
+      largeBytes,
       versionsKept: 0,
       timeoutsMs,
       nowMs,

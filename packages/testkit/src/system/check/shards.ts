@@ -1,0 +1,68 @@
+/** What the disks must hold of buckets with a scheme, once the cluster has healed. */
+import { Buffer } from "node:buffer";
+import { schemeOfChunk, shardHolders, tableOf } from "@quorumfs/core";
+import type { Cluster } from "@quorumfs/proto";
+import type { Volume } from "../storage/volume.js";
+
+const chunkRowSizeAt = { copy: 4, shard: 20 } as const;
+
+/** A row of the table of chunks, decoded independently of the DataNode's code. */
+interface Piece {
+  readonly node: number;
+  readonly bucket: number;
+  readonly upload: Buffer;
+  readonly index: number;
+  readonly bytes: number;
+  /** Data shards, parity shards and number; empty for a copy. */
+  readonly shard: readonly number[];
+}
+
+/**
+ * @param chunks how many the versions name
+ * @returns the first chunk that is not exactly N copies, or exactly the shards of its scheme on their holders
+ */
+export function shardFaultOf(
+  cluster: Cluster,
+  chunks: number,
+  stores: readonly { readonly nodeId: number; readonly volume: Volume }[],
+): string | undefined {
+  const byChunk = new Map<string, Piece[]>();
+  for (const { nodeId, volume } of stores) {
+    const rows = volume.rows("chunks");
+    if (volume.files.size !== rows.size) return `node ${nodeId} has ${volume.files.size} files for ${rows.size} rows`;
+    for (let at = 0; at < rows.size; at += 1) {
+      const key = Buffer.from(rows.keyAt(at) ?? "", "latin1");
+      const end = key.indexOf(0, 4) + 21;
+      const shard = [...key.subarray(end)];
+      const bytes = rows.get(key)?.readUInt32LE(chunkRowSizeAt[shard.length > 0 ? "shard" : "copy"]) ?? 0;
+      const name = {
+        bucket: key.readUInt32BE(0),
+        upload: key.subarray(end - 20, end - 4),
+        index: key.readUInt32BE(end - 4),
+      };
+      const chunk = key.toString("hex", 0, end);
+      byChunk.set(chunk, [...(byChunk.get(chunk) ?? []), { node: nodeId, ...name, bytes, shard }]);
+    }
+  }
+  if (byChunk.size !== chunks) return `there are ${byChunk.size} chunks, and versions name ${chunks}`;
+  return [...byChunk.values()].map((pieces) => faultOf(cluster, pieces)).find((fault) => fault !== undefined);
+}
+
+function faultOf(cluster: Cluster, pieces: readonly Piece[]): string | undefined {
+  const [first] = pieces;
+  if (!first) return undefined;
+  const scheme = schemeOfChunk(cluster.buckets.find(({ id }) => id === first.bucket)?.store, first);
+  const table = scheme && tableOf(cluster.shardTables?.tables ?? [], scheme);
+  const found = pieces.map(({ node, shard }) => `${shard.join("/") || "a copy"} on node ${node}`).sort();
+  const copies = pieces.filter(({ shard }) => shard.length === 0).length;
+  if (!scheme || !table) {
+    const isRight = copies === cluster.replicas && pieces.length === copies;
+    return isRight ? undefined : `a chunk should be ${cluster.replicas} copies, and has ${found.join(", ")}`;
+  }
+  if (table.crowded && copies === cluster.replicas) return undefined;
+  const wanted = shardHolders(table, first)
+    .map((node, number) => `${scheme.data}/${scheme.parity}/${number} on node ${node}`)
+    .sort();
+  if (wanted.join() === found.join()) return undefined;
+  return `a chunk should be ${wanted.join(", ")}, and has ${found.join(", ")}`;
+}
