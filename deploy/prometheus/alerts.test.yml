@@ -174,6 +174,27 @@ tests:
               description: One of their DataNodes is down or lost, and no other one has taken over.
               runbook_url: docs/ALERTS.md#quorumfsunderreplicated
 
+  - name: chunks lose shards, and then become unreadable
+    interval: 1m
+    input_series:
+      - series: quorumfs_supernode_degraded_chunks{spare="1"}
+        values: 5x30 0x40
+      - series: quorumfs_supernode_degraded_chunks{spare="0"}
+        values: 0x30 5x40
+      - series: quorumfs_supernode_degraded_chunks{spare="unreadable"}
+        values: 0x60 2x10
+      - series: quorumfs_supernode_schemes_crowded
+        values: 0x50 1x20
+    promql_expr_test:
+      - expr: count(ALERTS{alertname=~"QuorumFS(Shards.*|SchemeCrowded)", alertstate="firing"}) or vector(0)
+        eval_time: 55m
+        exp_samples:
+          - value: 0
+      - expr: count(ALERTS{alertname=~"QuorumFS(Shards.*|SchemeCrowded)", alertstate="firing"})
+        eval_time: 65m
+        exp_samples:
+          - value: 3
+
   - name: one operation in fifty fails, and one in a thousand
     interval: 15s
     input_series:

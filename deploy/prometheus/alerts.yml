@@ -65,6 +65,33 @@ groups:
           summary: "{{ $value }} partitions have been missing a replica for 20 minutes"
           description: One of their DataNodes is down or lost, and no other one has taken over.
           runbook_url: docs/ALERTS.md#quorumfsunderreplicated
+      - alert: QuorumFSShardsLost
+        expr: quorumfs_supernode_degraded_chunks{spare="unreadable"} > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $value }} chunks cannot be read"
+          description: Too few of their shards are on DataNodes that are up.
+          runbook_url: docs/ALERTS.md#quorumfsshardslost
+      - alert: QuorumFSShardsMissing
+        expr: sum without (spare) (quorumfs_supernode_degraded_chunks{spare!="unreadable"}) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} chunks have been missing shards for an hour"
+          description: A DataNode is down and was not replaced, or repair is slow or blocked.
+          runbook_url: docs/ALERTS.md#quorumfsshardsmissing
+      - alert: QuorumFSSchemeCrowded
+        expr: quorumfs_supernode_schemes_crowded > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: The cluster has too few machines for a scheme
+          description: One machine holds more shards of a chunk than the scheme can lose.
+          runbook_url: docs/ALERTS.md#quorumfsschemecrowded
       - alert: QuorumFSNodeBehind
         expr: quorumfs_datanode_in_sync == 0
         for: 30m

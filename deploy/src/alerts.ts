@@ -99,6 +99,38 @@ export const alerts: readonly Alert[] = [
     todo: "Find the nodes with `quorumfs node list` and the files with `quorumfs state --under-replicated`, which also lists files that a node still has to catch up with. Bring the node back. If only as many nodes are left as each file has replicas, none can take over: add one.",
   },
   {
+    name: "ShardsLost",
+    severity: "critical",
+    expr: 'quorumfs_supernode_degraded_chunks{spare="unreadable"} > 0',
+    forAtLeast: "1m",
+    summary: "{{ $value }} chunks cannot be read",
+    description: "Too few of their shards are on DataNodes that are up.",
+    meaning:
+      "More shards are out of reach than the bucket's scheme has parity. Reads of these parts of their files fail until enough nodes are back.",
+    todo: "Find the nodes that are down with `quorumfs node list`, and start them. Do not empty a data directory or declare a node lost: it may hold the shards that are needed.",
+  },
+  {
+    name: "ShardsMissing",
+    severity: "warning",
+    expr: 'sum without (spare) (quorumfs_supernode_degraded_chunks{spare!="unreadable"}) > 0',
+    forAtLeast: "1h",
+    summary: "{{ $value }} chunks have been missing shards for an hour",
+    description: "A DataNode is down and was not replaced, or repair is slow or blocked.",
+    meaning: "No data is lost, but these chunks survive fewer failures than their scheme promises.",
+    todo: "`quorumfs status` says how many more shards they can lose, how long repair will take, and what blocks it. Bring the node back, or [replace it](OPERATIONS.md#replace-a-disk-or-a-machine).",
+  },
+  {
+    name: "SchemeCrowded",
+    severity: "warning",
+    expr: "quorumfs_supernode_schemes_crowded > 0",
+    forAtLeast: "10m",
+    summary: "The cluster has too few machines for a scheme",
+    description: "One machine holds more shards of a chunk than the scheme can lose.",
+    meaning:
+      "Losing that machine can lose files that are already coded. New files remain N copies, and take more space.",
+    todo: "`quorumfs doctor` names the buckets. Add a machine and run `quorumfs layout apply`, or [choose another scheme](REDUNDANCY.md).",
+  },
+  {
     name: "NodeBehind",
     severity: "warning",
     expr: "quorumfs_datanode_in_sync == 0",

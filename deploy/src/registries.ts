@@ -28,6 +28,8 @@ function superNodeRegistry(): Registry {
     state: {
       members: [],
       healthOf: () => "down",
+      loadOf: () => undefined,
+      shardTables: undefined,
       layout: undefined,
       targets: undefined,
       quorumsAt: () => [],

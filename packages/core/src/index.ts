@@ -28,6 +28,7 @@ export * from "./bucket-rules/notifications.js";
 export * from "./coding/bucket-store.js";
 export * from "./coding/next-step.js";
 export * from "./coding/scheme.js";
+export * from "./coding/schemes-in-use.js";
 export * from "./content/chunk-partition.js";
 export { isContentHash, partsEtagPrefixBytes } from "./content/content-hash.js";
 export { checksumOfBlocks, combineCrc32c } from "./content/crc-combine.js";

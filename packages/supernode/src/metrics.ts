@@ -7,6 +7,7 @@ import {
   type HistogramFamily,
   type Metrics,
 } from "@quorumfs/service/metrics";
+import { type CodingReadings, declareCoding } from "./coding-metrics.js";
 import { quorumCounter } from "./cluster/quorum-counter.js";
 import type { ClusterState } from "./cluster/cluster-state.js";
 import { roles } from "./cluster/member.js";
@@ -31,10 +32,8 @@ export interface SuperNodeInstruments {
 
 /** The sources of the metrics that are read at each scrape. */
 export interface SuperNodeReadings {
-  readonly state: Pick<
-    ClusterState,
-    "members" | "healthOf" | "layout" | "targets" | "change" | "buckets" | "quorumsAt"
-  >;
+  readonly state: CodingReadings &
+    Pick<ClusterState, "members" | "healthOf" | "layout" | "targets" | "change" | "buckets" | "quorumsAt">;
   readonly heartbeats: { readonly received: number };
   readonly events: {
     readonly counts: ReadonlyMap<string, number>;
@@ -109,6 +108,7 @@ function outcomes(...names: readonly string[]): readonly { readonly outcome: str
 export function declareReadings(metrics: Gauges, readings: SuperNodeReadings): void {
   declareNodes(metrics, readings);
   declareLayout(metrics, readings);
+  declareCoding(metrics, readings.state);
   declareEvents(metrics, readings);
 }
 

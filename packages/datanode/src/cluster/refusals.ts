@@ -5,7 +5,9 @@
 import {
   assignmentsOf,
   firstQuorumsOf,
+  groupsLackingShards,
   quorumsFor,
+  tablesInUse,
   type BackOff,
   type Clock,
   type Disk,
@@ -149,17 +151,25 @@ export class Refusals {
  * acknowledged a chunk, at least W - 1 are others. At most N - 1 - R others are down, which is at most W - 2 since R +
  * W > N, so a live node has the chunk.
  *
+ * The others that are up must also hold enough shards of each scheme. Shards may still be on their way to the nodes that
+ * the tables name, so it also waits until the others have checked their chunks, and found none unreadable.
+ *
  * @param cluster the SuperNode's current description
  */
 export function isDispensable(cluster: Cluster, node: number): boolean {
   const { layout, buckets, nodes } = cluster;
   if (!layout) return true;
   const up = new Set(nodes.filter(({ state }) => state === NodeState.NODE_STATE_UP).map(({ id }) => id));
+  const isOtherUp = (id: number): boolean => id !== node && up.has(id);
+  const lacking = tablesInUse(cluster).flatMap((table) => groupsLackingShards(table, isOtherUp));
+  if (lacking.some((group) => group.includes(node))) return false;
+  const reports = nodes.flatMap(({ id, load }) => (isOtherUp(id) ? (load?.coding ?? []) : []));
+  if (reports.some(({ scanning, degraded }) => scanning || degraded.some(({ spare }) => spare < 0))) return false;
   const quorums = buckets.map((bucket) => firstQuorumsOf(bucket, cluster.replicas));
   const needed = (size: number): number =>
     Math.max(Math.floor(size / 2) + 1, ...quorums.map((first) => quorumsFor(first, size).read));
   const goesOn = (group: readonly number[]): boolean =>
-    !group.includes(node) || group.filter((id) => id !== node && up.has(id)).length >= needed(group.length);
+    !group.includes(node) || group.filter(isOtherUp).length >= needed(group.length);
   return assignmentsOf(layout).every(
     ({ nodes: holders, joining, survivors }) =>
       (survivors ? !holders.includes(node) : goesOn(holders)) && goesOn(joining),

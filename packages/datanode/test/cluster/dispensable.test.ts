@@ -62,6 +62,23 @@ describe("whether the cluster can do without node 1", () => {
     expect(isDispensable(clusterOf(given), 1)).toBe(expected);
   });
 
+  it("the cluster needs a node until enough shards are on other nodes that are up", () => {
+    const scheme = { data: 2, parity: 1 };
+    const coded = (up) => ({
+      ...clusterOf({
+        up,
+        partitions: [{ nodes: [2, 3, 4] }],
+        buckets: [{ store: { scheme, afterMs: 0, classes: [] } }],
+      }),
+      shardTables: { tables: [{ scheme, nodes: [1, 2, 5], crowded: false }] },
+    });
+    expect(isDispensable(coded([2, 3, 4]), 1)).toBe(false);
+    const complete = coded([2, 3, 4, 5]);
+    expect(isDispensable(complete, 1)).toBe(true);
+    complete.nodes[1].load = { coding: { degraded: [{ spare: -1 }] } };
+    expect(isDispensable(complete, 1)).toBe(false);
+  });
+
   it("the cluster can do without any node before the first layout", () => {
     expect(isDispensable({ ...clusterOf({ up: [], partitions: [] }), layout: undefined }, 1)).toBe(true);
   });

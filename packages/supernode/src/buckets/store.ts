@@ -12,22 +12,16 @@ import {
   sameScheme,
   type Scheme,
   schemeName,
+  schemesOf,
   shardSpread,
   tableOf,
+  tablesInUse,
   widthOf,
 } from "@quorumfs/core";
 import type { BucketStore, BucketStoreChange, PlanBucketStoreResponse, SchemeUse, ShardTables } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { protectionOf } from "../layout/protection.js";
-import {
-  currentTerms,
-  planTable,
-  schemesOf,
-  tablesInUse,
-  type TableTerms,
-  targetsOf,
-  withTables,
-} from "../layout/shard-tables.js";
+import { currentTerms, planTable, type TableTerms, targetsOf, withTables } from "../layout/shard-tables.js";
 
 /** Files that are replaced or deleted within an hour, as many are, never need to be coded. */
 export const firstStore: BucketStore = { afterMs: 3_600_000, classes: [] };

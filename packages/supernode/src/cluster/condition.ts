@@ -1,13 +1,17 @@
 import {
   assignmentsOf,
+  countText,
   crowdedPartitions,
   destinations,
+  groupsLackingShards,
   holdersOf,
   isInternalBucket,
   isRecovering,
   type NodeId,
   firstQuorumsOf,
   quorumsFor,
+  schemeName,
+  tablesInUse,
 } from "@quorumfs/core";
 import { dataNodes } from "../layout/reason.js";
 import { remainingIn } from "../layout/next-step.js";
@@ -45,18 +49,46 @@ export function conditionOf(
   const missing = down.length === 0 ? "" : `${dataNodes(down)} ${down.length === 1 ? "is" : "are"} down`;
   const { lost, total, bucket } = partitionsWithoutQuorum(state);
   const notes = [
+    ...unreadableNote(state),
     ...changeNote(state),
     ...(isRecovering(state.layout) ? [recoveryNote] : []),
     ...crowdedNote(state, holders),
     ...idleNote(roster, holders),
     ...drainedNote(state, holders),
-    ...goneNote(roster, holders),
+    ...(isRepairing(state) ? [] : goneNote(roster, holders)),
   ]
     .map((note) => `; ${note}`)
     .join("");
+  const short = lost === 0 ? shardsShortage(state) : undefined;
+  if (short !== undefined) return { ready: false, text: `${short}: ${missing}${notes}` };
   if (lost === 0) return { ready: true, text: `${missing === "" ? "ready" : `ready, but ${missing}`}${notes}` };
   const which = isInternalBucket(bucket) ? "an internal bucket" : mayName(bucket) ? `bucket ${bucket}` : "a bucket";
   return { ready: false, text: `${lost} of ${total} partitions of ${which} have no quorum: ${missing}${notes}` };
+}
+
+/** Undefined if every partition of every scheme in use has enough of its shards' holders. */
+function shardsShortage(state: ClusterState): string | undefined {
+  const down = new Set<number>(state.members.map(({ id }) => id).filter((id) => state.healthOf(id) === "down"));
+  for (const table of down.size > 0 ? tablesInUse(state) : []) {
+    const { length } = groupsLackingShards(table, (node) => !down.has(node));
+    if (length > 0 && table.scheme) return `${length} partitions have too few shards of ${schemeName(table.scheme)}`;
+  }
+  return undefined;
+}
+
+/** These may be lost for good, so they do not keep the cluster from being ready. */
+function unreadableNote(state: ClusterState): readonly string[] {
+  const degraded = state.members.flatMap(({ id }) => state.loadOf(id)?.coding?.degraded ?? []);
+  const chunks = degraded.reduce((sum, group) => sum + (group.spare < 0 ? group.chunks : 0), 0);
+  return chunks === 0 ? [] : [`${countText(chunks, "chunk")} cannot be read, because too few shards are left`];
+}
+
+/** Until this is over, a node that is down may have shards that are needed, although no table names it any more. */
+function isRepairing(state: ClusterState): boolean {
+  return state.members.some(({ id }) => {
+    const coding = state.loadOf(id)?.coding;
+    return coding !== undefined && (coding.scanning || coding.degraded.length > 0);
+  });
 }
 
 /** Describes the layout change in progress. */
@@ -95,7 +127,10 @@ function idleNote({ members, healthOf }: Roster, holders: ReadonlySet<NodeId>): 
 function drainedNote(state: ClusterState, holders: ReadonlySet<NodeId>): readonly string[] {
   const drained = state.members
     .filter(({ id, role }) => role === "draining" && !holders.has(id) && state.healthOf(id) === "up")
-    .filter(({ id }) => state.loadOf(id)?.sync?.leavingPartitions === 0)
+    .filter(({ id }) => {
+      const { sync, coding } = state.loadOf(id) ?? {};
+      return sync?.leavingPartitions === 0 && state.hasLearnedShards(id) && !coding?.scanning && !coding?.leavingBytes;
+    })
     .map(({ id }) => id);
   if (drained.length === 0) return [];
   return [`${dataNodes(drained)} ${drained.length === 1 ? "is" : "are"} drained and can be stopped`];

@@ -17,7 +17,6 @@ export function estimateMs(
   plan: { readonly moves: { readonly length: number }; readonly transfers: readonly NodeTransfer[] },
   earlier: readonly Change[],
 ): number {
-  if (plan.moves.length === 0) return 0;
   const batches = Math.ceil(plan.moves.length / batchPartitionsMax);
   const bytes = plan.transfers.reduce((sum, { bytesIn }) => sum + bytesIn, 0);
   const most = Math.max(0, ...plan.transfers.map(({ bytesIn }) => bytesIn));

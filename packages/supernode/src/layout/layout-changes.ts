@@ -10,6 +10,7 @@ import {
   type NodeId,
   QuorumError,
   type Semaphore,
+  tablesInUse,
 } from "@quorumfs/core";
 import type { ShardTable } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
@@ -22,7 +23,7 @@ import { type Change, changesKept, type ChangeState } from "./change.js";
 import { remainingIn } from "./next-step.js";
 import { makePlan, type Plan, type PlanView, type PlanWish, type RoleChange } from "./planning.js";
 import { reasonOf } from "./reason.js";
-import { currentTerms, replanTables, tablesInUse, withTables } from "./shard-tables.js";
+import { currentTerms, replanTables, withTables } from "./shard-tables.js";
 
 export interface LayoutChangesOptions {
   readonly state: ClusterState;

@@ -14,6 +14,7 @@ import {
   type NodeId,
   QuorumError,
   type Semaphore,
+  tablesInUse,
 } from "@quorumfs/core";
 import type { LayoutChange } from "@quorumfs/proto";
 import { isAnyAudited } from "../buckets/audit-mode.js";
@@ -30,7 +31,6 @@ import { Eta } from "./eta.js";
 import { bytesPerPartition, makePlan } from "./planning.js";
 import { changeToWire } from "./progress.js";
 import { replacementDue } from "./replacement.js";
-import { tablesInUse } from "./shard-tables.js";
 
 /** The interval during a change: half the heartbeat interval, so that reports are acted on promptly. */
 const busyMs = 250;

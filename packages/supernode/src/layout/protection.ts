@@ -4,7 +4,7 @@
  * A large file needs enough of its shards, but also a quorum of its record, which remains N copies. The weaker of the
  * two decides. The answer is for the worst choice of failures, and for a cluster in which nothing is missing yet.
  */
-import { hostOf, type QuorumSettings, schemeName, type Targets, widthOf } from "@quorumfs/core";
+import { hostOf, type QuorumSettings, schemeName, shardGroups, type Targets, widthOf } from "@quorumfs/core";
 import type { Failures, Protection, ShardTable } from "@quorumfs/proto";
 import type { Member } from "../cluster/member.js";
 
@@ -27,17 +27,19 @@ export function protectionOf(
     const usableBytes = usableOf(members, targets, 1);
     return { scheme: "default", cost: replicas, usableBytes, content: records, records, crowded: false };
   }
-  const { scheme, nodes, crowded } = table;
-  const width = widthOf(scheme);
-  const groups = targets.map((_, partition) => nodes.slice(partition * width, (partition + 1) * width));
+  const { scheme, crowded } = table;
   return {
     scheme: schemeName(scheme),
-    cost: width / scheme.data,
-    usableBytes: usableOf(members, groups, scheme.data),
-    content: survivedBy(members, groups, scheme.parity),
+    cost: widthOf(scheme) / scheme.data,
+    usableBytes: usableOf(members, shardGroups(table), scheme.data),
+    content: shardsSurvive(members, table),
     records,
     crowded,
   };
+}
+
+export function shardsSurvive(members: readonly Member[], table: ShardTable): Failures {
+  return survivedBy(members, shardGroups(table), table.scheme?.parity ?? 0);
 }
 
 /** @param spare how many members each group can lose */

@@ -8,30 +8,14 @@ import {
   planShardTable,
   sameScheme,
   type Scheme,
-  tableOf,
 } from "@quorumfs/core";
-import type { Bucket, BucketStore, ShardTable, ShardTables } from "@quorumfs/proto";
+import type { ShardTable, ShardTables } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { placementNode } from "../cluster/machines.js";
 import type { Member } from "../cluster/member.js";
 
 /** The nodes that are to hold shards, and how freely slots may move between them. */
 export type TableTerms = Omit<PlanOptions, "current"> & { readonly partitions: number };
-
-/** Each scheme once. */
-export function schemesOf(stores: readonly (BucketStore | undefined)[]): readonly Scheme[] {
-  const all = stores.flatMap((store) => (store ? [store, ...store.classes] : [])).flatMap(({ scheme }) => scheme ?? []);
-  return all.filter((scheme, index) => all.findIndex((other) => sameScheme(other, scheme)) === index);
-}
-
-/** The other tables only tell readers where to look for shards that have not been converted yet. */
-export function tablesInUse(state: {
-  readonly buckets: readonly Bucket[];
-  readonly shardTables: ShardTables | undefined;
-}): readonly ShardTable[] {
-  const schemes = schemesOf(state.buckets.map(({ store }) => store));
-  return schemes.flatMap((scheme) => tableOf(state.shardTables?.tables ?? [], scheme) ?? []);
-}
 
 export function planTable(scheme: Scheme, current: ShardTable | undefined, terms: TableTerms): ShardTable {
   const { nodes, crowded } = planShardTable({ ...terms, scheme, current: current?.nodes });

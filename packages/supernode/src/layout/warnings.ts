@@ -11,6 +11,7 @@ import {
 import { unitOf } from "../cluster/machines.js";
 import type { Member } from "../cluster/member.js";
 import type { Plan, PlanView } from "./planning.js";
+import { shardWarnings } from "./shard-warnings.js";
 
 export function warningsOf(
   view: PlanView,
@@ -25,6 +26,7 @@ export function warningsOf(
     ...absent(view, plan, holders),
     ...strictBuckets(view, plan),
     ...space(view, plan),
+    ...shardWarnings(view, plan),
     ...lost(plan),
   ];
 }

@@ -1,5 +1,5 @@
 import { afterEach, expect, test } from "@jest/globals";
-import { AdminServiceService as admin, BucketStoreChange, CreateBucketRequest } from "@quorumfs/proto";
+import { AdminServiceService as admin, BucketStoreChange, CreateBucketRequest, NodeRole } from "@quorumfs/proto";
 import { ControlStore } from "../../src/cluster/control-store.js";
 import { Fixture } from "./fixture.js";
 
@@ -100,6 +100,27 @@ test("a node leaves only after it has seen the new tables and handed over its sh
   node.cluster = seen;
   await fixture.clock.advance(1000);
   expect((await fixture.cluster()).formerNodes).toEqual([4]);
+});
+
+test("plans, the condition and the metrics tell when shards are at risk", async () => {
+  await begin("abcde", { replicas: 5 });
+  await set({ scheme: "3+2" });
+  const warnings = async (nodes, role, replicas) => {
+    const changes = nodes.map((node) => ({ node, role, replacedBy: 0 }));
+    return (await fixture.channel.unary(admin.planLayout, { changes, replicas }, {})).plan.warnings.join("\n");
+  };
+  expect(await warnings([5], NodeRole.NODE_ROLE_LEAVING, 3)).toContain("the loss of 1 disk instead of 2");
+  expect(await warnings([3, 4, 5], NodeRole.NODE_ROLE_LEAVING, 2)).toContain("too few machines for 3+2");
+
+  await set({ scheme: "4+1" });
+  for (const node of [4, 5]) await fixture.node(node).kill();
+  for (const node of [1, 2]) fixture.node(node).load = { coding: { degraded: [{ spare: -1, chunks: 2 }] } };
+  await fixture.clock.advance(5000);
+  expect(await fixture.condition()).toBe(
+    "1024 partitions have too few shards of 4+1: DataNodes 4, 5 are down; 4 chunks cannot be read, because too few shards are left",
+  );
+  expect(await warnings([4, 5], NodeRole.NODE_ROLE_LOST, 3)).toContain("may lose coded files for good");
+  expect(await fixture.metrics.text()).toContain('quorumfs_supernode_degraded_chunks{spare="unreadable"} 4');
 });
 
 test("a dead node loses its slots, and gets its share again if it returns during the rebuild", async () => {

@@ -1,0 +1,38 @@
+/** Which schemes the buckets of a cluster ask for, and what they cost. */
+import { type BucketStore, type ShardTable, tableOf } from "./bucket-store.js";
+import { parseScheme, sameScheme, type Scheme, widthOf } from "./scheme.js";
+
+/** Each scheme once. */
+export function schemesOf(stores: readonly (BucketStore | undefined)[]): readonly Scheme[] {
+  const all = stores.flatMap((store) => (store ? [store, ...store.classes] : [])).flatMap(({ scheme }) => scheme ?? []);
+  return all.filter((scheme, index) => all.findIndex((other) => sameScheme(other, scheme)) === index);
+}
+
+/** The other tables only tell readers where to look for shards that have not been converted yet. */
+export function tablesInUse<Table extends ShardTable>(cluster: {
+  readonly buckets: readonly { readonly store?: BucketStore | undefined }[];
+  readonly shardTables?: { readonly tables: readonly Table[] } | undefined;
+}): readonly Table[] {
+  const schemes = schemesOf(cluster.buckets.map(({ store }) => store));
+  return schemes.flatMap((scheme) => tableOf(cluster.shardTables?.tables ?? [], scheme) ?? []);
+}
+
+/** For each partition of a table, its nodes. */
+export function shardGroups({ scheme, nodes }: ShardTable): readonly (readonly number[])[] {
+  if (!scheme) return [];
+  const width = widthOf(scheme);
+  return Array.from({ length: nodes.length / width }, (_, index) => nodes.slice(index * width, (index + 1) * width));
+}
+
+/** The partitions of a table whose chunks cannot be restored from the nodes that are there. */
+export function groupsLackingShards(table: ShardTable, isThere: (node: number) => boolean) {
+  return shardGroups(table).filter((group) => group.filter(isThere).length < (table.scheme?.data ?? 0));
+}
+
+/** Bytes on the disks for each byte of a bucket's large files. @param bucket as the SDK describes it */
+export function costOf(bucket: { readonly replicas: number; readonly store?: { readonly scheme: string } }): number {
+  const text = bucket.store?.scheme ?? "default";
+  if (text === "default") return bucket.replicas;
+  const scheme = parseScheme(text);
+  return widthOf(scheme) / scheme.data;
+}

@@ -1,0 +1,52 @@
+/** Human-readable warnings about what a plan means for erasure-coded files. */
+import { countText, groupsLackingShards, schemeName } from "@quorumfs/core";
+import type { Failures } from "@quorumfs/proto";
+import type { Plan, PlanView } from "./planning.js";
+import { shardsSurvive } from "./protection.js";
+import { dataNodes } from "./reason.js";
+
+type ShardPlan = Pick<Plan, "tables" | "members">;
+
+const units: readonly (readonly [keyof Failures, string])[] = [
+  ["disks", "disk"],
+  ["machines", "machine"],
+  ["zones", "zone"],
+];
+
+export function shardWarnings(view: PlanView, plan: ShardPlan): readonly string[] {
+  return [...weaker(view, plan), ...needed(view, plan)];
+}
+
+function weaker({ members, tables = [] }: PlanView, plan: ShardPlan): readonly string[] {
+  return plan.tables.flatMap((table, index) => {
+    if (!table.scheme) return [];
+    const name = schemeName(table.scheme);
+    const [before, after] = [shardsSurvive(members, tables[index] ?? table), shardsSurvive(members, table)];
+    const drops = units
+      .filter(([unit]) => after[unit] < before[unit])
+      .map(([unit, word]) => `${countText(after[unit], word)} instead of ${before[unit]}`);
+    return [
+      ...(drops.length > 0 ? [`the shards of ${name} will survive the loss of ${drops.join(", and of ")}`] : []),
+      ...(table.crowded ? [`too few machines for ${name}: new files remain copies; choose another scheme`] : []),
+    ];
+  });
+}
+
+/** Whether the nodes that are declared lost may have shards that nobody can do without. */
+function needed({ members, tables = [], healthOf, loadOf }: PlanView, plan: ShardPlan): readonly string[] {
+  const lost = plan.members.filter(({ role }) => role === "lost").map(({ id }) => id);
+  if (lost.length === 0) return [];
+  const there = new Set<number>(members.filter(({ id }) => healthOf(id) !== "down").map(({ id }) => id));
+  const short = tables.flatMap((table) => {
+    const { length } = groupsLackingShards(table, (node) => there.has(node));
+    if (!table.scheme || length === 0) return [];
+    return [
+      `in ${countText(length, "partition")}, too few shards of ${schemeName(table.scheme)} are on nodes that are up`,
+    ];
+  });
+  const chunks = members
+    .flatMap(({ id }) => loadOf(id)?.coding?.degraded ?? [])
+    .reduce((sum, { spare, chunks: count }) => sum + (spare < 0 ? count : 0), 0);
+  const risks = chunks > 0 ? [`${countText(chunks, "chunk")} cannot be read now`] : short;
+  return risks.map((risk) => `${risk}: giving up ${dataNodes(lost)} may lose coded files for good`);
+}
