@@ -4,3 +4,13 @@ export type { Finding, FindingLevel } from "./doctor/finding.js";
 export { summaryOf, summaryText } from "./doctor/summary.js";
 export { describePlan, evennessText, percentText } from "./plan-description.js";
 export { behindText, goneNodes, type Obstacle, obstacleOf } from "./sync-obstacles.js";
+export {
+  afterText,
+  costText,
+  describeCoding,
+  describeProtection,
+  describeStorePlan,
+  failuresText,
+  recordsLimitText,
+  schemeText,
+} from "./store-description.js";

@@ -13,12 +13,14 @@ export interface PlanDescription {
 const columns = ["NODE", "ZONE", "STATE", "PARTITIONS", "AFTER", "IN", "OUT"];
 
 export function describePlan(plan: LayoutPlan, nodes: readonly NodeInfo[]): PlanDescription {
-  const { moves, transfers, unevennessBefore, unevennessAfter, estimatedMs, warnings } = plan;
-  if (moves.length === 0) return { summary: ["nothing has to move"], columns, rows: [], warnings };
+  const { moves, transfers, unevennessBefore, unevennessAfter, estimatedMs, warnings, shardMoves = 0 } = plan;
+  if (moves.length + shardMoves === 0) return { summary: ["nothing has to move"], columns, rows: [], warnings };
   const bytes = transfers.reduce((sum, { bytesIn }) => sum + bytesIn, 0);
+  const shards = shardMoves === 0 ? "" : ` and ${countText(shardMoves, "shard slot")}`;
   const summary = [
-    `${countText(moves.length, "partition")} to move, about ${formatBytes(bytes)} in about ${durationText(estimatedMs / 1000)}`,
+    `${countText(moves.length, "partition")}${shards} to move, about ${formatBytes(bytes)} in about ${durationText(estimatedMs / 1000)}`,
     `now ${evennessText(unevennessBefore)}, afterwards within ${percentText(unevennessAfter)}`,
+    ...(shardMoves === 0 ? [] : ["shards may still be moving when the change is done; see quorumfs wait --in-sync"]),
   ];
   const rows = transfers.map(({ node, partitionsBefore, partitionsAfter, bytesIn, bytesOut }) => {
     const known = nodes.find(({ id }) => id === node);

@@ -4,7 +4,9 @@ import { readText } from "../adapters/read-text.js";
 import { command } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
 import { protectionFacts, protectionOf, protectionOptions, publicActions } from "../options/bucket-options.js";
+import { storeChangeOf, storeFacts, storeOptions } from "../options/store-options.js";
 import { printable } from "../output/wording.js";
+import { confirmStore } from "./bucket-store.js";
 
 const text = { type: "string", requiresArg: true } as const;
 
@@ -13,10 +15,12 @@ export const set = command({
   completes: ["bucket"],
   operands: "<name>",
   shape: "NAME",
-  describe: "Change a bucket's versioning, Object Lock, quota, public access, policy, CORS rules or tags",
+  describe:
+    "Change a bucket's erasure coding, versioning, Object Lock, quota, public access, policy, CORS rules or tags",
   details:
     "Public access, the policy and CORS apply to requests through S3 gateways. What you do not name stays as it is.",
   options: {
+    ...storeOptions,
     ...protectionOptions,
     public: {
       choices: ["none", "read", "list"] as const,
@@ -45,6 +49,7 @@ export const set = command({
   },
   canBeSilent: true,
   examples: [
+    ["$0 bucket set media --store 4+2", "Large files take 1.5 times their size; also converts those that exist"],
     ["$0 bucket set docs --versioning on --quota 500GiB", "Keep older versions, up to this total size"],
     ["$0 bucket set site --public read", "Everybody can download its files from a gateway"],
     ["$0 bucket set app --public read --prefix avatars/", "Only those below avatars/"],
@@ -58,8 +63,10 @@ export const set = command({
       throw invalidArgument("--prefix needs --public read or --public list");
     if (prefixes?.some((prefix) => prefix.includes("*"))) throw invalidArgument("give --prefix without a *");
     if (block === "on" && acls === "honor") throw invalidArgument("--block-public on contradicts --public-acls honor");
+    const store = storeChangeOf(values);
     const cluster = await context.cluster();
-    const { revision, settings } = await cluster.buckets.settings(name, operationOptions(context));
+    const known = await cluster.buckets.settings(name, operationOptions(context));
+    const { revision, settings } = known;
     const change: { -readonly [Kind in keyof BucketSettingsChange]: BucketSettingsChange[Kind] } = protectionOf(values);
     if (file !== undefined) change.policy = file === "none" ? null : await readText(file, context.terminal);
     if (access !== undefined) {
@@ -76,9 +83,13 @@ export const set = command({
     }
     if (origins) change.cors = origins.includes("default") ? null : [corsRuleFor(origins)];
     if (tag.length + untag.length > 0) change.tags = changedTags(settings.tags, { tag, untag });
-    if (Object.keys(change).length === 0) throw invalidArgument("name a setting to change, such as --public read");
+    const hasSettings = Object.keys(change).length > 0;
+    if (!hasSettings && !store) throw invalidArgument("name a setting to change, such as --public read");
+    if (store) await confirmStore(context, { name, change: store, yes: values.yes });
     const options = { ...operationOptions(context), ifRevision: revision };
-    await print(context, name, await cluster.buckets.setSettings(name, change, options));
+    const changed = hasSettings ? await cluster.buckets.setSettings(name, change, options) : known;
+    if (store) await cluster.buckets.setStore(name, store, operationOptions(context));
+    await print(context, name, changed);
   },
 });
 
@@ -135,14 +146,14 @@ async function print(context: Context, name: string, info: BucketSettingsInfo): 
     ["public block", blocks.length > 0 ? [blocks.join(", ")] : []],
     ["CORS", cors?.map(({ methods, origins }) => `${methods.join(", ")} from ${origins.join(", ")}`) ?? []],
     ["tags", Object.entries(tags).map(([key, value]) => `${key}=${value}`)],
-    ...protectionFacts(bucket).map(([what, is]): [string, string[]] => [what, [is]]),
+    ...[...storeFacts(bucket), ...protectionFacts(bucket)].map(([what, is]): [string, string[]] => [what, [is]]),
     ["lifecycle", info.settings.lifecycle ? [`see \`quorumfs lifecycle list ${name}\``] : []],
     ["notifications", info.settings.notifications ? [`see \`quorumfs notify list ${name}\``] : []],
   ];
   const lines = facts.flatMap(([what, all]) =>
     (all.length > 0 ? all : ["none"]).map((is, index) => `  ${(index === 0 ? what : "").padEnd(13)} ${printable(is)}`),
   );
-  return context.printer.one({ name, ...info, full: bucket.full }, [name, ...lines].join("\n"));
+  return context.printer.one({ name, ...info, full: bucket.full, store: bucket.store }, [name, ...lines].join("\n"));
 }
 
 function grantText({ to, action, paths }: Grant): string {

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
-import type { AuditSetting, BucketInfo } from "@quorumfs/client";
+import type { AuditSetting, BucketInfo, BucketStoreChange, StorePlan } from "@quorumfs/client";
 import { invalidArgument, QuorumError } from "@quorumfs/core";
+import { describeProtection, recordsLimitText } from "@quorumfs/diagnostics";
 import { command, group } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
 import {
@@ -11,6 +12,7 @@ import {
   versioningText,
 } from "../options/bucket-options.js";
 import { allOption } from "../options/shared-options.js";
+import { convertsFiles, storeChangeOf, storeFacts, storeOptions, storeText } from "../options/store-options.js";
 import { tableText } from "../output/table.js";
 import { timeText } from "../output/wording.js";
 import { set, settings as showSettings } from "./bucket-settings.js";
@@ -46,6 +48,7 @@ const create = command({
       describe: "Record who writes and deletes files, or also who reads them; default: off, see `bucket audit`",
       requiresArg: true,
     },
+    ...storeOptions,
     ...protectionOptions,
     "if-absent": {
       type: "boolean",
@@ -58,6 +61,7 @@ const create = command({
     ["$0 bucket create backups", "Majorities, on disk"],
     ["$0 bucket create config -R 1 -W 3", "Cheap reads; writes need every replica (N = 3)"],
     ["$0 bucket create cache --durability memory", "Fast; the newest writes can be lost when DataNodes crash"],
+    ["$0 bucket create media --store 4+2", "Erasure coding: large files take 1.5 times their size"],
     ["$0 bucket create docs --versioning on --quota 500GiB", "Overwrites and deletes can be undone"],
     ["$0 bucket create vault --lock compliance:30d", "Nobody can destroy a version in its first 30 days"],
   ],
@@ -69,6 +73,7 @@ const create = command({
       ...(objectLock && { objectLock }),
       ...(typeof quotaBytes === "number" && { quotaBytes }),
     };
+    const store = storeChangeOf(values);
     const cluster = await context.cluster();
     const quorums = {
       ...(read === undefined ? {} : { readQuorum: read }),
@@ -76,9 +81,9 @@ const create = command({
     };
     const wanted = { ...quorums, durability };
     try {
-      const settings = { ...wanted, ...protection, ...(audit !== undefined && { audit }) };
+      const settings = { ...wanted, ...protection, ...(audit !== undefined && { audit }), ...(store && { store }) };
       const bucket = await cluster.buckets.create(name, { ...operationOptions(context), ...settings });
-      await context.printer.one(bucket, block(bucket));
+      await context.printer.one(bucket, block(bucket, await planOf(context, bucket)));
     } catch (thrown) {
       const isThere = values["if-absent"] && thrown instanceof QuorumError && thrown.code === "precondition_failed";
       if (!isThere) throw thrown;
@@ -87,7 +92,7 @@ const create = command({
         throw QuorumError.from(failure).code === "not_found" ? thrown : failure;
       });
       requireSame(bucket, wanted);
-      if (!isDeepStrictEqual({ ...bucket, ...protection }, { ...bucket })) {
+      if (!isDeepStrictEqual({ ...bucket, ...protection }, { ...bucket }) || !hasStore(bucket, store)) {
         const message = `bucket ${name} already exists, with other settings; change them with: quorumfs bucket set ${name}`;
         throw new QuorumError({ code: "precondition_failed", message });
       }
@@ -96,6 +101,17 @@ const create = command({
     }
   },
 });
+
+function hasStore(bucket: BucketInfo, wanted: BucketStoreChange = {}): boolean {
+  const { store } = bucket;
+  return !convertsFiles(bucket, wanted) && (!store || (wanted.afterMs ?? store.afterMs) === store.afterMs);
+}
+
+/** What a bucket's schemes cost and survive. Undefined if it has none, or if the output is not for people. */
+async function planOf(context: Context, { name, store }: BucketInfo): Promise<StorePlan | undefined> {
+  if (!store || context.printer.format !== "table") return undefined;
+  return (await context.cluster()).buckets.planStore(name, {}, operationOptions(context));
+}
 
 /** @throws QuorumError `precondition_failed` */
 function requireAudit({ name, audit }: BucketInfo, wanted: AuditSetting = audit): void {
@@ -141,8 +157,9 @@ async function printBuckets(context: Context, buckets: readonly BucketInfo[]): P
 }
 
 export function bucketTable(buckets: readonly BucketInfo[]): string {
+  const ifStores = (cell: string) => (buckets.some(({ store }) => store) ? [cell] : []);
   return tableText(
-    ["BUCKET", "N", "R", "W", "DURABILITY", "CREATED", "AUDIT", "VERSIONING", "QUOTA"],
+    ["BUCKET", "N", "R", "W", "DURABILITY", "CREATED", "AUDIT", "VERSIONING", "QUOTA", ...ifStores("STORE")],
     buckets.map((bucket) => [
       bucket.name,
       bucket.replicas,
@@ -153,6 +170,7 @@ export function bucketTable(buckets: readonly BucketInfo[]): string {
       bucket.audit,
       bucket.objectLock ? "locked" : versioningText(bucket),
       quotaText(bucket),
+      ...ifStores(storeText(bucket)),
     ]),
   );
 }
@@ -162,13 +180,13 @@ const info = command({
   completes: ["bucket"],
   operands: "<name>",
   shape: "NAME",
-  describe: "Show a bucket's quorums and durability",
+  describe: "Show a bucket's quorums, durability and erasure coding",
   options: {},
   examples: [["$0 bucket info files", "What its acknowledgements guarantee"]],
   async run({ operands: [name = ""] }, context) {
     const cluster = await context.cluster();
     const bucket = await cluster.buckets.info(name, operationOptions(context));
-    await context.printer.one(bucket, block(bucket));
+    await context.printer.one(bucket, block(bucket, await planOf(context, bucket)));
   },
 });
 
@@ -209,7 +227,7 @@ const remove = command({
   },
 });
 
-function block(bucket: BucketInfo): string {
+function block(bucket: BucketInfo, plan: StorePlan | undefined): string {
   const { name, id, replicas, readQuorum, writeQuorum, durability, createdAt } = bucket;
   const where = durability === "fsync" ? "on disk" : "in memory";
   const facts: [string, string][] = [
@@ -227,11 +245,23 @@ function block(bucket: BucketInfo): string {
         ? durability
         : `${durability}: a node that crashes loses writes that had not reached its disk`,
     ],
-    ["survives", survival(bucket)],
+    ...(plan
+      ? [...storeFacts(bucket), ...planFacts(plan)]
+      : [["survives", survival(bucket)] satisfies [string, string]]),
     ["audit", auditTexts[bucket.audit]],
     ...protectionFacts(bucket),
   ];
   return [name, ...facts.map(([what, is]) => `  ${what.padEnd(13)} ${is}`)].join("\n");
+}
+
+function planFacts({ after, classes }: StorePlan): [what: string, is: string][] {
+  const limit = recordsLimitText(after);
+  const lines = [
+    describeProtection(after),
+    ...Object.entries(classes).map(([name, protection]) => `${name} as ${describeProtection(protection)}`),
+    ...(limit === undefined ? [] : [limit]),
+  ];
+  return lines.map((line, index) => [index === 0 ? "protection" : "", line]);
 }
 
 const auditTexts: Readonly<Record<AuditSetting, string>> = {

@@ -5,6 +5,7 @@ import { timeText } from "../output/wording.js";
 import { bucketTable } from "./bucket.js";
 import { changeText } from "../layout/layout-text.js";
 import { nodeTable } from "../output/node-table.js";
+import { protectionTable } from "../output/protection-table.js";
 
 export const status = command({
   names: ["status"],
@@ -23,9 +24,10 @@ export const status = command({
     const facts = `cluster ${clusterId}  N = ${replicas}  layout ${layout ?? "none yet"}`;
     const superNode = `SuperNode ${version} since ${timeText(startedAt)}`;
     const moving = change ? `\n${changeText(change)}` : "";
+    const protection = protectionTable(state);
     await context.printer.one(
       state,
-      `${condition}\n${facts}\n${superNode}${moving}\n\n${nodeTable(nodes)}\n\n${bucketTable(buckets.filter(({ name }) => !isInternalBucket(name)))}`,
+      `${condition}\n${facts}\n${superNode}${moving}\n\n${nodeTable(nodes)}\n\n${bucketTable(buckets.filter(({ name }) => !isInternalBucket(name)))}${protection ? `\n\n${protection}` : ""}`,
     );
   },
 });

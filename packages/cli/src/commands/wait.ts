@@ -1,6 +1,7 @@
 import { invalidArgument, pause, QuorumError } from "@quorumfs/core";
 import type { ClusterStatus } from "@quorumfs/client";
 import { goneNodes, type Obstacle, obstacleOf } from "@quorumfs/diagnostics";
+import { describeCoding } from "@quorumfs/diagnostics";
 import { command } from "../command.js";
 import type { Context } from "../context.js";
 import { nodesText } from "../output/wording.js";
@@ -27,7 +28,7 @@ Exit codes: 0 all are in sync, 4 timed out and some are not, 5 timed out and the
     "in-sync": {
       type: "boolean",
       default: false,
-      describe: "Wait until all DataNodes are up and in sync, and no files are being moved",
+      describe: "Wait until all DataNodes are up and in sync, and no files are being moved, converted or repaired",
     },
   },
   canBeSilent: true,
@@ -62,7 +63,11 @@ async function look(context: Context, timeoutMs: number): Promise<Look> {
     const status = await cluster.status(call);
     const gone = await goneNodes(cluster, status, call);
     const counted = status.nodes.filter((node) => !gone.includes(node));
-    const obstacles = [...counted.flatMap((node) => obstacleOf(node) ?? []), ...changeObstacle(status)];
+    const obstacles = [
+      ...counted.flatMap((node) => obstacleOf(node) ?? []),
+      ...changeObstacle(status),
+      ...codingObstacle(status),
+    ];
     if (obstacles.length > 0) return { kind: "waiting", obstacles };
     if (!status.ready) return { kind: "waiting", obstacles: [{ what: status.condition }] };
     return {
@@ -80,6 +85,17 @@ async function look(context: Context, timeoutMs: number): Promise<Look> {
 function changeObstacle({ change }: ClusterStatus): readonly Obstacle[] {
   if (!change) return [];
   return [{ what: "files are being moved", detail: `${change.movesDone} of ${change.movesTotal} partitions done` }];
+}
+
+/** Chunks that only wait for their bucket's `--after` are fully protected, so they do not count. */
+function codingObstacle({ coding, nodes }: ClusterStatus): readonly Obstacle[] {
+  if (!coding) return [];
+  const { scanning, degraded, convertingBytes, leavingBytes } = coding;
+  const detail = describeCoding({ ...coding, scanning: false, waitingBytes: 0 }).join(", ");
+  if (degraded.length > 0) return [{ what: "shards need repair", detail }];
+  if (convertingBytes + leavingBytes > 0) return [{ what: "chunks are being converted", detail }];
+  const isKnown = !scanning && nodes.every(({ load }) => !load || load.coding);
+  return isKnown ? [] : [{ what: "DataNodes are checking their chunks" }];
 }
 
 function obstaclesText(obstacles: readonly Obstacle[]): string {

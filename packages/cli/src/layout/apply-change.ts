@@ -51,7 +51,7 @@ export async function applyChange(context: Context, request: ChangeRequest): Pro
   const options = { ...operationOptions(context), replicas };
   const plan = await cluster.layout.plan(changes, options);
   if (isForPeople) await printer.one({}, planText(plan, await cluster.nodes(operationOptions(context))));
-  if (plan.moves.length === 0 && changes.length === 0 && replicas === undefined)
+  if (plan.moves.length === 0 && !plan.shardMoves && changes.length === 0 && replicas === undefined)
     return isForPeople ? undefined : printer.one({ plan }, "");
   if (caution !== undefined) printer.note(caution);
   if (!yes) await ask(context);

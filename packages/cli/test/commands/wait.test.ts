@@ -15,11 +15,11 @@ let clock: VirtualClock;
 /** A cluster whose status changes with each poll. */
 class WaitedFor extends MemoryCluster {
   /** The result of each poll; the last one repeats. */
-  looks: readonly { readonly nodes: readonly Spot[]; readonly change?: LayoutChange }[] = [];
+  looks: readonly { readonly nodes: readonly Spot[]; readonly change?: LayoutChange; readonly coding?: object }[] = [];
   #at = 0;
 
   override async status() {
-    const { nodes, change } = this.looks[Math.min(this.#at, this.looks.length - 1)] ?? { nodes: [] };
+    const { nodes, change, coding } = this.looks[Math.min(this.#at, this.looks.length - 1)] ?? { nodes: [] };
     this.#at += 1;
     const [sample] = await this.nodes();
     if (!sample) throw new Error("the cluster in memory has nodes");
@@ -28,10 +28,17 @@ class WaitedFor extends MemoryCluster {
       ...sample,
       id: index + 1,
       state: up ? ("up" as const) : ("down" as const),
-      load: { ...load, sync: { ...load.sync, state: "in_sync" as const, ...sync } },
+      load: { ...load, coding, sync: { ...load.sync, state: "in_sync" as const, ...sync } },
     }));
     const ready = nodes.length > 0;
-    return { ...(await super.status()), ready, condition: ready ? "ready" : "no DataNode yet", change, nodes: shown };
+    return {
+      ...(await super.status()),
+      ready,
+      condition: ready ? "ready" : "no DataNode yet",
+      change,
+      coding,
+      nodes: shown,
+    };
   }
 }
 
@@ -47,6 +54,21 @@ const wait = (flags: readonly string[] = [], connectTo = async () => cluster): P
   clock.settle(bench.run(["wait", "--in-sync", ...flags], { clock, connectTo }));
 
 const behind = { state: "catching_up" } as const;
+
+it("waits for shards to be checked, repaired, converted and dropped, but not for chunks that are too new", async () => {
+  const idle = { scanning: false, degraded: [], convertingBytes: 0, leavingBytes: 0, waitingBytes: 9 };
+  const degraded = [{ spare: 0, chunks: 2, bytes: 2048 }];
+  const steps = [{ scanning: true }, { convertingBytes: 5 }, { degraded, repairMs: 3000 }, { leavingBytes: 7 }, {}];
+  cluster.looks = steps.map((step) => ({ nodes: [{}], coding: { ...idle, ...step } }));
+  const { code, err } = await wait();
+  expect(code).toBe(0);
+  expect(err.trimEnd().split("\n")).toEqual([
+    "quorumfs: waiting: DataNodes are checking their chunks",
+    "quorumfs: waiting: chunks are being converted (5 B to convert or move)",
+    "quorumfs: waiting: shards need repair (2 chunks (2 KiB) are missing shards, and can lose no more, repair will take about 3 s)",
+    "quorumfs: waiting: chunks are being converted (7 B of old copies and shards to drop)",
+  ]);
+});
 
 describe("wait --in-sync", () => {
   it("reports each obstacle once, and ends when all nodes are in sync", async () => {

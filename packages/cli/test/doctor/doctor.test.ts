@@ -500,6 +500,25 @@ describe("doctor: checks", () => {
       "error",
       /node 1 has 60000 of 65536/,
     ],
+    [
+      "unreadable chunks",
+      { status: { coding: { degraded: [{ spare: -1, chunks: 2, bytes: gib }], shardBytes: 0 } } },
+      "shards",
+      "error",
+      /2 chunks \(1 GiB\) cannot be read/,
+    ],
+    [
+      "a crowded scheme",
+      {
+        status: {
+          coding: { degraded: [], shardBytes: 0 },
+          protection: [{ scheme: "4+2", crowded: true, buckets: ["files"] }],
+        },
+      },
+      "shards",
+      "warning",
+      /too few machines for 4\+2/,
+    ],
     ["versions", { nodes: [nodeOf(1, { version: "1.3.0" }), ...others] }, "versions", "warning", /1\.3\.0: node 1/],
     [
       "old Node.js",

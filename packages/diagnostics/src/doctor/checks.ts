@@ -19,6 +19,7 @@ import {
   checkSuperNode,
   checkVersions,
 } from "./check-members.js";
+import { checkShards } from "./check-shards.js";
 import { checkTls } from "./check-tls.js";
 import type { Facts } from "./facts.js";
 import type { Finding, Judgement } from "./finding.js";
@@ -31,6 +32,7 @@ const checks: Readonly<Record<string, (facts: Facts) => readonly Judgement[]>> =
   replicas: checkReplicas,
   layout: checkLayout,
   copies: checkCopies,
+  shards: checkShards,
   damage: checkDamage,
   space: checkSpace,
   machines: checkMachines,
@@ -46,7 +48,7 @@ const checks: Readonly<Record<string, (facts: Facts) => readonly Judgement[]>> =
   events: checkEvents,
 };
 
-/** Runs all checks. Each yields at least one finding. */
+/** Runs all checks. Each yields at least one finding, unless it concerns a feature that is not in use. */
 export function examine(facts: Facts): readonly Finding[] {
   return Object.entries(checks).flatMap(([check, judge]) => judge(facts).map((judgement) => ({ check, ...judgement })));
 }

@@ -1,0 +1,55 @@
+/** The part of `bucket set` that changes how large files are stored. */
+import type { BucketStoreChange, StorePlan } from "@quorumfs/client";
+import { formatBytes, invalidArgument, QuorumError } from "@quorumfs/core";
+import { describeStorePlan } from "@quorumfs/diagnostics";
+import { type Context, operationOptions } from "../context.js";
+import { convertsFiles } from "../options/store-options.js";
+
+/** Smaller files are never converted. */
+const sizeMin = 256 * 1024;
+/** Adding up a huge bucket takes longer than anyone would wait for an estimate. */
+const countWithinMs = 5000;
+
+/**
+ * Shows what the change costs and protects against, and asks before files are converted.
+ *
+ * @throws QuorumError `cancelled`; `invalid_argument` if nobody can be asked; what the SuperNode would refuse the change with
+ */
+export async function confirmStore(
+  context: Context,
+  { name, change, yes }: { readonly name: string; readonly change: BucketStoreChange; readonly yes: boolean },
+): Promise<void> {
+  const { printer, terminal } = context;
+  const { buckets } = await context.cluster();
+  const bucket = await buckets.info(name, operationOptions(context));
+  const plan = await buckets.planStore(name, change, operationOptions(context));
+  if (!convertsFiles(bucket, change)) return;
+  const isForPeople = printer.format === "table";
+  if (isForPeople) {
+    await printer.one({}, [...describeStorePlan(plan), ...(await existingText(context, name, plan)), ""].join("\n"));
+  }
+  if (yes) return;
+  const answer = isForPeople ? await terminal.confirm(`Convert the files of ${name}?`) : undefined;
+  if (answer === undefined) throw invalidArgument(`this converts the files of ${name}; add --yes to confirm that`);
+  if (!answer) throw new QuorumError({ code: "cancelled", message: "nothing was changed" });
+}
+
+async function existingText(
+  context: Context,
+  bucket: string,
+  { before, after }: StorePlan,
+): Promise<readonly string[]> {
+  if (before.scheme === after.scheme) return [];
+  const cluster = await context.cluster();
+  const tooLong = new AbortController();
+  const cancel = context.clock.after(countWithinMs, () => tooLong.abort());
+  const signal = AbortSignal.any([context.signal, tooLong.signal]);
+  const query = cluster.state({ ...operationOptions(context), signal, bucket, sizeMin, totalsOnly: true });
+  // The change does not depend on this estimate.
+  const totals = await query.totals().catch(() => undefined);
+  cancel();
+  const bytes = (totals?.bytes ?? 0) + (totals?.olderBytes ?? 0);
+  if (bytes === 0) return [];
+  const [now, then] = [before, after].map(({ cost }) => formatBytes(Math.round(bytes * cost)));
+  return [`its ${formatBytes(bytes)} of large files will take about ${then} on the disks instead of ${now}`];
+}

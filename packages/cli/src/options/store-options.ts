@@ -1,0 +1,67 @@
+/** How a bucket stores its large files, as `bucket create` and `bucket set` take and show it. */
+import type { BucketInfo, BucketStoreChange } from "@quorumfs/client";
+import { invalidArgument, parseDuration, parseScheme, schemeName } from "@quorumfs/core";
+import { afterText } from "@quorumfs/diagnostics";
+
+const text = { type: "string", requiresArg: true } as const;
+
+export const storeOptions = {
+  store: {
+    ...text,
+    describe: "How large files are stored: data and parity shards (4+2, 2+1), copies (2x), or default for N copies",
+  },
+  after: { ...text, describe: "How long new files remain N copies before they are converted; default: 1h" },
+  class: {
+    ...text,
+    array: true,
+    describe:
+      "Store an S3 storage class differently, as STANDARD_IA=8+3, or remove it with STANDARD_IA=none; repeatable",
+  },
+  yes: {
+    alias: "y",
+    type: "boolean",
+    default: false,
+    describe: "Do not ask before existing files are converted; required for that without a terminal",
+  },
+} as const;
+
+/** @returns undefined if none of the flags is given @throws QuorumError `invalid_argument` */
+export function storeChangeOf(values: {
+  readonly store?: string | undefined;
+  readonly after?: string | undefined;
+  readonly class?: readonly string[] | undefined;
+}): BucketStoreChange | undefined {
+  const { store, after, class: classes } = values;
+  if ((store ?? after ?? classes) === undefined) return undefined;
+  return {
+    ...(store !== undefined && { scheme: checked(store) }),
+    ...(after !== undefined && { afterMs: Math.round(parseDuration(after)) }),
+    ...(classes && { classes: Object.fromEntries(classes.map(parseClass)) }),
+  };
+}
+
+function parseClass(pair: string): [name: string, scheme: string | null] {
+  const [, name, scheme] = /^([^=]+)=(.+)$/.exec(pair) ?? [];
+  if (name && scheme) return [name, scheme === "none" ? null : checked(scheme)];
+  throw invalidArgument(`write --class as NAME=SCHEME, such as STANDARD_IA=4+2, got ${JSON.stringify(pair)}`);
+}
+
+function checked(scheme: string): string {
+  return scheme === "default" ? scheme : schemeName(parseScheme(scheme));
+}
+
+/** Whether the change would give any file another scheme. */
+export function convertsFiles({ store }: BucketInfo, { scheme, classes = {} }: BucketStoreChange): boolean {
+  if (scheme !== undefined && scheme !== (store?.scheme ?? "default")) return true;
+  return Object.entries(classes).some(([name, wanted]) => wanted !== (store?.classes[name] ?? null));
+}
+
+/** `4+2`, `default, STANDARD_IA=8+3`. */
+export function storeText({ store }: BucketInfo): string {
+  return [store?.scheme ?? "default", ...Object.entries(store?.classes ?? {}).map((pair) => pair.join("="))].join(", ");
+}
+
+export function storeFacts(bucket: BucketInfo): [what: string, is: string][] {
+  const { store } = bucket;
+  return store ? [["store", `${storeText(bucket)}; ${afterText(store.afterMs)}`]] : [];
+}

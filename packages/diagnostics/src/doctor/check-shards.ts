@@ -1,0 +1,35 @@
+import { formatBytes } from "@quorumfs/core";
+import { degradedText, describeCoding } from "../store-description.js";
+import type { Facts } from "./facts.js";
+import { error, type Judgement, judged, warning } from "./finding.js";
+
+/** Has no findings in a cluster without schemes. */
+export function checkShards({ status: { coding, protection = [] } }: Facts): readonly Judgement[] {
+  if (!coding) return [];
+  const faults = coding.degraded.map((group) =>
+    group.spare < 0
+      ? error(degradedText(group), "start the DataNodes that are down; do not empty a disk or declare a node lost")
+      : warning(
+          degradedText(group),
+          "start the DataNodes that are down; keep the others running until this is repaired",
+        ),
+  );
+  if (coding.obstacle !== undefined) {
+    faults.push(
+      warning(
+        `some chunks cannot be converted or repaired: ${coding.obstacle}`,
+        "check that all DataNodes are up and have free space; they try again by themselves",
+      ),
+    );
+  }
+  for (const { scheme, buckets } of protection.filter(({ crowded }) => crowded)) {
+    faults.push(
+      warning(
+        `too few machines for ${scheme}: losing one can lose files of ${buckets.join(", ")}, and new files remain copies`,
+        "add machines and run quorumfs layout apply, or choose another scheme with quorumfs bucket set --store",
+      ),
+    );
+  }
+  const well = `${formatBytes(coding.shardBytes)} in shards, none ${coding.scanning ? "known to be " : ""}missing`;
+  return judged(faults, [well, ...describeCoding(coding)].join("; "));
+}
