@@ -36,7 +36,10 @@ const filterElements = ["Prefix", "Tag", "ObjectSizeGreaterThan", "ObjectSizeLes
 
 function ruleOf(rule: XmlElement, index: number): LifecycleRule {
   if (rule.filledNames.some((name) => name.endsWith("Transition"))) {
-    throw new S3Error("InvalidStorageClass", "Transitions are not supported: all objects are stored in the same way.");
+    throw new S3Error(
+      "InvalidStorageClass",
+      "Transitions are not supported; copy objects to change their storage class.",
+    );
   }
   withOnly(rule, ["ID", "Status", "Prefix", "Filter", ...actionElements]);
   const status = single(rule, "Status")?.value;

@@ -4,6 +4,7 @@ import { type ChecksumAlgorithm, checksumAlgorithms } from "../body/checksum-alg
 import type { Checksum } from "../objects/content-facts.js";
 import { lockOfRequest } from "../objects/object-lock.js";
 import { optionHeaders } from "../objects/object-options.js";
+import { uploadIdFor } from "../objects/storage-class.js";
 import { attributesOfRequest } from "../objects/store-object.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
@@ -12,9 +13,9 @@ export async function createMultipartUpload(call: Call): Promise<Answer> {
   const { id: bucketId } = await call.bucketInfo();
   const { headers, bucket, key, context } = call;
   const checksum = checksumOf(headers["x-amz-checksum-algorithm"], headers["x-amz-checksum-type"]);
-  // A new id for each attempt, as in S3: parts of two uploads must never mix, and an empty upload costs nothing.
-  const uploadId = call.requestId;
   const attributes = await attributesOfRequest(call);
+  // A new id for each attempt, as in S3: parts of two uploads must never mix, and an empty upload costs nothing.
+  const uploadId = uploadIdFor({ attributes }, call.requestId);
   await context.uploads.open(
     { bucketId, key },
     {

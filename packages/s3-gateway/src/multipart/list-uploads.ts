@@ -3,7 +3,7 @@ import { commonPrefixOf } from "@quorumfs/core";
 import type { Answer } from "../http/answer.js";
 import { element, text, xmlDocument } from "../http/xml.js";
 import { urlEncoded, wholeNumber } from "../objects/list-objects.js";
-import { storageClassOf } from "../objects/object-options.js";
+import { storageClassOf } from "../objects/storage-class.js";
 import { initiatorXml, ownerXml } from "../objects/owner.js";
 import type { Call } from "../operations/call.js";
 import { uploadIdOf } from "./upload-records.js";

@@ -8,7 +8,7 @@ import type { ChecksumAlgorithm } from "../body/checksum-algorithm.js";
 import { isoDateOf } from "../http/adapters/http-date.js";
 import type { Checksum } from "../objects/content-facts.js";
 import type { Lock } from "../objects/object-lock.js";
-import { classAttributeOf, storageClassOf } from "../objects/object-options.js";
+import { classAttributeOf, storageClassOf } from "../objects/storage-class.js";
 import { S3Error } from "../s3-error.js";
 
 const { bucket: uploadsBucket, uploadsFolder, partsFolder, pathOf } = s3UploadRecords;

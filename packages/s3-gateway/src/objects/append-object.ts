@@ -14,6 +14,7 @@ import { attributeOfFacts, factsOf } from "./content-facts.js";
 import { lockOfRequest } from "./object-lock.js";
 import { encryptionAttribute } from "./object-options.js";
 import { newVersionHeaders } from "./object-version.js";
+import { uploadIdFor } from "./storage-class.js";
 import { attributesOfRequest, factsOfBody, wantedChecksum } from "./store-object.js";
 import { currentFile, isLost, onlyIfDone, runConditional, type WriteTerms } from "./write-condition.js";
 
@@ -32,7 +33,11 @@ export async function appendObject(call: Call, offsetText: string): Promise<Answ
   const whole = (body.size ?? Infinity) <= inlineBytesMax ? await body.readAll(inlineBytesMax) : undefined;
   if (whole) body.check();
   const content = whole ?? checked(body);
-  const mutation = call.mutation(offset, whole ? crc32(whole) : body.size);
+  const { requestId, mayHaveRun } = call.mutation(offset, whole ? crc32(whole) : body.size);
+  // The added bytes get the object's class. Only buckets with classes pay for the lookup.
+  const hasClasses = Object.keys((await call.bucketInfo()).store?.classes ?? {}).length > 0;
+  const object = (hasClasses && offset > 0 ? await currentFile(fs, name) : undefined) ?? { attributes };
+  const mutation = { requestId: uploadIdFor(object, requestId), mayHaveRun };
   let isRepetition = false;
   const findEarlierAttempt = (): Promise<PutResult> => {
     isRepetition = true;

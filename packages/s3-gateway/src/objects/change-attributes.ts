@@ -13,16 +13,14 @@ type AttributesFrom = (file: FileInfo) => FileInfo["attributes"];
 const roundsMax = 10;
 
 /** For a copy of an object onto itself. In a versioned bucket, this creates a version. */
-export function replaceAttributes(
+export async function replaceAttributes(
   { fs, name, signal }: Call,
-  attributesFrom: AttributesFrom,
-  factsFrom: (file: FileInfo) => Promise<ContentFacts>,
+  file: FileInfo,
+  wanted: FileInfo["attributes"],
+  facts: ContentFacts,
 ): Promise<FileInfo> {
-  return untilUndisturbed(async () => {
-    const { file } = await fs.stat(name, { signal });
-    const attributes = { ...attributesFrom(file), ...attributeOfFacts(file.etag, await factsFrom(file)) };
-    return (await fs.setAttributes(name, attributes, { ifVersion: file.version, signal })).file;
-  });
+  const attributes = { ...wanted, ...attributeOfFacts(file.etag, facts) };
+  return (await fs.setAttributes(name, attributes, { ifVersion: file.version, signal })).file;
 }
 
 /** For tags and ACLs, which change a version in place. @returns the version before the change */

@@ -1,6 +1,6 @@
 /**
  * CopyObject. Clients use it to rename, chmod and touch, mostly by copying an object onto itself with new metadata. No
- * content is copied in that case.
+ * content is copied in that case, unless the storage class changes: a chunk keeps the class that it was written with.
  */
 import type { FileInfo } from "@quorumfs/client";
 import type { ChecksumAlgorithm } from "../body/checksum-algorithm.js";
@@ -11,7 +11,7 @@ import { slowAnswer } from "../http/slow-answer.js";
 import { text, xmlDocument } from "../http/xml.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
-import { replaceAttributes } from "./change-attributes.js";
+import { replaceAttributes, untilUndisturbed } from "./change-attributes.js";
 import { checkReadConditions } from "./conditions.js";
 import { attributeOfFacts, type Checksum, type ContentFacts, factsOf } from "./content-facts.js";
 import { copySourceOf, readSource, sourceHeaders } from "./copy-source.js";
@@ -19,9 +19,10 @@ import { attributesOfHeaders } from "./metadata.js";
 import { type Lock, lockOfRequest } from "./object-lock.js";
 import { encryptionHeader, optionAttributes, optionHeaders } from "./object-options.js";
 import { newVersionHeaders, type ObjectVersion } from "./object-version.js";
+import { storageClassOf, uploadIdFor } from "./storage-class.js";
 import { wantedChecksum } from "./store-object.js";
 import { tagsAttribute, tagsOf, tagsOfHeader } from "./tags.js";
-import { checkWriteConditions, runConditional } from "./write-condition.js";
+import { checkWriteConditions, runConditional, type WriteTerms } from "./write-condition.js";
 
 const sourceConditions = { prefix: "x-amz-copy-source-" };
 /** S3's limit. Larger objects are copied in parts. */
@@ -62,7 +63,7 @@ export async function copyObject(call: Call): Promise<Answer> {
   };
   return slowAnswer(call, async () => {
     const copy = await (isInPlace
-      ? replaceAttributes(call, change, (file) => factsInPlace(call, file, algorithm))
+      ? copyInPlace(call, { source, algorithm, storageClass: storageClassOf({ attributes: options }) }, change)
       : stream(call, { source, algorithm, ...lock }, change));
     return {
       headers: {
@@ -117,51 +118,69 @@ interface StreamedCopy {
   readonly lock?: Lock;
 }
 
-/** @param attributesFrom may refuse the source by throwing */
-async function stream(
+/** May refuse the source by throwing. */
+type AttributesFrom = (file: FileInfo) => Record<string, string>;
+
+/** Either way, the change applies only to the version that it was made from. */
+function copyInPlace(
   call: Call,
-  { source, algorithm, lock }: StreamedCopy,
-  attributesFrom: (file: FileInfo) => Record<string, string>,
+  { storageClass, ...copy }: StreamedCopy & { readonly storageClass: string },
+  attributesFrom: AttributesFrom,
 ): Promise<FileInfo> {
-  const { name, fs, signal, headers } = call;
-  const mutation = call.mutation();
+  return untilUndisturbed(async () => {
+    const { file } = await call.fs.stat(call.name, { signal: call.signal });
+    if (storageClassOf(file) !== storageClass) return putCopy(call, copy, attributesFrom, { ifVersion: file.version });
+    return replaceAttributes(call, file, attributesFrom(file), await factsInPlace(call, file, copy.algorithm));
+  });
+}
+
+function stream(call: Call, copy: StreamedCopy, attributesFrom: AttributesFrom): Promise<FileInfo> {
+  const { name, headers } = call;
   return runConditional(call, {
     name,
     ifMatch: headers["if-match"],
     ifNoneMatch: headers["if-none-match"],
-    mutation,
+    mutation: call.mutation(),
     isRepeatable: true,
-    run: async (terms) => {
-      const { file, body, length } = await readSource(call, source);
-      try {
-        const attributes = attributesFrom(file);
-        if (file.size > copyBytesMax) {
-          const message =
-            "The specified copy source is larger than the maximum allowable size for a copy source: 5368709120";
-          throw new S3Error("InvalidRequest", message);
-        }
-        // The content is identical, so its S3 facts carry over even if the cluster's hash of the copy differs.
-        const hashes = missingChecksum(file, algorithm);
-        const facts = () => withChecksum({ ...factsOf(file), upload: undefined }, hashes);
-        // If the source changed since an earlier attempt, this is a different copy, and their chunks must not mix.
-        const { requestId } = call.mutation(source.name, source.versionId, file.version);
-        const result = await fs.put(name, hashes?.through(body) ?? body, {
-          ...terms,
-          ...(lock && { lock }),
-          requestId,
-          size: length,
-          keepOnFailure: false,
-          signal,
-          attributes: ({ etag }) => ({ ...attributes, ...attributeOfFacts(etag, facts()) }),
-        });
-        // Describe the copy itself: if an earlier attempt made it, the object may have been replaced since.
-        return { ...result.file, attributes: attributeOfFacts(result.file.etag, facts()) };
-      } catch (thrown) {
-        await body.cancel().catch(() => undefined);
-        throw thrown;
-      }
-    },
+    run: (terms) => putCopy(call, copy, attributesFrom, terms),
   });
+}
+
+async function putCopy(
+  call: Call,
+  { source, algorithm, lock }: StreamedCopy,
+  attributesFrom: AttributesFrom,
+  terms: Partial<WriteTerms>,
+): Promise<FileInfo> {
+  const { name, fs, signal } = call;
+  const { file, body, length } = await readSource(call, source);
+  try {
+    const attributes = attributesFrom(file);
+    if (file.size > copyBytesMax) {
+      const message =
+        "The specified copy source is larger than the maximum allowable size for a copy source: 5368709120";
+      throw new S3Error("InvalidRequest", message);
+    }
+    // The content is identical, so its S3 facts carry over even if the cluster's hash of the copy differs.
+    const hashes = missingChecksum(file, algorithm);
+    const facts = () => withChecksum({ ...factsOf(file), upload: undefined }, hashes);
+    // If the source changed since an earlier attempt, this is a different copy, and their chunks must not mix.
+    const { requestId } = call.mutation(source.name, source.versionId, file.version);
+    const result = await fs.put(name, hashes?.through(body) ?? body, {
+      ...terms,
+      ...(lock && { lock }),
+      requestId: uploadIdFor({ attributes }, requestId),
+      size: length,
+      keepOnFailure: false,
+      signal,
+      attributes: ({ etag }) => ({ ...attributes, ...attributeOfFacts(etag, facts()) }),
+    });
+    // Describe the copy itself: if an earlier attempt made it, the object may have been replaced since.
+    return { ...result.file, attributes: attributeOfFacts(result.file.etag, facts()) };
+  } catch (thrown) {
+    await body.cancel().catch(() => undefined);
+    throw thrown;
+  }
 }
 
 /** @returns true for `REPLACE` */

@@ -7,7 +7,7 @@ import { element, escaped, text, xmlDocument } from "../http/xml.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
 import { factsOf } from "./content-facts.js";
-import { storageClassOf } from "./object-options.js";
+import { storageClassOf } from "./storage-class.js";
 import { ownerXml } from "./owner.js";
 
 const keysMax = 1000;

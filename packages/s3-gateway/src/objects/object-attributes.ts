@@ -7,7 +7,7 @@ import { S3Error } from "../s3-error.js";
 import { checkReadConditions } from "./conditions.js";
 import { type ContentFacts, factsOf } from "./content-facts.js";
 import { checksumXml } from "./copy-object.js";
-import { storageClassOf } from "./object-options.js";
+import { storageClassOf } from "./storage-class.js";
 import { partsCountOf, placedPart } from "./object-parts.js";
 import { requestedVersion, statVersion, versionHeaders } from "./object-version.js";
 

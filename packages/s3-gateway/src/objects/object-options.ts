@@ -6,23 +6,18 @@ import type { RequestHead } from "../http/request-head.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
 import { ownPrefix } from "./content-facts.js";
+import { checkStorageClass, classAttributeOf, storageClassOf } from "./storage-class.js";
 
 type Attributes = FileInfo["attributes"];
 type Described = Pick<FileInfo, "attributes">;
 
 const aclAttribute = `${ownPrefix}acl`;
-const classAttribute = `${ownPrefix}class`;
 export const encryptionAttribute = `${ownPrefix}encryption`;
 export const encryptionHeader = "x-amz-server-side-encryption";
 
-/** These only ask for something cheaper, so `STANDARD` fulfills them. Archive classes would also demand a restore. */
-export const storageClasses = [
-  ...["STANDARD", "REDUCED_REDUNDANCY", "STANDARD_IA", "ONEZONE_IA", "INTELLIGENT_TIERING", "GLACIER_IR"],
-];
-
 /**
  * @param headers have passed `checkHeaders`
- * @throws S3Error `AccessDenied`; `InvalidRequest` if encryption is requested but not provided
+ * @throws S3Error `AccessDenied`; `InvalidStorageClass`; `InvalidRequest` if encryption is requested but not provided
  */
 export async function optionAttributes(
   call: Call,
@@ -36,6 +31,7 @@ export async function optionAttributes(
     // Writes must go on while the SuperNode is down.
     [encryptionHeader]: encryption = settings.peek(bucket).settings.encryption,
   } = headers;
+  await checkStorageClass(call, storageClass);
   if (encryption !== undefined) requireEncryption(call);
   if (isPublicAcl(acl)) {
     const known = await settings.of(bucket);
@@ -85,15 +81,6 @@ export function aclOf({ attributes }: Described): PublicAcl | undefined {
 export function withAcl(attributes: Attributes, acl: PublicAcl | undefined): Attributes {
   const { [aclAttribute]: _replaced, ...others } = attributes;
   return acl === undefined ? others : { ...others, [aclAttribute]: acl };
-}
-
-export function classAttributeOf(storageClass: string): Attributes {
-  return storageClass === "STANDARD" ? {} : { [classAttribute]: storageClass };
-}
-
-export function storageClassOf({ attributes }: Described): string {
-  const stored = attributes[classAttribute];
-  return stored !== undefined && storageClasses.includes(stored) ? stored : "STANDARD";
 }
 
 /** For reads and writes. */

@@ -13,6 +13,7 @@ import { attributesOfHeaders } from "./metadata.js";
 import { lockOfRequest } from "./object-lock.js";
 import { optionAttributes, optionHeaders } from "./object-options.js";
 import { newVersionHeaders } from "./object-version.js";
+import { uploadIdFor } from "./storage-class.js";
 import { tagsAttribute, tagsOfHeader } from "./tags.js";
 import { runConditional } from "./write-condition.js";
 
@@ -43,7 +44,8 @@ export async function storeObject(call: Call, object: ObjectToStore): Promise<St
   const isSmall = size !== undefined && size <= inlineBytesMax;
   const whole = isSmall ? await body.readAll(inlineBytesMax) : undefined;
   // For chunked content, the cluster itself rejects different chunks under the same id.
-  const mutation = call.mutation(key, whole ? crc32(whole) : size);
+  const { requestId, mayHaveRun } = call.mutation(key, whole ? crc32(whole) : size);
+  const mutation = { requestId: uploadIdFor({ attributes }, requestId), mayHaveRun };
   let facts: ContentFacts | undefined;
   const { file } = await runConditional(call, {
     name,

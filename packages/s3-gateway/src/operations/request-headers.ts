@@ -9,7 +9,7 @@ import { checksumHeaderOf } from "../body/claimed-digests.js";
 import { transitionMinimum, transitionMinimumHeader } from "../buckets/lifecycle-operations.js";
 import type { RequestHead } from "../http/request-head.js";
 import { lockHeaderNames } from "../objects/object-lock.js";
-import { encryptionHeader, storageClasses } from "../objects/object-options.js";
+import { encryptionHeader } from "../objects/object-options.js";
 import { owner } from "../objects/owner.js";
 import { S3Error } from "../s3-error.js";
 
@@ -107,13 +107,8 @@ const rules: ReadonlyMap<string, Rule> = new Map<string, Rule>([
   ["x-amz-object-annotation-directive", oneOf(["COPY", "EXCLUDE"])],
   ["x-amz-optional-object-attributes", oneOf(["RestoreStatus"])],
   ["x-amz-object-ownership", oneOf(["BucketOwnerEnforced", "BucketOwnerPreferred", "ObjectWriter"])],
-  [
-    "x-amz-storage-class",
-    (value) =>
-      storageClasses.includes(value)
-        ? undefined
-        : new S3Error("InvalidStorageClass", `The storage class is not valid; use ${storageClasses.join(", ")}.`),
-  ],
+  // Which classes are valid depends on the bucket.
+  ["x-amz-storage-class", () => undefined],
 ]);
 
 /** Empty metadata is a valid value. Dropping any of the others could make a request overwrite data by mistake. */
