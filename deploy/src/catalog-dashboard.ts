@@ -19,7 +19,7 @@ const rows: readonly (readonly SqlPanel[])[] = [
   [
     { title: "Files", type: "stat", unit: "short", sql: "SELECT sum(files) FROM bucket" },
     { title: "Stored", type: "stat", unit: "bytes", sql: "SELECT sum(bytes) FROM bucket" },
-    { title: "With replicas", type: "stat", unit: "bytes", sql: "SELECT sum(bytes * replicas) FROM bucket" },
+    { title: "With redundancy", type: "stat", unit: "bytes", sql: "SELECT sum(bytes * cost) FROM bucket" },
     {
       title: "Catalog lag",
       type: "stat",

@@ -1,14 +1,21 @@
 /** The small tables, which are written whole: nodes, partitions, buckets, and the usage of the current hour. */
 import type { BucketInfo, NodeInfo, PartitionInfo } from "@quorumfs/client";
+import { costOf } from "@quorumfs/core";
 import type { Query } from "./database.js";
 
 export async function storeNodes(query: Query, nodes: readonly NodeInfo[]): Promise<void> {
-  const rows = nodes.map(({ load, ...node }) => ({ ...node, used: load?.diskUsedBytes, free: load?.diskFreeBytes }));
+  const rows = nodes.map(({ load, ...node }) => ({
+    ...node,
+    used: load?.diskUsedBytes,
+    free: load?.diskFreeBytes,
+    shards: load && (load.coding?.shardBytes ?? 0),
+  }));
   await query("DELETE FROM node");
   await query(
-    `INSERT INTO node SELECT *, now() FROM json_to_recordset($1) AS (
+    `INSERT INTO node (id, address, zone, state, role, version, capacity_bytes, used_bytes, free_bytes, shard_bytes, updated_at)
+     SELECT *, now() FROM json_to_recordset($1) AS (
        id bigint, address text, zone text, state text, role text, version text,
-       "capacityBytes" bigint, used bigint, free bigint)`,
+       "capacityBytes" bigint, used bigint, free bigint, shards bigint)`,
     [JSON.stringify(rows)],
   );
 }
@@ -35,6 +42,20 @@ export async function storeBuckets(query: Query, buckets: readonly BucketInfo[])
        "createdAt" timestamptz)
      ON CONFLICT DO NOTHING`,
     [JSON.stringify(buckets)],
+  );
+  const current = buckets.map((bucket) => ({
+    id: bucket.id,
+    n: bucket.replicas,
+    r: bucket.readQuorum,
+    w: bucket.writeQuorum,
+    s: bucket.store?.scheme ?? "default",
+    c: costOf(bucket),
+  }));
+  await query(
+    `UPDATE bucket SET (replicas, read_quorum, write_quorum, scheme, cost) = (n, r, w, s, c)
+     FROM json_to_recordset($1) AS wanted (id integer, n integer, r integer, w integer, s text, c double precision)
+     WHERE bucket.id = wanted.id AND (replicas, read_quorum, write_quorum, scheme, cost) IS DISTINCT FROM (n, r, w, s, c)`,
+    [JSON.stringify(current)],
   );
   await query("INSERT INTO progress (bucket_id) SELECT id FROM bucket ON CONFLICT DO NOTHING");
 }

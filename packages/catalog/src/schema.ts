@@ -79,6 +79,11 @@ const tables = `
     error        text
   )`;
 
+/** Added to a catalog that lacks them. Earlier releases can go on writing to it. */
+const laterColumns = `
+  ALTER TABLE bucket ADD COLUMN scheme text NOT NULL DEFAULT 'default', ADD COLUMN cost double precision;
+  ALTER TABLE node ADD COLUMN shard_bytes bigint`;
+
 /** Takes the advisory lock that allows only one writer per catalog. It lasts as long as the connection. */
 export async function tryLock(query: Query, schema: string): Promise<boolean> {
   const [row] = await query<{ locked: boolean }>(
@@ -113,6 +118,8 @@ export async function openSchema(
     throw unusable(`schema ${schema} holds the catalog of another cluster; choose another one with --schema`);
   if (catalog.schema_version !== schemaVersion)
     throw unusable(`schema ${schema} was written by a newer release; upgrade quorumfs-catalog`);
+  const known = await query("SELECT 1 FROM pg_attribute WHERE attrelid = 'bucket'::regclass AND attname = 'scheme'");
+  if (known.length === 0) await query(laterColumns);
 }
 
 function unusable(message: string): QuorumError {

@@ -5,7 +5,7 @@
  * below it. A file hides a directory of the same name.
  */
 import type { FileHandle, FileInfo } from "@quorumfs/client";
-import { comparePaths, type Log, pathBytesMax } from "@quorumfs/core";
+import { comparePaths, costOf, type Log, pathBytesMax } from "@quorumfs/core";
 import { watchChanges } from "./change-watch.js";
 import type { Scratch } from "./draft.js";
 import { ignore, SystemError } from "./errno.js";
@@ -309,8 +309,9 @@ export class FileSystem {
     const status = await this.#options.cluster.status({ signal, timeoutMs: spaceTimeoutMs }).catch(() => undefined);
     const loads = status?.nodes.flatMap(({ load }) => load ?? []) ?? [];
     if (status && loads.length > 0) {
-      const freeBytes = loads.reduce((sum, load) => sum + load.diskFreeBytes, 0) / status.replicas;
-      const usedBytes = loads.reduce((sum, load) => sum + load.diskUsedBytes, 0) / status.replicas;
+      const cost = costOf(status.buckets.find(({ name }) => name === this.#options.bucket) ?? status);
+      const freeBytes = loads.reduce((sum, load) => sum + load.diskFreeBytes, 0) / cost;
+      const usedBytes = loads.reduce((sum, load) => sum + load.diskUsedBytes, 0) / cost;
       this.#space = { totalBytes: usedBytes + freeBytes, freeBytes };
     }
     return this.#space;
