@@ -118,6 +118,14 @@ interface Disk {
   /** Waits for running commits, then releases the store. Idempotent. */
   close(): Promise<void>;
 }
+interface Exit {
+  readonly code: number | null;
+  readonly signal: string | null;
+  /** The last line that the process printed. */
+  readonly lastLine: string | undefined;
+}
+/** For example `code 2: the reason`. */
+declare function describeExit(exit: Exit): string;
 /** This process's load since the previous sample. */
 interface ProcessSample {
   /** 99th percentile of the event loop delay. */
@@ -192,15 +200,6 @@ interface DataNodeConfig {
   readonly tombstoneGraceMs: number;
   readonly limits: AdmissionLimits;
 }
-/** A running console. */
-interface Console extends AsyncDisposable {
-  /** `http://127.0.0.1:7080`. */
-  readonly url: string;
-  /** `host:port`, with the real port. */
-  readonly address: string;
-  /** Ends all connections, and any running workload. Idempotent. */
-  close(): Promise<void>;
-}
 /** A SuperNode's settings. */
 interface SuperNodeConfig {
   readonly host: string;
@@ -236,6 +235,15 @@ interface SuperNodeConfig {
   readonly deletionTimeoutMs: number;
   /** The length of a day in lifecycle rules. Only tests shorten it. */
   readonly lifecycleDayMs: number;
+}
+/** A running console. */
+interface Console extends AsyncDisposable {
+  /** `http://127.0.0.1:7080`. */
+  readonly url: string;
+  /** `host:port`, with the real port. */
+  readonly address: string;
+  /** Ends all connections, and any running workload. Idempotent. */
+  close(): Promise<void>;
 }
 /** The first SuperNode, or a further one: `supernode-2`, `supernode-3`, and so on. */
 type SuperNodeParty = "supernode" | `supernode-${number}`;
@@ -555,14 +563,6 @@ interface TemporaryDirectory {
  * @throws QuorumError `unavailable`
  */
 declare function temporaryDirectory(prefix: string, parent?: string): Promise<TemporaryDirectory>;
-interface Exit {
-  readonly code: number | null;
-  readonly signal: string | null;
-  /** The last line that the process printed. */
-  readonly lastLine: string | undefined;
-}
-/** For example `code 2: the reason`. */
-declare function describeExit(exit: Exit): string;
 /** Copies a directory to `to`, replacing anything already there. */
 declare function copyDirectory(from: string, to: string): Promise<void>;
 declare function removeDirectory(path: string): Promise<void>;
