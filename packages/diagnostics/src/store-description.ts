@@ -32,7 +32,7 @@ export function recordsLimitText({ scheme, content, survives }: Protection): str
   if (failuresText(content) === failuresText(survives)) return undefined;
   return (
     `the shards of ${scheme} would survive ${failuresText(content)}, but each file also needs a quorum of the N copies of ` +
-    "its record; to raise N, use quorumfs layout apply --replicas"
+    "its record"
   );
 }
 

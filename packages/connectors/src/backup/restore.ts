@@ -184,6 +184,14 @@ class BucketRestorer {
     if ((isRebuild || !present) && info.feedKeepMs === undefined && feedKeepMs !== undefined) {
       info = await cluster.buckets.setFeed(bucket, feedKeepMs, call);
     }
+    if ((isRebuild || !present) && !info.store && saved.store) {
+      // The files matter more than their scheme, which a smaller cluster may refuse.
+      await cluster.buckets.setStore(bucket, saved.store, call).catch((thrown: unknown) => {
+        const { code, message } = QuorumError.from(thrown);
+        if (code !== "precondition_failed") throw thrown;
+        reporter.note(`${bucket} keeps N copies: ${message}`);
+      });
+    }
     const values = new Map(Object.entries(info));
     const differing = Object.entries({ ...quorums, durability, audit, feedKeepMs })
       .filter(([name, value]) => value !== undefined && values.get(name) !== value)
