@@ -44,8 +44,7 @@ export class DiskRoom {
 
   /** Less than a tenth of the volume is left for new content. */
   get isScarce(): boolean {
-    this.#sample();
-    return this.#spareBytes < this.#totalBytes / 10;
+    return this.isFull || this.#spareBytes < this.#totalBytes / 10;
   }
 
   get refusals(): number {

@@ -1,0 +1,170 @@
+/** A bucket with a scheme on a simulated cluster, where hours pass in moments and the disks can be inspected. */
+import { expect, test } from "@jest/globals";
+import { crc32c } from "@quorumfs/platform";
+import { ChunkServiceService } from "@quorumfs/proto";
+import { bytesOf } from "../../../datanode/test/store/chunks/fixture.js";
+import { SimulatedCluster } from "../../src/system/cluster/simulated-cluster.js";
+import { World } from "../../src/system/world/world.js";
+
+const kib = 1024;
+// Its shards do not end at block boundaries.
+const content = bytesOf(1, 1024 * kib + 1);
+
+/** Runs `story` on a new cluster that has the bucket `box`. */
+async function play({ nodes = 3, dataNode = {}, bucket }, story): Promise<void> {
+  const world = new World({ seed: 1 });
+  const superNode = { replicas: 3, partitions: 16, initialNodes: nodes };
+  const cluster = new SimulatedCluster({ world, nodes, superNode, dataNode });
+  const volumes = cluster.dataNodes.map(({ volume }) => volume);
+  const run = async () => {
+    await cluster.start();
+    const { client, process } = await cluster.connect();
+    const { id: bucketId } = await client.buckets.create("box", bucket);
+    const cost = () => volumes.reduce((sum, volume) => sum + volume.usedBytes(), 0) / content.length;
+    const readsBack = async (name) => content.equals((await client.get(name)).content);
+    await story({ world, cluster, volumes, client, process, bucketId, cost, readsBack });
+  };
+  await world.run(run());
+}
+
+test("a file remains copies for as long as the bucket says, also across restarts, and then becomes shards", () =>
+  play({ bucket: { store: { scheme: "2+1", afterMs: 30_000 } } }, async ({ world, cluster, client, cost }) => {
+    await client.put("box/a", content);
+    for (const node of cluster.dataNodes) {
+      await world.sleep(3_000);
+      await node.stop();
+      await node.start();
+    }
+    await world.sleep(5_000);
+    expect(cost()).toBeCloseTo(3, 1);
+    expect((await client.status()).coding.waitingBytes).toBeCloseTo(content.length, -1);
+    await world.sleep(20_000);
+    expect(cost()).toBeCloseTo(1.5, 1);
+    expect((await client.status()).coding).toMatchObject({ shards: 3, waitingBytes: 0, leavingBytes: 0 });
+  }));
+
+test("with a holder down, old files are decoded, new ones remain copies, and the status tells both", () =>
+  play({ bucket: { store: { scheme: "2+1", afterMs: 0 } } }, async ({ world, cluster, client, cost, readsBack }) => {
+    await client.put("box/old", content);
+    await world.sleep(3_000);
+    for (const node of cluster.dataNodes) {
+      node.kill("killed");
+      await world.sleep(4_000);
+      expect(await readsBack("box/old")).toBe(true);
+      if (node !== cluster.dataNodes.at(-1)) await node.start();
+    }
+    await client.put("box/new", content);
+    await world.sleep(3_000);
+    expect(cost()).toBeCloseTo(1.5 + 2, 1);
+    const degraded = [
+      { spare: 0, chunks: 1 },
+      { spare: 1, chunks: 1 },
+    ];
+    expect((await client.status()).coding).toMatchObject({ degraded, shards: 2 });
+    await cluster.dataNodes.at(-1).start();
+    await world.sleep(10_000);
+    expect(cost()).toBeCloseTo(2 * 1.5, 1);
+    expect((await client.status()).coding.degraded).toEqual([]);
+  }));
+
+test("every node serves every range of a coded chunk, also with as many shards gone as the scheme allows", () =>
+  play(
+    { nodes: 6, bucket: { store: { scheme: "4+2", afterMs: 0 } } },
+    async ({ world, cluster, client, process, bucketId }) => {
+      const upload = Buffer.alloc(16, 1);
+      await client.put("box/a", content, { requestId: upload.toString("hex") });
+      await world.sleep(3_000);
+      const owner = { bucket: bucketId, path: "a" };
+      const ranges = [
+        [0, 0],
+        [0, 1],
+        [200 * kib, 100 * kib],
+        [300 * kib, 600 * kib],
+        [1024 * kib, 1],
+      ];
+      for (const down of [[], [0, 1], [2, 3]]) {
+        for (const index of down) cluster.dataNodes[index].kill("killed");
+        for (const { running } of cluster.dataNodes.filter((_, index) => !down.includes(index))) {
+          const channel = connectTo(cluster, process, running.address);
+          for (const [offset, length] of ranges) {
+            const request = { owner, upload, index: 0, offset, length };
+            const messages = [];
+            for await (const message of channel.serverStream(ChunkServiceService.readChunk, request, {}))
+              messages.push(message);
+            const got = Buffer.concat(messages.map(({ data }) => data)).subarray(offset - messages[0].offset);
+            const wanted = content.subarray(offset, length ? offset + length : undefined);
+            expect(got.subarray(0, wanted.length).equals(wanted)).toBe(true);
+          }
+        }
+        for (const index of down) await cluster.dataNodes[index].start();
+      }
+    },
+  ));
+
+test("the scrub finds a damaged shard and has it rebuilt", () =>
+  play({ bucket: { store: { scheme: "2+1", afterMs: 0 } } }, async ({ world, client, volumes }) => {
+    await client.put("box/a", content);
+    await world.sleep(3_000);
+    for (const volume of volumes) {
+      const intact = Buffer.from([...volume.files.values()][0]);
+      volume.flipFile();
+      await client.scrub.start({ bytesPerSecond: 2 ** 30, restart: true });
+      await world.sleep(5_000);
+      expect([...volume.files.values()].map((file) => file.equals(intact))).toEqual([true]);
+    }
+  }));
+
+test("a cluster that is full codes its files early, and so has room again", () =>
+  play({ bucket: {}, dataNode: { fullBelow: 0.5 } }, async ({ world, client, volumes, cost }) => {
+    await client.buckets.setStore("box", { scheme: "2+1", afterMs: 3_600_000 });
+    for (let file = 0; file < 8; file += 1) await client.put(`box/${file}`, content);
+    for (const volume of volumes) volume.totalBytes = 21 * 1024 * kib;
+    await world.sleep(150);
+    await expect(client.put("box/more", content, { timeoutMs: 100 })).rejects.toThrow();
+    await world.sleep(5_000);
+    expect(cost()).toBeCloseTo(8 * 1.5, 0);
+    await client.put("box/more", content);
+  }));
+
+test("the shards of a replaced file stay while it is being read, and are deleted afterwards", () =>
+  play(
+    { bucket: { store: { scheme: "2+1", afterMs: 0 } }, dataNode: { retireAfterMs: 200_000 } },
+    async ({ world, client, cost }) => {
+      await client.put("box/a", content);
+      await world.sleep(3_000);
+      const handle = await client.open("box/a");
+      await client.delete("box/a");
+      await world.sleep(220_000);
+      expect(content.equals(await handle.read(0, content.length))).toBe(true);
+      await handle.close();
+      await world.sleep(210_000);
+      expect(cost()).toBe(0);
+    },
+  ));
+
+test("a client cannot store other bytes under the name of a coded chunk of a versioned file", () =>
+  play(
+    { bucket: { versioning: "enabled", store: { scheme: "2+1", afterMs: 0 } } },
+    async ({ world, cluster, client, process, bucketId }) => {
+      const upload = Buffer.alloc(16, 1);
+      await client.put("box/a", content, { requestId: upload.toString("hex") });
+      await world.sleep(3_000);
+      const channel = connectTo(cluster, process, cluster.dataNodes[0].running.address);
+      const name = { owner: { bucket: bucketId, path: "a" }, upload, index: 0 };
+      const answerTo = (header) =>
+        new Promise((resolve) => {
+          const stream = channel.duplex(ChunkServiceService.writeChunk, {});
+          stream.onMessage(({ step }) => resolve(step.$case));
+          stream.onEnd((error) => resolve(error?.code));
+          stream.write({ part: { $case: "header", value: { ...name, size: content.length, ...header } } });
+        });
+      // Bytes with a forged checksum are never asked for.
+      expect(await answerTo({ crc32c: crc32c(content) })).toBe("stored");
+      expect(await answerTo({ crc32c: 1 })).toBe("invalid_argument");
+      expect(await answerTo({ crc32c: 1, shard: { data: 2, parity: 1, number: 0 } })).toBe("permission_denied");
+    },
+  ));
+
+function connectTo(cluster, process, address) {
+  return cluster.network.of(process).connect({ address, purpose: "bulk", identity: new Map() });
+}

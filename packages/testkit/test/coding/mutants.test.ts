@@ -1,0 +1,87 @@
+/** PROTOCOL.md, "Erasure coding": without any one of its rules, something goes wrong. */
+import { describe, expect, test } from "@jest/globals";
+import { isSoak } from "../../../../scripts/test-suite.mjs";
+import { loadPatched } from "../patched-sources.js";
+import { playOneChunk } from "./one-chunk.js";
+import * as scripts from "./scripts.js";
+
+const nextStep = "core/src/coding/next-step.ts";
+const survey = "datanode/src/maintain/coding/survey.ts";
+
+describe("dropping pieces while schemes and holders change", () => {
+  test("the chunk always has one complete target", async () => {
+    let drops = 0;
+    for (let seed = 1; seed <= (isSoak ? 3000 : 30); seed += 1) {
+      const result = await playOneChunk(seed);
+      expect({ seed, isLost: result.isLost }).toEqual({ seed, isLost: false });
+      drops += result.drops;
+    }
+    expect(drops).toBeGreaterThan(30);
+  });
+
+  test.each([
+    ["every holder has confirmed its piece", nextStep, "missing.length === 0 &&", "missing.length <= 1 &&"],
+    ["only kept pieces count", survey, "reported.filter(({ kept }) => kept)", "reported"],
+    [
+      "only pieces of the same content count",
+      survey,
+      "this.pieces.filter((piece) => isOf(piece, content))",
+      "this.pieces",
+    ],
+    ["confirmations carry the dropping node's revision", nextStep, "chunk.isInStep(node)", "true"],
+    [
+      "the deleting commit checks the revision again",
+      "datanode/src/maintain/coding/chunk-review.ts",
+      "() => store.view.revision === view.revision",
+      "() => true",
+    ],
+  ])("it does not without this rule: %s", async (_rule, file, find, replace) => {
+    const mutant = await loadPatched("testkit/test/coding/one-chunk.ts", [{ file, find, replace }]);
+    let seed = 1;
+    while (seed <= 100 && !(await mutant.playOneChunk(seed)).isLost) seed += 1;
+    expect(seed).toBeLessThanOrEqual(100);
+  });
+});
+
+const wrongCodec = {
+  file: "datanode/src/serve/coding/build-pieces.ts",
+  find: "computeShards(scheme, data, parity);",
+  replace: "{ computeShards(scheme, data, parity); for (const shard of parity.values()) shard[5] ^= 1; }",
+};
+
+test.each([
+  {
+    rule: "only chunks that the chosen version names are coded",
+    script: "spreadsReplacedChunk",
+    file: "datanode/src/maintain/coding/piece-delivery.ts",
+    find: "named.has(task.chunk.upload, task.chunk.index)",
+    replace: "true",
+  },
+  {
+    rule: "new parity must restore the chunk",
+    script: "buildsParity",
+    given: [wrongCodec],
+    file: wrongCodec.file,
+    find: "checkParity(scheme, data, shard);",
+    replace: ";",
+  },
+  {
+    rule: "a shard is read back before it is confirmed",
+    script: "confirmsUnreadableShard",
+    file: "datanode/src/store/chunks/write/chunk-writer.ts",
+    find: "if (key.shard) await this.#readBack(chunk, place);",
+    replace: "",
+  },
+  {
+    rule: "a lookup waits for a drop that is being committed",
+    script: "confirmsDroppedShard",
+    file: "datanode/src/store/chunks/local-pieces.ts",
+    find: "this.#options.index.change((change) => ({",
+    replace:
+      "((look) => Promise.resolve(look({ keptAtMs: () => 1, rows: (table, range) => [...table.range(range)] })))((change) => ({",
+  },
+])("$script without this rule: $rule", async ({ script, given = [], file, find, replace }) => {
+  const load = (patches) => (patches.length > 0 ? loadPatched("testkit/test/coding/scripts.ts", patches) : scripts);
+  expect(await (await load(given))[script]()).toBe(false);
+  expect(await (await load([...given, { file, find, replace }]))[script]()).toBe(true);
+});

@@ -1,0 +1,118 @@
+/**
+ * Four nodes work on one chunk with the DataNode's own decisions, while its scheme and its holders change all the time.
+ * A seed orders every query, answer, write and commit, and decides when each node hears of a new revision.
+ */
+import { setImmediate } from "node:timers/promises";
+import { includesPiece } from "@quorumfs/core";
+import { ChunkReview } from "../../../datanode/src/maintain/coding/chunk-review.js";
+import { Survey } from "../../../datanode/src/maintain/coding/survey.js";
+import { targetsOf } from "../../../datanode/src/serve/coding/chunk-targets.js";
+import { reportOf } from "../../../datanode/src/serve/coding/piece-peers.js";
+import { Prng } from "../../src/simulation/prng.js";
+
+const ids = [1, 2, 3, 4];
+const size = 1024 * 1024;
+const chunk = { owner: { bucket: 1, path: "a" }, upload: new Uint8Array(16), index: 0 };
+const schemes = [null, null, { data: 2, parity: 1 }, { data: 1, parity: 1 }];
+const clock = { nowMs: () => 0, wallMs: () => 0 };
+const right = 7;
+const wrong = 8;
+
+function viewOf(revision, replicas, scheme, holders) {
+  return {
+    revision,
+    layout: { partitions: [{ nodes: replicas, joining: [] }] },
+    shardTables: scheme ? [{ scheme, nodes: holders.slice(0, scheme.data + scheme.parity), crowded: false }] : [],
+    buckets: new Map([[1, { store: { scheme: scheme ?? undefined, afterMs: 0, classes: [] } }]]),
+    nodes: new Map(ids.map((id) => [id, { state: "up" }])),
+  };
+}
+
+/** @returns how many pieces were dropped, and whether that ever left the chunk with no complete target */
+export async function playOneChunk(seed: number) {
+  const random = new Prng(seed);
+  const shuffled = () =>
+    ids
+      .map((id) => [random.fraction(), id])
+      .sort(([a], [b]) => a - b)
+      .map(([, id]) => id);
+  const views = [viewOf(0, [1, 2, 3], undefined, [])];
+  const stores = new Map(ids.map((id) => [id, { view: views[0] }]));
+  let pieces = [1, 2, 3].map((node) => ({ node, checksum: right, isKept: true }));
+  // A former replica may have got other bytes from a client that reused an upload id.
+  if (random.chance(0.2)) pieces.push({ node: 4, checksum: wrong, isKept: true });
+  const pending: { readonly go: () => void; readonly chance: number }[] = [];
+  const step = (chance = 0.8) => new Promise<void>((go) => pending.push({ go, chance }));
+  let drops = 0;
+
+  const piecesAt = (id) =>
+    pieces
+      .filter(({ node }) => node === id)
+      .map(({ shard, checksum, isKept }) => ({ key: { ...chunk, shard }, content: { size, checksum }, isKept }));
+
+  function reviewOf(id) {
+    const store = stores.get(id);
+    const local = {
+      find: async () => ({ pieces: [piecesAt(id)], revision: store.view.revision }),
+      drop: async (keys, isAllowed) => {
+        // The worst moment for a change of mind: both the old and the new target are complete.
+        if (store.view === views.at(-1) && random.chance(0.5)) views.push({ ...views.at(-2), revision: views.length });
+        await step(random.pick([0.8, 0.05]));
+        if (!isAllowed()) return;
+        const dropped = keys.map(({ shard }) => ({ node: id, shard }));
+        pieces = pieces.filter((piece) => !includesPiece(dropped, piece));
+        drops += 1;
+      },
+    };
+    const find = async (node) => {
+      await step();
+      const found = piecesAt(node).flatMap((piece) => reportOf(piece, 0).map((report) => ({ ...report, node })));
+      const { revision } = stores.get(node).view;
+      await step();
+      return { pieces: found, revision };
+    };
+    const deliver = async (findings) => {
+      for (const { step: next, content } of findings) {
+        for (const place of next.send) {
+          await step();
+          if (!includesPiece(pieces, place)) pieces.push({ ...place, checksum: content.checksum, isKept: false });
+          await step();
+          for (const piece of random.chance(0.9) ? pieces : []) if (piece.node === place.node) piece.isKept = true;
+        }
+      }
+      return new Map();
+    };
+    const parts = { self: { id }, store, chunks: { pieces: local }, clock };
+    return new ChunkReview({ ...parts, survey: new Survey({ ...parts, pieces: { find } }), delivery: { deliver } });
+  }
+
+  async function work(id) {
+    const review = reviewOf(id);
+    for (;;) {
+      await step();
+      await review.advance([{ chunk, dueAtMs: 0 }], undefined);
+    }
+  }
+
+  const isSafe = () => {
+    const good = pieces.filter(({ checksum }) => checksum === right);
+    return views.some((view) => {
+      const { copies, shards = copies } = targetsOf(view, chunk, size);
+      return shards.every((place) => includesPiece(good, place));
+    });
+  };
+
+  for (const id of ids) void work(id);
+  const hearing = new Map(ids.map((id) => [id, random.pick([0.5, 0.5, 0.03])]));
+  for (let turn = 0; turn < 200; turn += 1) {
+    if (turn % 50 === 0) views.push(viewOf(views.length, shuffled().slice(1), random.pick(schemes), shuffled()));
+    for (const [id, chance] of hearing) if (random.chance(chance)) stores.get(id).view = views.at(-1);
+    // A copy that no version is known to name may be aborted.
+    if (random.chance(0.02)) pieces = pieces.filter(({ isKept }) => isKept);
+    const due = pending.filter(({ chance }) => random.chance(chance));
+    for (const action of due) pending.splice(pending.indexOf(action), 1)[0].go();
+    await setImmediate();
+    if (!isSafe()) return { drops, isLost: true };
+  }
+  return { drops, isLost: false };
+}
