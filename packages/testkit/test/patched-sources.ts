@@ -17,7 +17,7 @@ export interface SourcePatch {
 }
 
 // Modules that only real processes need (gRPC, LMDB, log files) are imported but never used, so they are stubbed.
-const forProcesses = /^(@grpc|lmdb|winston|grpc-health-check|hash-wasm|hdr-histogram|prom-client|@opentelemetry)/;
+const forProcesses = /^(@grpc|aws4|lmdb|winston|grpc-health-check|hash-wasm|hdr-histogram|prom-client|@opentelemetry)/;
 const nothing = `
   const nothing = new Proxy(function () {}, { get: (_, name) => (name === Symbol.toPrimitive ? () => "" : nothing) });
   // The bundler copies own properties, of which there are none, and keeps the prototype.
