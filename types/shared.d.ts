@@ -2371,7 +2371,7 @@ interface Recovery {
   status(options?: OperationOptions): Promise<RecoveryRisk | undefined>;
   /**
    * The files that are lost or may be old, each once. A file drops out when it is written again. It lists every bucket,
-   * and reads a block of every chunk; `timeoutMs` does not limit that. After {@link finish}, only `unreadable` is left.
+   * and looks for every chunk; `timeoutMs` does not limit that. After {@link finish}, only `unreadable` is left.
    *
    * @throws QuorumError `unavailable` if a DataNode does not answer, since the report would be wrong
    */

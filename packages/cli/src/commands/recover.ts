@@ -27,7 +27,8 @@ const start = command({
     const options = operationOptions(context);
     const lost = roleChanges(operands, "lost", await cluster.nodes(options)).map(({ node }) => node);
     const plan = await cluster.recovery.plan(lost, options);
-    if (values.plan || printer.format === "table") await printer.one({ plan }, planText(plan));
+    const coded = (await cluster.buckets.list(options)).filter(({ store }) => store).map(({ name }) => name);
+    if (values.plan || printer.format === "table") await printer.one({ plan }, planText(plan, coded));
     if (values.plan) return;
     if (!values.yes) await confirm(context, `Give up ${nodesText(plan)} for ever?`);
     const change = await cluster.recovery.start(plan, options);
@@ -96,19 +97,21 @@ async function confirm({ printer, terminal }: Context, question: string): Promis
   if (!answer) throw new QuorumError({ code: "cancelled", message: "nothing was changed" });
 }
 
-function planText(plan: RecoveryPlan): string {
+/** @param coded the buckets that may have shards */
+function planText(plan: RecoveryPlan, coded: readonly string[]): string {
   const { partitions, partitionsWithoutQuorum, partitionsWithoutSurvivor, replicas } = plan;
   const risks = sharesAtRisk(plan);
   return [
     `Without ${nodesText(plan)}, ${partitionsWithoutQuorum} of ${partitions} partitions have no quorum.`,
     partitionsWithoutSurvivor === 0
       ? "Each of them has a surviving copy."
-      : `${partitionsWithoutSurvivor} of them have no surviving copy, and start empty.`,
+      : `${partitionsWithoutSurvivor} of them have no surviving copy, and start empty. Large files with a part in one of them are unreadable.`,
     ...(risks.length === 0
-      ? ["No acknowledged write is at risk."]
+      ? ["Every acknowledged write has a surviving record."]
       : ["Writes that only the lost nodes had stored are gone. That can affect:", ...risks]),
+    ...coded.map((name) => `Erasure-coded files in ${name} are unreadable if too few of their shards are left.`),
     `Afterwards, each file has ${replicas === 1 ? "1 copy" : `${replicas} copies`}.`,
-    "Stop quorumfs replicate first: it would copy the losses to its target.",
+    "If quorumfs replicate runs, stop it first: it would copy the losses to its target.",
   ].join("\n");
 }
 

@@ -15,7 +15,7 @@ import { NodeAccess, type NodeAccessOptions } from "./access/node-access.js";
 import { Buckets } from "./buckets.js";
 import type { ClusterStore } from "./cluster-store.js";
 import { givenUpError, refuseGivenUp } from "./given-up.js";
-import type { Identity } from "./identity.js";
+import { type Identity, rememberFault } from "./identity.js";
 import { JoinGate } from "./join-gate.js";
 import type { LocalNode } from "./local-node.js";
 import type { LocalState } from "./local-state.js";
@@ -76,7 +76,9 @@ export class Cluster {
     const { refresh } = this;
     this.#options = options;
     this.#superNode = new SuperNode({ network, address: supernode, self, store, clock });
-    const onGivenUp = () => options.onFatal(givenUpError());
+    const stop = () => options.onFatal(givenUpError());
+    // Otherwise, the node would serve for a moment at each start.
+    const onGivenUp = () => void rememberFault(disk, "given_up").then(stop, stop);
     const peers = (this.peers = new Peers({ self, store, network, clock, random, log, lanes, onGivenUp }));
     const superNode = this.#superNode;
     this.#access = new NodeAccess({

@@ -15,8 +15,11 @@ export interface Identity {
    * Why the cluster has permanently refused this store, if it has. Such a store must never vote again, although after a
    * few starts its incarnation would reach the one that the cluster remembers.
    */
-  readonly fault: FinalFault | undefined;
+  readonly fault: RememberedFault | undefined;
 }
+
+/** `given_up`: the cluster has recovered without this node, so the store must not be set aside either. */
+type RememberedFault = FinalFault | "given_up";
 
 /** The faults that make a store permanently unusable. */
 export type FinalFault = Extract<StoreFault, "rolled_back" | "retired">;
@@ -74,7 +77,7 @@ export async function openIdentity(options: {
 }
 
 /** Durably records that the cluster has permanently refused this store. */
-export async function rememberFault(disk: Disk, fault: FinalFault): Promise<void> {
+export async function rememberFault(disk: Disk, fault: RememberedFault): Promise<void> {
   const table = new SealedTable(disk.table("node"));
   await disk.commit([table.write(keys.fault, text.encode(fault))]);
 }
@@ -101,12 +104,12 @@ function readMember(table: SealedTable): Member | undefined {
   return { clusterId, nodeId: nodeId(Number(id)) };
 }
 
-function readFault(table: SealedTable): FinalFault | undefined {
+function readFault(table: SealedTable): RememberedFault | undefined {
   const stored = table.get(keys.fault);
   if (!stored) return undefined;
   const fault = new TextDecoder().decode(stored);
-  if (fault !== "rolled_back" && fault !== "retired") throw corrupt("record of the cluster's refusal");
-  return fault;
+  if (fault === "rolled_back" || fault === "retired" || fault === "given_up") return fault;
+  throw corrupt("record of the cluster's refusal");
 }
 
 function corrupt(what: string): QuorumError {

@@ -7,6 +7,7 @@ import type { EventOutbox } from "../observe/event-outbox.js";
 import type { ClusterStore } from "./cluster-store.js";
 import { ClusterWatch, type ClusterWatchOptions } from "./cluster-watch.js";
 import { fileRules } from "./file-rules.js";
+import { givenUpError } from "./given-up.js";
 import { Heartbeats, type HeartbeatsOptions } from "./heartbeats.js";
 import { type Identity, isFinalFault, rememberMember } from "./identity.js";
 import { foreign, isFinal, machinesUnsupported, refusedBefore, stopped } from "./join-errors.js";
@@ -93,6 +94,7 @@ export class Membership {
   async enter(): Promise<void> {
     const { self, log, fault } = this.#options;
     const { signal } = this.#stop;
+    if (fault === "given_up") throw givenUpError();
     if (fault !== undefined) throw await this.#refusals.whenDispensable(refusedBefore(fault), signal);
     while (!signal.aborted) {
       try {

@@ -18,7 +18,7 @@ export function checkSuperNode({ endpoint, status, superNode, superNodes = [], n
     ...absent,
     error(
       `the cluster is not ready: ${condition}`,
-      "start the missing DataNodes; quorumfs status lists those that have joined",
+      "start the missing DataNodes; quorumfs status lists those that have joined. If they are gone for good, see quorumfs recover",
     ),
   ];
 }

@@ -72,7 +72,7 @@ export function planRecovery(view: RecoveryView, named: readonly NodeId[]): Reco
     return { nodes: nodes.length > 0 ? nodes : heir, joining: [], layout: number, survivors: true };
   });
   if (losses.size === 0) {
-    throw refused("every partition still has a quorum, so nothing is lost; use quorumfs node remove --lost");
+    throw refused("every partition still has a quorum; use quorumfs node remove --lost");
   }
 
   const before = layout.recovery;

@@ -25,6 +25,7 @@ import { decodeManifest } from "@quorumfs/rpc";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { BucketView } from "../../cluster/cluster-view.js";
 import { wasGivenUp } from "../../cluster/given-up.js";
+import { searchPieces } from "../../serve/coding/piece-search.js";
 import type { LargeContent } from "../../serve/large-files/large-content.js";
 import type { VersionHistory, VersionQuery } from "../../serve/versions/history.js";
 import type { FileOwner } from "../../store/chunks/chunk-key.js";
@@ -34,7 +35,7 @@ import { patiently } from "./patience.js";
 export interface LossReportOptions {
   readonly store: Pick<ClusterStore, "view">;
   readonly chunks: Pick<ChunkStore, "entries" | "namedVersion">;
-  readonly large: Pick<LargeContent, "peers" | "places" | "pages">;
+  readonly large: Pick<LargeContent, "peers" | "places" | "pages" | "pieces">;
   readonly history: VersionHistory;
   readonly clock: Clock;
 }
@@ -129,8 +130,22 @@ export class LossReport {
     return bytes;
   }
 
-  /** Reads the first block from the nodes that a client would ask. */
   async #isReadable(owner: FileOwner, chunk: ChunkPiece, signal: CancelSignal): Promise<boolean> {
+    const { store, large, clock } = this.#options;
+    const { view } = store;
+    if (!view.buckets.get(owner.bucket)?.store) return this.#hasCopy(owner, chunk, signal);
+    const key = { owner, upload: chunk.upload, index: chunk.index };
+    try {
+      await searchPieces({ pieces: large.pieces, clock, view, chunk: key, expected: undefined, signal });
+      return true;
+    } catch (thrown) {
+      if (isGone(thrown)) return false;
+      throw thrown;
+    }
+  }
+
+  /** Reads the first block from the nodes that a client would ask. */
+  async #hasCopy(owner: FileOwner, chunk: ChunkPiece, signal: CancelSignal): Promise<boolean> {
     const { store, large } = this.#options;
     const { layout, nodes } = store.view;
     const others = large.places.elsewhere(chunk).filter((node) => nodes.get(node)?.state !== "down");
@@ -141,13 +156,17 @@ export class LossReport {
         for await (const _ of large.peers.read(node, { owner, ...chunk }, { offset: 0, length: 1 }, signal));
         return true;
       } catch (thrown) {
-        const error = QuorumError.from(thrown);
-        if (error.code !== "not_found" && error.code !== "corrupt") silence = error;
+        if (!isGone(thrown)) silence = QuorumError.from(thrown);
       }
     }
     if (silence) throw silence;
     return false;
   }
+}
+
+function isGone(thrown: unknown): boolean {
+  const { code } = QuorumError.from(thrown);
+  return code === "not_found" || code === "corrupt";
 }
 
 function lossOf(

@@ -11,6 +11,7 @@ import {
   shardsByScheme,
 } from "@quorumfs/core";
 import type { ClusterView } from "../../cluster/cluster-view.js";
+import { wasGivenUp } from "../../cluster/given-up.js";
 import type { ChunkContent } from "../../store/chunks/chunk.js";
 import type { ChunkKey } from "../../store/chunks/chunk-key.js";
 import { uploadName } from "../large-files/upload-name.js";
@@ -52,8 +53,9 @@ export async function searchPieces(options: PieceSearchOptions): Promise<readonl
     likely.filter((node) => view.nodes.get(node)?.state !== "down"),
     widenAfterMs,
   );
+  const all = [...view.nodes.keys()].filter((node) => !wasGivenUp(view.layout, node));
   // Shards may be on their way to new holders, and a node may have returned without the SuperNode's knowledge.
-  if (!search.readable) await search.ask([...view.nodes.keys()], undefined);
+  if (!search.readable) await search.ask(all, undefined);
   if (search.readable) return search.readable;
   throw search.failure();
 }

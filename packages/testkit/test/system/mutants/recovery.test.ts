@@ -74,6 +74,14 @@ const mutants: readonly (SourcePatch & { rule: string; story: keyof typeof stori
     failure: /still runs/,
   },
   {
+    rule: "6: a lost node remembers that it was told",
+    story: "lost nodes that come back with their own SuperNode stop",
+    file: "datanode/src/cluster/cluster.ts",
+    find: 'rememberFault(disk, "given_up")',
+    replace: "Promise.resolve()",
+    failure: /still runs/,
+  },
+  {
     rule: "7: the newest entry replaces a head that is older",
     story: versions,
     file: "datanode/src/maintain/recovery/reinstate.ts",

@@ -102,6 +102,8 @@ export const stories = {
       cluster.flags.clear();
       await cluster.superNode.start();
       for (const id of [1, 2]) await assertStopsWithItsStore(disaster, id);
+      await disaster.kill(3);
+      await assertStopsWithItsStore(disaster, 1);
     }),
 
   "a lost node that was only cut off does not delete its files when it hears of the recovery": () =>
@@ -141,6 +143,27 @@ export const stories = {
       assert.equal(await disaster.read("box/file"), "second");
       await disaster.kill(5);
       assert.notEqual((await fs.explain("box/file")).verdict, "no_quorum", "one node is not a read quorum again");
+    }),
+
+  "a file is unreadable if too few of its shards are left": () =>
+    play({ nodes: 3, replicas: 3 }, async (disaster) => {
+      const { fs } = disaster;
+      await fs.buckets.create("coded", { store: { scheme: "2+1", afterMs: 0 } });
+      const names = [1, 2, 3].map((number) => `coded/${number}`);
+      for (const name of names) await fs.put(name, Buffer.alloc(2 ** 20 + 1, name));
+      await disaster.world.sleep(15_000);
+      await fs.put("coded/small", "in its record");
+      await disaster.kill(1, 2);
+      await disaster.recover(1, 2);
+      const expected = {
+        "coded/small": "possibly_old",
+        ...Object.fromEntries(names.map((name) => [name, "unreadable"])),
+      };
+      assert.deepEqual(await disaster.report(), expected);
+      await disaster.moved();
+      assert.deepEqual(await disaster.report(), expected);
+      await fs.put("coded/1", large("restored"));
+      assert.equal(await disaster.read("coded/1"), large("restored").toString());
     }),
 
   "a recovery needs every node that is not lost, and a partition without a quorum": () =>
