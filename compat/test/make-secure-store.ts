@@ -1,11 +1,10 @@
 /** Writes `store.tar.gz` and `expected.json` of a release, with the code of that release: see compat/README.md. */
-import { execFileSync } from "node:child_process";
 import { createHash, randomBytes } from "node:crypto";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { BucketSettings, QuorumFs } from "@quorumfs/client";
-import { compatDirectory } from "./clone.js";
+import { packStore } from "./old-store.js";
 import { writeRecorded } from "./recorded.js";
 import { askS3, elementIn } from "./s3.js";
 import { SecureCluster } from "./secure-cluster.js";
@@ -24,12 +23,7 @@ export async function makeSecureStore(release: string): Promise<void> {
   } finally {
     await cluster.close();
   }
-  // A lock holds a process id, which on another machine may belong to any process.
-  const excluded = ["LOCK", "lock.mdb", "./logs"].map((name) => `--exclude=${name}`);
-  const archive = join(compatDirectory, release, "store.tar.gz");
-  const owners = ["--owner=0", "--group=0", "--numeric-owner"];
-  execFileSync("tar", [...excluded, ...owners, "--sort=name", "-C", directory, "-I", "gzip -9n", "-cf", archive, "."]);
-  rmSync(directory, { recursive: true });
+  packStore(directory, release);
 }
 
 /** One document of each kind. The policy opens `missed` to everybody. */

@@ -1,5 +1,5 @@
-import { spawnSync } from "node:child_process";
-import { mkdtempSync, readFileSync } from "node:fs";
+import { execFileSync, spawnSync } from "node:child_process";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { BucketInfo, ClusterEvent, FileInfo, LayoutChange, NodeInfo, NodeShare } from "@quorumfs/client";
@@ -43,6 +43,16 @@ export interface OldCluster {
 
 export function readExpected(release: string): OldCluster {
   return JSON.parse(readFileSync(join(compatDirectory, release, "expected.json"), "utf8")) as OldCluster;
+}
+
+/** Turns the data directories of a stopped cluster into the archive of a release, and removes them. */
+export function packStore(directory: string, release: string): void {
+  // A lock holds a process id, which on another machine may belong to any process.
+  const excluded = ["LOCK", "lock.mdb", "./logs"].map((name) => `--exclude=${name}`);
+  const archive = join(compatDirectory, release, "store.tar.gz");
+  const owners = ["--owner=0", "--group=0", "--numeric-owner"];
+  execFileSync("tar", [...excluded, ...owners, "--sort=name", "-C", directory, "-I", "gzip -9n", "-cf", archive, "."]);
+  rmSync(directory, { recursive: true });
 }
 
 /** @returns a new directory with a copy of the data directories as that release left them */

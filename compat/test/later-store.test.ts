@@ -1,0 +1,52 @@
+/**
+ * A store with the formats that came after release 1d06c879: versions, locks, bucket settings, a changed N and a recovery.
+ * `make-later-store.ts` says what is in it.
+ */
+import { existsSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
+import { buildOnce, compatDirectory, patienceMs } from "./clone.js";
+import { contentsOf, laterNodes, makeLaterStore } from "./make-later-store.js";
+import { readExpected, unpackStore } from "./old-store.js";
+import { recording } from "./recorded.js";
+import { ServerCluster } from "./server-cluster.js";
+
+jest.setTimeout(patienceMs);
+
+const folder = "later";
+if (recording === folder && !existsSync(join(compatDirectory, folder, "store.tar.gz"))) {
+  buildOnce();
+  await makeLaterStore(folder);
+}
+
+const old = readExpected(folder);
+const directory = unpackStore(folder);
+let cluster: ServerCluster;
+
+beforeAll(async () => {
+  buildOnce();
+  cluster = await ServerCluster.start({ directory, nodes: laterNodes });
+});
+
+afterAll(async () => {
+  await cluster.close();
+  rmSync(directory, { recursive: true });
+});
+
+test("it has the same quorums, settings, versions, locks and report of losses", async () => {
+  expect(await contentsOf(cluster.client)).toMatchObject(old);
+});
+
+test("locks still protect their versions", async () => {
+  for (const name of ["locked/retained", "locked/held"]) {
+    const { versionId } = old.versions.find((version) => version.name === name);
+    await expect(cluster.client.delete(name, { versionId })).rejects.toMatchObject({ details: { locked: true } });
+  }
+});
+
+test("a new version is above those that the recovery may have lost, and keeps the older ones", async () => {
+  const { file } = await cluster.client.put("history/notes", "fourth");
+  expect(file.version).toBeGreaterThan(10 ** 12);
+  const { versions } = await contentsOf(cluster.client);
+  expect(versions).toHaveLength(old.versions.length + 1);
+});
