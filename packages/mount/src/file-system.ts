@@ -83,7 +83,12 @@ export class FileSystem {
     const path = this.#pathOf(place);
     const { earlyOpens } = this.files;
     let handle: FileHandle | undefined;
-    const open = async () => (handle = await this.#remote.open(path, caller))?.file;
+    // A file whose content cannot be read must still be found, if only to be deleted.
+    const open = () =>
+      this.#remote.openOnce(path, caller).then(
+        (opened) => (handle = opened)?.file,
+        () => this.#remote.stat(path, caller),
+      );
     const opensEarly = earlyOpens.beginLookup(caller.pid, this.inodes.at(path));
     const inode = await this.#find(path, caller, opensEarly ? open : undefined);
     if (!inode) throw new SystemError("ENOENT");

@@ -63,9 +63,13 @@ export class Remote {
   }
 
   open(path: string, call: Call): Promise<FileHandle | undefined> {
-    const { asOf } = this.#options;
-    const opening = this.#retry(call, (terms) => this.#cluster.open(this.nameOf(path), { ...terms, asOf }));
-    return opening.catch(ignore("not_found"));
+    return this.#retry(call, () => this.openOnce(path, call));
+  }
+
+  /** Fails where {@link open} would try again. */
+  openOnce(path: string, { signal }: Call): Promise<FileHandle | undefined> {
+    const { asOf, timeoutMs } = this.#options;
+    return this.#cluster.open(this.nameOf(path), { signal, timeoutMs, asOf }).catch(ignore("not_found"));
   }
 
   read(handle: Pick<FileHandle, "read">, range: { offset: number; length: number }, call: Call): Promise<Uint8Array> {

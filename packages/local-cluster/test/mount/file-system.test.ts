@@ -4,6 +4,7 @@ import * as local from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "@jest/globals";
+import { QuorumError } from "@quorumfs/core";
 import { errnoOf } from "../../../mount/src/errno.js";
 import { startCluster } from "../../src/index.js";
 import { seededRandom } from "../../src/cluster/seeded-random.js";
@@ -83,6 +84,19 @@ describe("two mounts of one folder", () => {
     const cached = Object.assign(await b.inode("g"), { isNameCached: true });
     await a.writeFile("g", "new");
     expect(String(await b.read(await b.fs.files.open(cached, { reads: true, writes: false }, caller)))).toBe("new");
+  });
+
+  test("in a run of reads, a file whose content cannot be read can still be deleted", async () => {
+    const open = (name, options) =>
+      name.endsWith("/bad")
+        ? Promise.reject(new QuorumError({ code: "unavailable", message: "no copy" }))
+        : client.open(name, options);
+    const get = (target, name) => (name === "open" ? open : target[name].bind(target));
+    const { a, b } = share({ cluster: new Proxy(client, { get }) });
+    for (const name of ["good", "bad"]) await a.writeFile(name, name);
+    await b.text("good");
+    await b.unlink("bad");
+    expect(await a.readdir("")).toEqual(["good"]);
   });
 
   test("in a run of missing names, files and directories are found, even behind similar names", async () => {
