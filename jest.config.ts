@@ -1,5 +1,7 @@
 /** @jest-config-loader esbuild-register */
 import { createHash } from "node:crypto";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
 import type { Config } from "jest";
 
 const shared = {
@@ -10,6 +12,27 @@ const shared = {
   // scripts/test-loader.mjs compiles the sources.
   transform: {},
 } satisfies Config;
+
+// Signs that a test depends on the real clock, network or disk, or has a time limit of its own.
+const realTime =
+  /systemClock|machineClock|performance\.now|Date\.now|hrtime|setTimeout\(|AbortSignal\.timeout|grpcNetwork|Lmdb|"node:(fs|net|http|tls|timers|child_process)|[})], [\d_]{4,}\);|^ +[\d_]{5,},\n *\);/m;
+
+/** Whether a test file or one of its helpers does so. */
+function usesRealTime(path: string, seen = new Set<string>()): boolean {
+  if (seen.has(path) || !path.slice(__dirname.length).includes("/test/") || !existsSync(path)) return false;
+  seen.add(path);
+  const text = readFileSync(path, "utf8");
+  const imports = [...text.matchAll(/from "(\.[^"]+)\.js"/g)].map(([, name]) => join(path, "..", `${name}.ts`));
+  return realTime.test(text) || imports.some((helper) => usesRealTime(helper, seen));
+}
+
+/** The tests of these packages get clock, network and disk as ports, and most of them pass in fakes. */
+const virtual = ["core", "client", "datanode", "supernode", "workload-generator"].flatMap((name) => {
+  const folder = `/packages/${name}/test/`;
+  return readdirSync(join(__dirname, folder), { recursive: true, encoding: "utf8" })
+    .filter((file) => file.endsWith(".test.ts") && !usesRealTime(join(__dirname, folder, file)))
+    .map((file) => folder + file.replace(/\.test\.ts$/, "(?=\\.test)"));
+});
 
 /** A test file belongs to the first project that has a pattern for its path. scripts/test.mjs says which command runs which. */
 const patterns = {
@@ -41,6 +64,7 @@ const patterns = {
   // Virtual time: these only compute.
   mutants: ["/packages/testkit/test/(control/|system/(mutants/|seeds-|determinism)|(simulation|versions)/mutants)"],
   simulation: ["/packages/testkit/test/(simulation|system)/"],
+  virtual,
   unit: ["/packages/[^/]+/test/"],
 };
 
@@ -52,7 +76,9 @@ const config: Config = {
     displayName: name,
     testRegex: own.map((pattern) => `${pattern}.*\\.test\\.ts$`),
     testPathIgnorePatterns: ["/node_modules/", ...all.slice(0, index).flatMap(([, earlier]) => earlier)],
-    setupFilesAfterEnv: ["mutants", "simulation"].includes(name) ? ["<rootDir>/scripts/simulation-timeout.mjs"] : [],
+    setupFilesAfterEnv: ["mutants", "simulation", "virtual"].includes(name)
+      ? ["<rootDir>/scripts/simulation-timeout.mjs"]
+      : [],
   })),
 };
 

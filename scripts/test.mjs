@@ -16,6 +16,8 @@ const stepTimeoutMs = 60 * 60_000;
 
 // By default, Jest leaves one processor out, which is half of two.
 const allCores = availableParallelism();
+// Node.js never frees a module, so that a worker keeps the data of all its test files.
+const memoryLimit = "--workerIdleMemoryLimit=800MB";
 const check = (title, script) => ({ title, script, background: true });
 
 /**
@@ -30,10 +32,10 @@ const suites = {
     knip: check("unused code", "knip"),
     docs: check("generated documents", "check:docs"),
     simulation: { title: "simulation tests", workers: allCores, background: true },
+    virtual: { title: "unit tests that only compute", workers: allCores, background: true, flags: [memoryLimit] },
     integration: { title: "integration tests", workers: 3 },
     alone: { title: "tests that need the machine for themselves", workers: 1 },
-    // Node.js never frees a module, so that a worker keeps the data of all its test files.
-    unit: { title: "unit tests", workers: allCores, flags: ["--workerIdleMemoryLimit=800MB"] },
+    unit: { title: "other unit tests", workers: allCores, flags: [memoryLimit] },
   },
   long: {
     mutants: { title: "mutation tests, and simulations of whole clusters", workers: allCores, background: true },
@@ -44,7 +46,13 @@ const suites = {
   soak: {
     simulation: { title: "all other histories", varied: true, workers: allCores, background: true },
     mutants: { title: "all other seeds of whole clusters", varied: true, workers: allCores, background: true },
-    unit: { title: "unit tests with all seeds", varied: true, workers: 1 },
+    virtual: {
+      title: "unit tests that only compute, with all seeds",
+      varied: true,
+      workers: 1,
+      flags: ["--passWithNoTests"],
+    },
+    unit: { title: "other unit tests with all seeds", varied: true, workers: 1 },
     soak: { title: "minutes of load and of faults", workers: 1 },
     alone: { title: "all variants of tests that need the machine for themselves", varied: true, workers: 1 },
     faults: { title: "all variants of faults and of the browser", varied: true, workers: 1 },
@@ -52,6 +60,8 @@ const suites = {
     processes: { title: "all variants of tests of processes and other programs", varied: true, workers: 2 },
   },
 };
+// In one run, the background steps of both suites can use all the time that their other steps spend waiting.
+suites.ci = { ...suites.short, ...suites.long };
 
 const { values } = parseArgs({
   options: { suite: { type: "string", default: "short" }, only: { type: "string" }, help: { type: "boolean" } },
