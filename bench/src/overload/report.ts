@@ -130,10 +130,10 @@ export function aimLines({ mixes }: OverloadResults): readonly string[] {
     const share = worst.goodputPerSecond / peak;
     const cpu = (worst.serversUsPerServed ?? NaN) / (steps[0]?.serversUsPerServed ?? NaN);
     const refused = ({ p99Ms }: Spread, what: string): string =>
-      `${p99Ms <= refusalAimMs ? "met   " : "missed"}  ${mix}, ${worst.name}: 99 % of ${what} refused within ${p99Ms.toFixed(1)} ms (at most ${refusalAimMs})`;
+      `${p99Ms <= refusalAimMs ? "met   " : "MISSED"}  ${mix}, ${worst.name}: 99 % of ${what} refused within ${p99Ms.toFixed(1)} ms; aim: at most ${refusalAimMs}`;
     return [
-      `${share >= goodputAim ? "met   " : "missed"}  ${mix}, ${worst.name}: goodput ${(share * 100).toFixed(0)} % of peak (at least ${goodputAim * 100} %)`,
-      `        ${mix}, ${worst.name}: ${cpu.toFixed(2)} times the servers' CPU time for each operation that ends well`,
+      `${share >= goodputAim ? "met   " : "MISSED"}  ${mix}, ${worst.name}: goodput ${(share * 100).toFixed(0)} % of peak; aim: at least ${goodputAim * 100} %`,
+      `        ${mix}, ${worst.name}: ${cpu.toFixed(2)} times the servers' CPU time for each successful operation`,
       refused(worst.givenUp, "operations"),
       refused(worst.refusals, "attempts at DataNodes"),
     ];

@@ -1,4 +1,4 @@
-/** Fills the table `chunk`. That takes a read for each large file, so it follows `file` instead of holding it up. */
+/** Fills the table `chunk`. That takes a read for each large file, so it lags behind `file` instead of delaying it. */
 import type { ChunkInfo, FileChunks } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
 import type { Query } from "./database.js";

@@ -33,7 +33,7 @@ test("buffers that are not needed for a while are released", () => {
   expect(pool.take(bytes).buffer === first.buffer).toBe(false);
 });
 
-test("only parts that start a page of an aligned buffer count as aligned", () => {
+test("a view counts as aligned only if it begins at a page boundary of an aligned buffer", () => {
   const buffer = alignedBuffers.take(bytes);
   const parts = [buffer, buffer.subarray(4096), buffer.subarray(1), new Uint8Array(bytes)];
   expect(parts.map(isAligned)).toEqual([true, true, false, false]);

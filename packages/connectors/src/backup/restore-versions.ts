@@ -1,5 +1,5 @@
 /**
- * Restores what versioned buckets have besides their current files. The cluster assigns ids and times, so a history is
+ * Restores the older versions and settings of versioned buckets. The cluster assigns ids and times, so a history is
  * restored by writing its versions again, oldest first.
  */
 import { isDeepStrictEqual } from "node:util";
@@ -11,7 +11,7 @@ import type { BackupRun } from "./run.js";
 
 type Protection = Pick<BucketSettings, "versioning" | "objectLock" | "quotaBytes">;
 
-/** What a bucket needs while its files are written. A default retention would lock versions that had no lock. */
+/** The settings to use while files are written. A default retention would lock versions that had no lock. */
 export function whileRestoring({ versioning, objectLock }: Protection): Protection {
   return { ...(versioning && { versioning: "enabled" }), ...(objectLock && { objectLock: {} }) };
 }

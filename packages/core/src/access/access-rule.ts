@@ -1,6 +1,6 @@
 /**
  * What a key may do, as rules that only allow: `read,write:builds/ci/` is reading and writing all files of bucket `builds` whose
- * paths begin with `ci/`. What no rule allows is refused, so rules cannot contradict each other and their order does not
+ * paths begin with `ci/`. Everything else is refused, so rules cannot contradict each other and their order does not
  * matter.
  */
 import { invalidArgument } from "../errors/invalid-argument.js";

@@ -1,7 +1,8 @@
 /**
  * How many partitions each node should hold. Shares follow weight, within two constraints: a machine holds at most one
  * replica of a partition, and the replicas go to as many zones as possible, so a small zone may have to hold as much as
- * a large one. What the constraints keep from one node goes to the others, again by weight.
+ * a large one. If a constraint limits a node, its
+ * excess goes to the others, again by weight.
  *
  * Every share can be met to within one partition: replicas, zones, machines and nodes form a network in which the
  * fractional shares are a flow, so there is an integral flow between their floors and ceilings.

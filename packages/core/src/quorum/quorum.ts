@@ -24,7 +24,7 @@ export function completeQuorum(settings: { replicas: number; read?: number; writ
 
 /**
  * A bucket's quorums in a group of another size (PROTOCOL.md, "Changing N"). Majorities stay majorities. Otherwise the
- * larger quorum can do without as many replicas as before, and the smaller one is just large enough to overlap it.
+ * larger quorum tolerates as many failures as before, and the smaller one is just large enough to overlap it.
  *
  * All nodes must get the same answer, in every release.
  */

@@ -41,7 +41,7 @@ export interface Reinstatement {
   readonly isHeadCopied: boolean;
 }
 
-/** Changes a version in place. What is undefined stays as it is. */
+/** Changes a version in place. Undefined fields are left unchanged. */
 export interface Amendment {
   readonly kind: "amend";
   readonly version: VersionName;
@@ -51,7 +51,7 @@ export interface Amendment {
   readonly bypass: boolean;
 }
 
-/** What a change is decided from. The head's pending change has been completed, and all values have their content. */
+/** The input of a decision. The head's pending change has been completed, and all values have their content. */
 export interface History {
   readonly head: Value | undefined;
   /** The version that the change names, if it exists: the head, or an entry. */
@@ -61,7 +61,7 @@ export interface History {
   readonly isSuspended: boolean;
   /** The creation time of a new version. */
   readonly nowMs: number;
-  /** A time that has certainly come. It decides whether a retention has ended. */
+  /** A lower bound on the current time. It decides whether a retention has ended. */
   readonly certainMs: number;
 }
 
@@ -100,7 +100,7 @@ export function planChange(change: VersionChange, history: History): ChangePlan 
 /** Drops a head's pending change, once it is complete. The history stays the same, and so does the revision. */
 export function clearPending(head: Value): Update {
   const block = blockOf(head);
-  // The block goes with the last version, so that the tombstone can be collected.
+  // The block is removed with the last version, so that the tombstone can be collected.
   const attributes = block.id === 0 ? new Map() : withBlock(head.attributes, { ...block, pending: undefined });
   return updateOf(head, () => ({ ...versionOf(head), attributes }));
 }
@@ -161,7 +161,7 @@ function purge(history: History, target: Value, bypass: boolean): ChangePlan {
       nullId: before.nullId === id ? undefined : before.nullId,
       wasNullLocked: before.wasNullLocked,
       chunksRemovedAt: removesChunks ? revision : before.chunksRemovedAt,
-      // Also for the current version, which may have left a copy.
+      // The current version may have an entry too.
       pending: { kind: "remove", id } satisfies PendingChange,
     };
     if (id !== before.id)
@@ -213,7 +213,7 @@ function amend(history: History, target: Value, change: Amendment): ChangePlan {
       const pending: PendingChange = { kind: "amend", id, attributes: [...attributes], lock };
       return { ...versionOf(head), attributes: withBlock(head.attributes, { ...before, revision, pending }) };
     }
-    // New attributes are news for conditions and for the feed; a new lock is not.
+    // Conditions and the feed count new attributes as a change, but not a new lock.
     const current = change.attributes ? versionOf(head, ballot) : versionOf(head);
     return { ...current, attributes: withBlock(attributes, { ...before, lock, revision, pending: undefined }) };
   });

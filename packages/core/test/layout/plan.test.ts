@@ -204,7 +204,7 @@ describe("plan", () => {
     expect(heldBy(after).get(nodeId(3))).toBeGreaterThan(500);
   });
 
-  test("a node that may get no new partitions still gets some if too few others are left", () => {
+  test("a node that is closed to new partitions gets some if too few other nodes are left", () => {
     const before = first(nodes(4));
     const noMore = new Set([nodeId(3)]);
     const after = planLayout({ current: before, nodes: nodes(3), replicas: 3, noMore });

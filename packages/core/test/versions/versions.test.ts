@@ -46,7 +46,7 @@ test.each(["", "null", '{"id":1}', '{"id":-1,"revision":1}'])("the block %j from
   expect(() => checkStoredAttributes(new Map([["", text]]))).toThrow("the version block is not valid");
 });
 
-test("a head hides its own copy, and shows its pending change before the entry does", () => {
+test("the current version is listed once, and a pending change is visible before its entry is written", () => {
   const head = { id: 5, revision: 6 };
   expect(visibleEntry(head, live({ id: 5 }))).toBeUndefined();
   expect(visibleEntry({ ...head, pending: { kind: "remove", id: 3 } }, live({ id: 3 }))).toBeUndefined();

@@ -19,7 +19,6 @@ import { ClientDuplex } from "./client-duplex.js";
 import { codecOf } from "./codec.js";
 import { Connection } from "./connection.js";
 import { callOnce, isDirect } from "./direct-call.js";
-import { EndedDuplex } from "./ended-duplex.js";
 import { identityToMetadata } from "./identity.js";
 import { channelOptionsFor } from "./limits.js";
 import { errorDetailKey, fromStatus } from "./status.js";
@@ -241,4 +240,33 @@ function deadlineOf(options: CallOptions): { deadline?: number } {
 
 function isServiceError(error: unknown): error is ServiceError {
   return error instanceof Error && "code" in error && typeof error.code === "number" && "details" in error;
+}
+
+/** A stream that failed before it could be opened. */
+class EndedDuplex<Out, In> implements Duplex<Out, In> {
+  readonly #error: Error;
+
+  constructor(error: Error) {
+    this.#error = error;
+  }
+
+  write(): boolean {
+    return true;
+  }
+
+  end(): void {}
+
+  cancel(): void {}
+
+  pause(): void {}
+
+  resume(): void {}
+
+  onMessage(): void {}
+
+  onDrain(): void {}
+
+  onEnd(listener: (error: Error | undefined) => void): void {
+    queueMicrotask(() => listener(this.#error));
+  }
 }

@@ -103,7 +103,7 @@ export function channelOptionsFor({ purpose, server }: Pick<ConnectOptions, "pur
 export const serverOptions: ChannelOptions = {
   ...messages,
   "grpc.keepalive_time_ms": keepAliveMs,
-  // A server does not know what a connection is for. A client that waits for votes has its own, shorter timeout.
+  // A server cannot tell bulk connections from others. A client that waits for votes has its own, shorter timeout.
   "grpc.keepalive_timeout_ms": bulkKeepAliveTimeoutMs,
   "grpc.max_concurrent_streams": concurrentStreamsMax,
 };

@@ -20,7 +20,7 @@ export interface SupervisorOptions<Child> {
   readonly random: Random;
 }
 
-/** A process that keeps failing is restarted with growing delays. They start again once it has run for `longestMs`. */
+/** A process that keeps failing is restarted with growing delays. The delay is reset once it has run for `longestMs`. */
 const restartDelay = { firstMs: 500, longestMs: 30_000 };
 
 /** How long `startAny` waits for the other processes once one serves. */

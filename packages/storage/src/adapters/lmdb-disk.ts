@@ -291,7 +291,7 @@ class JournaledDisk implements Disk, Rewritable {
       await this.#settling;
       this.#settle();
     }
-    // The layer that owns the frame's memory stays the upper one until the frame has been added to it.
+    // The upper layer owns the frame's memory, so the layers must not be switched before the frame is added.
     this.#isAppending = true;
     const frame = encodeFrame({ salt: this.#salt, number: this.#number + 1, writes }, this.#upper.allocate(bytes));
     const stored = this.#cipher ? encryptFrame(frame, this.#cipher) : frame;

@@ -6,7 +6,7 @@ const gain = 1 / 32;
 // distinguish that from a slow disk, so they get more weight.
 const quickMs = 1;
 const quickGain = 1 / 4;
-// A slow disk is retried after this multiple of the time it blocked, so it blocks 1 % of the time.
+// A blocking write is tried again after this multiple of the last stall, so stalls take 1 % of the time.
 const pauseFactor = 100;
 const pauseMaxMs = 600_000;
 

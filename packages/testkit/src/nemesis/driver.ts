@@ -102,7 +102,7 @@ export class Driver {
     while (!this.#isOver) {
       const kind = bag.draw();
       const isWanted = !this.#isTimeUp || !this.#done.has(kind.name);
-      // Kills of leaders are meant to hit joins and drains, so they never wait for those.
+      // Leaders should also be killed during joins and drains, so these faults do not wait for them.
       if (isWanted && tools.leaderKills === 0 && tools.dice.chance(soloShare)) await this.#getStage(lane);
       const planned = isWanted && (this.#solo === undefined || this.#solo === lane) ? this.#plan(kind) : undefined;
       if (!planned) {

@@ -243,7 +243,7 @@ export function drawMovingPlan(seed: number, quorum: QuorumSettings): HistoryPla
   return withGuesses(drawPlan(seed, { ...usualRanges, ...profile, quorum }));
 }
 
-/** As {@link drawMovingPlan}, but each move may change N. Nothing is lost or damaged, since a group of one cannot bear that. */
+/** As {@link drawMovingPlan}, but each move may change N. No data is lost or damaged, which N = 1 cannot survive. */
 export function drawResizingPlan(seed: number, quorum: QuorumSettings): HistoryPlan {
   const plan = drawMovingPlan(seed, quorum);
   const prng = new Prng(seed ^ 0x7f4a7c15);

@@ -21,7 +21,7 @@ import type { FollowedLayout } from "./followed-layout.js";
 import type { Prng } from "./prng.js";
 import type { VoteLedger } from "./vote-ledger.js";
 
-/** The rules of the shell around `answer`. A mutation test takes one out. */
+/** The rules that a DataNode applies around `answer`. Each mutation test disables one. */
 export interface ReplicaRules {
   readonly replyAfterSync: boolean;
   readonly abstainWhenCorrupt: boolean;

@@ -73,7 +73,7 @@ describe(`histories of one file that moves, seeds from ${firstSeed}`, () => {
     [3, 2, 2],
     [3, 1, 3],
     [5, 4, 2],
-  ])("N/R/W = %i/%i/%i at first: the same holds while N changes", (replicas, read, write) => {
+  ])("N/R/W = %i/%i/%i at first: histories stay linearizable while N changes", (replicas, read, write) => {
     for (let seed = firstSeed; seed < firstSeed + movesPerQuorum; seed += 1) {
       const { violation } = runHistory(drawResizingPlan(seed, { replicas, read, write }));
       if (violation !== undefined) throw new Error(`seed ${seed}: ${violation}`);

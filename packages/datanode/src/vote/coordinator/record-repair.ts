@@ -55,7 +55,7 @@ export class RecordRepair {
     const found = await replica.check(file);
     if (found !== "damaged") return found === "sound" || isRescued ? "repaired" : "gone";
     const bucket = store.view.buckets.get(file.bucket);
-    // Nobody votes on the files of a bucket that is being deleted, or was.
+    // Nobody votes on the files of a deleted bucket, or of one that is being deleted.
     if (!bucket || bucket.deleting) return store.view.layout ? "gone" : "failed";
     const place = store.view.place(bucket, file.path);
     if (place && !place.voters.members.includes(self.id)) return "gone";

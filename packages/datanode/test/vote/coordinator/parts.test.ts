@@ -174,7 +174,7 @@ describe("pauses", () => {
     expect([1, 30, 1000, Infinity].map((p95Ms) => pauses.hedgeMs(p95Ms))).toEqual([5, 30, 100, 100]);
   });
 
-  it("back off longer with each attempt, at random", () => {
+  it("the back-off is random, and grows with each attempt", () => {
     const pauses = new Pauses(new CountingRandom());
     for (let attempt = 1; attempt <= 10; attempt += 1) {
       const backOffMs = pauses.backOffMs(attempt);

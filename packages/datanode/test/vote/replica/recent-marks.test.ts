@@ -34,7 +34,7 @@ test("a file that is busy from its creation has a full history, even if some vot
   expect(marks.of("a")?.marks).toHaveLength(9);
 });
 
-test("busy files evict the histories of other busy files", () => {
+test("the history of one busy file can be evicted by other busy files", () => {
   const marks = new RecentMarks();
   for (let file = 0; file < 1000; file += 1) {
     for (let writes = 10; writes < 15; writes += 1) marks.note(`busy ${file}`, valueAfter(writes));
