@@ -4,6 +4,10 @@
  */
 import { blockBytes, type Scheme, shardBytes } from "@quorumfs/core";
 
+// The holder of a shard that does not consist of whole blocks must ask others too. If such shards are small, one node
+// had better do that once for all of them.
+const unalignedBytesMin = 256 * 1024;
+
 /** The way to the part of a chunk that one data shard holds. */
 export interface ShardRoute {
   /** Where that part ends in the chunk: at the end of a block, or of the chunk. */
@@ -27,8 +31,9 @@ export function shardRoute(
   const bytes = shardBytes(scheme, chunkBytes);
   // Blocks are verified whole. One that spans several shards goes to the holder of its first byte.
   const number = Math.floor((offset - (offset % blockBytes)) / bytes);
+  const isWorthAsking = bytes % blockBytes === 0 || bytes >= unalignedBytesMin;
   return {
-    end: Math.min(chunkBytes, Math.ceil(((number + 1) * bytes) / blockBytes) * blockBytes),
+    end: isWorthAsking ? Math.min(chunkBytes, Math.ceil(((number + 1) * bytes) / blockBytes) * blockBytes) : chunkBytes,
     direct: holders.slice(number, number + 1),
     assembling: [holders.slice(scheme.data), holders.slice(0, scheme.data)],
   };

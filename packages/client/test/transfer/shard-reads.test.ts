@@ -55,9 +55,14 @@ describe("a read of a coded chunk", () => {
   });
 
   it("does not cut a block that spans two shards", async () => {
-    await storeCoded("2+1", { size: 300 * kibibyte });
-    expect(await requestsFor()).toEqual(["1: 0-192", "2: 192-300"]);
-    expect(await requestsFor({ offset: 160 * kibibyte })).toEqual(["1: 160-192", "2: 192-300"]);
+    await storeCoded("2+1", { size: 1100 * kibibyte });
+    expect(await requestsFor()).toEqual(["1: 0-576", "2: 576-1100"]);
+    expect(await requestsFor({ offset: 560 * kibibyte })).toEqual(["1: 560-576", "2: 576-1100"]);
+  });
+
+  it("asks one holder for small shards that are not whole blocks", async () => {
+    await storeCoded("4+2", { size: 300 * kibibyte });
+    expect(await requestsFor()).toEqual(["1: 0-300"]);
   });
 
   it("asks one holder for all of it if the shards are copies", async () => {
