@@ -2532,6 +2532,11 @@ interface Explanation {
   readonly writeNeeds: string;
   /** If the version has chunks: every DataNode that should hold some. */
   readonly chunkHolders: readonly ChunkHolder[];
+  /**
+   * How many more DataNodes, whichever they are, can be lost before the file cannot be read; -1 if its content cannot be
+   * read now. Only for files with chunks, in buckets that have had a scheme.
+   */
+  readonly spareNodes?: number;
 }
 interface ExplainedVersion {
   readonly version: number;
@@ -2592,9 +2597,12 @@ interface ChunkHolder {
   readonly node: number;
   readonly address: string;
   readonly zone: string;
-  /** How many chunks the layout assigns to this node. */
+  /** How many copies and shards of chunks the layout assigns to this node. */
   readonly wanted: number;
   readonly held: number;
+  /** The shards among them; absent if it should have none. */
+  readonly shardsWanted?: number;
+  readonly shardsHeld?: number;
   /** Why the node did not answer; undefined if it did. */
   readonly failure: string | undefined;
 }

@@ -94,15 +94,20 @@ function versionText({ version, deleted }: ReplicaCopy): string {
 }
 
 function chunksTable(holders: readonly ChunkHolder[]): string {
+  const hasShards = holders.some(({ shardsWanted }) => shardsWanted !== undefined);
   return tableText(
-    ["NODE", "ADDRESS", "ZONE", "CHUNKS", "MISSING"],
-    holders.map(({ node, address, zone, wanted, held, failure }) => [
-      node,
-      address,
-      zone || "-",
-      failure === undefined ? `${held} of ${wanted}` : `? of ${wanted}`,
-      failure === undefined ? String(wanted - held) : printable(failure),
-    ]),
+    ["NODE", "ADDRESS", "ZONE", ...(hasShards ? ["COPIES", "SHARDS"] : ["CHUNKS"]), "MISSING"],
+    holders.map(({ node, address, zone, wanted, held, shardsWanted = 0, shardsHeld = 0, failure }) => {
+      const share = (has: number, of: number) => (of === 0 ? "-" : `${failure === undefined ? has : "?"} of ${of}`);
+      return [
+        node,
+        address,
+        zone || "-",
+        share(held - shardsHeld, wanted - shardsWanted),
+        ...(hasShards ? [share(shardsHeld, shardsWanted)] : []),
+        failure === undefined ? String(wanted - held) : printable(failure),
+      ];
+    }),
   );
 }
 

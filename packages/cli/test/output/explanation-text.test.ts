@@ -66,4 +66,13 @@ it("an explanation shows the verdict, the votes, the reasons and the quorums nee
   expect(text).toMatch(/2 +b:2 +- +no +no answer/);
   expect(text).toContain("   1. Node 1 answered.");
   expect(text).toContain("Write:  A write needs 2 acknowledgements of 3.");
+
+  const holder = { address: "a:1", zone: "z", wanted: 4, shardsWanted: 3 };
+  const chunkHolders = [
+    { ...holder, node: 1, held: 3, shardsHeld: 2 },
+    { ...holder, node: 2, held: 0, shardsHeld: 0, failure: "refused" },
+  ];
+  expect(explanationText({ ...explanation, chunkHolders })).toMatch(
+    /COPIES +SHARDS +MISSING\n1 +a:1 +z +1 of 1 +2 of 3 +1\n2 +a:1 +z +\? of 1 +\? of 3 +refused/,
+  );
 });

@@ -64,6 +64,11 @@ export interface Explanation {
   readonly writeNeeds: string;
   /** If the version has chunks: every DataNode that should hold some. */
   readonly chunkHolders: readonly ChunkHolder[];
+  /**
+   * How many more DataNodes, whichever they are, can be lost before the file cannot be read; -1 if its content cannot be
+   * read now. Only for files with chunks, in buckets that have had a scheme.
+   */
+  readonly spareNodes?: number;
 }
 
 export interface ExplainedVersion {
@@ -129,9 +134,12 @@ export interface ChunkHolder {
   readonly node: number;
   readonly address: string;
   readonly zone: string;
-  /** How many chunks the layout assigns to this node. */
+  /** How many copies and shards of chunks the layout assigns to this node. */
   readonly wanted: number;
   readonly held: number;
+  /** The shards among them; absent if it should have none. */
+  readonly shardsWanted?: number;
+  readonly shardsHeld?: number;
   /** Why the node did not answer; undefined if it did. */
   readonly failure: string | undefined;
 }
@@ -160,6 +168,7 @@ export function toExplanation(
     readNeeds,
     writeNeeds,
     chunkHolders: response.chunkHolders.map(toHolder).sort((a, b) => a.node - b.node),
+    ...(response.spareNodes !== undefined && { spareNodes: response.spareNodes }),
   };
 }
 
@@ -246,6 +255,7 @@ function toBallot(ballot: Ballot | undefined): BallotInfo | undefined {
   return { counter, node, incarnation };
 }
 
-function toHolder({ node, address, zone, wanted, held, failure }: WireHolder): ChunkHolder {
-  return { node, address, zone, wanted, held, failure: failure === "" ? undefined : failure };
+function toHolder({ node, address, zone, wanted, held, shardsWanted, shardsHeld, failure }: WireHolder): ChunkHolder {
+  const shards = shardsWanted > 0 && { shardsWanted, shardsHeld };
+  return { node, address, zone, wanted, held, ...shards, failure: failure === "" ? undefined : failure };
 }

@@ -1,6 +1,7 @@
 /** Counts how many of its assigned chunks of a file each DataNode has. */
 import {
   type CancelSignal,
+  type ChunkPiece,
   chunksOf,
   type Clock,
   type Extent,
@@ -13,18 +14,31 @@ import type { BucketView, ClusterView } from "../../cluster/cluster-view.js";
 import type { ChunkPeers } from "../large-files/chunk-peers.js";
 import { chunkVoters } from "../large-files/chunk-places.js";
 import type { ManifestPages } from "../large-files/manifest-pages.js";
+import type { PiecePeers } from "../coding/piece-peers.js";
+import { PieceCensus, type Protection } from "./piece-census.js";
 
 // Chunks per request. Far below the request limit, so that placing and comparing them takes a few milliseconds.
 const batchChunks = 8192;
 
 export interface HeldChunks {
+  /** Copies and shards. */
   readonly wanted: number;
   readonly held: number;
+  readonly shardsWanted: number;
+  readonly shardsHeld: number;
   /** Why the node did not answer; undefined if it did. */
   readonly failure: string | undefined;
 }
 
+export interface Census {
+  readonly chunks: number;
+  readonly heldChunks: ReadonlyMap<NodeId, HeldChunks>;
+  /** Only in a bucket that has a store. */
+  readonly protection?: Protection;
+}
+
 export interface CensusOptions {
+  readonly pieces: Pick<PiecePeers, "find">;
   readonly peers: Pick<ChunkPeers, "stat">;
   readonly pages: Pick<ManifestPages, "extentsOf">;
   readonly clock: Clock;
@@ -51,32 +65,38 @@ interface Share {
  *
  * @throws QuorumError `unavailable`: the manifest's pages cannot be read; `cancelled`
  */
-export async function takeChunkCensus(
-  options: CensusOptions,
-  file: CensusFile,
-  signal: CancelSignal,
-): Promise<{ readonly chunks: number; readonly heldChunks: ReadonlyMap<NodeId, HeldChunks> }> {
+export async function takeChunkCensus(options: CensusOptions, file: CensusFile, signal: CancelSignal): Promise<Census> {
   const { manifest, bucket, path, size } = file;
   const owner = { bucket: bucket.id, path };
   const extents = await options.pages.extentsOf(owner, { manifest, size }, signal);
   const all: readonly Extent[] = manifest.pages ? [...extents, manifest.pages] : extents;
-  const heldChunks = new Map<NodeId, HeldChunks>();
+  const { view, silent } = file;
+  const coded = bucket.store && new PieceCensus({ pieces: options.pieces, view, owner, silent, signal });
+  const heldChunks = coded?.heldChunks ?? new Map<NodeId, HeldChunks>();
   let chunks = 0;
-  let shares = new Map<NodeId, Share>();
-  let placed = 0;
-  const count = async (): Promise<void> => {
-    await countShares(options, { owner, shares, heldChunks, silent: file.silent }, signal);
-    shares = new Map();
-    placed = 0;
-  };
-  for (const piece of chunksOf(all, { offset: 0, length: extentsBytes(all) })) {
-    chunks += 1;
-    for (const node of chunkVoters(file.view, bucket, piece).members) addTo(shares, node, piece);
-    placed += 1;
-    if (placed >= batchChunks) await count();
+  for (const batch of batchesOf(all)) {
+    chunks += batch.length;
+    if (coded) await coded.count(batch);
+    else await countShares(options, { owner, shares: sharesOf(file, batch), heldChunks, silent }, signal);
+    await new Promise<void>((resolve) => options.clock.endOfTurn(resolve));
   }
-  await count();
-  return { chunks, heldChunks };
+  return { chunks, heldChunks, ...(coded && { protection: coded.protection }) };
+}
+
+function* batchesOf(extents: readonly Extent[]): Generator<readonly ChunkPiece[], void, undefined> {
+  let batch: ChunkPiece[] = [];
+  for (const piece of chunksOf(extents, { offset: 0, length: extentsBytes(extents) })) {
+    if (batch.push(piece) < batchChunks) continue;
+    yield batch;
+    batch = [];
+  }
+  if (batch.length > 0) yield batch;
+}
+
+function sharesOf({ view, bucket }: CensusFile, batch: readonly ChunkPiece[]): ReadonlyMap<NodeId, Share> {
+  const shares = new Map<NodeId, Share>();
+  for (const piece of batch) for (const node of chunkVoters(view, bucket, piece).members) addTo(shares, node, piece);
+  return shares;
 }
 
 function addTo(
@@ -93,7 +113,7 @@ function addTo(
 }
 
 async function countShares(
-  { peers, clock }: CensusOptions,
+  { peers }: CensusOptions,
   batch: {
     readonly owner: { readonly bucket: BucketView["id"]; readonly path: string };
     readonly shares: ReadonlyMap<NodeId, Share>;
@@ -105,18 +125,23 @@ async function countShares(
   const { owner, shares, heldChunks, silent } = batch;
   await Promise.all(
     [...shares].map(async ([node, { ranges, checksums }]) => {
-      const before = heldChunks.get(node) ?? { wanted: 0, held: 0, failure: silent.get(node) };
+      const before = heldChunks.get(node) ?? {
+        wanted: 0,
+        held: 0,
+        shardsWanted: 0,
+        shardsHeld: 0,
+        failure: silent.get(node),
+      };
       const wanted = before.wanted + checksums.length;
       // Do not wait again for a node that has failed once.
       if (before.failure !== undefined) return void heldChunks.set(node, { ...before, wanted });
       try {
         const found = await peers.stat(node, owner, ranges, { renew: false, signal });
         const held = found.filter((chunk, index) => chunk?.checksum === checksums[index]).length;
-        heldChunks.set(node, { wanted, held: before.held + held, failure: undefined });
+        heldChunks.set(node, { ...before, wanted, held: before.held + held });
       } catch (thrown) {
         heldChunks.set(node, { ...before, wanted, failure: QuorumError.from(thrown).message });
       }
     }),
   );
-  await new Promise<void>((resolve) => clock.endOfTurn(resolve));
 }

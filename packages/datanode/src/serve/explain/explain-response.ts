@@ -1,7 +1,7 @@
 /** Converts the findings about a file into an `ExplainResponse`. */
 import { isZeroBallot, type Judgement, type NodeId } from "@quorumfs/core";
 import { type ExplainedVersion, type Node, type ReplicaVote, Verdict } from "@quorumfs/proto";
-import type { HeldChunks } from "./chunk-census.js";
+import type { Census, HeldChunks } from "./chunk-census.js";
 import type { InspectedFile } from "./replica-inspection.js";
 
 export const verdictToWire = {
@@ -53,9 +53,38 @@ export function versionOf({ verdict, finding }: Judgement, chunks: number): Expl
   };
 }
 
-export function censusSentence(chunks: number, heldChunks: ReadonlyMap<NodeId, HeldChunks>): string {
-  const wanted = [...heldChunks.values()].reduce((sum, each) => sum + each.wanted, 0);
-  const held = [...heldChunks.values()].reduce((sum, each) => sum + each.held, 0);
-  const copies = held === wanted ? `all ${wanted} copies are` : `${held} of ${wanted} copies are`;
-  return `Its content is in ${chunks} ${chunks === 1 ? "chunk" : "chunks"}; ${copies} where they should be.`;
+/** @param spareNodes what the whole file can lose, including its record */
+export function censusSentences(census: Census, spareNodes: number | undefined): readonly string[] {
+  const { chunks, heldChunks, protection } = census;
+  const total = (field: "wanted" | "held" | "shardsWanted") =>
+    [...heldChunks.values()].reduce((sum, each) => sum + each[field], 0);
+  const [wanted, held, shards] = [total("wanted"), total("held"), total("shardsWanted")];
+  const kinds = shards === 0 ? "copies" : shards === wanted ? "shards" : "copies and shards";
+  const schemes = [...(protection?.schemes ?? [])];
+  const stored = shards === 0 ? "" : `, stored as ${schemes.join(" and ")}`;
+  const share = held === wanted ? `all ${wanted}` : `${held} of ${wanted}`;
+  const places = `Its content is in ${counted(chunks, "chunk")}${stored}; ${share} ${kinds} are where they should be.`;
+  if (!protection || spareNodes === undefined) return [places];
+  const { waiting, sparePieces } = protection;
+  return [
+    places,
+    ...(waiting > 0 ? [`${counted(waiting, "chunk")} of it ${waiting === 1 ? "has" : "have"} yet to be coded.`] : []),
+    ...(shards === 0 && schemes.length > 0 ? [`Some of it is stored as ${schemes.join(" and ")} for now.`] : []),
+    spareSentence(sparePieces, spareNodes),
+  ];
+}
+
+function spareSentence(sparePieces: number, spareNodes: number): string {
+  if (sparePieces < 0)
+    return "The nodes that answered have too little of at least one chunk, so it cannot be read now.";
+  const file =
+    spareNodes > 0
+      ? `the file stays readable after the loss of any ${counted(spareNodes, "more DataNode")}`
+      : "the loss of one more DataNode can make the file unreadable";
+  const pieces = sparePieces === 1 ? "shard or copy" : "shards or copies";
+  return `Its least protected chunk can lose ${sparePieces} more ${pieces}. Counting its record too, ${file}.`;
+}
+
+function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? "" : "s"}`;
 }

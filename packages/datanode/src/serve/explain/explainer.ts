@@ -4,6 +4,7 @@
  */
 import {
   type CancelSignal,
+  type Electorate,
   inlineBytesMax,
   isJoint,
   judge,
@@ -36,8 +37,8 @@ import type { ReplicaContext } from "../../vote/replica/replica-context.js";
 import { checkTarget } from "../../vote/replica/wire-check.js";
 import { checkFile } from "../files/requests.js";
 import type { LargeContent } from "../large-files/large-content.js";
-import { type HeldChunks, takeChunkCensus } from "./chunk-census.js";
-import { censusSentence, placeOf, verdictToWire, versionOf, voteOf } from "./explain-response.js";
+import { type Census, type HeldChunks, takeChunkCensus } from "./chunk-census.js";
+import { censusSentences, placeOf, verdictToWire, versionOf, voteOf } from "./explain-response.js";
 import type { Inspector } from "./inspector.js";
 import { type InspectedFile, ReplicaInspection, type ReplicaInspectionOptions } from "./replica-inspection.js";
 
@@ -49,7 +50,7 @@ export interface ExplainerOptions extends ReplicaInspectionOptions {
   readonly self: LocalNode;
   readonly buckets: Buckets;
   readonly links: Pick<VoteLinks, "isLocal" | "ask">;
-  readonly large: Pick<LargeContent, "peers" | "pages">;
+  readonly large: Pick<LargeContent, "peers" | "pieces" | "pages">;
 }
 
 export class Explainer {
@@ -117,13 +118,13 @@ export class Explainer {
       readNeeds: readNeeds(explained),
       writeNeeds: writeNeeds(explained),
       joint: isJoint(voters),
-      chunkHolders: [...census.heldChunks].map(([node, { wanted, held, failure = "" }]) => ({
+      chunkHolders: [...census.heldChunks].map(([node, { failure = "", ...counts }]) => ({
         node,
         ...placeOf(nodes.get(node)),
-        wanted,
-        held,
+        ...counts,
         failure,
       })),
+      spareNodes: census.spareNodes,
     };
   }
 
@@ -132,11 +133,7 @@ export class Explainer {
     { bucket, path, place, inspected }: InspectedFile,
     { verdict, finding, holders }: Judgement,
     signal: CancelSignal,
-  ): Promise<{
-    readonly chunks: number;
-    readonly heldChunks: ReadonlyMap<NodeId, HeldChunks>;
-    readonly reasons: readonly string[];
-  }> {
+  ): Promise<Census & { readonly spareNodes?: number | undefined; readonly reasons: readonly string[] }> {
     const { large, clock, store } = this.#options;
     const { value } = finding;
     if (verdict === "no_quorum" || value?.kind !== "live" || value.size <= inlineBytesMax) return noChunks;
@@ -147,9 +144,10 @@ export class Explainer {
         [...inspected].flatMap(([node, { copy, failure }]) => (copy ? [] : [[node, failure] as const])),
       );
       const file = { view: store.view, bucket, path, manifest: decodeManifest(bytes), size: value.size, silent };
-      const { peers, pages } = large;
-      const { chunks, heldChunks } = await takeChunkCensus({ peers, pages, clock }, file, signal);
-      return { chunks, heldChunks, reasons: [censusSentence(chunks, heldChunks)] };
+      const { peers, pieces, pages } = large;
+      const census = await takeChunkCensus({ peers, pieces, pages, clock }, file, signal);
+      const spareNodes = census.protection && Math.min(census.protection.spareNodes, spareVotes(place.voters, holders));
+      return { ...census, spareNodes, reasons: censusSentences(census, spareNodes) };
     } catch (thrown) {
       const reason = `Could not find out which nodes have its chunks: ${QuorumError.from(thrown).message}.`;
       return { ...noChunks, reasons: [reason] };
@@ -179,6 +177,12 @@ export class Explainer {
       message: `no replica could deliver the manifest of version ${value.version.counter}`,
     });
   }
+}
+
+/** How many of the nodes that hold a version can be lost, so that a read quorum of them is left. */
+function spareVotes({ groups }: Electorate, holders: readonly NodeId[]): number {
+  const spare = groups.map(({ members, read }) => members.filter((node) => holders.includes(node)).length - read);
+  return Math.max(0, Math.min(...spare));
 }
 
 const noBytes = new Uint8Array(0);

@@ -137,6 +137,11 @@ export interface ExplainResponse {
   joint: boolean;
   /** If the version found has chunks: every DataNode that should hold some of them. */
   chunkHolders: ChunkHolder[];
+  /**
+   * For a file with chunks in a bucket with a BucketStore: how many more DataNodes, whichever they are, can be lost
+   * before its content or its record cannot be read. -1: its content cannot be read now.
+   */
+  spareNodes?: number | undefined;
 }
 
 /** How many chunks of a file one DataNode has. */
@@ -144,11 +149,14 @@ export interface ChunkHolder {
   node: number;
   address: string;
   zone: string;
-  /** According to the layout, including manifest pages. */
+  /** Copies and shards, according to the layout; including manifest pages. */
   wanted: number;
   held: number;
   /** Why the node did not answer; empty if it did. */
   failure: string;
+  /** The shards among them. */
+  shardsWanted: number;
+  shardsHeld: number;
 }
 
 export interface ExplainedVersion {
@@ -316,6 +324,7 @@ function createBaseExplainResponse(): ExplainResponse {
     writeNeeds: "",
     joint: false,
     chunkHolders: [],
+    spareNodes: undefined,
   };
 }
 
@@ -368,6 +377,9 @@ export const ExplainResponse: MessageFns<ExplainResponse> = {
     }
     for (const v of message.chunkHolders) {
       ChunkHolder.encode(v!, writer.uint32(130).fork()).join();
+    }
+    if (message.spareNodes !== undefined) {
+      writer.uint32(136).sint32(message.spareNodes);
     }
     return writer;
   },
@@ -513,6 +525,14 @@ export const ExplainResponse: MessageFns<ExplainResponse> = {
             message.chunkHolders.push(ChunkHolder.decode(reader, reader.uint32()));
             continue;
           }
+          case 17: {
+            if (tag !== 136) {
+              break;
+            }
+
+            message.spareNodes = reader.sint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -548,12 +568,13 @@ export const ExplainResponse: MessageFns<ExplainResponse> = {
     message.writeNeeds = object.writeNeeds ?? "";
     message.joint = object.joint ?? false;
     message.chunkHolders = object.chunkHolders?.map((e) => ChunkHolder.fromPartial(e)) || [];
+    message.spareNodes = object.spareNodes ?? undefined;
     return message;
   },
 };
 
 function createBaseChunkHolder(): ChunkHolder {
-  return { node: 0, address: "", zone: "", wanted: 0, held: 0, failure: "" };
+  return { node: 0, address: "", zone: "", wanted: 0, held: 0, failure: "", shardsWanted: 0, shardsHeld: 0 };
 }
 
 export const ChunkHolder: MessageFns<ChunkHolder> = {
@@ -575,6 +596,12 @@ export const ChunkHolder: MessageFns<ChunkHolder> = {
     }
     if (message.failure !== "") {
       writer.uint32(50).string(message.failure);
+    }
+    if (message.shardsWanted !== 0) {
+      writer.uint32(56).uint32(message.shardsWanted);
+    }
+    if (message.shardsHeld !== 0) {
+      writer.uint32(64).uint32(message.shardsHeld);
     }
     return writer;
   },
@@ -640,6 +667,22 @@ export const ChunkHolder: MessageFns<ChunkHolder> = {
             message.failure = reader.string();
             continue;
           }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.shardsWanted = reader.uint32();
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.shardsHeld = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -663,6 +706,8 @@ export const ChunkHolder: MessageFns<ChunkHolder> = {
     message.wanted = object.wanted ?? 0;
     message.held = object.held ?? 0;
     message.failure = object.failure ?? "";
+    message.shardsWanted = object.shardsWanted ?? 0;
+    message.shardsHeld = object.shardsHeld ?? 0;
     return message;
   },
 };
