@@ -12,6 +12,7 @@ export const faultNames = [
   "join",
   "drain",
   "resize",
+  "scheme",
   "supernode",
   "gateway",
 ] as const;

@@ -42,6 +42,8 @@ export interface RunResult {
 const bucket = "files";
 /** R = 1, W = N: reads that need one replica, writes that need all. */
 const narrowBucket = "narrow";
+/** Keeps N copies, whatever the fault `scheme` does to the other bucket. */
+const copiesBucket = "copies";
 const operationTimeoutMs = 10_000;
 /** Runs shorter than this scale their fault durations by `hurry`. */
 const fullPaceMinutes = 3;
@@ -59,7 +61,7 @@ const busyControlMs = 250;
 const calmControlMs = 1_500;
 
 const names = (prefix: string, count: number) => Array.from({ length: count }, (_, index) => `${prefix}${index}`);
-const coldFiles = names(`${bucket}/nemesis/cold/`, 24);
+const coldFiles = [...names(`${bucket}/nemesis/cold/`, 18), ...names(`${copiesBucket}/nemesis/cold/`, 8)];
 
 const filesOf = (replicas: number): FileSet => {
   const wide = names(`${bucket}/nemesis/small/`, 36);
@@ -204,6 +206,7 @@ class Run {
     this.#health = health;
     await health.served();
     await admin.buckets.create(narrowBucket, { readQuorum: 1, writeQuorum: config.replicas });
+    await admin.buckets.create(copiesBucket);
     await admin.buckets.create(versionedBucket, { versioning: "enabled" });
     const crew = new Crew({
       ...{ targets: targetsOf(bed, config), operationsPerSecond: config.operationsPerSecond, files: this.#files },
@@ -247,6 +250,7 @@ class Run {
           bed,
           crew,
           admin,
+          bucket,
           health,
           dice,
           pace,

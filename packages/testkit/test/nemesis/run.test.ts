@@ -5,7 +5,7 @@ import { allOptions, build, faultsIn, reportIn, run, seed } from "./program.js";
 beforeAll(build, 180_000);
 
 // The faults that move partitions take too long for this run: run.soak.test.ts has them.
-const faults = ["kill", "pause", "partition", "disk-full", "bit-flip", "supernode", "gateway"];
+const faults = ["kill", "pause", "partition", "disk-full", "bit-flip", "scheme", "supernode", "gateway"];
 
 test(`with TLS, encryption, three SuperNodes and S3, faults break no guarantee (seed ${seed})`, async () => {
   const size = ["--nodes", "3", "--clients", "1", "--ops-rate", "30", "--minutes", "0.2"];
@@ -19,7 +19,8 @@ test(`with TLS, encryption, three SuperNodes and S3, faults break no guarantee (
   expect(Object.keys(report.answeredByS3)).toEqual(expect.arrayContaining(["get", "put", "list", "put in parts"]));
   expect(report.control?.layouts).toBeGreaterThan(0);
   expect(report.versions?.operations).toBeGreaterThan(0);
-  expect(report.copies?.chunks).toBeGreaterThan(0);
+  expect(report.copies?.shards).toBeGreaterThan(0);
+  expect(report.copies?.chunks).toBeGreaterThan(report.copies?.shards);
   expect(reportAsMarkdown(report)).toContain(
     "3 SuperNodes, 2 S3 gateways, TLS and access keys on, encryption at rest on",
   );

@@ -37,19 +37,20 @@ export interface Copies {
   /** Files, and their records on all replicas. */
   readonly files: number;
   readonly records: number;
-  /** Chunks, each counted once for every DataNode that holds it. */
+  /** Copies and shards of chunks, and the shards among them. */
   readonly chunks: number;
+  readonly shards: number;
 }
 
 /**
- * Resolves when all replicas of every file hold its newest version, and every chunk is on all of its replicas. That
+ * Resolves when all replicas of every file hold its newest version, and every copy or shard of a chunk is on its holder. That
  * includes the internal bucket in which gateways record multipart uploads.
  *
  * @throws QuorumError `unavailable`, naming a file that lacks a copy
  */
 export async function compareReplicas(options: { client: QuorumFs; health: ClusterHealth }): Promise<Copies> {
   const { client, health } = options;
-  let copies: Copies = { files: 0, records: 0, chunks: 0 };
+  let copies: Copies = { files: 0, records: 0, chunks: 0, shards: 0 };
   await health.until("all replicas hold the same records and chunks", async () => {
     copies = await countCopies(client);
     return true;
@@ -60,7 +61,7 @@ export async function compareReplicas(options: { client: QuorumFs; health: Clust
 async function countCopies(client: QuorumFs): Promise<Copies> {
   const { replicas } = await client.status();
   const lacks = (message: string) => new QuorumError({ code: "unavailable", message });
-  const copies = { files: 0, records: 0, chunks: 0 };
+  const copies = { files: 0, records: 0, chunks: 0, shards: 0 };
   for await (const { name, version, size, holders, behind } of client.state({ internal: true })) {
     if (holders.length < replicas || behind.length > 0) {
       throw lacks(`version ${version} of ${name} is only on DataNodes ${holders.join(", ")}`);
@@ -69,9 +70,10 @@ async function countCopies(client: QuorumFs): Promise<Copies> {
     copies.records += holders.length;
     // Versions share chunks, so those are counted from the listing of versions.
     if (size <= inlineBytesMax || name.startsWith(`${versionedBucket}/`)) continue;
-    for (const { node, wanted, held } of (await client.explain(name)).chunkHolders) {
+    for (const { node, wanted, held, shardsHeld = 0 } of (await client.explain(name)).chunkHolders) {
       if (held < wanted) throw lacks(`DataNode ${node} holds ${held} of its ${wanted} chunks of ${name}`);
       copies.chunks += held;
+      copies.shards += shardsHeld;
     }
   }
   return copies;

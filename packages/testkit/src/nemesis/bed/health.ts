@@ -158,12 +158,17 @@ export class ClusterHealth {
   }
 
   /**
-   * Whether all replicas hold the newest version of every file and no node is catching up. A file that is being written
+   * Whether all replicas hold the newest version of every file, no shard is missing, and no node is catching up. A file that is being written
    * may briefly look behind, so it counts only if it is behind twice in a row at the same version.
    * @throws QuorumError `unavailable`, saying what is out of sync
    */
   async inSync(): Promise<boolean> {
     for (const { id, load } of await this.nodes()) {
+      const coding = load?.coding;
+      if (coding && (coding.scanning || coding.degraded.length > 0)) {
+        const { scanning, degraded, obstacle } = coding;
+        throw notYet(`node ${id} reports of its shards ${JSON.stringify({ scanning, degraded, obstacle })}`);
+      }
       const sync = load?.sync;
       if (!sync || (sync.state === "in_sync" && sync.joiningPartitions === 0)) continue;
       const { state, behindRecords, behindChunks, joiningPartitions, obstacle = "" } = sync;

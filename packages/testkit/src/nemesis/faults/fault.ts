@@ -40,6 +40,8 @@ export interface FaultTools {
   readonly clients: number;
   /** Administration, and questions about the cluster. */
   readonly admin: QuorumFs;
+  /** The bucket that has the large files. */
+  readonly bucket: string;
   readonly health: ClusterHealth;
   readonly disks: Disks;
   readonly dice: Dice;

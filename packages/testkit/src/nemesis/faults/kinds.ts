@@ -5,10 +5,11 @@ import { gateway } from "./gateway.js";
 import { drain, join, resize } from "./membership.js";
 import { oneWay, partition, slow } from "./network.js";
 import { kill, pause, superNode } from "./processes.js";
+import { scheme } from "./scheme.js";
 
 const all: readonly FaultKind[] = [
   ...[kill, pause, partition, oneWay, slow, diskFull],
-  ...[bitFlip, loseDisk, join, drain, resize, superNode, gateway],
+  ...[bitFlip, loseDisk, join, drain, resize, scheme, superNode, gateway],
 ];
 
 export function kindsOf(names: readonly FaultName[]): readonly FaultKind[] {

@@ -1,8 +1,13 @@
 /** DataNodes that come and go, and changes of N, while clients work. */
-import type { FaultKind } from "./fault.js";
+import type { FaultKind, FaultTools } from "./fault.js";
 
 /** How far the number of DataNodes may deviate from the initial one. */
 const drift = 2;
+
+/** Drains leave one more DataNode than N, so that another one may fail meanwhile. */
+export function fewestNodes({ nodesAtFirst, replicas }: FaultTools): number {
+  return Math.max(nodesAtFirst - drift, replicas + 1);
+}
 
 export const join: FaultKind = {
   name: "join",
@@ -34,11 +39,10 @@ export const drain: FaultKind = {
   name: "drain",
   lane: "lasting",
   weight: 4,
-  plan: ({ bed, dice, health, nodesAtFirst, replicas }, targets) => {
-    // One more than N, so that another one may fail meanwhile.
-    const least = Math.max(nodesAtFirst - drift, replicas + 1);
+  plan: (tools, targets) => {
+    const { bed, dice, health } = tools;
     const node = dice.pick(targets.sound);
-    if (bed.dataNodes.length <= least || node === undefined) return undefined;
+    if (bed.dataNodes.length <= fewestNodes(tools) || node === undefined) return undefined;
     return {
       name: "drain",
       what: `DataNode ${node} hands over what it holds, and leaves`,

@@ -8,8 +8,8 @@ import { type Clock, inlineBytesMax } from "@quorumfs/core";
 import { type Operation, seededDraw, UniqueContent } from "@quorumfs/workload-generator";
 import { valueOf } from "./file-api.js";
 
-/** Alternates between a file stored inline in its record and one stored as a chunk. */
-const sizesBytes = [4_000, 2 * inlineBytesMax] as const;
+/** Inline in the record; a chunk whose shards would be whole blocks; and one whose shards would not. */
+const sizesBytes = [4_000, 2 * inlineBytesMax, 300_001] as const;
 const timeoutMs = 60_000;
 
 /** @returns the writes, for the history */

@@ -97,7 +97,7 @@ function throughS3({ config, answeredByS3 }: NemesisReport): string {
 function copiesLines({ copies }: NemesisReport): readonly string[] {
   if (!copies) return [];
   return [
-    `replicas: all equal (${copies.files} files in ${copies.records} records, ${copies.chunks} copies of chunks)`,
+    `replicas: all equal (${copies.files} files in ${copies.records} records, ${copies.chunks - copies.shards} copies of chunks, ${copies.shards} shards)`,
   ];
 }
 

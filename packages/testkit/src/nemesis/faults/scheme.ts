@@ -1,0 +1,39 @@
+/** Changes of the scheme in which large files are stored. */
+import { parseScheme, widthOf } from "@quorumfs/core";
+import type { FaultKind } from "./fault.js";
+import { fewestNodes } from "./membership.js";
+
+/** Each survives the loss of one DataNode, which is the most that the lasting faults destroy at a time. */
+const schemes = ["2x", "2+1", "2+2", "4+2"];
+
+/**
+ * Changes the scheme twice, so that the second conversion overtakes the first. It runs in a passing lane and does not
+ * wait for either, so that conversions meet lost disks and layout changes.
+ */
+export const scheme: FaultKind = {
+  name: "scheme",
+  lane: "passing",
+  weight: 2,
+  plan: (tools) => {
+    const { admin, bucket, dice, health, pace, nodesAtFirst } = tools;
+    // A scheme needs a DataNode for each shard, also after all drains.
+    const nodes = Math.min(nodesAtFirst, fewestNodes(tools));
+    const [first, second] = dice.shuffled(schemes.filter((name) => widthOf(parseScheme(name)) <= nodes));
+    const interim = dice.chance(0.4) ? "default" : first;
+    if (interim === undefined || second === undefined) return undefined;
+    const change = (to: string) =>
+      health.until(`the scheme is ${to}`, async () => {
+        await admin.buckets.setStore(bucket, { scheme: to, afterMs: 0 });
+        return true;
+      });
+    return {
+      name: "scheme",
+      what: `large files are converted to ${interim}, and then to ${second}`,
+      impairs: [],
+      mayEnd: [],
+      holdMs: pace * dice.between(100, 5_000),
+      inject: () => change(interim),
+      heal: () => change(second),
+    };
+  },
+};
