@@ -14,8 +14,10 @@ export interface BenchClusterOptions {
   readonly profile?: string | undefined;
   /** Extra command-line arguments for the DataNodes. */
   readonly dataNodeArgs?: readonly string[];
-  /** How many DataNode services run; each holds every file. Default: 3. */
+  /** N. Default: 3. */
   readonly replicas?: number;
+  /** How many DataNode services run. Default: N. */
+  readonly nodes?: number;
   /** Requires TLS on all connections. Default: false. */
   readonly tls?: boolean;
 }
@@ -49,6 +51,7 @@ export class BenchCluster implements AsyncDisposable {
     profile,
     dataNodeArgs = [],
     replicas = 3,
+    nodes: count = replicas,
     tls = false,
   }: BenchClusterOptions): Promise<BenchCluster> {
     const directory = await mkdtemp(join(parent, "quorumfs-bench-"));
@@ -63,13 +66,14 @@ export class BenchCluster implements AsyncDisposable {
       const superNode = await start("supernode", "supernode", [
         "--replicas",
         String(replicas),
+        ...(count > replicas ? ["--initial-nodes", String(count)] : []),
         "--tls",
         tls ? "required" : "off",
       ]);
       const { address } = superNode;
       const token = wordAfter("join ", superNode.lines)?.split("@")[0];
       const joining = token === undefined ? ["--supernode", address] : ["--join", `${token}@${address}`];
-      const names = Array.from({ length: replicas }, (_, index) => `datanode-${index + 1}`);
+      const names = Array.from({ length: count }, (_, index) => `datanode-${index + 1}`);
       const nodes = await Promise.all(names.map((name) => start(name, "datanode", [...joining, ...dataNodeArgs])));
       const loginFile = wordAfter("login ", superNode.lines);
       const login = loginFile !== undefined && parseLogin(await readFile(loginFile, "utf8"), loginFile);

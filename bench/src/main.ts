@@ -1,9 +1,10 @@
 /**
- * `npm run bench -- small|peers|large|cores|s3|overload|state|catalog|observe|tls|versions|mount`: measures the performance and
+ * `npm run bench -- small|peers|large|cores|s3|overload|state|catalog|observe|tls|versions|mount|coding`: measures the performance and
  * resource use of the smallest real cluster. See docs/BENCHMARKS.md.
  */
 import { benchCores } from "./cores/cores.js";
 import { benchCatalog } from "./catalog.js";
+import { benchCoding } from "./coding.js";
 import { benchLarge } from "./large/large.js";
 import { benchMount } from "./mount.js";
 import { benchObserve } from "./observe/observe.js";
@@ -53,10 +54,13 @@ switch (what) {
   case "mount":
     await benchMount(args);
     break;
+  case "coding":
+    await benchCoding(args);
+    break;
   case undefined:
   default:
     process.stderr.write(
-      "npm run bench -- small|peers|large|cores|s3|overload|state|catalog|observe|tls|versions|mount [options]; --help after one of them tells them\n",
+      "npm run bench -- small|peers|large|cores|s3|overload|state|catalog|observe|tls|versions|mount|coding [options]; --help after one of them tells them\n",
     );
     process.exitCode = 2;
 }
