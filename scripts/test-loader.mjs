@@ -34,7 +34,10 @@ export function resolve(specifier, context, nextResolve) {
 function sourceOf(specifier, parentUrl) {
   if (replaced.has(specifier)) return new URL(replaced.get(specifier), root);
   const [, name, topic = "."] = /^@quorumfs\/([a-z0-9-]+)(?:\/([a-z-]+))?$/.exec(specifier) ?? [];
-  if (name !== undefined) return new URL(`packages/${name}/src/${topic}/index.ts`, root);
+  if (name !== undefined) {
+    const index = new URL(`packages/${name}/src/${topic}/index.ts`, root);
+    return existsSync(index) ? index : new URL(`packages/${name}/src/${topic}.ts`, root);
+  }
   // Our sources import "./name.js" and mean "./name.ts".
   if (!/^\.\.?\/.*\.js$/.test(specifier) || !isTypeScript(parentUrl)) return undefined;
   const source = new URL(specifier.replace(/js$/, "ts"), parentUrl);

@@ -1,6 +1,7 @@
 /** Builds the settings reference from each binary's `--help`, so that the two cannot disagree. */
 import { execFileSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
+import { isDeepStrictEqual } from "node:util";
 import { table } from "./markdown.js";
 
 export interface Setting {
@@ -19,7 +20,12 @@ const scripts = {
 
 export type Binary = keyof typeof scripts;
 
-export const binaries: readonly Binary[] = ["quorumfs-supernode", "quorumfs-datanode", "quorumfs-s3"];
+export const binaries: readonly Binary[] = [
+  "quorumfs-server",
+  "quorumfs-supernode",
+  "quorumfs-datanode",
+  "quorumfs-s3",
+];
 
 export const clone = fileURLToPath(new URL("../../", import.meta.url));
 
@@ -37,6 +43,14 @@ export function run(
 /** A binary's settings. `--config`, `--print-config`, `--help` and `--version` are only flags, so they are left out. */
 export function settingsOf(binary: Binary): readonly Setting[] {
   return parseHelp(run(binary, ["--help"]));
+}
+
+/** As {@link settingsOf}, but for the server without those that it passes on, so that each is described once. */
+export function ownSettingsOf(binary: Binary): readonly Setting[] {
+  const others = binary === "quorumfs-server" ? binaries.filter((other) => other !== binary).flatMap(settingsOf) : [];
+  const isPassedOn = (setting: Setting) =>
+    !setting.flag.startsWith("log-") && others.some((other) => isDeepStrictEqual(other, setting));
+  return settingsOf(binary).filter((setting) => !isPassedOn(setting));
 }
 
 const notSettings = ["config", "print-config", "version", "help"];

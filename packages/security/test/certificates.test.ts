@@ -53,6 +53,7 @@ describe("a join token", () => {
   });
 
   test("is parsed together with the SuperNode's address", () => {
+    expect(parseJoin(`${token}@s1:7000,s2:7000`).address).toBe("s1:7000,s2:7000");
     expect(parseJoin(`${token}@s1:7000`)).toEqual({ token, address: "s1:7000" });
   });
 });

@@ -16,7 +16,7 @@ export interface LaunchOptions {
 
 const retryMs = 500;
 /** A process that has joined before needs a token only for a new disk or an expired certificate, so it waits only this long. */
-const spareTokenWaitMs = 3000;
+const spareTokenWaitMs = 10_000;
 
 /** Waits for a join token if the process cannot start without one. @throws if the signal is aborted meanwhile */
 export async function prepareLaunch(role: Role, options: LaunchOptions, signal: AbortSignal): Promise<Launch> {
@@ -24,14 +24,13 @@ export async function prepareLaunch(role: Role, options: LaunchOptions, signal: 
   const { secretFile } = directory;
   const args = commandLine(role, config, { founds: false, secretFile });
   if (role !== "supernode") return { args, join: await joinWithToken(role, options, signal) };
-  if (!directory.hasSuperNodeJoined && (directory.isFounding || config.reseeds || directory.has(role, "control"))) {
+  if (!directory.isSuperNodeJoining && (directory.isFounding || config.reseeds || directory.has(role, "control"))) {
     // A crash may have interrupted the founding. The authority is the last thing that it stores.
     const founds = !config.reseeds && !directory.has(role, "authority", "cluster-id");
     return { args: commandLine(role, config, { founds, secretFile }), join: "" };
   }
-  if (directory.isEnrolled(role)) return { args, join: endpointsOf(config).join(",") };
-  const join = await joinWithToken(role, options, signal);
-  await directory.setSuperNodeJoined();
+  const join = directory.isEnrolled(role) ? endpointsOf(config).join(",") : await joinWithToken(role, options, signal);
+  await directory.setSuperNodeJoining(true);
   return { args, join };
 }
 

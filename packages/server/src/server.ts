@@ -123,10 +123,10 @@ export class Server {
     const supervisor = new Supervisor({
       clock,
       random,
-      onExit: (_child, error, restartInMs) => {
-        log.error("server.process-exited", { process: role, reason: error.message, restartInMs });
+      onExit: (_child, error) => {
+        log.error("server.process-exited", { process: role, reason: error.message });
         this.#states.set(role, error);
-        this.#waitingFor = `its ${names[role]}: ${error.message}`;
+        this.#waitingFor = this.#processFailure();
       },
     });
     this.#supervisors.push(supervisor);
@@ -135,10 +135,16 @@ export class Server {
       const child = spawnRole(role, (signal) =>
         prepareLaunch(role, { ...this.#options, access: this.#access }, signal),
       );
-      child.ready.then(() => this.#states.set(role, "serving"), noop);
+      child.ready.then(() => this.#onServing(role), noop);
       return child;
     });
     void supervisor.ended().then(() => this.#closing.signal.aborted || this.#onLeft(role));
+  }
+
+  #onServing(role: Role): void {
+    this.#states.set(role, "serving");
+    // If this fails, the next start passes --join again, which does no harm.
+    if (role === "supernode") this.#options.directory.setSuperNodeJoining(false).catch(noop);
   }
 
   /** The process was removed from the cluster. If the settings still ask for it, it joins anew at the next start. */

@@ -16,11 +16,11 @@ export interface ShareOptions {
 
 /** With `--rebalance`, gives this machine's DataNodes their share of the files. Without it, logs the command for that. */
 export async function claimShare(cluster: QuorumFs, options: ShareOptions): Promise<void> {
-  const { signal, clock, log } = options;
+  const { config, signal, clock, log } = options;
   for (let told = ""; !signal.aborted; await pause(clock, lookEveryMs, signal)) {
     const reason = await tryToClaim(cluster, options).catch((thrown: unknown) => QuorumError.from(thrown).message);
     if (reason === undefined) return;
-    if (reason !== told && !signal.aborted) log.info("server.rebalance-delayed", { reason });
+    if (config.rebalances && reason !== told && !signal.aborted) log.info("server.rebalance-delayed", { reason });
     told = reason;
   }
 }

@@ -15,9 +15,15 @@ import { binaries, type Binary, run, settingsOf } from "../../../../deploy/src/s
 import { temporaryDirectory } from "../../src/adapters/temporary-directory.js";
 import { buildOnce, buildTimeoutMs, clone } from "../processes/built.js";
 
-const units = ["quorumfs-supernode.service", "quorumfs-datanode@.service", "quorumfs-s3.service"];
+const units = [
+  "quorumfs-server.service",
+  "quorumfs-supernode.service",
+  "quorumfs-datanode@.service",
+  "quorumfs-s3.service",
+];
 const services: readonly Service[] = [
   ...composeServices(),
+  { ...unitService({ unit: "quorumfs-server.service", settings: "server.env" }), args: ["--host", "10.0.0.11"] },
   unitService({ unit: "quorumfs-supernode.service", settings: "supernode.env" }),
   unitService({ unit: "quorumfs-datanode@.service", settings: "datanode.env", instance: "7001" }),
   unitService({ unit: "quorumfs-s3.service", settings: "s3.env" }),

@@ -52,6 +52,12 @@ describe.each([
   }, 60_000);
 });
 
+test("a node enrols at a later address of its token if nothing answers at the first", async () => {
+  const token = cluster.token("datanode").replace("@", `@127.0.0.1:${await freePort()},`);
+  await using program = cluster.start("datanode", "second-address", "--join", token);
+  await ready(program);
+}, 60_000);
+
 test("a gateway that starts with an empty data directory disables its old key, and no other", async () => {
   const enabled = async () => (await cluster.admin.keys.list()).filter((key) => key.enabled).map(({ name }) => name);
   const others = await enabled();

@@ -77,13 +77,14 @@ export class DataDirectory {
     this.#clusterId = clusterId;
   }
 
-  /** Whether the SuperNode has joined others, as opposed to having founded the cluster. */
-  get hasSuperNodeJoined(): boolean {
-    return this.has("supernode", "joined");
+  /** Whether the SuperNode has begun to join the others and not finished. Its store must not found a cluster then. */
+  get isSuperNodeJoining(): boolean {
+    return this.has("supernode", "joining");
   }
 
-  setSuperNodeJoined(): Promise<void> {
-    return privateFile(this.path("supernode", "joined")).write("");
+  setSuperNodeJoining(isJoining: boolean): Promise<void> {
+    const path = this.path("supernode", "joining");
+    return isJoining ? privateFile(path).write("") : rm(path, { force: true });
   }
 
   /** A removed SuperNode refuses to start on its old directory. */

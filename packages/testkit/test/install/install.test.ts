@@ -3,11 +3,13 @@
  * installation. To keep that between runs while you work on a test, name a directory in QUORUMFS_TEST_INSTALLATION.
  */
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
+import { isSoak } from "../../../../scripts/test-suite.mjs";
 import { Installation } from "./installation.js";
 import { unclaimedBlocks } from "./manual/blocks.js";
 import { describeContainers } from "./manual/containers.js";
 import { describeOneMachine } from "./manual/one-machine.js";
 import { describeSecurity } from "./manual/security.js";
+import { describeServers } from "./manual/servers.js";
 import { describeServices } from "./manual/services.js";
 import { describeSuperNodes } from "./manual/supernodes.js";
 import { describePackage } from "./package.js";
@@ -21,7 +23,8 @@ describe("installed", () => {
   describeOneMachine(installation);
   describeSuperNodes(installation);
   describeSecurity(installation);
-  describeServices(installation);
+  describeServers(installation);
+  (isSoak ? describe : describe.skip)("separate", () => describeServices(installation));
   describePackage(installation);
   describeContainers(installation);
 });

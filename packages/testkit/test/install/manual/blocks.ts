@@ -42,7 +42,9 @@ export class Block {
   }
 
   /** Splits commands meant for different terminals. `count` ensures that a newly added command is not missed. */
-  split<Count extends 2 | 3>(count: Count): Count extends 2 ? [Block, Block] : [Block, Block, Block];
+  split(count: 2): [Block, Block];
+  split(count: 3): [Block, Block, Block];
+  split(count: 4): [Block, Block, Block, Block];
   split(count: number): Block[] {
     const commands = this.text.split(/(?<![\\|])\n/);
     if (commands.length !== count) throw new Error(`expected ${count} commands in the block:\n${this.text}`);

@@ -28,6 +28,12 @@ interface Typing {
   readonly input?: string;
 }
 
+/** What the stand-in for the editor (bin/editor) sets: `{ HOST: "a" }` is `QUORUMFS_HOST=a`. */
+export function editing(settings: Readonly<Record<string, string>>): Typing {
+  const edits = Object.entries(settings).map(([name, value]) => `QUORUMFS_${name}=${value}`);
+  return { env: { EDITS: edits.join(" ") } };
+}
+
 export class Host {
   readonly address: string;
   readonly #init: Job;
@@ -139,7 +145,7 @@ export function describeHosts<Numbers extends number>(
           await run(block);
         } catch (error) {
           failed = name;
-          const tail = "hostname; tail -n 12 /run/services/*.log logs/*-????.log";
+          const tail = "hostname; tail -n 12 /run/services/*.log logs/*-????.log data/server/logs/server.log";
           for (const host of hosts.values()) console.log((await host.attempt(tail)).stdout);
           throw error;
         }

@@ -1,0 +1,64 @@
+import { expect, test } from "@jest/globals";
+import { parseSettings } from "@quorumfs/service/settings";
+import { commandLine } from "../src/command-lines.js";
+import { serverConfigOf } from "../src/config.js";
+import { flags } from "../src/flags.js";
+
+const machine = { name: "n2", addresses: ["127.0.0.1", "10.0.0.12"] };
+
+async function configOf(line: string, environment = {}) {
+  const binary = { name: "server", description: "", version: "", settings: flags, examples: [] };
+  const parsed = await parseSettings(binary, line.split(" ").filter(Boolean), environment);
+  return serverConfigOf(parsed.values, machine);
+}
+
+test.each([
+  ["", "127.0.0.1", "127.0.0.1"],
+  ["--listen 0.0.0.0", "n2", "0.0.0.0"],
+  ["--host 0.0.0.0", "n2", "0.0.0.0"],
+  ["--peers 10.0.0.11,10.0.0.12", "10.0.0.12", "10.0.0.12"],
+  ["--peers n1.example.com,N2.example.com", "n2.example.com", "0.0.0.0"],
+  ["--peers [fd00::1],[fd00::2] --host fd00::2", "fd00::2", "fd00::2"],
+  ["--peers 10.0.0.11 --host 10.0.0.14", "10.0.0.14", "10.0.0.14"],
+])("with %j, the machine is %s and listens on %s", async (line, host, listen) => {
+  expect(await configOf(`--secret-file s ${line}`)).toMatchObject({ self: { host }, listen });
+});
+
+test.each([
+  ["--peers n1,n2", "needs --secret-file"],
+  ["--peers n1 --host n2", "needs --secret-file"],
+  ["--peers n1,n3 --secret-file s", "name it with --host"],
+  ["--peers n1,n2,n1:7000 --secret-file s", "lists n1:7000 twice"],
+  ["--peers http://n2", "HOST or HOST:PORT"],
+  ["--host n2:7000", "without a port"],
+  ["--replicas 3", "number of machines, 1"],
+  ["--supernodes 2", "1, 3 or 5"],
+  ["--access-key app", "belong together"],
+  ["--buckets Big", "Big"],
+  ["--insecure", "unknown argument"],
+])("%s is refused", async (line, message) => {
+  await expect(configOf(line)).rejects.toMatchObject({
+    code: "invalid_argument",
+    message: expect.stringContaining(message),
+  });
+});
+
+test("each process gets the settings that are meant for it, and no secret is printed", async () => {
+  const config = await configOf("--processes 2 --no-direct-io --domain a --domain b --dead-after 1h", {
+    QUORUMFS_ALLOW_HTTP: "true",
+    QUORUMFS_ACCESS_KEY: "app",
+    QUORUMFS_SECRET_KEY: "not-to-be-printed",
+  });
+  expect(config.passedOn).toEqual({
+    supernode: ["--dead-after=1h"],
+    datanode: ["--processes=2", "--direct-io=false"],
+    s3: ["--allow-http=true", "--domain=a", "--domain=b"],
+  });
+  expect(JSON.stringify(config)).not.toContain("not-to-be-printed");
+});
+
+test("only a founder sets the number of copies, so a cluster that has grown starts with any list of peers", async () => {
+  const config = await configOf("--peers n1,n2,n3,n4 --secret-file s");
+  expect(commandLine("supernode", config, { founds: true, secretFile: "s" })).toContain("--replicas=3");
+  expect(commandLine("supernode", config, { founds: false, secretFile: "s" }).join(" ")).not.toContain("--replicas");
+});

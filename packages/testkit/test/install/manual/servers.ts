@@ -1,0 +1,182 @@
+/** `quorumfs-server`: the README's three machines, and docs/OPERATIONS.md with the unit that the package ships. */
+import { expect, test } from "@jest/globals";
+import { isInstalled } from "../../../../../scripts/test-programs.mjs";
+import type { Installation } from "../installation.js";
+import { timeoutMs } from "../shell.js";
+import { type Block, notRun } from "./blocks.js";
+import { describeHosts, editing, type Host } from "./hosts.js";
+
+const page = "docs/OPERATIONS.md";
+const three = "10.0.0.11,10.0.0.12,10.0.0.13";
+
+/** An S3 request by a client that trusts only the cluster's authority. */
+const s3 = (user: string, rest: string): string =>
+  `curl -fsS --aws-sigv4 aws:amz:us-east-1:s3 --user '${user}' -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' ${rest}`;
+
+/**
+ * On a busy machine, the SuperNodes may change their leader during a command. This repeats it as an operator would. If
+ * the first attempt has taken effect after all, the repetition finds nothing to do, and later checks decide.
+ */
+const patiently = `quorumfs() {
+  local code=0 repeated=""
+  for _ in 1 2 3 4 5 6 7 8; do
+    command quorumfs "$@" && return || code=$?
+    case $code$repeated in 5* | 9*) repeated=-again ;; [34]-again) return 0 ;; *) break ;; esac
+  done
+  return $code
+}`;
+
+export function describeServers(installation: Installation): void {
+  describeHosts("servers", { installation, numbers: [11, 12, 13, 14] }, (host, step) => {
+    const admin = async (script: Block | string): Promise<string> => (await host(11).run(script)).trim();
+    const change = ({ text }: Block): Promise<string> =>
+      admin(`${patiently}\n${text.replace(/^quorumfs (layout|node) .*/gm, "$& --yes")}`);
+    const threeVoters = (machine = host(11)) => machine.until("quorumfs supernode list 2>&1 | grep '3 of 3'");
+    const copySecret = async (): Promise<unknown> => {
+      const input = await host(11).run("cat secret");
+      return Promise.all([host(12), host(13), host(14)].map((machine) => machine.run("cat > secret", { input })));
+    };
+    const readyz = ({ address }: Host): string => `curl -sS http://${address}:7090/readyz`;
+    const ready = (machine: Host) => machine.until(`${readyz(machine)} | grep '"ready"'`);
+    const nodeAt = ({ address }: Host): Promise<string> =>
+      admin(`quorumfs node list -o json | jq '.[] | select(.address == "${address}:7001").id'`);
+    let startService: (machine: Host, peers: string) => Promise<unknown>;
+    /** The key `ci`, as curl takes it. */
+    let s3User = "";
+
+    const expectServing = async (gateway: Host): Promise<void> => {
+      expect(await admin("quorumfs wait --in-sync --timeout 2m -q; quorumfs cat builds/ci/a")).toBe("kept");
+      const request = `--cacert /var/lib/quorumfs/server/s3/tls/authority.pem https://${gateway.address}:9000/builds/ci/a`;
+      expect(await host(11).until(s3(s3User, request))).toBe("kept\n");
+    };
+
+    step("README.md", "quorumfs secret", "three machines, of which the first starts last", async (block) => {
+      const [secret, server, login, apply] = block.split(4);
+      await admin(secret);
+      await copySecret();
+      const servers = [host(13).start(server), host(12).start(server)];
+      await servers[0].said(/server\.waiting .*10.0.0.11:7000 does not answer/);
+      servers.push(host(11).start(server));
+      await Promise.all(servers.map((job) => job.said(/^ready /m)));
+      await host(14).run(login);
+      await host(14).run(
+        `${patiently}\necho '${apply.text.replace(/.*for example: /, "")}' > buckets.yaml; ${apply.text}`,
+      );
+      await host(14).run("echo hello | quorumfs put - app/a");
+      await threeVoters(host(14));
+      await Promise.all(servers.map((job) => job.stop()));
+    });
+
+    step(page, "QUORUMFS_BUCKETS", "one machine takes its key and bucket from the environment", async (block) => {
+      const server = await host(14).serve(block);
+      const request = (rest: string) => s3("app:change-this-secret", `${rest} http://127.0.0.1:9000/uploads/a`);
+      expect(await host(14).run(`${request("-X PUT -d hello")}; ${request("")}`)).toBe("hello");
+      await server.stop();
+    });
+
+    step(page, "systemd-sysusers", "install", async (block) => {
+      await admin("quorumfs secret > secret");
+      await copySecret();
+      // The hosts use the shared installation, which was made by the same line in the README.
+      const rest = block.fill({ "npm install --global ./quorumfs-[0-9]*.tgz": "" });
+      await Promise.all([host(11), host(12), host(13), host(14)].map((machine) => machine.run(rest)));
+    });
+
+    step(page, "enable --now quorumfs-server", "start the service on one machine", (block) => {
+      startService = (machine, peers) => machine.run(block, editing({ PEERS: peers }));
+      return startService(host(11), "10.0.0.11");
+    });
+
+    step(page, /^quorumfs status\nquorumfs doctor$/m, "log in, and check the cluster", async (block) => {
+      const output = await host(11).run(block, { env: { QUORUMFS_TIMEOUT: "2m" } });
+      expect(output).toMatch(/ok +tls +required/);
+      expect(output).toContain("N = 1");
+    });
+
+    step("docs/SECURITY.md", "quorumfs key create ci", "create access keys", async (block) => {
+      const [, accessKey, secretKey] = /access key +(\S+)[^]*?secret[ a-z]* +(\S+)/i.exec(await admin(block)) ?? [];
+      s3User = `${accessKey}:${secretKey}`;
+      await admin("quorumfs bucket create builds; echo kept | quorumfs put - builds/ci/a");
+      await expectServing(host(11));
+    });
+
+    step("docs/SECURITY.md", "quorumfs secret --key", "change the secret, which later steps use", async (block) => {
+      await admin(block);
+      await copySecret();
+      await admin("quorumfs login 10.0.0.11 --secret-file secret; quorumfs key revoke admin");
+    });
+
+    step(page, /^quorumfs layout apply --replicas 3$/, "grow to three machines", async (block) => {
+      // While the first is down, the two empty machines are a majority. They must not found a cluster.
+      await admin("systemctl stop quorumfs-server");
+      await Promise.all([host(12), host(13)].map((machine) => startService(machine, three)));
+      await host(12).until(`${readyz(host(12))} | grep '11:7000 does not answer at 10.0.0.11:7090"'`);
+      await startService(host(11), three);
+      await Promise.all([host(11), host(12), host(13)].map(ready));
+      await change(block);
+      await expectServing(host(13));
+      expect(await admin("quorumfs status")).toContain("N = 3");
+    });
+
+    notRun(page, "--disks /mnt", "needs disks; processes/disks.test.ts runs it on directories");
+    notRun(page, "quorumfs token > /mnt", "needs disks; processes/disks.test.ts runs it on directories");
+
+    let old = "";
+
+    step(page, "mount the new disk", "the first machine loses its disk, and joins again", async (block) => {
+      old = await nodeAt(host(11));
+      await admin(block);
+      await ready(host(11));
+      const shares = JSON.parse(await admin("quorumfs layout show -o json")).shares;
+      expect(shares).toContainEqual(expect.objectContaining({ node: Number(old), partitions: 0 }));
+      await threeVoters();
+    });
+
+    step(page, "node remove OLD", "remove the old disk's node", async (block) => {
+      await change(block.fill({ OLD: old }));
+      await expectServing(host(11));
+    });
+
+    step(page, "node replace OLD NEW", "replace a machine by one at another address", async (block) => {
+      const lost = await nodeAt(host(13));
+      await host(13).run("systemctl stop quorumfs-server");
+      // A machine stays ready when a peer stops.
+      expect(await host(12).run(readyz(host(12)))).toContain('"ready"');
+      await startService(host(14), "10.0.0.11,10.0.0.12,10.0.0.14");
+      await ready(host(14));
+      await change(block.fill({ OLD: lost, NEW: await nodeAt(host(14)) }));
+      await threeVoters();
+      await expectServing(host(14));
+    });
+
+    step(page, "systemctl restart quorumfs-server", "restart a machine for an upgrade", async (block) => {
+      // The install is left out as in the first step.
+      await change(block.fill({ "npm install --global ./quorumfs-VERSION.tgz": "" }));
+      await ready(host(11));
+      await expectServing(host(11));
+    });
+
+    if (isInstalled("nft")) {
+      step(page, "nft add table", "the firewall leaves metrics to Prometheus", async (block) => {
+        const health = "curl -fsS --connect-timeout 1 http://10.0.0.11:7101/healthz";
+        await host(12).run(health);
+        await admin(block);
+        expect(await host(12).attempt(health)).toMatchObject({ code: 28 });
+        await host(14).run(
+          `ip address add 10.0.0.20/24 dev eth0; ${health} --interface 10.0.0.20; ${readyz(host(11))}`,
+        );
+      });
+    } else notRun(page, "nft add table", "nft is not installed");
+
+    test(
+      "a setting that one of its processes rejects ends the server with code 2",
+      async () => {
+        expect(await host(13).attempt("quorumfs-server --data-dir other --capacity much")).toMatchObject({
+          code: 2,
+          stderr: expect.stringMatching(/^quorumfs-server: .*much/m),
+        });
+      },
+      timeoutMs,
+    );
+  });
+}
