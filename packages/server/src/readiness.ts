@@ -28,7 +28,17 @@ export async function readinessObstacle(
   const obstacles = counted.filter((node) => isOn(self, node)).flatMap((node) => obstacleOf(node)?.what ?? []);
   if (obstacles.length > 0) return `its DataNodes: ${obstacles.join("; ")}`;
   const lost = counted.find(isDisplaced);
-  return lost && `the files of DataNode ${lost.id}, whose store was lost, to be rebuilt`;
+  if (lost) return `the files of DataNode ${lost.id}, whose store was lost, to be rebuilt`;
+  // While another machine is down, its shards are missing whatever this one does.
+  return counted.every(({ state }) => state === "up") ? shardObstacle(status) : undefined;
+}
+
+function shardObstacle({ coding, nodes }: ClusterStatus): string | undefined {
+  if (!coding) return undefined;
+  // Chunks that cannot be read cannot be repaired either.
+  if (coding.degraded.some(({ spare }) => spare >= 0)) return "missing shards to be repaired";
+  const isKnown = !coding.scanning && nodes.every(({ load }) => !load || load.coding);
+  return isKnown ? undefined : "the DataNodes to check their shards";
 }
 
 export function isOn(peer: Peer, { address }: NodeInfo): boolean {

@@ -1,0 +1,41 @@
+import { expect, test } from "@jest/globals";
+import { readinessObstacle } from "../src/readiness.js";
+
+const inSync = { sync: { state: "in_sync", joiningPartitions: 0 }, coding: {} };
+const up = (id: number, load = inSync) => ({ id, address: `n${id}:7001`, state: "up", load });
+const down = (id: number, address = `n${id}:7001`) => ({ id, address, state: "down" });
+const degraded = (spare: number) => ({ scanning: false, degraded: [{ spare }] });
+
+/** What machine n1 waits for. Node 9 holds no files; all others do. */
+function obstacleIn(status, superNodeState = "up") {
+  const shares = status.nodes.map(({ id }) => ({ node: id, partitions: id === 9 ? 0 : 1024 }));
+  const cluster = {
+    layout: { show: async () => ({ shares }) },
+    superNodes: { list: async () => [{ address: "n1:7000", state: superNodeState }] },
+  };
+  const own = { self: { host: "n1", port: 7000 }, superNode: true, dataNode: true };
+  return readinessObstacle(cluster, { layout: 1, ...status }, own);
+}
+
+test.each([
+  ["a peer is down", { nodes: [up(1), up(2), down(3)] }],
+  ["the shards of a peer that is down are missing", { nodes: [up(1), down(2)], coding: degraded(0) }],
+  ["its lost predecessor holds nothing any more", { nodes: [up(1), down(9, "node-9.invalid:1")] }],
+  ["some chunks are beyond repair", { nodes: [up(1)], coding: degraded(-1) }],
+])("a machine is ready although %s", async (_title, status) => {
+  expect(await obstacleIn(status)).toBeUndefined();
+});
+
+test.each([
+  ["to join", { nodes: [up(2)] }],
+  ["DataNode 1 is comparing", { nodes: [up(1, { ...inSync, sync: { state: "comparing" } })] }],
+  ["DataNode 4, whose store was lost", { nodes: [up(1), down(4, "node-4.invalid:1")] }],
+  ["shards to be repaired", { nodes: [up(1), up(2)], coding: degraded(0) }],
+  ["to check their shards", { nodes: [up(1)], coding: { scanning: true, degraded: [] } }],
+])("a machine waits with the reason %j", async (reason, status) => {
+  expect(await obstacleIn(status)).toContain(reason);
+});
+
+test("a machine waits until its SuperNode follows the leader", async () => {
+  expect(await obstacleIn({ nodes: [up(1)] }, "down")).toContain("follow the leader");
+});
