@@ -18,7 +18,8 @@ await runBinary({
     "that was deleted comes back, all histories are linearizable, all replicas are equal and in sync in the end.\n\n" +
     "Faults: kill (kill -9 of DataNodes and clients), pause (SIGSTOP), partition, one-way (one direction of a link), slow (delay,\n" +
     "bandwidth), disk-full (a small volume, where mounting is allowed), bit-flip (in files at rest), lose-disk (emptied, or rolled\n" +
-    "back to an older copy), join and drain (DataNodes come and go), supernode (kill -9 and SIGSTOP of it; of several,\n" +
+    "back to an older copy), swap-disk (a machine with --disks joins, loses a disk, gets a new one, and leaves),\n" +
+    "join and drain (DataNodes come and go), supernode (kill -9 and SIGSTOP of it; of several,\n" +
     "the leader is hit, and also cut off), gateway (kill -9 and SIGSTOP of an S3 gateway).\n\n" +
     "Exit code 1 if a promise was broken; logs and data are left then, and the seed that is printed chooses the same faults\n" +
     "again (when exactly they hit is the machine's). Ctrl-C ends early, with a report of what there is.",

@@ -220,7 +220,7 @@ function toleratedOf(replicas: number): number {
 }
 
 function isDestructive(name: Fault["name"]): boolean {
-  return name === "bit-flip" || name === "lose-disk";
+  return name === "bit-flip" || name === "lose-disk" || name === "swap-disk";
 }
 
 /** Yields fault kinds in random order: each once in the first round, then as often as its weight says. */

@@ -9,6 +9,7 @@ export const faultNames = [
   "disk-full",
   "bit-flip",
   "lose-disk",
+  "swap-disk",
   "join",
   "drain",
   "resize",
@@ -53,7 +54,7 @@ export const settings = {
   minutes: { type: "number", default: 10, describe: "How long faults are injected; each kind comes at least once" },
   faults: {
     type: "string",
-    defaultDescription: "all; gateway only with --gateways",
+    defaultDescription: "all but swap-disk; gateway only with --gateways",
     describe: `Kinds of faults, separated by commas: ${faultNames.join(", ")}`,
   },
   seed: { type: "number", describe: "Chooses faults and operations", defaultDescription: "random; printed" },
@@ -127,7 +128,8 @@ export function nemesisConfig(values: SettingValues, randomSeed: number): Nemesi
     throw invalidArgument("--timeout-minutes must be above 0 and at most 10080, a week");
   }
   const gateways = whole("--gateways", values.gateways, { min: 0, max: 8 });
-  const possible = faultNames.filter((name) => name !== "gateway" || gateways > 0);
+  // One swap-disk takes minutes, in which no other fault may change data or membership.
+  const possible = faultNames.filter((name) => name !== "swap-disk" && (name !== "gateway" || gateways > 0));
   const faults = values.faults === undefined ? possible : faultsOf(values.faults);
   if (gateways === 0 && faults.includes("gateway")) throw invalidArgument("the fault gateway needs --gateways");
   const leaderKills = whole("--leader-kills", values["leader-kills"], { min: 0, max: 10_000 });

@@ -1,6 +1,6 @@
 /** Reads and changes the nodes' files from outside their processes. */
 import { randomBytes } from "node:crypto";
-import { cp, mkdir, readdir, readFile, writeFile } from "node:fs/promises";
+import { cp, mkdir, readdir, readFile, rename, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { type Login, parseLogin } from "@quorumfs/client";
 import { removeDirectory } from "@quorumfs/local-cluster";
@@ -20,6 +20,18 @@ export async function writeEncryptionKey(path: string): Promise<void> {
 /** Keeps the directory itself, which may be a mount point. */
 export async function emptyDirectory(directory: string): Promise<void> {
   for (const name of await readdir(directory)) await removeDirectory(join(directory, name));
+}
+
+/** Makes a directory that `--disks` takes for a new disk. @param token for a cluster with TLS */
+export async function insertDisk(path: string, token = ""): Promise<void> {
+  await mkdir(path, { recursive: true });
+  await writeFile(join(path, "join"), token, { mode: 0o600 });
+}
+
+/** Takes a disk of `--disks` away at once, and then destroys what was on it. */
+export async function pullDisk(path: string): Promise<void> {
+  await rename(path, `${path}.pulled`);
+  await removeDirectory(`${path}.pulled`);
 }
 
 /** Copies a directory's contents into another directory, which may exist. */

@@ -21,7 +21,13 @@ import {
 } from "@quorumfs/local-cluster";
 import { ConnectingProcesses, type Connection } from "../adapters/connecting-process.js";
 import { LinkProxy } from "../adapters/link-proxy.js";
-import { copyContents, emptyDirectory, readAdminLogin, writeEncryptionKey } from "../adapters/node-files.js";
+import {
+  copyContents,
+  emptyDirectory,
+  insertDisk,
+  readAdminLogin,
+  writeEncryptionKey,
+} from "../adapters/node-files.js";
 import { mountVolume, unmountVolume } from "../adapters/volumes.js";
 import type { Watchdog } from "../adapters/watchdog.js";
 import type { Progress } from "../progress.js";
@@ -47,6 +53,17 @@ interface BedNode {
   readonly address: string;
   /** Whether its data is on a small volume of its own. */
   readonly hasVolume: boolean;
+}
+
+/** A service that runs with `--disks`. It has no proxies, so only the fault that added it hits it. */
+export interface DisksMachine {
+  readonly member: ProcessMember;
+  readonly disks: readonly [BedDisk, BedDisk];
+}
+
+interface BedDisk {
+  readonly path: string;
+  readonly address: string;
 }
 
 export interface TestBedOptions {
@@ -84,6 +101,7 @@ export class TestBed {
   readonly #nodes = new Map<Party, BedNode>();
   readonly #processes = new ConnectingProcesses(() => [...this.#parties.keys()]);
   readonly #gateways: ProcessMember[] = [];
+  readonly #disksMachines = new Set<ProcessMember>();
   /** Since each member was last ready. */
   readonly #failedStarts = new Map<ProcessMember, number>();
   /** Cancels the pending restart of each member. */
@@ -154,27 +172,61 @@ export class TestBed {
 
   /** Adds a DataNode without starting it. */
   async addNode(): Promise<number> {
-    const { dataDir, zones, nodes, volumes, encrypt, uploadLease } = this.#options;
     const id = (this.#highest += 1);
+    const args = ["--node-id", String(id <= this.#options.nodes ? id : 0), ...(await this.#dataNodeArgs(id))];
+    await this.#addBehindProxy(id, { hasVolume: this.#options.volumes, args });
+    return id;
+  }
+
+  /** Adds a machine with two empty disks, without starting it. */
+  async addDisksMachine(): Promise<DisksMachine> {
+    const { dataDir, random } = this.#options;
+    const party = (this.#highest += 1);
+    const name = `machine-${party}`;
+    const port = await freePorts({ host, count: 2, random });
+    const diskAt = (index: number) => ({
+      path: join(dataDir, `${name}-disks`, `${index}`),
+      address: `${host}:${port + index}`,
+    });
+    const disks = [diskAt(0), diskAt(1)] as const;
+    for (const { path } of disks) await insertDisk(path);
+    // The two divide it, so the machine gets the share of one of the others.
+    const capacity = this.#options.volumes ? ["--capacity", String(volumeBytes)] : [];
+    const args = [
+      "--disks",
+      disks.map(({ path }) => path).join(","),
+      ...capacity,
+      ...(await this.#dataNodeArgs(party)),
+    ];
+    const member = this.#member({ party, component: "datanode", name, port, args });
+    this.#disksMachines.add(member);
+    return { member, disks };
+  }
+
+  /** Stops a machine whose DataNodes have left the cluster, and removes its data. */
+  async dropDisksMachine({ member }: DisksMachine): Promise<void> {
+    await this.#end(member, () => member.stop());
+    this.#disksMachines.delete(member);
+    await removeDirectory(`${member.directory}-disks`);
+  }
+
+  async #dataNodeArgs(id: number): Promise<readonly string[]> {
+    const { dataDir, zones, encrypt, uploadLease } = this.#options;
     const zone = zones[(id - 1) % zones.length];
     // Not in the data directory: the key outlives the disk that it protects.
     const keyFile = join(dataDir, "keys", `datanode-${id}.key`);
     if (encrypt) await writeEncryptionKey(keyFile);
-    await this.#addBehindProxy(id, {
-      hasVolume: volumes,
-      args: [
-        ...["--supernode", this.endpoints.join(","), ...this.#joinArgs],
-        ...["--node-id", String(id <= nodes ? id : 0), ...(zone === undefined ? [] : ["--zone", zone])],
-        // Each one stands for a machine that fails by itself, although they share a host.
-        ...["--machine", `machine-${id}`],
-        ...(encrypt ? ["--encrypt-with", keyFile] : []),
-        // Short, so that unused chunks are deleted before the end of the run.
-        ...["--upload-lease", uploadLease, "--retire-after", "3s", "--scrub-period", "0"],
-        // The neighbouring port may belong to another member that is currently down.
-        ...["--metrics-port", "off"],
-      ],
-    });
-    return id;
+    return [
+      ...["--supernode", this.endpoints.join(","), ...this.#joinArgs],
+      ...(zone === undefined ? [] : ["--zone", zone]),
+      // Each one stands for a machine that fails by itself, although they share a host.
+      ...["--machine", `machine-${id}`],
+      ...(encrypt ? ["--encrypt-with", keyFile] : []),
+      // Short, so that unused chunks are deleted before the end of the run.
+      ...["--upload-lease", uploadLease, "--retire-after", "3s", "--scrub-period", "0"],
+      // The neighbouring port may belong to another member that is currently down.
+      ...["--metrics-port", "off"],
+    ];
   }
 
   /** Stops a DataNode that has left the cluster, and removes its data. */
@@ -251,7 +303,7 @@ export class TestBed {
     const nodes = [...this.#nodes.values()];
     this.#nodes.clear();
     // A graceful stop can take seconds, and is not needed at this point.
-    const members = [...nodes.map(({ member }) => member), ...this.#gateways.splice(0)];
+    const members = [...nodes.map(({ member }) => member), ...this.#gateways.splice(0), ...this.#disksMachines];
     await Promise.all(members.map((member) => this.killMember(member)));
     await Promise.all(nodes.map(({ proxy }) => proxy.close()));
     for (const { member, hasVolume } of nodes) {

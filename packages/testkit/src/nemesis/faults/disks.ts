@@ -1,5 +1,7 @@
 /** Disk faults: full disks, lost data and corruption. */
+import { insertDisk, pullDisk } from "../adapters/node-files.js";
 import { fillVolume, freeVolume } from "../adapters/volumes.js";
+import type { DisksMachine } from "../bed/test-bed.js";
 import type { FaultKind } from "./fault.js";
 import { pickSound } from "./processes.js";
 
@@ -108,6 +110,47 @@ export const loseDisk: FaultKind = {
         const before = await health.idsAt(address);
         await bed.start(node);
         await health.replaced(address, before);
+      },
+    };
+  },
+};
+
+/** A machine with `--disks` joins, loses one disk while it runs, gets a new one by the manual's command, and leaves. */
+export const swapDisk: FaultKind = {
+  name: "swap-disk",
+  lane: "lasting",
+  weight: 1,
+  plan: (tools, targets) => {
+    const { dice, bed, admin, health, pace } = tools;
+    // The disk needs a place among the nodes that may be impaired at once, so one of them is kept out of other faults.
+    const reserved = pickSound(tools, targets);
+    if (reserved === undefined) return undefined;
+    let machine: DisksMachine | undefined;
+    return {
+      name: "swap-disk",
+      what: "a machine with two disks joins, one of them dies and is swapped, and the machine leaves",
+      impairs: [reserved],
+      mayEnd: [],
+      holdMs: pace * dice.between(200, 5_000),
+      inject: async () => {
+        machine = await bed.addDisksMachine();
+        await bed.startMember(machine.member);
+        for (const { address } of machine.disks) await health.known(address);
+        await health.apply([]);
+        await pullDisk(machine.disks[0].path);
+      },
+      heal: async () => {
+        if (!machine) return;
+        const [{ path, address }] = machine.disks;
+        const before = await health.idsAt(address);
+        await health.until("the DataNode of the dead disk is down", async () =>
+          (await health.nodes()).every(({ id, state }) => !before.includes(id) || state === "down"),
+        );
+        await insertDisk(path, bed.access.tls && (await admin.security.createJoinToken()).token);
+        await health.replaced(address, before);
+        const ids = await Promise.all(machine.disks.map((disk) => health.known(disk.address)));
+        await health.apply(ids.map((node) => ({ node, role: "leaving" })));
+        await bed.dropDisksMachine(machine);
       },
     };
   },

@@ -1,5 +1,5 @@
 import type { FaultName } from "../options.js";
-import { bitFlip, diskFull, loseDisk } from "./disks.js";
+import { bitFlip, diskFull, loseDisk, swapDisk } from "./disks.js";
 import type { FaultKind } from "./fault.js";
 import { gateway } from "./gateway.js";
 import { drain, join, resize } from "./membership.js";
@@ -9,7 +9,7 @@ import { scheme } from "./scheme.js";
 
 const all: readonly FaultKind[] = [
   ...[kill, pause, partition, oneWay, slow, diskFull],
-  ...[bitFlip, loseDisk, join, drain, resize, scheme, superNode, gateway],
+  ...[bitFlip, loseDisk, swapDisk, join, drain, resize, scheme, superNode, gateway],
 ];
 
 export function kindsOf(names: readonly FaultName[]): readonly FaultKind[] {
