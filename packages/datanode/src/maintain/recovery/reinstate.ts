@@ -36,6 +36,7 @@ export async function reinstateVersions(
   signal: CancelSignal,
 ): Promise<void> {
   const { store, clock } = options;
+  if (!bucket.versioning) return;
   for await (const { path, blocks } of entriesOf(options, bucket, signal)) {
     if (!store.view.isAtRisk(bucket, path)) continue;
     await patiently(clock, signal, (deadlineMs) => reinstate(options, { bucket, path, deadlineMs, blocks }, signal));
