@@ -104,7 +104,7 @@ export async function planKey(
 /** The cluster manages these keys itself. */
 export function isClustersOwn({ name, isGateway }: AccessKeyInfo): boolean {
   // Keys of gateways that joined with an earlier release are not marked.
-  return isGateway === true || /^gateway-[\da-f]{8,}$/.test(name) || name === "share-links";
+  return isGateway === true || /^gateway-[\da-f]{16}$/.test(name) || name === "share-links";
 }
 
 /** Deleting a key that can operate the cluster might lock its administrators out. */

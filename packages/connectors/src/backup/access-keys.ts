@@ -16,8 +16,9 @@ const gatewayKey = /^gateway-[\da-f]{16}$/;
 export async function saveKeys(run: BackupRun, cluster: QuorumFs, secrets: Secrets): Promise<SavedKeys> {
   const all =
     secrets === "omitted"
-      ? (await cluster.keys.list(run.call)).map(({ name, allow, enabled, createdAt }) => {
-          return { name, allow, enabled, createdAtMs: createdAt.getTime(), revokedAtMs: 0, pairs: [] };
+      ? (await cluster.keys.list(run.call)).map(({ name, allow, enabled, createdAt, expiresAt }) => {
+          const times = { createdAtMs: createdAt.getTime(), expiresAtMs: expiresAt?.getTime(), revokedAtMs: 0 };
+          return { name, allow, enabled, ...times, pairs: [] };
         })
       : await cluster.keys.export(run.call);
   const list = all.filter(({ name }) => !gatewayKey.test(name));

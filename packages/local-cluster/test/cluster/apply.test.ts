@@ -62,6 +62,7 @@ buckets:
     feed: 90m
     lock: governance:3d
     quota: 1234567
+    store: {scheme: default, after: 2h}
     acl: public-read
     public: list
     tags: {team: "yes"}
@@ -78,6 +79,7 @@ buckets:
   expect(await fs.buckets.info("all")).toMatchObject({
     audit: "writes",
     feedKeepMs: 5_400_000,
+    store: { afterMs: 7_200_000 },
   });
 });
 
@@ -112,10 +114,17 @@ test("only --prune deletes, and never a file, an administrator's key or a kind t
   expect((await fs.buckets.settings("uploads")).settings).toEqual({ versioning: "enabled" });
 });
 
-test("key create and key set take an expiry", async () => {
+test("key create and key set take an expiry, which a backup without secrets keeps", async () => {
   const key = async (line) => JSON.parse((await run(["key", ...line.split(" "), "-o", "json"])).out);
   const { expiresAt } = await key("create guest --allow read:uploads --expires 1h");
   expect((Date.parse(expiresAt) - Date.now()) / 3_600_000).toBeCloseTo(1, 1);
+  expect(await run(["backup", "create", bench.path("backup"), "uploads", "--keys"])).toEqual(
+    expect.objectContaining({ code: 0 }),
+  );
+  await fs.keys.delete("guest");
+  expect(await run(["backup", "restore", bench.path("backup"), "--keys"])).toEqual(
+    expect.objectContaining({ code: 0 }),
+  );
   expect(await key("set guest --allow list:uploads")).toMatchObject({ allow: ["list:uploads"], expiresAt });
   expect(await key("set guest --expires never")).not.toHaveProperty("expiresAt");
 });
