@@ -21,7 +21,7 @@ scrape_configs:
     tls_config:
       ca_file: quorumfs-authority.pem
 
-  # The S3 gateways. The SuperNode does not know them, so list them all: [10.0.0.11:7180, 10.0.0.12:7180]
+  # The S3 gateways. They are not among those targets, so list them all: [10.0.0.11:7180, 10.0.0.12:7180]
   - job_name: quorumfs-s3
     static_configs:
       - targets: []

@@ -16,7 +16,7 @@ scrape_configs:
       - url: http://127.0.0.1:7080/metrics/targets
         refresh_interval: 15s
 
-  # The S3 gateways. The SuperNode does not know them, so list them all: [10.0.0.11:7180, 10.0.0.12:7180]
+  # The S3 gateways. They are not among those targets, so list them all: [10.0.0.11:7180, 10.0.0.12:7180]
   - job_name: quorumfs-s3
     static_configs:
       - targets: []

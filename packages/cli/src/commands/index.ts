@@ -14,6 +14,7 @@ import { events } from "./events.js";
 import { explain } from "./explain.js";
 import { feed } from "./feed.js";
 import { find } from "./find.js";
+import { gateway } from "./gateway.js";
 import { get } from "./get.js";
 import { key } from "./key.js";
 import { layout } from "./layout.js";
@@ -87,6 +88,7 @@ export const commands: readonly Command[] = [
   wait,
   node,
   supernode,
+  gateway,
   secret,
   token,
   cert,

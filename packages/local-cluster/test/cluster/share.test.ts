@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { AccessKeys, silentLog } from "@quorumfs/core";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
+import { CliBench } from "../../../cli/test/fakes/cli.js";
 import { startCluster } from "../../src/index.js";
 
 const credentials = new AccessKeys();
@@ -50,6 +51,15 @@ test("a link works for one method and one file, and ends when its key is disable
   expect(await follow(link)).toMatchObject({ status: 403 });
   await expect(fs.share("files/a")).rejects.toMatchObject({ code: "permission_denied" });
   await fs.keys.enable(link.key);
+});
+
+test("the command line prints the link alone, and lists the gateway", async () => {
+  const bench = new CliBench(fs);
+  const run = async (line) => (await bench.run(line.split(" "), { connectTo: () => cluster.client() })).out;
+  const [link, gateways] = [await run("share files/a --expires 2h"), await run("gateway list")];
+  bench.close();
+  expect(link).toMatch(/^http\S+X-Amz-Expires=7200&\S+\n$/);
+  expect(gateways).toMatch(new RegExp(`http://${gateway.address} +up`));
 });
 
 test("a link to a version keeps giving that version", async () => {
