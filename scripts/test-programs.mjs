@@ -24,6 +24,7 @@ const debian = {
 };
 const condaForge = {
   garage: "garage",
+  helm: "kubernetes-helm",
   mc: "minio-client",
   minio: "minio-server",
   "python3.13": "python=3.13",

@@ -1,4 +1,5 @@
-# The same as deploy/prometheus/prometheus.yml, for compose.yaml.
+# The same as deploy/prometheus/prometheus-tls.yml, for compose.yaml. It does not verify the server, whose authority is
+# created only at the first start. Both are on a network of their own.
 global:
   scrape_interval: 5s
   evaluation_interval: 5s
@@ -11,12 +12,16 @@ scrape_configs:
     # Every process of the cluster, with labels process, node and zone. While the SuperNode is down, the last known
     # targets stay.
     http_sd_configs:
-      - url: http://supernode:7080/metrics/targets
+      - url: https://quorumfs:7080/metrics/targets
         refresh_interval: 15s
+        tls_config: { insecure_skip_verify: true }
+    scheme: https
+    tls_config: { insecure_skip_verify: true }
 
-  # The S3 gateways.
   - job_name: quorumfs-s3
     static_configs:
-      - targets: [s3:7180]
+      - targets: [quorumfs:7180]
         labels:
           process: s3-gateway
+    scheme: https
+    tls_config: { insecure_skip_verify: true }

@@ -27,6 +27,8 @@ export function generated(): readonly GeneratedFile[] {
     withParts("docs/ALERTS.md", [["alerts", alertsChapter(alerts)]]),
     withParts("docs/EVENTS.md", [["events", eventsTable()]]),
     { path: "deploy/prometheus/alerts.yml", content: rulesYaml(alerts) },
+    // A chart can read only its own files.
+    { path: "deploy/helm/quorumfs/files/alerts.yml", content: rulesYaml(alerts) },
     { path: "deploy/grafana/catalog.json", content: JSON.stringify(catalogDashboard()) },
     ...dashboards.map((dashboard) => ({
       path: `deploy/grafana/dashboards/${dashboard.id}.json`,

@@ -1,6 +1,7 @@
-/** Reads the commands, flags and environment from the compose file and the systemd units. */
+/** Reads the commands, flags and environment from the compose file, the Helm chart and the systemd units. */
+import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
-import { parse } from "yaml";
+import { parse, parseAllDocuments } from "yaml";
 import { binaries, type Binary, clone } from "./settings-reference.js";
 
 export interface Service {
@@ -13,8 +14,6 @@ export interface Service {
 }
 
 interface ComposeService {
-  readonly build?: unknown;
-  readonly entrypoint?: readonly string[];
   readonly command?: readonly string[];
   readonly environment?: Readonly<Record<string, string>>;
   readonly healthcheck?: { readonly test: readonly string[] };
@@ -24,7 +23,7 @@ export function readText(path: string): string {
   return readFileSync(clone + path, "utf8");
 }
 
-/** A sample value for the shell variables that compose.yaml uses, such as a token. */
+/** A sample value for the shell variables that compose.yaml uses, such as a secret. */
 const fromShell = "0123456789abcdef0123456789abcdef";
 
 function parseCompose(): Readonly<Record<string, ComposeService>> {
@@ -35,23 +34,24 @@ function parseCompose(): Readonly<Record<string, ComposeService>> {
   return services;
 }
 
-/** What a service of compose.yaml runs before its command, as the container sees it. */
-export function composeEntrypoint(service: string): readonly string[] {
-  return (parseCompose()[service]?.entrypoint ?? []).map((argument) => argument.replaceAll("$$", () => "$"));
-}
-
-/** The services of compose.yaml that build an image. */
-export function composeBuilds(): readonly string[] {
-  return Object.entries(parseCompose()).flatMap(([name, { build }]) => (build === undefined ? [] : [name]));
-}
-
 /** The services of compose.yaml that run a QuorumFS server. */
 export function composeServices(): readonly Service[] {
   const services = parseCompose();
   return Object.entries(services).flatMap(([name, { command = [], environment = {}, healthcheck }]) => {
-    const binary = binaries.find((known) => known === command[0]);
-    const healthPort = Number(/:(\d+)\/healthz/.exec(healthcheck?.test.join(" ") ?? "")?.[1]);
-    return binary === undefined ? [] : [{ name, binary, args: command.slice(1), environment, healthPort }];
+    const [binary, ...args] = command;
+    const healthPort = Number(/:(\d+)\/readyz/.exec(healthcheck?.test.join(" ") ?? "")?.[1]);
+    return binary === "quorumfs-server" ? [{ name, binary, args, environment, healthPort }] : [];
+  });
+}
+
+/** The objects of a release named `quorumfs`. It needs `helm`, but no cluster. @throws if Helm refuses the values */
+export function renderChart(values: object): readonly unknown[] {
+  const args = ["template", "quorumfs", `${clone}deploy/helm/quorumfs`, "--values=-"];
+  const text = execFileSync("helm", args, { input: JSON.stringify(values), encoding: "utf8", stdio: "pipe" });
+  return parseAllDocuments(text).map((document) => {
+    const [error] = document.errors;
+    if (error) throw error;
+    return document.toJS() as unknown;
   });
 }
 

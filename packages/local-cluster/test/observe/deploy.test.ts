@@ -1,17 +1,10 @@
 import { spawnSync } from "node:child_process";
 import { accessSync, constants } from "node:fs";
-import { readFile, writeFile } from "node:fs/promises";
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "@jest/globals";
-import {
-  composeEntrypoint,
-  composeServices,
-  readText,
-  type Service,
-  unitService,
-  valueIn,
-} from "../../../../deploy/src/services.js";
-import { binaries, type Binary, run, settingsOf } from "../../../../deploy/src/settings-reference.js";
+import { composeServices, readText, type Service, unitService, valueIn } from "../../../../deploy/src/services.js";
+import { type Binary, run, settingsOf } from "../../../../deploy/src/settings-reference.js";
 import { temporaryDirectory } from "../../src/adapters/temporary-directory.js";
 import { buildOnce, buildTimeoutMs, clone } from "../processes/built.js";
 
@@ -39,7 +32,7 @@ const variables = new Map<Binary, readonly string[]>();
 
 beforeAll(() => {
   buildOnce();
-  for (const binary of binaries) {
+  for (const binary of new Set(services.map((service) => service.binary))) {
     const names = settingsOf(binary).map(({ flag }) => `QUORUMFS_${flag.replaceAll("-", "_").toUpperCase()}`);
     variables.set(binary, names);
   }
@@ -52,41 +45,19 @@ describe("deploy", () => {
     expect(variables.get(binary)).toEqual(expect.arrayContaining(Object.keys(environment)));
   });
 
-  test.each(composeServices())("compose: the health check of $name uses the address that it serves", (service) => {
-    const { binary, args, environment, healthPort } = service;
-    const config: unknown = JSON.parse(run(binary, [...args, "--print-config"], environment));
-    const page = { host: "0.0.0.0", port: healthPort };
-    expect(config).toMatchObject(binary === "quorumfs-supernode" ? { console: page } : { metrics: page });
-  });
-
-  test("compose: DataNodes are in different zones and advertise their own names", () => {
-    const nodes = composeServices().filter(({ binary }) => binary === "quorumfs-datanode");
-    expect(nodes.length).toBeGreaterThanOrEqual(3);
-    expect(new Set(nodes.map(({ environment }) => environment["QUORUMFS_ZONE"])).size).toBe(nodes.length);
-    for (const { name, environment } of nodes) expect(environment["QUORUMFS_ADVERTISE"]).toBe(`${name}:7001`);
+  test("compose: the server listens on all addresses in the image, and the health check asks its port", () => {
+    const [{ binary, args, environment, healthPort }] = composeServices();
+    const image = [...readText("deploy/docker/Dockerfile").matchAll(/(QUORUMFS_\w+)=(\S+)/g)].map(
+      ([, ...pair]) => pair,
+    );
+    const config = JSON.parse(
+      run(binary, [...args, "--print-config"], { ...Object.fromEntries(image), ...environment }),
+    );
+    expect(config).toMatchObject({ listen: "0.0.0.0", self: { host: "quorumfs", port: healthPort - 90 } });
   });
 
   test("compose: no command needs a variable that the shell may lack", () => {
     expect(readText("deploy/docker/compose.yaml")).not.toMatch(/\$\{\w+(:?\?[^}]*)?\}/);
-  });
-
-  test("compose: the console's token is generated once, stored readably, and can be overridden", async () => {
-    const directory = await temporaryDirectory("quorumfs-compose-");
-    const start = (given: string): string => {
-      const [shell = "", ...args] = composeEntrypoint("supernode");
-      const env = { ...process.env, QUORUMFS_CONSOLE_TOKEN: given };
-      const command = [...args, "printenv", "QUORUMFS_CONSOLE_TOKEN"];
-      return spawnSync(shell, command, { cwd: directory.path, env, encoding: "utf8" }).stdout;
-    };
-    try {
-      const made = start("");
-      expect(made).toMatch(/^[0-9a-f]{32}\n$/);
-      expect(start("")).toBe(made);
-      expect(start("a token of one's own")).toBe("a token of one's own\n");
-      expect(await readFile(join(directory.path, "console-token"), "utf8")).toBe("a token of one's own\n");
-    } finally {
-      await directory.remove();
-    }
   });
 
   test.each(units)("%s runs an existing command and allows enough time for shutdown", (unit) => {

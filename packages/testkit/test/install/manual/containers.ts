@@ -2,7 +2,6 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "@jest/globals";
-import { composeBuilds } from "../../../../../deploy/src/services.js";
 import type { Installation } from "../installation.js";
 import { timeoutMs } from "../shell.js";
 import { block, notRun, repository } from "./blocks.js";
@@ -10,11 +9,7 @@ import { block, notRun, repository } from "./blocks.js";
 export function describeContainers(installation: Installation): void {
   describe("containers", () => {
     notRun("docs/OPERATIONS.md", "compose.yaml up", "needs a Docker engine");
-    notRun("docs/OPERATIONS.md", "compose.yaml run", "needs a Docker engine");
-
-    test("only one service builds the image, because BuildKit fails on several builds of one tag", () => {
-      expect(composeBuilds()).toEqual(["supernode"]);
-    });
+    notRun("docs/OPERATIONS.md", "compose.yaml exec", "needs a Docker engine");
 
     const { text } = block("docs/OPERATIONS.md", "@opentelemetry/api");
     const tracing = installation.further((folder) =>

@@ -1,0 +1,144 @@
+{{/* Short enough for the suffixes of pods and Jobs. */}}
+{{- define "quorumfs.name" -}}
+{{- $name := ternary .Release.Name (printf "%s-quorumfs" .Release.Name) (contains "quorumfs" .Release.Name) -}}
+{{- .Values.fullnameOverride | default $name | trunc 45 | trimSuffix "-" -}}
+{{- end }}
+
+{{- define "quorumfs.labels" -}}
+app.kubernetes.io/name: quorumfs
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
+app.kubernetes.io/managed-by: {{ .Release.Service }}
+{{- end }}
+
+{{/* Selects the servers, and not the pods of Jobs. */}}
+{{- define "quorumfs.selector" -}}
+app.kubernetes.io/name: quorumfs
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+app.kubernetes.io/component: server
+{{- end }}
+
+{{/* The metadata of an object. Takes the root context and the suffix of the name. */}}
+{{- define "quorumfs.metadata" -}}
+{{- $ := first . -}}
+name: {{ include "quorumfs.name" $ }}{{ last . }}
+namespace: {{ $.Release.Namespace | quote }}
+labels:
+  {{- include "quorumfs.labels" $ | nindent 2 }}
+{{- end }}
+
+{{/* A pod's DNS name is its name, a dot, and this. */}}
+{{- define "quorumfs.podDomain" -}}
+{{ include "quorumfs.name" . }}-pods.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end }}
+
+{{/* The DNS names of the first pods, with commas. Takes the root context and their number. */}}
+{{- define "quorumfs.hosts" -}}
+{{- $ := first . -}}
+{{- range $index := until (int (last .)) -}}
+{{ if $index }},{{ end }}{{ include "quorumfs.name" $ }}-{{ $index }}.{{ include "quorumfs.podDomain" $ }}
+{{- end -}}
+{{- end }}
+
+{{- define "quorumfs.superNodeCount" -}}
+{{ min .Values.replicaCount .Values.superNodes }}
+{{- end }}
+
+{{- define "quorumfs.serviceHost" -}}
+{{ include "quorumfs.name" . }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end }}
+
+{{- define "quorumfs.serviceUrl" -}}
+{{ ternary "http" "https" .Values.s3.allowHttp }}://{{ include "quorumfs.serviceHost" . }}:9000
+{{- end }}
+
+{{- define "quorumfs.publicUrl" -}}
+{{- $ingress := .Values.ingress.s3 -}}
+{{- if .Values.s3.publicUrl -}}
+{{ .Values.s3.publicUrl }}
+{{- else if $ingress.host -}}
+http{{ if $ingress.tlsSecret }}s{{ end }}://{{ $ingress.host }}
+{{- else -}}
+{{ include "quorumfs.serviceUrl" . }}
+{{- end -}}
+{{- end }}
+
+{{- define "quorumfs.secretName" -}}
+{{ .Values.secret.existingSecret | default (include "quorumfs.name" .) }}
+{{- end }}
+
+{{/* What the specs of all pods have in common. */}}
+{{- define "quorumfs.pod" -}}
+automountServiceAccountToken: false
+# A Service named quorumfs would set QUORUMFS_PORT to tcp://..., which is not a port.
+enableServiceLinks: false
+securityContext: {{ toJson .Values.podSecurityContext }}
+imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
+nodeSelector: {{ toJson .Values.nodeSelector }}
+tolerations: {{ toJson .Values.tolerations }}
+priorityClassName: {{ .Values.priorityClassName | quote }}
+{{- end }}
+
+{{- define "quorumfs.container" -}}
+name: quorumfs
+image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+securityContext: {{ toJson .Values.securityContext }}
+terminationMessagePolicy: FallbackToLogsOnError
+{{- end }}
+
+{{- define "quorumfs.volumes" -}}
+- name: secret
+  secret:
+    secretName: {{ include "quorumfs.secretName" . }}
+    items: [{ key: {{ .Values.secret.key | quote }}, path: secret }]
+    defaultMode: 0440
+- name: tmp
+  emptyDir: {}
+{{- end }}
+
+{{- define "quorumfs.mounts" -}}
+- { name: secret, mountPath: /run/quorumfs/cluster, readOnly: true }
+- { name: tmp, mountPath: /tmp }
+{{- end }}
+
+{{/* The spec of a Job that logs in as the administrator. Takes root (the context), script and env. */}}
+{{- define "quorumfs.job" -}}
+{{- $ := .root -}}
+backoffLimit: 6
+podFailurePolicy:
+  rules:
+    # Invalid input: another attempt cannot succeed.
+    - { action: FailJob, onExitCodes: { operator: In, values: [2] } }
+template:
+  metadata:
+    annotations: {{ toJson $.Values.podAnnotations }}
+    labels:
+      {{- include "quorumfs.labels" $ | nindent 6 }}
+      {{- range $name, $value := $.Values.podLabels }}
+      {{ $name }}: {{ $value | quote }}
+      {{- end }}
+  spec:
+    {{- include "quorumfs.pod" $ | nindent 4 }}
+    restartPolicy: Never
+    containers:
+      - {{ include "quorumfs.container" $ | indent 8 | trim }}
+        command:
+          - sh
+          - -euc
+          - |
+            quorumfs login "$SUPERNODES" --secret-file /run/quorumfs/cluster/secret --timeout 10m
+            until quorumfs status --output json | grep -q '"ready": *true'; do echo "waiting for the cluster"; sleep 5; done
+            {{- .script | nindent 12 }}
+        env:
+          - { name: HOME, value: /tmp }
+          - name: SUPERNODES
+            value: {{ include "quorumfs.hosts" (list $ (include "quorumfs.superNodeCount" $)) }}
+          {{- toYaml .env | nindent 10 }}
+        resources:
+          requests: { cpu: 100m, memory: 128Mi }
+        volumeMounts:
+          {{- include "quorumfs.mounts" $ | nindent 10 }}
+    volumes:
+      {{- include "quorumfs.volumes" $ | nindent 6 }}
+{{- end }}

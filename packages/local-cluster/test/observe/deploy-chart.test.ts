@@ -1,0 +1,72 @@
+/** What Helm can check without a cluster. chart.soak.test.ts in the testkit installs the chart. */
+import { beforeAll, describe, expect, test } from "@jest/globals";
+import { readText, renderChart } from "../../../../deploy/src/services.js";
+import { run } from "../../../../deploy/src/settings-reference.js";
+import { isInstalled } from "../../../../scripts/test-programs.mjs";
+import { readDeclaration } from "../../../cli/src/declare/declaration.js";
+import { buildOnce, buildTimeoutMs } from "../processes/built.js";
+
+const everything = {
+  replicaCount: 5,
+  secret: { existingSecret: "mine" },
+  buckets: [{ name: "uploads", versioning: true, quota: 5_000_000_000 }],
+  keys: [
+    { name: "app", allow: ["read,write:uploads"] },
+    { name: "ci", allow: ["read:uploads"], existingSecret: "ci", secretKeyKey: "password" },
+    { name: "anonymous", allow: ["read:uploads/public/"] },
+  ],
+  s3: { allowHttp: false, tlsSecret: "tls" },
+  ingress: { s3: { host: "s3.example.com", tlsSecret: "tls" }, console: { host: "console.example.com" } },
+  metrics: { serviceMonitor: true, alerts: true, caSecret: "ca", labels: { release: "prometheus" } },
+  settings: { "log-level": "debug", capacity: 5_000_000_000, "pin-writes": false },
+};
+
+const containerOf = (objects, kind) => objects.find((one) => one.kind === kind).spec.template.spec.containers[0];
+
+beforeAll(buildOnce, buildTimeoutMs);
+
+test("the chart has the package's version", () => {
+  const { version } = JSON.parse(readText("package.json"));
+  expect(readText("deploy/helm/quorumfs/Chart.yaml")).toContain(`version: ${version}\nappVersion: ${version}\n`);
+});
+
+(isInstalled("helm") ? describe : describe.skip)("the Helm chart", () => {
+  test.each([{ replicaCount: 1 }, everything])("the server accepts the settings of $replicaCount pods", (values) => {
+    const objects = renderChart(values);
+    const args = containerOf(objects, "StatefulSet").args.map((text) => text.replace("$(POD_NAME)", "quorumfs-0"));
+    const { data } = objects.find(({ kind }) => kind === "ConfigMap");
+    const { self, peers } = JSON.parse(run("quorumfs-server", [...args, "--print-config"], data));
+    expect(peers).toHaveLength(values.replicaCount);
+    expect(peers[0]).toEqual(self);
+  });
+
+  test("apply accepts the Job's file, and only keys without a Secret get one", async () => {
+    const objects = renderChart(everything);
+    const { env } = containerOf(objects, "Job");
+    const environment = Object.fromEntries(
+      env.map(({ name, value, valueFrom }) => [
+        name,
+        value ?? `${valueFrom.secretKeyRef.name}.${valueFrom.secretKeyRef.key}`,
+      ]),
+    );
+    const { buckets, keys } = await readDeclaration(environment.DECLARED, { environment, file: "-" });
+    expect(buckets.items).toMatchObject([{ settings: { versioning: "enabled", quotaBytes: 5_000_000_000 } }]);
+    expect(keys.items.map(({ pair }) => pair?.secretKey)).toEqual([
+      "quorumfs-key-app.AWS_SECRET_ACCESS_KEY",
+      "ci.password",
+      undefined,
+    ]);
+    expect(objects.flatMap(({ kind, metadata }) => (kind === "Secret" ? [metadata.name] : []))).toEqual([
+      "quorumfs-key-app",
+    ]);
+  });
+
+  test.each([
+    [{ replicaCount: 2 }, "replicaCount"],
+    [{ replicas: 3 }, "replicas"],
+    [{ settings: { peers: "elsewhere" } }, "peers"],
+    [{ keys: [{ name: "app", allow: ["all:*"], secretKey: "in the values" }] }, "secretKey"],
+  ])("the schema refuses %j", (values, word) => {
+    expect(() => renderChart(values)).toThrow(word);
+  });
+});
