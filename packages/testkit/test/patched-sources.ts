@@ -4,6 +4,7 @@ import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { basename, join, relative } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
+import { parseSync } from "@swc/core";
 import { build } from "esbuild";
 
 const packages = fileURLToPath(new URL("../../", import.meta.url));
@@ -15,6 +16,8 @@ export interface SourcePatch {
   readonly find: string;
   readonly replace: string;
 }
+
+type Patches = readonly SourcePatch[];
 
 // Modules that only real processes need (gRPC, LMDB, log files) are imported but never used, so they are stubbed.
 const forProcesses = /^(@grpc|aws4|lmdb|winston|grpc-health-check|hash-wasm|hdr-histogram|prom-client|@opentelemetry)/;
@@ -32,8 +35,84 @@ const nothing = `
  * @param entry relative to packages/
  * @returns the module's exports
  */
-export async function loadPatched(entry: string, patches: readonly SourcePatch[]): Promise<unknown> {
-  const applied = new Set<SourcePatch>();
+export function loadPatched(entry: string, patches: Patches): Promise<unknown> {
+  return loadBundle(entry, patches, (file, source) =>
+    patches.filter((one) => one.file === file).reduce(applyPatch, source),
+  );
+}
+
+/**
+ * Like {@link loadPatched}, for many mutants. They share one build, which V8 has to compile and optimize only once: each
+ * patched function gets one body per mutant, and chooses among them when it is called. A mutant that changes anything else,
+ * such as a constant, gets a build of its own.
+ *
+ * @returns a function that switches to the mutant with these patches, and returns the module's exports
+ */
+export function mutantLoader(entry: string, mutants: readonly Patches[]): (patches: Patches) => Promise<unknown> {
+  let shared;
+  return async (patches) => {
+    if (!isSwitchable(patches)) return loadPatched(entry, patches);
+    if (!mutants.includes(patches)) throw new Error("this mutant is not one of the loader's");
+    const switchable = mutants.map((each) => (isSwitchable(each) ? each : []));
+    const exports = await (shared ??= loadBundle(entry, switchable.flat(), (file) => withSwitches(file, switchable)));
+    exports.setMutant(mutants.indexOf(patches));
+    return exports;
+  };
+}
+
+function isSwitchable(patches: Patches): boolean {
+  return patches.every(({ file, find }) => {
+    const parts = partsOf(file);
+    const matches =
+      parts
+        .map(({ text }) => text)
+        .join("")
+        .split(find).length - 1;
+    return matches === 1 && parts.some(({ text, isBody }) => isBody && text.includes(find));
+  });
+}
+
+function withSwitches(file: string, mutants: readonly Patches[]): string {
+  const switched = partsOf(file).map(({ text, isBlock }) =>
+    mutants.reduce((otherwise, patches, index) => {
+      const own = patches.filter((patch) => patch.file === file && text.includes(patch.find));
+      if (own.length === 0) return otherwise;
+      const [isActive, patched] = [`activeMutant === ${index}`, own.reduce(applyPatch, text)];
+      return isBlock
+        ? `{ if (${isActive}) ${patched} else ${otherwise} }`
+        : `(${isActive} ? (${patched}) : ${otherwise})`;
+    }, text),
+  );
+  return switched.join("");
+}
+
+const partsByFile = new Map<string, readonly { text: string; isBody?: boolean; isBlock?: boolean }[]>();
+
+/** Splits a source into the bodies of its outermost functions and methods, and the text between them. */
+function partsOf(file: string) {
+  if (partsByFile.has(file)) return partsByFile.get(file);
+  // The parser's offsets count bytes, from an arbitrary origin. The empty statement marks it.
+  const bytes = Buffer.from(`;${readFileSync(join(packages, file), "utf8")}`);
+  const program = parseSync(bytes.toString(), { syntax: "typescript", target: "es2022" });
+  const bodiesIn = (node) => {
+    if (typeof node !== "object" || node === null) return [];
+    return node.params && node.body ? [node.body] : Object.values(node).flatMap(bodiesIn);
+  };
+  const parts = [];
+  let done = 1;
+  for (const { span, stmts } of bodiesIn(program).sort((a, b) => a.span.start - b.span.start)) {
+    const [start, end] = [span.start - program.span.start, span.end - program.span.start];
+    parts.push({ text: bytes.toString("utf8", done, start) });
+    parts.push({ text: bytes.toString("utf8", start, end), isBody: true, isBlock: stmts !== undefined });
+    done = end;
+  }
+  parts.push({ text: bytes.toString("utf8", done) });
+  partsByFile.set(file, parts);
+  return parts;
+}
+
+async function loadBundle(entry: string, patches: Patches, edit: (file: string, source: string) => string) {
+  const edited = new Set<string>();
   const { outputFiles } = await build({
     entryPoints: [join(packages, entry)],
     bundle: true,
@@ -41,6 +120,7 @@ export async function loadPatched(entry: string, patches: readonly SourcePatch[]
     platform: "node",
     target: "es2023",
     write: false,
+    banner: { js: "let activeMutant; export const setMutant = (index) => (activeMutant = index);" },
     logLevel: "silent",
     plugins: [
       {
@@ -59,20 +139,16 @@ export async function loadPatched(entry: string, patches: readonly SourcePatch[]
           // Only files that may be patched pass through here: esbuild reads the others much faster itself.
           const names = patches.map(({ file }) => basename(file)).join("|");
           builder.onLoad({ filter: new RegExp(`(${names})$`) }, ({ path }) => {
-            if (!path.endsWith(".ts")) return undefined;
-            let contents = readFileSync(path, "utf8");
             const file = relative(packages, path).replaceAll("\\", "/");
-            for (const patch of patches.filter((one) => one.file === file)) {
-              contents = applyPatch(contents, patch);
-              applied.add(patch);
-            }
-            return { contents, loader: "ts" };
+            if (!patches.some((one) => one.file === file)) return undefined;
+            edited.add(file);
+            return { contents: edit(file, readFileSync(path, "utf8")), loader: "ts" };
           });
         },
       },
     ],
   });
-  const missed = patches.find((patch) => !applied.has(patch));
+  const missed = patches.find((patch) => !edited.has(patch.file));
   if (missed) throw new Error(`${missed.file} is no part of ${entry} any more`);
   return load(outputFiles[0]?.text ?? "");
 }

@@ -1,18 +1,16 @@
 import { expect, test } from "@jest/globals";
 import { isSoak } from "../../../../scripts/test-suite.mjs";
 import { runControl, type ScenarioName } from "../../src/system/control/run-control.js";
-import { loadPatched, type SourcePatch } from "../patched-sources.js";
+import { mutantLoader, type SourcePatch } from "../patched-sources.js";
 
 const seedsMax = 10;
 
-const patch = (file: string, find: string, replace: string): SourcePatch => ({
-  file: `supernode/src/${file}`,
-  find,
-  replace,
-});
+const patch = (file: string, find: string, replace: string): SourcePatch[] => [
+  { file: `supernode/src/${file}`, find, replace },
+];
 
 /** A rule of the control register, the patch that removes it, a scenario, and the violation that must result. */
-const mutants: readonly (readonly [string, SourcePatch, ScenarioName, RegExp])[] = [
+const mutants: readonly (readonly [string, SourcePatch[], ScenarioName, RegExp])[] = [
   [
     "a candidate must hold the newest value",
     patch("group/voter.ts", "compareBallots(accepted, this.#state.accepted) < 0", "false"),
@@ -117,16 +115,19 @@ const mutants: readonly (readonly [string, SourcePatch, ScenarioName, RegExp])[]
   ],
   [
     "callers ignore a lower generation",
-    { file: "rpc/src/leader/leader-channel.ts", find: "if (generation < this.#generation)", replace: "if (false)" },
+    [{ file: "rpc/src/leader/leader-channel.ts", find: "if (generation < this.#generation)", replace: "if (false)" }],
     "recovery",
     /lost|twice/,
   ],
 ];
 
-test.each(mutants)("the rule is needed: %s", async (_rule, mutation, scenario, harm) => {
-  const mutant = (await loadPatched("testkit/src/system/control/run-control.ts", [mutation])) as {
-    runControl: typeof runControl;
-  };
+const load = mutantLoader(
+  "testkit/src/system/control/run-control.ts",
+  mutants.map(([, patches]) => patches),
+);
+
+test.each(mutants)("the rule is needed: %s", async (_rule, patches, scenario, harm) => {
+  const mutant = await load(patches);
   const violations: unknown[] = [];
   for (let seed = 1; seed <= seedsMax && !harm.test(violations.join()); seed += 1) {
     violations.push((await mutant.runControl(scenario, { seed })).violation?.split("\n")[0]);

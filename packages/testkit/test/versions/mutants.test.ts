@@ -1,6 +1,6 @@
 /** The rules of PROTOCOL.md, "Versions", that races show. `system/mutants` has those that need a whole cluster. */
 import { describe, expect, test } from "@jest/globals";
-import { loadPatched, type SourcePatch } from "../patched-sources.js";
+import { mutantLoader, type SourcePatch } from "../patched-sources.js";
 import { play, type Race, raceNames } from "./races.js";
 
 const entry = "core/src/versions/entry.ts";
@@ -120,8 +120,13 @@ test.each(raceNames)("%s", async (race) => {
 });
 
 describe("a race breaks a guarantee without this rule", () => {
+  const load = mutantLoader(
+    "testkit/test/versions/races.ts",
+    mutants.map(({ patches }) => patches),
+  );
+
   test.each(mutants)("$rule", async ({ race, patches }) => {
-    const mutant = (await loadPatched("testkit/test/versions/races.ts", patches)) as { play: typeof play };
+    const mutant = await load(patches);
     await expect(mutant.play(race)).rejects.toMatchObject({ code: "ERR_ASSERTION" });
   });
 });

@@ -5,7 +5,7 @@
 import { expect, test } from "@jest/globals";
 import * as fixture from "../../../../datanode/test/store/chunks/fixture.js";
 import { settle } from "../../../../datanode/test/support/step-clock.js";
-import { loadPatched } from "../../patched-sources.js";
+import { mutantLoader } from "../../patched-sources.js";
 
 const { bytesOf, contentOf, keyOf, never, owner, range, uploadId } = fixture;
 
@@ -60,9 +60,15 @@ async function losesCountedChunk({ TestStore }: typeof fixture, schedule: Schedu
   return isCounted && freedBytes > 0;
 }
 
-test.each(mutants)("a counted chunk is lost without this rule: $rule", async ({ find, schedule }) => {
-  const patch = { file: "datanode/src/store/chunks/retention/upload-leases.ts", find, replace: "" };
-  const mutant = (await loadPatched("datanode/test/store/chunks/fixture.ts", [patch])) as typeof fixture;
+const file = "datanode/src/store/chunks/retention/upload-leases.ts";
+const cases = mutants.map(({ find, ...rest }) => ({ ...rest, patches: [{ file, find, replace: "" }] }));
+const load = mutantLoader(
+  "datanode/test/store/chunks/fixture.ts",
+  cases.map(({ patches }) => patches),
+);
+
+test.each(cases)("a counted chunk is lost without this rule: $rule", async ({ patches, schedule }) => {
+  const mutant = await load(patches);
   expect(await losesCountedChunk(fixture, schedule)).toBe(false);
   expect(await losesCountedChunk(mutant, schedule)).toBe(true);
 });

@@ -1,13 +1,13 @@
 import { afterAll, describe, expect, test } from "@jest/globals";
 import type { SystemPlan } from "../../../src/system/plan/system-plan.js";
 import { runSystem } from "../../../src/system/run-system.js";
-import { buildSystemMutant, type SystemPatch } from "./build-system-mutant.js";
+import { mutantLoader, type SourcePatch } from "../../patched-sources.js";
 import { appends, blackouts, exchanges, replacements, rollbacks, uploads, versions } from "./plans.js";
 
 interface SystemMutant {
   /** The rule that is taken out. */
   readonly rule: string;
-  readonly patches: readonly SystemPatch[];
+  readonly patches: readonly SourcePatch[];
   readonly plan: (seed: number) => SystemPlan;
   /** The mutant must be caught within this many seeds, starting from 1. */
   readonly seedsMax: number;
@@ -132,13 +132,17 @@ const mutants: readonly SystemMutant[] = [
 ];
 
 describe("some run fails without this rule", () => {
+  const load = mutantLoader(
+    "testkit/src/system/system.ts",
+    mutants.map(({ patches }) => patches),
+  );
   const caughtBy: string[] = [];
   afterAll(() => {
     process.stdout.write(`seed  rule that was taken out\n${caughtBy.join("\n")}\n`);
   });
 
   test.each(mutants)("$rule", async ({ rule, patches, plan, seedsMax }) => {
-    const run = await buildSystemMutant(patches);
+    const { runSystem: run } = await load(patches);
     let caught: { seed: number; violation: string } | undefined;
     for (let seed = 1; seed <= seedsMax && !caught; seed += 1) {
       const { violation } = await run(plan(seed));
