@@ -62,7 +62,9 @@ const patterns = {
   // Whole clusters in the test's own process.
   integration: ["/packages/local-cluster/test/", "/packages/console/test/server/"],
   // Virtual time: these only compute.
-  mutants: ["/packages/testkit/test/(control/|system/(mutants/|seeds-|determinism)|(simulation|versions)/mutants)"],
+  mutants: [
+    "/packages/testkit/test/(coding/|control/|system/(mutants/|seeds-|determinism)|(simulation|versions)/mutants)",
+  ],
   simulation: ["/packages/testkit/test/(simulation|system)/"],
   virtual,
   unit: ["/packages/[^/]+/test/"],
