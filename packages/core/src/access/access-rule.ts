@@ -58,7 +58,7 @@ export function isBucketVisible(rules: readonly AccessRule[], bucket: string): b
 
 function isAbout(rule: AccessRule, bucket: string): boolean {
   if (rule.bucket !== everyBucket) return rule.bucket === bucket;
-  // A key with `operate` could create a key for an internal bucket anyway.
+  // Internal buckets need `operate`. That grants nothing extra: such a key could create a key for them anyway.
   return !isInternalBucket(bucket) || rule.rights.includes("operate");
 }
 

@@ -33,7 +33,7 @@ interface PathPattern {
 }
 
 export interface Grant {
-  /** `everybody`, with or without a key; `any key`; or the names of keys. */
+  /** Whom the grant applies to: `everybody` (even without a key), `any key`, or the named keys. */
   readonly to: "everybody" | "any key" | readonly string[];
   readonly action: PolicyAction;
   /** The paths of files, or the prefixes that may be listed. */
@@ -46,7 +46,7 @@ export interface GrantRequest {
   /** The name of the caller's key; undefined if it has none. */
   readonly key: string | undefined;
   readonly action: PolicyAction;
-  /** Undefined: any path will do. */
+  /** Undefined: asks whether the action is allowed on at least one path. */
   readonly path: string | undefined;
 }
 

@@ -150,15 +150,18 @@ export function changeSettings(before: BucketSettings, change: BucketSettingsCha
 }
 
 /**
- * A caller that can open a bucket to others can open it to itself, so it must have every right there already. So must
- * one that makes the cluster delete the bucket's files, or send their names elsewhere.
+ * The rights needed to make a change. A caller that can open a bucket to others can also open it to itself, so it must
+ * already have every right on the bucket. The same holds for lifecycle and notification rules, which delete files or
+ * send their names elsewhere.
  */
 export function rightsToChange(change: BucketSettingsChange): readonly Right[] {
   const { policy, acl, publicAccessBlock: block, lifecycle, notifications } = change;
   return [policy, acl, block, lifecycle, notifications].some((document) => document !== undefined) ? rights : ["admin"];
 }
 
-/** Settings name keys and prefixes, so they are for keys that administer the bucket or list all of it, as backups do. */
+/**
+ * Settings reveal key names and prefixes, so reading them needs `admin`, or `list` on the whole bucket (for backups).
+ */
 export function mayReadSettings(rules: readonly AccessRule[], bucket: string): boolean {
   return isAllowed(rules, { right: "admin", bucket }) || isAllowed(rules, { right: "list", bucket });
 }
@@ -171,11 +174,14 @@ export function isPublicAcl(name: unknown): name is PublicAcl {
   return publicAcls.some((acl) => acl === name);
 }
 
-/** As in S3, reading a bucket means listing it. */
+/** In S3, the READ permission on a bucket allows listing it. */
 const listing: readonly PolicyAction[] = ["ListBucket", "ListBucketVersions", "GetBucketLocation"];
 const writing: readonly PolicyAction[] = ["PutObject", "AbortMultipartUpload", "DeleteObject"];
 
-/** What the settings allow, given the public access block. @param honorsAcls applies if there is no block */
+/**
+ * What the settings allow, given the public access block. @param honorsAcls whether ACLs count if the bucket has no
+ * public access block
+ */
 export function grantsOf(
   { policy, acl, publicAccessBlock: block }: BucketSettings,
   { bucket, honorsAcls }: { readonly bucket: string; readonly honorsAcls: boolean },

@@ -25,7 +25,9 @@ export function checkTags(tags: unknown, { countMax, owner }: { countMax: number
   }
 }
 
-/** Checks a list of rules with unique ids, and hands each rule to `check`. @param fields those that a rule may have */
+/**
+ * Checks a list of rules with unique ids, and hands each rule to `check`. @param fields the fields that a rule may have
+ */
 export function checkRules(
   rules: unknown,
   { kind, countMax, fields }: { kind: string; countMax: number; fields: readonly string[] },

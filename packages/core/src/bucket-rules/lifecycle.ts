@@ -103,7 +103,7 @@ export class LifecyclePolicy {
     this.#dayMs = dayLengthMs;
   }
 
-  /** For a current version, or a delete marker that has no versions behind it. */
+  /** When a current version expires, or a delete marker that has no older versions. */
   current(file: LifecycleSubject, createdAtMs: number): Expiry | undefined {
     return this.#earliest(file, ({ expireDays, expireAtMs, expireMarkers }) => {
       if (expireMarkers) return file.isDeleteMarker ? 0 : undefined;
@@ -111,7 +111,11 @@ export class LifecyclePolicy {
     });
   }
 
-  /** @param older.newer how many older versions of the file are newer than this one */
+  /**
+   * When a noncurrent version expires.
+   *
+   * @param older.newer the number of noncurrent versions of the file that are newer than this one
+   */
   older(version: LifecycleSubject, older: { readonly sinceMs: number; readonly newer: number }): Expiry | undefined {
     return this.#earliest(version, ({ expireOlderDays, keepOlder }) => {
       if (older.newer < (keepOlder ?? 0)) return undefined;
@@ -133,7 +137,7 @@ export class LifecyclePolicy {
     return earliest;
   }
 
-  /** S3 rounds up to midnight UTC. A shortened day has no midnight. */
+  /** S3 rounds up to midnight UTC. Tests that shorten the day skip the rounding. */
   #after(startMs: number, days: number | undefined): number | undefined {
     if (days === undefined) return undefined;
     const atMs = startMs + days * this.#dayMs;

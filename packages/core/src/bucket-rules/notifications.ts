@@ -51,7 +51,7 @@ export function checkTargetName(name: unknown): void {
   );
 }
 
-/** The first rule that asks for a change. */
+/** The first rule that matches a change. */
 export function ruleForChange(
   rules: readonly NotificationRule[],
   { type, path }: { readonly type: "put" | "delete"; readonly path: string },
@@ -62,7 +62,7 @@ export function ruleForChange(
   );
 }
 
-/** As MinIO's clients write it. */
+/** The target's ARN, in the format that MinIO's clients use. */
 export function targetArn({ target, region = "" }: Pick<NotificationRule, "target" | "region">): string {
   return `arn:minio:sqs:${region}:${target}:webhook`;
 }

@@ -7,7 +7,7 @@ import { sameScheme, type Scheme, widthOf } from "./scheme.js";
 /** How a bucket stores the content of its large files. An absent scheme means N copies. */
 export interface BucketStore {
   readonly scheme?: Scheme | undefined;
-  /** How long a new chunk remains N copies. */
+  /** How long a new chunk is kept as N full copies before it is erasure-coded. */
   readonly afterMs: number;
   /** S3 storage classes, which override `scheme` for their files. */
   readonly classes: readonly { readonly name: string; readonly scheme?: Scheme | undefined }[];
@@ -29,14 +29,14 @@ interface SizedChunk {
   readonly bytes: number;
 }
 
-// Small shards waste disk blocks and slow down reads. The end of a larger file has a lower limit, since three copies
-// of it would add noticeably to the file's cost.
+// Chunks below these sizes stay as copies, because small shards waste disk blocks and slow down reads. The limit is
+// lower for the last chunk of a multi-chunk file, since three copies of it would add noticeably to the file's cost.
 const firstChunkBytesMin = 256 * 1024;
 const laterChunkBytesMin = 64 * 1024;
 
 const classTagAt = 12;
 
-/** Undefined: N copies. Small chunks and the pages of manifests are never coded. */
+/** The scheme that a chunk should have, or undefined for N copies. Small chunks and manifest pages are never coded. */
 export function schemeOfChunk(
   store: BucketStore | undefined,
   { upload, index, bytes }: SizedChunk,
@@ -49,7 +49,7 @@ export function schemeOfChunk(
 
 /**
  * Marks an upload id with a storage class, by replacing its last four bytes with a hash of the others and of the class.
- * A chunk's name thus tells its class, to DataNodes and readers alike, and that class never changes.
+ * DataNodes and readers can then derive a chunk's class from its name, and the class never changes.
  *
  * @param upload 16 bytes
  */

@@ -1,6 +1,7 @@
 /**
- * What one holder does next about a chunk (PROTOCOL.md, "Erasure coding"). The same rule codes, converts, repairs and
- * moves: store the pieces that the target lacks, and drop the others only once it lacks none.
+ * Decides the next action of a node that holds a piece of a chunk (PROTOCOL.md, "Erasure coding"). One rule covers
+ * encoding, conversion, repair and moves: first store every piece that the target placement lacks, then delete the
+ * pieces outside it.
  */
 import { mix32 } from "../layout/hash.js";
 import { sameScheme, schemeName, type ShardId, widthOf } from "./scheme.js";
@@ -14,20 +15,23 @@ export interface PiecePlace<Node extends number = number> {
 
 export interface ChunkSituation<Node extends number> {
   readonly self: Node;
-  /** The pieces that nodes have confirmed: durable, kept, and of the same content as our own. */
+  /**
+   * The pieces that their nodes have confirmed as durable, retained, and made from the same content as this node's
+   * piece.
+   */
   readonly held: readonly PiecePlace<Node>[];
   /** Where the layout puts the chunk's copies. */
   readonly copies: readonly PiecePlace<Node>[];
   /** N. It is less than the number of `copies` while their partition moves. */
   readonly replicas: number;
-  /** Where its scheme's table puts its shards; undefined if it should be copies. */
+  /** Where the shard table puts the chunk's shards; undefined if the chunk should be stored as copies. */
   readonly shards: readonly PiecePlace<Node>[] | undefined;
   /** The chunk is old enough to be coded. */
   readonly isDue: boolean;
-  /** Its shards would be less safe than its copies. */
+  /** The chunk would be less safe as shards than as copies. */
   readonly isCrowded: boolean;
   readonly hasAnswered: (node: Node) => boolean;
-  /** Whether the node followed our revision of the cluster when it answered, and so has the same target. */
+  /** Whether the node had the same cluster revision as this one when it answered, and so computes the same target. */
   readonly isInStep: (node: Node) => boolean;
   /** Any number that all holders derive from the chunk's name. It spreads the work over them. */
   readonly seed: number;
@@ -36,24 +40,26 @@ export interface ChunkSituation<Node extends number> {
 export interface CodingStep<Node extends number> {
   /** The pieces that the chunk should have for now. */
   readonly target: readonly PiecePlace<Node>[];
-  /** Those of them that are missing. */
+  /** The target pieces that do not exist yet. */
   readonly missing: readonly PiecePlace<Node>[];
-  /** Those of the missing ones that this node stores on their holders. */
+  /** The missing pieces that this node must send. */
   readonly send: readonly PiecePlace<Node>[];
   /** Whether pieces outside the target may be deleted. */
   readonly mayDrop: boolean;
-  /** It has a scheme, but remains copies for now. */
+  /** The chunk has a scheme, but stays as copies for now. */
   readonly isWaiting: boolean;
-  /** The holder that computes missing pieces, and reports the chunk. Two drivers would only waste work. */
+  /**
+   * The one holder that computes missing pieces and reports the chunk's state. A second would only duplicate the work.
+   */
   readonly driver: Node | undefined;
-  /** How many more pieces it can lose, if it has lost any; -1 if it cannot be read. */
+  /** How many more pieces the chunk can lose; -1 if it is unreadable, and undefined if it has lost none. */
   readonly spare: number | undefined;
 }
 
 export function nextCodingStep<Node extends number>(chunk: ChunkSituation<Node>): CodingStep<Node> {
   const { self, held, copies, shards, hasAnswered } = chunk;
   const protection = protectionOf(held, chunk.replicas);
-  // With a holder down, new shards would have less to spare than the copies have.
+  // Do not start coding while a shard's node is down: the shards would tolerate fewer failures than the copies do.
   const cannotBegin = !chunk.isDue || shards?.some(({ node }) => !hasAnswered(node)) === true;
   const isWaiting =
     shards !== undefined && protection.copies > 0 && (chunk.isCrowded || (cannotBegin && protection.shardSpare < 0));
@@ -87,7 +93,7 @@ export function includesPiece(pieces: readonly PiecePlace[], { node, shard }: Pi
   return pieces.some((piece) => piece.node === node && sameShard(piece.shard, shard));
 }
 
-/** Groups shards by scheme, and within each by number. Of equal shards, the first one counts. */
+/** Groups shards by scheme, and within each by number. Duplicates after the first are ignored. */
 export function shardsByScheme<Piece extends PiecePlace>(
   pieces: readonly Piece[],
 ): readonly { readonly scheme: ShardId; readonly shards: ReadonlyMap<number, Piece> }[] {
@@ -110,7 +116,10 @@ function protectionOf(held: readonly PiecePlace[], replicas: number) {
   return { copies, shardSpare, spare: Math.max(copies - 1, shardSpare), isComplete };
 }
 
-/** Prefers nodes that every holder asks, so that all choose the same one, and then a node that has a copy. */
+/**
+ * Prefers a node that every holder queries, so that all choose the same driver. Among those, prefers one with a full
+ * copy.
+ */
 function driverOf<Node extends number>({ held, copies, shards = [], seed }: ChunkSituation<Node>): Node | undefined {
   const isAskedByAll = (node: Node) => [...copies, ...shards].some((place) => place.node === node);
   const rank = ({ node, shard }: PiecePlace<Node>) =>

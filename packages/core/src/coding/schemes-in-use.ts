@@ -2,13 +2,15 @@
 import { type BucketStore, type ShardTable, tableOf } from "./bucket-store.js";
 import { parseScheme, sameScheme, type Scheme, widthOf } from "./scheme.js";
 
-/** Each scheme once. */
+/** The distinct schemes that these buckets use. */
 export function schemesOf(stores: readonly (BucketStore | undefined)[]): readonly Scheme[] {
   const all = stores.flatMap((store) => (store ? [store, ...store.classes] : [])).flatMap(({ scheme }) => scheme ?? []);
   return all.filter((scheme, index) => all.findIndex((other) => sameScheme(other, scheme)) === index);
 }
 
-/** The other tables only tell readers where to look for shards that have not been converted yet. */
+/**
+ * The tables of schemes that some bucket still uses. The rest remain only so that readers can find unconverted shards.
+ */
 export function tablesInUse<Table extends ShardTable>(cluster: {
   readonly buckets: readonly { readonly store?: BucketStore | undefined }[];
   readonly shardTables?: { readonly tables: readonly Table[] } | undefined;
@@ -24,12 +26,12 @@ export function shardGroups({ scheme, nodes }: ShardTable): readonly (readonly n
   return Array.from({ length: nodes.length / width }, (_, index) => nodes.slice(index * width, (index + 1) * width));
 }
 
-/** The partitions of a table whose chunks cannot be restored from the nodes that are there. */
+/** The shard groups that have too few available nodes to restore their chunks. */
 export function groupsLackingShards(table: ShardTable, isThere: (node: number) => boolean) {
   return shardGroups(table).filter((group) => group.filter(isThere).length < (table.scheme?.data ?? 0));
 }
 
-/** Bytes on the disks for each byte of a bucket's large files. @param bucket as the SDK describes it */
+/** Storage overhead: disk bytes per byte of a bucket's large files. @param bucket as the SDK describes it */
 export function costOf(bucket: { readonly replicas: number; readonly store?: { readonly scheme: string } }): number {
   const text = bucket.store?.scheme ?? "default";
   if (text === "default") return bucket.replicas;

@@ -26,7 +26,7 @@ export type UploadStanding =
   /** A chosen version has referenced it. */
   | { readonly kind: "kept" };
 
-/** What a notice of a chosen version means for one chunk. */
+/** What happens to a chunk when a DataNode learns of a chosen version. */
 export type ChunkFate = "keep" | "retire" | "leave";
 
 /**

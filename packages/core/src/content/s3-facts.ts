@@ -7,10 +7,13 @@ export const s3FactsAttribute = "s3:content";
 /** The attribute with an object's S3 tags, in the format of the header `x-amz-tagging`. */
 export const s3TagsAttribute = "s3:tags";
 
-/** Digits of the hash that identify the content. They come from its end, because all multipart etags begin alike. */
+/**
+ * How many digits of the content hash the attribute holds. They are the last ones, because all multipart etags share a
+ * prefix.
+ */
 export const s3FactsBoundDigits = 16;
 
-/** Parses that attribute. Only `etag` is validated, and it is always present. */
+/** Parses {@link s3FactsAttribute}. Only `etag` is validated, and it is always present. */
 export function s3FactsOf(file: { readonly etag: string; readonly attributes: Readonly<Record<string, string>> }): {
   readonly etag: string;
   readonly [field: string]: unknown;

@@ -38,7 +38,7 @@ export type VerdictKind =
   /** A read fails: too few replicas answer. */
   | "no_quorum";
 
-/** Why it is certain that what was found is chosen. */
+/** The evidence that the value found is chosen. */
 export type Proof =
   /** W replicas have voted for it. */
   | { readonly kind: "votes" }
@@ -52,13 +52,13 @@ export interface Judgement {
   readonly finding: Finding;
   /** Replicas whose answers count. */
   readonly counted: readonly NodeId[];
-  /** Those of them that have voted for the value that was found, and still hold it. */
+  /** The counted replicas that voted for the value found, and still hold it. */
   readonly holders: readonly NodeId[];
-  /** Undefined: what was found is not known to be chosen. */
+  /** Undefined if the value is not known to be chosen. */
   readonly proof: Proof | undefined;
   /** Whether a read quorum confirms that nothing newer was chosen. */
   readonly isNewest: boolean;
-  /** If `unsettled`: what a read returns that misses the value; undefined if no read can miss it. */
+  /** If `unsettled`: the result of a read whose quorum misses the value; undefined if no quorum can miss it. */
   readonly without: Finding | undefined;
   /** Answers needed and received for a read, in the group that lacks the most. */
   readonly shortfall: { readonly needed: number; readonly got: number };

@@ -2,7 +2,9 @@ import { invalidArgument } from "../errors/invalid-argument.js";
 
 const dayMs = 24 * 60 * 60 * 1000;
 
-/** The default retention of a change feed: long enough for a reader that fails just before a holiday. */
+/**
+ * The default retention of a change feed: long enough that a consumer can be down over a holiday and still catch up.
+ */
 export const feedKeepMsDefault = 7 * dayMs;
 
 /**

@@ -1,4 +1,4 @@
-// JSON escapes the other control characters, but not DEL and C1, on which terminals act just the same.
+// JSON escapes the other control characters, but not DEL and C1, which terminals also interpret.
 const unescapedControl = /[\u007f-\u009f]/gu;
 
 /** Quotes a name for a message: escapes control characters, and shortens it to fit on a line. */

@@ -2,7 +2,7 @@ import { QuorumError } from "../errors.js";
 import { TransientMap } from "./transient-map.js";
 
 /**
- * Starts a queued task, which has the key to itself until it leaves the queue: its turn.
+ * Starts a queued task. The task has exclusive use of its key (its "turn") until it leaves the queue.
  *
  * @returns false if it was abandoned while it waited; the next one then starts at once
  */

@@ -1,4 +1,4 @@
-/** Under load, a table is replaced before two minor collections have moved it to V8's old generation. */
+/** Low enough that a busy map is replaced before it survives two minor collections and reaches V8's old generation. */
 const deletionsMin = 256;
 
 /**
@@ -37,7 +37,10 @@ export class TransientMap<Key, Value> {
     this.#entries = new Map(this.#entries);
   }
 
-  /** The entry that the iterator has just returned may be deleted. Other changes may or may not show. */
+  /**
+   * The entry that the iterator has just returned may be deleted. Other changes may or may not be visible to the
+   * iterator.
+   */
   [Symbol.iterator](): Iterator<[Key, Value]> {
     return this.#entries.entries();
   }

@@ -16,7 +16,10 @@ export interface PartitionAssignment {
   readonly joining: readonly NodeId[];
   /** Number of the layout that changed this partition last. */
   readonly layout: number;
-  /** `nodes` are the survivors of a group that lost its quorum. Any of them may have the only vote for a value. */
+  /**
+   * Set if `nodes` are the survivors of a group that lost its quorum. Any one of them may hold the only vote for a
+   * value.
+   */
   readonly survivors?: boolean | undefined;
 }
 
@@ -25,7 +28,7 @@ export interface Layout {
   readonly number: number;
   /** N. While it is being changed, some groups still have another size. */
   readonly replicas: number;
-  /** The newest layout that had to do with a change of N, if any. */
+  /** The number of the last layout that was part of a change of N, if any. */
   readonly resizedAt?: number | undefined;
   readonly recovery?: Recovery | undefined;
   readonly partitions: readonly PartitionAssignment[];

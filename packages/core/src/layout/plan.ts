@@ -262,7 +262,10 @@ class Draft {
     return (this.#counts[node] ?? 0) - (this.#ideals[node] ?? 0);
   }
 
-  /** Moving a replica that has moved anyway costs nothing more, and moving one back saves a move. */
+  /**
+   * Prefers a replica that the plan already moves, which costs nothing extra. Moving one back to its old node saves a
+   * move.
+   */
   #bestToMove(from: number, to: number, taken: ReadonlySet<number>): number | undefined {
     let best: number | undefined;
     let bestRank = -1;

@@ -1,15 +1,15 @@
 /**
- * What a layout remembers of recoveries, in which the cluster went on after losing more DataNodes than its quorums allow
- * (PROTOCOL.md, "Recovery").
+ * The layout's record of disaster recoveries, in which the cluster resumed after losing more DataNodes than its quorums
+ * tolerate (PROTOCOL.md, "Recovery").
  */
 import { type QuorumSettings, quorumsFor } from "../quorum/quorum.js";
 
 export interface Recovery {
   /** The layout that began the last recovery. */
   readonly layout: number;
-  /** Every ballot from that layout on has a higher counter, and every earlier one a lower. */
+  /** Ballot counters are above this from that layout on, and were below it before. */
   readonly counterBase: number;
-  /** Of all recoveries so far. */
+  /** The nodes that were declared lost, in this and all earlier recoveries. */
   readonly lostNodes: readonly number[];
   /** The groups that lost their quorum. Empty once the operator has finished the recovery. */
   readonly losses: readonly GroupLoss[];

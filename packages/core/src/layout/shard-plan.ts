@@ -1,11 +1,11 @@
 /**
- * Plans the table of a scheme: for each partition, the node that holds each shard. Shards differ from each other, so a
- * node that changed its slot would have to fetch its data again. That is why `plan.ts`, which reorders nodes, cannot
- * do this.
+ * Plans the table of a scheme: for each partition, the node that holds each shard. A slot is one shard number of one
+ * partition. `plan.ts` cannot be reused, because it reorders nodes, and a node that changes its slot has to fetch a
+ * different shard.
  *
  * Nodes keep their slots as far as the bounds of `shard-spread.ts` allow. The empty slots go to the nodes that are
- * furthest below their shares, and then single slots move until each node is within one of its share. The same input
- * gives the same table.
+ * furthest below their shares, and then single slots move until each node is within one slot of its share. The same
+ * input gives the same table.
  */
 import { assert } from "../assert.js";
 import type { ShardTable } from "../coding/bucket-store.js";
@@ -33,17 +33,19 @@ export function planShardTable(options: ShardPlanOptions): ShardTable<NodeId> & 
   return { scheme, nodes: draft.nodes(), crowded };
 }
 
-/** A domain, with what each partition has in it. */
+/** A failure domain, and how many shards of each partition it holds. */
 interface Tally {
   readonly min: number;
   readonly max: number;
-  /** By partition: the shards that are placed in the domain, plus those that its parts still need to reach their `min`. */
+  /**
+   * By partition: the shards placed in this domain, plus those reserved so that its subdomains can reach their `min`.
+   */
   readonly claimed: Uint8Array;
 }
 
 interface Holder {
   readonly id: NodeId;
-  /** The domains that contain it, from the node itself up to the cluster. */
+  /** The failure domains that contain the node, from the node itself up to the cluster. */
   readonly path: readonly Tally[];
   readonly ideal: number;
   readonly mayGain: boolean;
@@ -88,7 +90,8 @@ class Draft {
     const width = this.#width;
     for (let index = 0; index < this.#slots.length; index += 1) {
       const partition = this.#partitionOf(index);
-      // Each partition begins at another slot. Otherwise the largest nodes would hold the data shards, and serve all reads.
+      // Rotate the starting slot by partition. Otherwise the largest nodes would get all data shards, and serve all
+      // reads.
       const slot = partition * width + ((index + partition) % width);
       if (!this.#slots[slot]) this.#place(slot, this.#furthestBelowShare(partition));
     }
@@ -134,7 +137,10 @@ class Draft {
     return best;
   }
 
-  /** Moving a slot that has moved anyway costs nothing more, and moving one back saves a move. */
+  /**
+   * Prefers a slot that the plan already moves, which costs nothing extra. Moving one back to its old node saves a
+   * move.
+   */
   #bestToMove(from: Holder, to: Holder, taken: ReadonlySet<number>): number | undefined {
     if (!to.mayGain) return undefined;
     const busy = new Set([...taken].map((slot) => this.#partitionOf(slot)));
@@ -178,7 +184,10 @@ function fits({ path }: Holder, partition: number): boolean {
   return true;
 }
 
-/** The domains above one that is below its `min` have counted that shard all along. */
+/**
+ * Adds or removes a shard in the node's domains. Stops at a domain below its `min`, because the enclosing domains
+ * already count that shard as reserved.
+ */
 function claim({ path }: Holder, partition: number, change: 1 | -1): void {
   for (const { min, claimed } of path) {
     const count = claimed[partition] ?? 0;

@@ -1,7 +1,7 @@
 /**
- * How the shards of a chunk spread over the things that fail together. Zones, hosts, machines and nodes form a tree,
- * and each of these failure domains may hold between `min` and `max` shards of every partition. The bounds are as even
- * as the tree allows. Hosts come first, as in the layout: a zone gets no more than its hosts can take.
+ * How the shards of a chunk spread over failure domains. Zones, hosts, machines and nodes form a tree, and each may
+ * hold between `min` and `max` shards of every partition. The bounds are as even as the tree allows. As in the layout,
+ * spreading over hosts takes priority: a zone gets no more shards than its hosts can take.
  */
 import type { NodeId } from "../ids.js";
 import { type Scheme, widthOf } from "../coding/scheme.js";
@@ -15,7 +15,7 @@ interface Bounds {
 
 export interface Domain extends Bounds {
   readonly children: readonly Domain[];
-  /** Set in the leaves. */
+  /** Set only in the leaves of the tree. */
   readonly node?: PlacementNode;
 }
 
@@ -107,7 +107,7 @@ function divideBounds({ min, max }: Bounds, rooms: readonly number[]): readonly 
   return divide(min, limits).map((least, index) => ({ min: least.min, max: most[index]?.max ?? 0 }));
 }
 
-/** Divides shards evenly: nobody gets one more while another that has room has fewer. */
+/** Divides shards among domains as evenly as their limits allow. */
 function divide(shards: number, limits: readonly Bounds[]): readonly Bounds[] {
   const filledTo = (level: number): number => limits.reduce((sum, limit) => sum + clamp(level, limit), 0);
   let level = 0;

@@ -23,7 +23,7 @@ export interface ListQuery {
 export interface ListedFile {
   readonly path: string;
   readonly value: Value;
-  /** What the value's attributes take in a message, if the caller knows that without decoding them. */
+  /** The encoded size of the value's attributes, if the caller knows it without decoding them. */
   readonly attributesBytes?: number;
 }
 
@@ -36,7 +36,7 @@ export class ListAssembly {
   readonly files: ListedFile[] = [];
   readonly commonPrefixes: string[] = [];
   readonly #query: ListQuery;
-  /** The common prefix that was rolled up last; what lies under it is skipped. */
+  /** The common prefix that was rolled up last; further paths under it are skipped. */
   #under: string | undefined;
   /** The last file or common prefix on the page. */
   #last: string;
@@ -121,13 +121,14 @@ export function commonPrefixOf(
   const { prefix, delimiter } = query;
   if (delimiter === "" || !path.startsWith(prefix)) return undefined;
   const at = path.indexOf(delimiter, prefix.length);
-  // What follows a NUL is the id of an older version, not part of the file's path.
+  // A NUL starts the id of an older version, so ignore any delimiter after it.
   return at < 0 || path.lastIndexOf("\0", at) >= 0 ? undefined : path.slice(0, at + delimiter.length);
 }
 
 /** A string that sorts after every path with this prefix, and before every other greater path. */
 export function behindPrefix(prefix: string): string {
   const bytesLeft = Math.max(0, pathBytesMax - utf8Length(prefix));
-  // The highest code point takes four bytes. The result is longer than any path, so it is also behind its older versions.
+  // The highest code point takes four bytes. The result is longer than any path, so it also sorts after the entries of
+  // older versions.
   return prefix + "\u{10ffff}".repeat(Math.floor(bytesLeft / 4) + 1);
 }

@@ -26,8 +26,8 @@ export function electorate(groups: readonly VoterGroup[]): Electorate {
 
 /**
  * The voters of a transfer round in a moving partition: it needs promises from both groups, but votes only from the new
- * one. The old group reports all that it may have chosen, and promises to choose nothing at a lower ballot. It need not
- * be able to choose anything itself, so a permanently lost node can be replaced even if W = N.
+ * one. The old group reports every value that it may have chosen, and promises to choose nothing at a lower ballot. It
+ * need not be able to choose anything itself, so a permanently lost node can be replaced even if W = N.
  */
 export function transferVoters(joint: Electorate): Electorate {
   const [from, to, ...more] = joint.groups;

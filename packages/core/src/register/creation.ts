@@ -21,11 +21,11 @@ export function mayCreate(request: MutationRequest, ballot: Ballot): boolean {
   // A replica that votes has erased nothing at or above the ballot.
   if (intent.kind === "update" && intent.judge(undefined, ballot.counter - 1) !== "apply") return false;
   if (!conditionHolds(condition, undefined)) return false;
-  // A vote only proves that nothing was erased at or above the ballot. Below it, another attempt may have run and been
-  // erased since.
+  // A vote proves only that nothing was erased at or above the ballot. Another attempt of this request may have run at
+  // a lower one, and been erased since.
   if ((mayHaveRun || mayBeRepeated) && seenVersion + 1 < ballot.counter) return false;
   const { members } = voters;
-  // Where this node's vote alone is a write quorum, the round would wait for it after all others have failed.
+  // If this node alone is a write quorum, the round would still wait for its vote after every other replica has failed.
   if (!members.includes(self.node) || hasQuorum(voters, "write", (node) => node === self.node)) return false;
   return members.every(
     (other) => other === self.node || hasQuorum(voters, "promise", (node) => node === self.node || node === other),

@@ -58,7 +58,10 @@ export type CommonOutcome =
    */
   | { readonly kind: "unknown"; readonly reason: string; readonly contended?: boolean };
 
-/** What a coordinator keeps after its own write: the value that it wrote and the promise that came with the votes. */
+/**
+ * What a coordinator caches after a write, so that its next one can skip PREPARE: the value, and the promise that came
+ * with the votes.
+ */
 export interface Kept {
   readonly next: Ballot;
   /** May lack its content. */

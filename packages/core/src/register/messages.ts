@@ -16,7 +16,7 @@ export type ReplicaRequest =
       /** Promised along with the vote: lets this coordinator skip its next prepare. */
       readonly next?: Ballot | undefined;
       /**
-       * The value that this one replaces is known to be chosen, and so is every mark in this one's ring but the newest.
+       * The previous value is known to be chosen, so all marks in this value's ring except the newest are chosen too.
        */
       readonly followsChosen?: boolean;
       /** CREATE: only the sender has promised the ballot so far, so a replica that has any record must refuse it. */

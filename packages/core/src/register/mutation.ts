@@ -279,7 +279,7 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
     return [this.#send(this.#others, this.#acceptRequest({ creates: true }))];
   }
 
-  /** Another replica has voted, so a quorum has promised: now this node's own may vote, too. */
+  /** Another replica has voted, which means that a quorum has promised. The local replica may now vote too. */
   #acceptHere(): Effect<MutationOutcome> {
     this.#phase = "accept";
     return this.#send([this.#request.self.node], this.#acceptRequest({ creates: false }));
@@ -356,7 +356,8 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
 
   #decideFromKept(current: Value): Effects<MutationOutcome> {
     const { condition, requestId } = this.#request;
-    // The kept value may be stale. That is safe for a proposal, whose vote would then fail, but not for a refusal.
+    // The cached value may be stale. Proposing from it is safe, since the vote would then fail; refusing from it is
+    // not.
     if (findMark(this.#past(current).value, requestId) || !conditionHolds(condition, current)) return this.#prepare();
     if (this.#judge(current, 0) !== "apply") return this.#prepare();
     if (this.#isUnproven(current, 0)) return this.#finish({ kind: "unproven", version: revisionOf(current) });

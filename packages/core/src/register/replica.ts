@@ -19,7 +19,7 @@ export interface Register {
   readonly value: Value | undefined;
 }
 
-/** All that a replica knows about a record that it cannot read. See `ceiling.ts`. */
+/** What a replica still knows about a record that it cannot read. See `ceiling.ts`. */
 export interface Forgotten {
   /** No ballot that it has promised or voted for has a counter above it; undefined if even that is lost. */
   readonly ceiling: number | undefined;
@@ -31,7 +31,7 @@ export interface ReplicaView {
   readonly register: Register | undefined;
   /** Set if there is a record, but it is damaged. */
   readonly forgotten?: Forgotten | undefined;
-  /** The partition's floor on this node. */
+  /** The partition's floor on this node; see `ReplicaState.floor`. */
   readonly floor: number;
   /** See `ReplicaState.erased`. */
   readonly erased?: number | undefined;

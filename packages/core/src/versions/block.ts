@@ -1,5 +1,6 @@
 /**
- * What a value of a versioned file carries besides its content (PROTOCOL.md, "Versions").
+ * What a value of a versioned file carries besides its content (PROTOCOL.md, "Versions"). The *head* is the register
+ * with the file's current version; each older version is a separate register, an *entry*.
  *
  * The block is stored as JSON in the attribute with the empty name, which users cannot set. Records, votes, catching up
  * and repair therefore carry it without knowing of it, and files of other buckets stay as they are.
@@ -11,7 +12,7 @@ import { utf8Length } from "../file/utf8.js";
 import type { Value } from "../register/value.js";
 
 export interface Retention {
-  /** `governance` yields to the right `bypass`; `compliance` yields to nobody. */
+  /** A key with the right `bypass` can override `governance`. Nothing can override `compliance`. */
   readonly mode: "governance" | "compliance";
   readonly untilMs: number;
 }
@@ -22,7 +23,9 @@ export interface VersionLock {
   readonly legalHold?: true | undefined;
 }
 
-/** A change to an older version that the head has decided, and that its entry may not show yet. */
+/**
+ * A change to an older version that is committed in the head, but may not have been written to the version's entry yet.
+ */
 export type PendingChange =
   | { readonly kind: "remove"; readonly id: number }
   | {
@@ -39,11 +42,14 @@ export interface VersionBlock {
   readonly isNull?: true | undefined;
   readonly isMarker?: true | undefined;
   readonly lock?: VersionLock | undefined;
-  /** In a head, the counter of its last change. In an entry, the head's revision on whose behalf it was written. */
+  /** In a head: the counter of its last change. In an entry: the head revision that caused the entry to be written. */
   readonly revision: number;
   /** Heads only: the id of the file's null version. */
   readonly nullId?: number | undefined;
-  /** Heads only: the null version has had a lock, so the bucket cannot be suspended, whatever a node's view says. */
+  /**
+   * Heads only: the null version has been locked. That proves that versioning is enabled, even to a node whose stale
+   * view says suspended.
+   */
   readonly wasNullLocked?: true | undefined;
   /** Heads only: the revision that last removed a version which may have had chunks. */
   readonly chunksRemovedAt?: number | undefined;
@@ -54,7 +60,8 @@ export interface VersionBlock {
 type Attributed = Pick<Value, "attributes">;
 
 const blockName = "";
-// With 16 KiB of attributes, this fits the 64 KiB of a record's header. Only a pending amendment comes near it.
+// The block and 16 KiB of attributes must fit a record's 64 KiB header. Only a block with a pending amendment gets
+// close.
 const blockBytesMax = 40 * 1024;
 const noVersion: VersionBlock = { id: 0, revision: 0 };
 

@@ -74,7 +74,9 @@ export interface ChangePlan {
   readonly update: Update;
   /** The current version is replaced: its entry must be chosen before the update is sent. */
   readonly copiesHead: boolean;
-  /** Why the update refuses, if it does. It is voted on all the same, so that every attempt gets the same answer. */
+  /**
+   * Set if the change is refused. The refusal still goes through a vote, so that every attempt gets the same answer.
+   */
   readonly refusal?: ChangeRefusal;
 }
 
@@ -167,7 +169,7 @@ function purge(history: History, target: Value, bypass: boolean): ChangePlan {
     if (id !== before.id)
       return { ...versionOf(head), attributes: withBlock(head.attributes, { ...before, ...changed }) };
     if (!successor) return { ...tombstoneAt(ballot, nowMs), attributes: withBlock([], { id: 0, ...changed }) };
-    // The successor's entry stays, for listings that have read the head already.
+    // Keep the successor's entry: a listing that has already read the old head still needs it.
     return promoted(successor, ballot, changed);
   });
   return { update, copiesHead: false };

@@ -36,7 +36,7 @@ export function parseEntryPath(text: string): { readonly path: string; readonly 
 }
 
 /**
- * An entry as its head makes it appear. Between the vote on a head and the write of an entry, the head is ahead of it.
+ * Applies the head's pending change to an entry. An entry is written after the vote on its head, so it can lag behind.
  *
  * @returns undefined if the entry is not part of the history
  */
@@ -44,7 +44,7 @@ export function visibleEntry(head: VersionBlock, entry: Value): Value | undefine
   const block = blockOf(entry);
   // A copy of the current version, or of a newer one that is being purged.
   if (block.id >= head.id) return undefined;
-  // A node that had not heard of versioning has replaced this version after it was copied.
+  // A node that did not yet know that versioning was enabled overwrote this null version after it was copied.
   if (block.isNull && block.id !== head.nullId) return undefined;
   const { pending } = head;
   if (pending?.id !== block.id) return entry;
@@ -58,13 +58,13 @@ function amended(entry: Value, { attributes, lock }: Extract<PendingChange, { ki
 }
 
 /**
- * Writes a version into its entry, on behalf of one revision of the head.
+ * Writes a version into its entry, as required by one revision of the head.
  *
  * The writer may be paused for any time, and must then neither undo an amendment nor revive a purged version. A later
- * amendment shows in the entry's revision. A later removal is a tombstone above `unchangedSince`, which stays visible as
- * `erased` when it has been collected.
+ * amendment shows in the entry's revision. A later removal leaves a tombstone above `unchangedSince`, which `erased`
+ * still reveals after garbage collection.
  *
- * @param terms.unchangedSince a counter below that of every write to the entry on behalf of a later revision
+ * @param terms.unchangedSince every write to the entry for a later revision has a higher counter than this
  */
 export function entryWrite(
   source: Value,
@@ -87,7 +87,7 @@ export function entryWrite(
   };
 }
 
-/** Always writes a tombstone, even if there is no entry: a copy may still be on its way. */
+/** Always writes a tombstone, even if there is no entry: a delayed write of the entry may still arrive. */
 export function entryRemoval(nowMs: number): Update {
   return { kind: "update", judge: () => "apply", make: (version) => tombstoneAt(version, nowMs) };
 }

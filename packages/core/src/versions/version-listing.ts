@@ -11,7 +11,7 @@ export interface ListedVersion {
   readonly isLatest: boolean;
 }
 
-/** A listing goes on with the versions of `path` whose ids are below `id`, then with later paths. */
+/** A listing resumes at the versions of `path` whose ids are below `id`, then with later paths. */
 export interface VersionPosition {
   /** A path or a common prefix. */
   readonly path: string;
@@ -33,8 +33,8 @@ interface Page {
 }
 
 /**
- * @param pages.heads with delete markers. They must have been read before the entries: a version that has stopped being
- *   current since then is still found here, and one that had stopped before is in its entry.
+ * @param pages.heads with delete markers. They must have been read before the entries: a version that was replaced
+ * after that read is then among the heads, and one that was replaced before it is among the entries.
  * @param pages.entries from `after` on, rolled up like the heads
  */
 export function mergeVersions(
@@ -74,7 +74,7 @@ export function mergeVersions(
   return { versions, commonPrefixes, next: isPastEnd ? last : end };
 }
 
-/** How far both pages reach; undefined: to the end. */
+/** The last position that both pages cover; undefined if both reach the end of the listing. */
 function endOf(heads: Page, entries: Page): VersionPosition | undefined {
   const ofHeads = heads.nextAfter === "" ? undefined : { path: heads.nextAfter, id: 0 };
   if (entries.nextAfter === "") return ofHeads;

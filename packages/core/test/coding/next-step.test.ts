@@ -4,7 +4,7 @@ import { nextCodingStep } from "../../src/coding/next-step.js";
 const copies = [1, 2, 3].map((node) => ({ node }));
 const shards = [2, 3, 4].map((node, number) => ({ node, shard: { data: 2, parity: 1, number } }));
 
-/** The step of each of five nodes. */
+/** Computes the next step for each of five nodes. */
 function steps(situation) {
   const usual = { copies, shards, replicas: 3, isDue: true, isCrowded: false, seed: 1 };
   return [1, 2, 3, 4, 5].map((self) =>
@@ -29,7 +29,7 @@ test.each([
   expect(steps({ held: copies.slice(1), ...situation }).flatMap(({ send }) => send)).toEqual([copies[0]]);
 });
 
-test("copies are not dropped for shards that would not survive the loss of a machine", () => {
+test("copies are kept if the shards would not survive the loss of a machine", () => {
   const held = [...copies, ...shards];
   expect(steps({ held })[0].mayDrop).toBe(true);
   expect(steps({ held, isCrowded: true })[0].mayDrop).toBe(false);

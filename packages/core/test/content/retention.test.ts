@@ -139,7 +139,7 @@ function play(history: readonly Step[]): string | undefined {
   for (const step of history) {
     switch (step.kind) {
       case "put": {
-        // A vote follows its chunks within their lease; some chunks reach other replicas only.
+        // A vote comes before its chunks' lease expires. Some chunks reach only other replicas.
         const names = step.stored ? upload(step.chunks) : [];
         const carried = step.append ? [...newest().named] : [];
         versions.push({ ballot: ballot(newest().ballot.counter + 1), named: new Set([...carried, ...names]) });

@@ -24,7 +24,7 @@ function tally(keys) {
   return counts;
 }
 
-/** The most shards of one partition that share a key. */
+/** The largest number of one partition's shards on nodes with the same `keyOf`. */
 function most({ scheme, nodes }, keyOf = (id) => id) {
   const width = widthOf(scheme);
   const groups = Array.from({ length: nodes.length / width }, (_, at) => nodes.slice(at * width, (at + 1) * width));
@@ -55,7 +55,7 @@ test("a new machine gets its share, and no other slot moves", () => {
   expect(plan("4+2", cluster([1, 1, 1, 1, 1, 1, 1]), { current: after.nodes })).toEqual(after);
 });
 
-test("only the slots of a lost disk move, and its sibling takes them if the machines need that", () => {
+test("only a lost disk's slots move, and they stay on its machine if the spread requires it", () => {
   const nodes = cluster([2, 3, 3]);
   const before = plan("4+2", nodes);
   const after = plan("4+2", nodes.slice(1), { current: before.nodes, rebalance: false });
@@ -78,20 +78,20 @@ test("a node that is down gets no new slots while others can take them", () => {
   expect(tally(after.nodes).get(20)).toBeLessThanOrEqual(tally(before.nodes).get(20));
 });
 
-test("shards spread over zones, but never so that they crowd a machine", () => {
+test("shards spread over zones, but never at the cost of too many on one machine", () => {
   const zones = ["a", "a", "b", "b", "c", "c", "c", "c"];
   const zoneOf = (id) => zones[machineOf(id) - 1];
   expect(most(plan("4+2", cluster([1, 1, 1, 1, 1, 1, 1, 1], { zones })), zoneOf)).toBe(2);
   expect(most(plan("4+2", cluster([4, 1, 1, 1, 1, 1], { zones: ["a"] })), machineOf)).toBe(1);
 });
 
-test("a table is crowded only if N copies would survive a machine that its shards would not", () => {
+test("a table is crowded only if a machine failure would destroy its shards but not N copies", () => {
   expect(plan("4+2", cluster([3, 3]), { replicas: 2 }).crowded).toBe(true);
   expect(plan("4+2", cluster([3, 3]), { replicas: 1 }).crowded).toBe(false);
   expect(plan("4+2", cluster([6]), { replicas: 1 }).crowded).toBe(false);
 });
 
-test("any cluster that follows any other gets a full table that is crowded only if it has to be", () => {
+test("after any cluster change the table is complete, and crowded only if that is unavoidable", () => {
   let seed = 1;
   const below = (limit) => (seed = (seed * 48_271) % 2_147_483_647) % limit;
   for (const scheme of ["2x", "2+1", "4+2", "8+3"]) {

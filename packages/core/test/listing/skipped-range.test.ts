@@ -52,7 +52,7 @@ describe("listing directories when replicas skip common prefixes", () => {
     readonly chosen: "live" | "tombstone" | "nothing";
     /** What the node that missed the write holds instead. */
     readonly missed: "live" | "tombstone" | "nothing";
-    /** 4: every node has the newest. */
+    /** The node that missed the write; 4 if none did. */
     readonly missedBy: number;
   }
   const paths = ["a", "a-b/1", "a/1", "a/2", "a/3", "a/4", "b/1", "b/2", "b/3/4", "c"];

@@ -74,7 +74,7 @@ test.each([
   ["3/3/3", "5/5/5"],
   ["5/2/4", "3/2/2"],
   ["5/4/2", "7/6/2"],
-])("a bucket that was created with %s has %s in a group of that size", (...both) => {
+])("a bucket created with %s uses %s once N has changed", (...both) => {
   const [first, expected] = both.map((text) => {
     const [replicas, read, write] = text.split("/").map(Number);
     return { replicas, read, write };

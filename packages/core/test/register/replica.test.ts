@@ -22,7 +22,7 @@ const collected: ReplicaView = { register: undefined, floor: 10, committed: zero
 /** The partition's floor is high, but the file has a record of its own. */
 const underFloor: ReplicaView = { ...used, floor: 10 };
 
-/** Its record is damaged; all that it held was below the ceiling. */
+/** Its record is damaged; every ballot in it was below the ceiling. */
 const forgetful: ReplicaView = { ...fresh, forgotten: { ceiling: 12 }, floor: 3 };
 /** Its ceiling is lost too. */
 const lost: ReplicaView = { ...fresh, forgotten: { ceiling: undefined } };

@@ -52,7 +52,7 @@ describe("taking a file over", () => {
   }
 });
 
-/** A group, what its members have voted for last, and who answers. */
+/** A group, each member's last vote, and the members that answer. */
 const histories = fc.integer({ min: 1, max: 5 }).chain((replicas) =>
   fc.integer({ min: 1, max: replicas }).chain((read) =>
     fc.record({

@@ -54,7 +54,7 @@ test("the current version is listed once, and a pending change is visible before
   expect(blockOf(visibleEntry({ ...head, pending }, live({ id: 3 }))).lock).toEqual({ legalHold: true });
 });
 
-describe("a write to an entry on behalf of revision 7", () => {
+describe("a write to an entry for head revision 7", () => {
   const write = entryWrite(live({ id: 5 }), { revision: 7, unchangedSince: 7 });
 
   test.each([
@@ -76,14 +76,14 @@ test("a change applies only at the revision that it was planned for", () => {
   ]);
 });
 
-test("a retention has not ended while the second clock is behind", () => {
+test("a retention ends only when the lower bound on the time has reached it", () => {
   const head = live({ id: 5, lock: { retention: { mode: "compliance", untilMs: 50 } } });
   const purge = { kind: "purge", version: 5, bypass: true };
   expect(plan(purge, { head, target: head, certainMs: 49 }).refusal?.kind).toBe("locked");
   expect(plan(purge, { head, target: head, certainMs: 50 }).refusal).toBeUndefined();
 });
 
-test("a node that still takes the bucket for suspended does not replace a locked null version", () => {
+test("a node with a stale view of suspended versioning does not replace a locked null version", () => {
   const plain = live({ id: 5, isNull: true, nullId: 5 });
   const hold = { kind: "amend", version: "null", legalHold: true, bypass: false };
   const head = plan(hold, { head: plain, target: plain }).update.make(at(6));
@@ -91,14 +91,14 @@ test("a node that still takes the bucket for suspended does not replace a locked
   expect([copiesHead, blockOf(update.make(at(7))).pending]).toEqual([true, undefined]);
 });
 
-test("the block goes with the last version, but only after its copy has been removed", () => {
+test("the version block is dropped with the last version, once that version's entry is removed", () => {
   const head = live({ id: 5 });
   const emptied = plan({ kind: "purge", version: 5, bypass: false }, { head, target: head }).update.make(at(6));
   expect(blockOf(emptied).pending).toEqual({ kind: "remove", id: 5 });
   expect(hasBlock(clearPending(emptied).make(at(7)))).toBe(false);
 });
 
-test("a purge of an older version may have left the ring, although the file's version has not risen", () => {
+test("a purge may have been evicted from the request ring even if the file's version is unchanged", () => {
   const ring = Array.from({ length: 8 }, (_, index) => ({ requestId: new Uint8Array(16), counter: 20 + index }));
   expect(mayBeForgotten({ value: { ...live({ id: 5, revision: 27 }), ring }, erased: 0, lowest: 10 })).toBe(true);
 });
