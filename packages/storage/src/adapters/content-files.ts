@@ -90,7 +90,7 @@ export function openContentFiles(options: ContentFilesOptions): ContentFiles & R
   }
 }
 
-/** Also removes older shelves that are empty. */
+/** Finds the newest shelf, and removes older ones that are empty. */
 function newestShelf(directory: string): { readonly number: number; readonly files: number } {
   const numbers = readdirSync(directory)
     .map(shelfNumberOf)

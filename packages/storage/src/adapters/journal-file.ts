@@ -25,12 +25,14 @@ export const segmentBytes = 8 * 1024 * 1024;
 // disk's cache, which fdatasync does there.
 const writesThrough = process.platform === "linux";
 
-// A larger frame keeps even a fast disk busy for long enough that the thread pool pays off. It also takes too long to copy
-// for direct I/O.
+// Larger frames always go through the thread pool, since they keep even a fast disk busy for long enough. They also
+// skip direct I/O, for which they would have to be copied.
 const smallFrameBytesMax = 256 * 1024;
 
 export interface JournalOptions {
-  /** Whether the main thread may wait for a fast disk. For a store that has the process to itself; default false. */
+  /**
+   * Whether the main thread may wait for a fast disk. Set it only if nothing else shares the process; default false.
+   */
   readonly mayBlock?: boolean;
   /** Whether the journal bypasses the page cache where it can, which takes a third less CPU time; default false. */
   readonly directIo?: boolean;

@@ -43,7 +43,7 @@ const writesPerBatch = 512;
 const journalTable = "quorumfs.journal";
 const saltKey = Buffer.from("salt");
 const appliedKey = Buffer.from("applied");
-/** Number of the data key that the frames are encrypted with; missing where they are not. */
+/** The metadata row with the number of the data key that encrypts the frames; absent if they are not encrypted. */
 const dataKeyKey = Buffer.from("data-key");
 
 export interface LmdbDiskOptions extends JournalOptions, DamageOptions {

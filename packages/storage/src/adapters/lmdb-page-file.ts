@@ -55,7 +55,7 @@ export function markDamaged(path: string, cause: Error): QuorumError {
   try {
     writeFileSync(markerOf(path), `${cause.message}\n`);
   } catch {
-    // Without the marker, the next run finds the damage when it reads that page.
+    // If the marker cannot be written, the next run finds the damage when it reads that page.
   }
   const message =
     `${path} is damaged (${cause.message}); the next start checks the whole store and tries to correct it; ` +
@@ -103,7 +103,7 @@ export function pageFile(descriptor: () => number): PageFile {
 
 let slab = Buffer.alloc(0);
 
-/** Node.js pools only buffers that are smaller than a page, and allocating one costs as much as reading into it. */
+/** Node.js does not pool buffers as large as a page, and allocating one costs as much as reading into it. */
 function allocate(length: number): Buffer {
   if (length > slabBytes / 4) return Buffer.allocUnsafe(length);
   if (slab.length < length) slab = Buffer.allocUnsafe(slabBytes);

@@ -38,7 +38,7 @@ export class Rewriter implements Rewritable {
     this.#options = options;
   }
 
-  /** Runs an action that removes or moves a file, and ensures that a concurrent rewrite does not bring it back. */
+  /** Runs an action that removes or moves a file, and keeps a concurrent rewrite from recreating the file. */
   async leave(path: string, action: () => Promise<void>): Promise<void> {
     if (this.#current?.path === path) this.#current.isGone = true;
     this.#leaving.add(path);

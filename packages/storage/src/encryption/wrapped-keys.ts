@@ -11,7 +11,7 @@ const format = 1;
 
 export interface StoredKeys {
   readonly dataKeys: readonly DataKey[];
-  /** Whether everything is encrypted with the last of them. */
+  /** Whether all data is encrypted with the newest key. */
   readonly isComplete: boolean;
 }
 

@@ -37,7 +37,7 @@ const writeHeaderBytes = 8;
 const kindRemove = 0;
 const kindPut = 1;
 
-/** Where a value is within its frame; `undefined` stands for a removal. */
+/** The position of a value within its frame; `undefined` means that the key is removed. */
 export interface FramedValue {
   readonly frame: Buffer;
   readonly start: number;
@@ -179,7 +179,7 @@ export function decodeMendedFrame(
   return undefined;
 }
 
-/** Flips back the bit that is wrong in the checksum, or in what it covers. */
+/** Corrects a single flipped bit in the checksum or in the bytes that it covers. */
 function mendChecked(frame: Buffer): void {
   const checked = frame.subarray(lengthOffset);
   const difference = crc32(checked) ^ frame.readUInt32LE(crcOffset);

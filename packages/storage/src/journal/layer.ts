@@ -15,7 +15,7 @@ export interface LayerEntry {
   readonly key: string;
   /** Undefined: removed. */
   readonly value: FramedValue | undefined;
-  /** Whether the key exists below this layer. Cached by the first caller that looks it up. */
+  /** Whether the key exists in the older layers or the table. Cached on the first lookup. */
   wasThere?: boolean;
 }
 

@@ -76,7 +76,7 @@ type Step = IteratorResult<LayerEntry, undefined>;
 /** Merges the layers into the base table. Inputs and output are in scan order. */
 function* merged(options: {
   readonly base: Iterable<Entry>;
-  /** What `above` has yielded already. */
+  /** The item that was already taken from `above`. */
   readonly first: Step;
   readonly above: Iterator<LayerEntry, undefined>;
   readonly reverse: boolean;

@@ -13,7 +13,7 @@ const emptyTree: Tree = { depth: 0, entries: 0, root: 0 };
 const lowestByte = Buffer.of(0);
 
 export interface StoreReaderOptions {
-  /** The file at its present size. */
+  /** Returns the file with its current size. */
   readonly file: () => PageFile;
   /**
    * Row checks by table name. A read from one of these that meets a damaged page returns an empty row, which fails its

@@ -47,7 +47,7 @@ function bitsThatMend(file: PageFile, candidates: readonly FileBit[]): readonly 
   return candidates.filter((bit) => damageOfTrees(withFlipped(file, bit)) === undefined);
 }
 
-/** Several bits may bring a transaction number back into the past. Any of them will do, so only the first is returned. */
+/** Several different flips may make a too-high transaction number valid. Any will do, so only the first is returned. */
 function bitsOfOverflowHeader(file: PageFile, value: Overflow, txn: number): readonly FileBit[] {
   if (value.page >= file.pages) return [];
   const bytes = file.read(value.page, 1);
@@ -65,7 +65,7 @@ function bitsOfPage(file: PageFile, at: DamagedPage): readonly FileBit[] {
   // A page beyond the end of the file means that the pointer is wrong, not the page.
   if (at.page >= file.pages) return [];
   const bytes = file.read(at.page, 1);
-  // If nothing is wrong with the page itself, every bit of a value would seem to repair it.
+  // If the page already passes its checks, flipping any bit of a value would look like a repair.
   if (fits(bytes, at)) return [];
   const bits: FileBit[] = [];
   // Nearly all of the 32,768 attempts throw, and recording their stacks would take most of the time.

@@ -47,7 +47,7 @@ interface CheckedPage {
   readonly level: number;
   /** The children read so far, by index. */
   readonly children: Map<number, CheckedPage> | undefined;
-  /** Leaves only: whether it is known to belong to this table. */
+  /** Leaves only: whether the page has been verified to belong to this table. */
   isOwn: boolean;
 }
 
@@ -237,7 +237,9 @@ export class TreeReader {
     if (gap === page.count && bounds.high) this.#leafOf(bounds.high);
   }
 
-  /** A leaf without one intact row belongs to another table, or all its rows are damaged. Only a full check can tell. */
+  /**
+   * A leaf with no intact row either belongs to another table, or all its rows are damaged. Only a full check can tell.
+   */
   #checkOwner(leaf: CheckedPage): void {
     const { page } = leaf;
     const snapshot = this.#snapshot;

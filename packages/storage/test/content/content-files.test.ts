@@ -116,7 +116,7 @@ describe("directory", () => {
     const names = Array.from({ length: 400 }, (_, index) => hex(index));
     await Promise.all(names.map((name) => publish(files, name, Buffer.from(name))));
     expect(syncingMost).toBe(4);
-    // The first alone, then all the others, in batches of 256.
+    // One sync for the first file, then one for each batch of 256.
     expect(fileSystem.count("syncDirectory") - directorySyncs).toBeLessThanOrEqual(4);
   });
 
@@ -273,7 +273,7 @@ describe("directory", () => {
     ["create", "EMFILE", undefined],
     ["link", "ENOSPC", undefined],
     ["makeDirectory", "ENOSPC", undefined],
-  ] as const)("full: %s fails with %s, and later the disk is used as before", async (operation, code, keys) => {
+  ] as const)("a full disk fails %s with %s, and works again once there is space", async (operation, code, keys) => {
     const { directory, files, fileSystem } = await opened({ shelfFilesMax: 1, keys });
     await publish(files, "aa", Buffer.from("x"));
     fileSystem.failWhen((step) => (step.operation === operation ? code : undefined));

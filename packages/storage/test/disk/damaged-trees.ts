@@ -23,7 +23,7 @@ const valueOf = (index: number): Buffer => Buffer.alloc(index % 17 === 0 ? 9000 
 
 async function fill(directory: string): Promise<void> {
   const indexes = Array.from({ length: rowsPerTable * 2 }, (_, index) => index);
-  // The second round leaves free pages, and lists of them.
+  // The second round creates free pages and free lists.
   for (const round of [
     indexes.map((index) => [index, valueOf(index)] as const),
     indexes.slice(rowsPerTable).map((index) => [index, undefined] as const),

@@ -65,7 +65,7 @@ export function pathTo(file: PageFile, table: string, key: Buffer): readonly Ste
   return steps;
 }
 
-/** The bit that, when cleared, makes a leaf lose its last rows. */
+/** The bit that, when cleared, lowers a leaf's row count and so hides its last rows. */
 export function countBit({ start, page }: Step): number {
   return (start + 20) * 8 + Math.log2((page.count * 2) & -(page.count * 2));
 }

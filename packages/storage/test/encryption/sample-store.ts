@@ -24,7 +24,10 @@ export function rowsOf(disk: Disk): readonly string[] {
   );
 }
 
-/** Flips bits all over an encrypted store, one at a time. Each must be corrected, show in one value, or be reported. */
+/**
+ * Flips bits all over an encrypted store, one at a time. Each flip must be corrected, be reported, or damage only one
+ * value.
+ */
 export async function expectNoKeyLost(flips: number): Promise<void> {
   const directory = await temporaryDirectory();
   const disk = openLmdbDisk({ directory: directory.path, keys: testKeys() });
