@@ -1,8 +1,8 @@
 import { connect, type ConnectOptions, type RunLifecycleOptions } from "@quorumfs/client";
 
 /**
- * Runs one lifecycle pass on a connection of its own. The SuperNode does not depend on the SDK, so its process hands this
- * to it. Between passes, no connection stays open.
+ * Runs one lifecycle pass on a connection of its own. The SuperNode does not depend on the SDK, so its entry point
+ * injects this function. Between passes, no connection stays open.
  */
 export async function runLifecycle(
   cluster: ConnectOptions,

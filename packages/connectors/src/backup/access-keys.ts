@@ -10,7 +10,7 @@ export type Secrets = "omitted" | "plain" | Uint8Array;
 
 const jweHeader = Buffer.from(JSON.stringify({ alg: "dir", enc: "A256GCM" })).toString("base64url");
 
-/** The key of a gateway belongs to its certificate, which no other cluster accepts. */
+/** Gateway keys are not backed up: each is tied to a certificate that no other cluster accepts. */
 const gatewayKey = /^gateway-[\da-f]{16}$/;
 
 export async function saveKeys(run: BackupRun, cluster: QuorumFs, secrets: Secrets): Promise<SavedKeys> {
@@ -75,7 +75,7 @@ export async function restoreKeys(
   const restored: string[] = [];
   for (const key of keys) {
     const namesake = byName.get(key.name);
-    // The same key, which may have been rotated or revoked since.
+    // This is the same key, perhaps rotated or revoked since the backup, so leave it alone.
     if (namesake?.createdAt.getTime() === key.createdAtMs) continue;
     if (key.pairs.some(({ accessKey }) => accessKeys.has(accessKey))) continue;
     const name = namesake ? `${key.name.slice(0, 55)}-restored` : key.name;

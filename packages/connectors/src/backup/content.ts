@@ -95,7 +95,7 @@ export interface PackReading {
   readonly act: (entry: Entry, content: AsyncIterable<Buffer>) => Promise<void>;
   /** Called for each pack that was read. @param bytes undefined if it is missing */
   readonly onPack?: (id: string, bytes: Buffer | undefined) => void;
-  /** Keeps the packs that were read last, for calls that follow each other and need the same ones. */
+  /** A cache of recently read packs, shared between consecutive calls. */
   readonly recent?: Map<string, Buffer>;
 }
 

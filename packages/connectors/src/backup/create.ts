@@ -1,6 +1,6 @@
 /**
- * Makes a snapshot. It walks the listing of each bucket beside the index of the previous snapshot, one page at a time,
- * and reads only the files whose etag has changed. After an interruption, the checkpoint serves as the previous
+ * Makes a snapshot. It walks the listing of each bucket in step with the index of the previous snapshot, one page at a
+ * time, and reads only the files whose etag has changed. After an interruption, the checkpoint serves as the previous
  * snapshot.
  */
 import type { BucketInfo, QuorumFs } from "@quorumfs/client";
@@ -26,7 +26,7 @@ import { type BackupRun, countSkipped, Cursor, inParallel } from "./run.js";
 
 // A page ends at a path whose hash is a multiple of this, so a new file changes one page and does not shift the others.
 const pageFilesMean = 2048;
-// It also ends before it takes too much memory, or an interruption would lose too much work.
+// A page also ends at these limits, which bound its memory and the work that an interruption loses.
 const pageTextMax = 8 * 1024 * 1024;
 const pageCopyBytesMax = 256 * 1024 * 1024;
 const entryTextBytes = 400;
@@ -218,7 +218,7 @@ class Copier {
     for (const { pack, length } of batch.flatMap(({ stored }) => stored?.content ?? [])) {
       used.set(pack, (used.get(pack) ?? 0) + length);
     }
-    // The last files of a mostly unused pack are copied again, so that `prune` can free it later.
+    // Files in a mostly unused pack are copied again, so that `prune` can delete the pack later.
     const isWellUsed = (pack: string): boolean => 2 * (used.get(pack) ?? 0) >= (packs.get(pack) ?? 0);
     const entries = new Array<Entry | undefined>(batch.length);
     await inParallel(batch.entries(), run, async ([index, { file, stored }]) => {

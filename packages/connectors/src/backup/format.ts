@@ -1,16 +1,16 @@
 /**
  * The backup format; see also docs/BACKUP.md.
  *
- * A snapshot names index pages, a page names files and the packs that hold their bytes. All three are named after their
- * SHA-256, never change, and are written in the opposite order. So whatever has a name is complete, anything can be
- * checked on its own, and two runs that write the same name write the same bytes. Names of files appear only inside
- * pages, which is why no limit of the place applies to them.
+ * A snapshot refers to index pages, and a page lists files and the packs that hold their bytes. All three are named
+ * after their SHA-256, never change, and are written bottom-up: packs, pages, snapshot. So every object that exists is
+ * complete and can be verified on its own, and two runs that write the same name write the same bytes. Names of files
+ * appear only inside pages, so the destination's limits on names do not apply to them.
  */
 import type { BucketInfo, BucketSettings as SettingsDocuments, ExportedAccessKey } from "@quorumfs/client";
 
 export const formatVersion = 1;
 
-/** Large enough for S3 to be fast and cheap, small enough for one request and for a few in memory. */
+/** Large enough for S3 to be fast and cheap; small enough to send in one request and to hold several in memory. */
 export const packBytesMax = 16 * 1024 * 1024;
 
 export interface Extent {

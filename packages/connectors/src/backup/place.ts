@@ -3,7 +3,10 @@ import type { S3ConnectionOptions } from "../s3/adapters/s3-connection.js";
 import { S3Client } from "../s3/s3-client.js";
 import { unlessMissing } from "../unless-missing.js";
 
-/** Where a backup is kept: objects with names such as `packs/3f/3f2a…`. Its methods fail with a QuorumError. */
+/**
+ * A backup's destination, a directory or an S3 bucket. It holds objects with names such as `packs/3f/3f2a…`. Its
+ * methods fail with a QuorumError.
+ */
 export interface Place {
   /** For messages. */
   readonly url: string;

@@ -80,8 +80,9 @@ export async function pruneSnapshots(run: BackupRun, options: PruneOptions): Pro
 }
 
 /**
- * Call the result for each snapshot, newest first. Snapshots of another cluster or of other buckets form a separate
- * series, and snapshots with unreadable files do not count, so that neither can push out the last good copy of a file.
+ * Returns a predicate to call for each snapshot, newest first. Snapshots of another cluster or of other buckets form a
+ * separate series, and snapshots with unreadable files do not count, so that neither can push out the last good copy of
+ * a file.
  */
 function retention(keep: PruneOptions["keep"], wallMs: number): (snapshot: Snapshot) => boolean {
   if (!keep) return () => true;

@@ -136,7 +136,7 @@ export class Repository {
     return sizes;
   }
 
-  /** What unfinished runs have stored. Only a hint: the reader checks the pages and packs. */
+  /** The index pages that unfinished runs have stored. Only a hint: the caller verifies the pages and packs. */
   async readCheckpoint(): Promise<readonly BucketIndex[]> {
     const buckets = parsed<{ buckets?: BucketIndex[] }>(await this.#place.read(checkpointName))?.buckets;
     return Array.isArray(buckets) ? buckets.filter(({ pages }) => Array.isArray(pages)) : [];

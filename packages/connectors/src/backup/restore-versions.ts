@@ -41,8 +41,8 @@ export async function restoreProtection(
 }
 
 /**
- * Whether the cluster has no version of the file, or only the first ones that an earlier restore has written. The
- * original versions differ from those by their times.
+ * Whether the cluster has no versions of the file, or only the oldest ones from an interrupted restore. Timestamps tell
+ * restored versions from the originals.
  */
 export function isPartlyRestored(
   { saved, present }: { readonly saved: readonly Entry[]; readonly present: readonly Listed[] },

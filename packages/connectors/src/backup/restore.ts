@@ -29,7 +29,10 @@ export interface RestoreOptions {
   /** Default: everything. `path` is a file or a directory, or empty. `to` is the bucket to write to. */
   readonly part: { readonly bucket: string; readonly path: string; readonly to: string } | undefined;
   readonly files: boolean;
-  /** Default: only when everything is restored into another cluster, since in the same one they were deleted on purpose. */
+  /**
+   * Whether to restore access keys. By default only in a full restore into another cluster: keys that the original
+   * cluster lacks were deleted on purpose.
+   */
   readonly keys: boolean | undefined;
   readonly secretsKey: Uint8Array | undefined;
   readonly overwrite: boolean;
@@ -185,7 +188,7 @@ class BucketRestorer {
       info = await cluster.buckets.setFeed(bucket, feedKeepMs, call);
     }
     if ((isRebuild || !present) && !info.store && saved.store) {
-      // The files matter more than their scheme, which a smaller cluster may refuse.
+      // A smaller cluster may refuse the erasure coding scheme. Restore the files anyway.
       await cluster.buckets.setStore(bucket, saved.store, call).catch((thrown: unknown) => {
         const { code, message } = QuorumError.from(thrown);
         if (code !== "precondition_failed") throw thrown;
@@ -219,7 +222,7 @@ class BucketRestorer {
       return reporter.note(`${bucket} keeps its settings; the backup has its own ${Object.keys(saved).join(", ")}`);
     }
     if (from !== bucket && (policy ?? acl)) reporter.note(`${bucket} does not get the policy and ACL of ${from}`);
-    // A block may have been added after the policy or ACL that it would refuse.
+    // The public access block may be newer than a public policy or ACL, and would refuse them if it were set first.
     const unblocked = wanted.publicAccessBlock && {
       ...wanted.publicAccessBlock,
       blockPublicAcls: false,
@@ -265,7 +268,10 @@ class BucketRestorer {
     }
   }
 
-  /** A file that has a history of its own gets at most the current version, since versions cannot be inserted. */
+  /**
+   * If the file already has other versions in the cluster, restores at most the current one: older ones cannot be
+   * inserted.
+   */
   #planHistory(history: { saved: readonly Entry[]; present: readonly Listed[] }, target: Target): FileWrites {
     const { saved, present } = history;
     const current = present.at(-1)?.isDeleteMarker ? undefined : present.at(-1);

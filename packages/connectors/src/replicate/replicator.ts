@@ -50,7 +50,7 @@ export class Replicator {
   readonly #position: Omit<Checkpoint, "pending">;
   readonly #backlog: Backlog;
   readonly #totals = { copied: 0, deleted: 0, unchanged: 0, bytes: 0 };
-  /** Until this time, the replication counts as caught up with the feed. */
+  /** The replication counts as caught up with the feed until this time. */
   #feedIdleUntilMs = -Infinity;
   #givenUp = 0;
 
@@ -196,7 +196,7 @@ export class Replicator {
       if (stop.signal.aborted) return Infinity;
       const { code, message } = QuorumError.from(cause);
       const error = new QuorumError({ code, message: `cannot replicate ${name}: ${message}`, cause });
-      // The first refusal after a long outage must not inherit its back-off.
+      // Reset the back-off when an outage gives way to another kind of error.
       if (entry.error && isOutage(entry.error) && !isOutage(error)) entry.failures = 0;
       entry.error = error;
       const delayMs = retries.delayMs(error, (entry.failures += 1));

@@ -16,10 +16,13 @@ export const metaPrefix = "x-amz-meta-";
 /** Headers that a copy can do without, and the attributes that they come from. R2 refuses all tags. */
 export const optionalHeaders: Readonly<Record<string, string>> = { "x-amz-tagging": "s3:tags", expires: "expires" };
 
-/** Whether the store returns this header as it was sent. */
+/** Whether the store returns this header unchanged. */
 export type KeepsHeader = (name: string, value: string) => Promise<boolean>;
 
-/** What the gateway records about how an object is stored here. The target has its own storage and access rules. */
+/**
+ * Attributes that describe how the source stores an object. They are not copied: the target has its own storage and
+ * access rules.
+ */
 const localAttribute = /^s3:(content|acl|class|encryption)$/;
 const standardHeader = /^(cache-control|content-(disposition|encoding|language|type)|expires)$/;
 const headerName = /^[\w!#$%&'*+.^`|~-]+$/;
@@ -96,7 +99,10 @@ async function standardValue(name: string, text: string, keeps: KeepsHeader): Pr
   return (await fits(encoded)) ? encoded : undefined;
 }
 
-/** Amazon S3 reads metadata as Latin-1, and Garage refuses a signature over repeated spaces. */
+/**
+ * Whether text can be sent unencoded. Amazon S3 reads metadata as Latin-1, and Garage rejects the signature if a header
+ * has repeated spaces.
+ */
 async function arrivesIntact(sampleHeader: string, text: string, keeps: KeepsHeader): Promise<boolean> {
   if (unfitForHeader.test(text)) return false;
   if (/[^ -~]/.test(text) && !(await keeps(sampleHeader, 'inline; filename="é😀"'))) return false;

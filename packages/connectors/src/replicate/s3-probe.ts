@@ -58,7 +58,7 @@ export class S3Probe {
       return true;
     } catch (thrown) {
       if (QuorumError.from(thrown).retryable) throw thrown;
-      // The refusal counts as an answer only if the store accepts an ordinary object.
+      // The refusal says something about the probe only if the store accepts an ordinary object.
       await this.#s3.put(`${directory}ordinary`, Buffer.alloc(0));
       return false;
     } finally {

@@ -1,6 +1,6 @@
 /**
  * Serves one notification target: follows the change feed of every bucket that has rules for it, and posts the changes
- * that the rules ask for. A bucket's feed is read from the moment when it got its first rule for the target, so nothing is
+ * that match them. A bucket's feed is read from the moment its first rule for the target was added, so nothing is
  * missed while this process starts, or is down.
  */
 import { setMaxListeners } from "node:events";
@@ -49,7 +49,7 @@ export class Notifier {
   /** Runs until the signal is aborted. @throws what `save` throws; abort the signal then */
   async run(): Promise<void> {
     const { cluster, clock, signal } = this.#options;
-    // Every bucket listens to it.
+    // Each bucket adds a listener to the signal.
     setMaxListeners(0, signal);
     while (!signal.aborted) {
       for (const bucket of cluster.buckets.known()) {

@@ -21,7 +21,7 @@ export interface WebhookOptions {
   readonly signal: AbortSignal;
 }
 
-/** `configurationId` is the id of the bucket's rule that asks for the change, if there is one. */
+/** `configurationId` is the id of the bucket's rule that matched the change, if there is one. */
 type Notification = FileChange & { readonly configurationId?: string };
 
 const recordsLimit = 1000;

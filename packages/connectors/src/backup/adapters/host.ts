@@ -5,7 +5,7 @@ import { isNodeError } from "@quorumfs/platform";
 export interface ProcessName {
   readonly host: string;
   readonly pid: number;
-  /** Where `pid` is valid: containers can share a host name without seeing each other's processes. */
+  /** The PID namespace. Containers can share a host name without seeing each other's processes. */
   readonly namespace: string;
 }
 
