@@ -1,8 +1,9 @@
 /**
  * Keeps the files of one bucket up to date: takes a cursor, scans the bucket, and follows its change feed.
  *
- * Scan and feed take turns. Both read by quorum, and nothing that was read in one turn is applied in a later one, so
- * whatever is written last is the newest. Rows and progress share a transaction, so a crash costs no more than a batch.
+ * The scan and the feed alternate. Both read by quorum, and each applies what it has read before the other runs, so an
+ * older state never overwrites a newer one. Rows and progress share a transaction, so a crash costs no more than a
+ * batch.
  */
 import { type BucketInfo, type FileInfo, isCursorExpired } from "@quorumfs/client";
 import { BackOff, bucketId, pause, QuorumError, type Semaphore } from "@quorumfs/core";

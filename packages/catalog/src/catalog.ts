@@ -23,7 +23,7 @@ const lockPollMs = 1000;
 export async function runCatalog(options: CatalogOptions): Promise<void> {
   const { config, fs, signal, clock, random, log } = options;
   const { clusterId } = await fs.status({ signal });
-  // A mistyped name would remove the rows of the bucket that was meant.
+  // Check that the buckets exist: a mistyped name would delete the rows of the intended bucket.
   for (const name of config.buckets) await fs.buckets.info(name, { signal });
   const backOff = new BackOff(retryBackOff, random);
   while (!signal.aborted) {

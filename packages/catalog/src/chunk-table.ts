@@ -30,7 +30,7 @@ export async function fillChunks({ fs, database, signal }: Session): Promise<voi
         return [{ bucketId, ...(await fs.chunks(`${bucket}/${path}`, { signal })) }];
       } catch (thrown) {
         const error = QuorumError.from(thrown);
-        // A deleted file is about to lose its row.
+        // A file that is not found was deleted, and its row will be removed soon.
         if (error.code !== "not_found") failure ??= error;
         // Skip the rest of a bucket that we have no permission to read.
         if (error.code === "permission_denied" && bucketId === last.bucketId)

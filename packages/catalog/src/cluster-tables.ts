@@ -31,7 +31,7 @@ export async function storePartitions(query: Query, partitions: readonly Partiti
   );
 }
 
-/** Other buckets are removed with their files. Their past usage stays. */
+/** Deletes the rows of all other buckets and their files, but keeps their usage history. */
 export async function storeBuckets(query: Query, buckets: readonly BucketInfo[]): Promise<void> {
   const ids = buckets.map(({ id }) => id);
   const removed = await query<{ id: number }>("DELETE FROM bucket WHERE id <> ALL($1) RETURNING id", [ids]);

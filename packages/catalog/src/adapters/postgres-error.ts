@@ -10,7 +10,10 @@ const errorCodes: Readonly<Record<string, ErrorCode>> = {
   "42P07": "precondition_failed",
 };
 
-/** The server has become read-only, the role has lost its rights, or the tables are gone. Repeating the statement cannot help. */
+/**
+ * Errors that mean that the server has become read-only, the role has lost its rights, or the tables are gone. Retrying
+ * on the same connection cannot help.
+ */
 const endsSession = new Set(["25006", "42501", "42P01"]);
 
 /** Whether the connection is still usable. Unless the server itself has answered, its state is unknown. */

@@ -3,7 +3,7 @@ import pg from "pg";
 import { postgresError } from "./postgres-error.js";
 import type { PostgresServer } from "./postgres-url.js";
 
-// Counting the files of a very large bucket takes longest.
+// Long enough for the slowest query, which counts the files of a very large bucket.
 const queryTimeoutMs = 10 * 60_000;
 const keepAliveMs = 10_000;
 
@@ -26,7 +26,7 @@ export async function connectToPrimary(servers: readonly PostgresServer[]): Prom
   throw new QuorumError({ code: "unavailable", message: reasons.join("; ") });
 }
 
-/** A standby grants the catalog's lock and shows its tables, so it has to be asked. */
+/** A standby also grants the advisory lock and shows the tables, so ask explicitly whether the server is writable. */
 async function connectIfWritable(server: PostgresServer): Promise<pg.Client> {
   const client = await connect(server);
   try {

@@ -1,4 +1,7 @@
-/** Reads a PostgreSQL URL as libpq does. The library `pg` knows only one host, and takes most values of `sslmode` for `verify-full`. */
+/**
+ * Reads a PostgreSQL URL as libpq does. The library `pg` knows only one host, and treats most values of `sslmode` as
+ * `verify-full`.
+ */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { ConnectionOptions } from "node:tls";
@@ -108,7 +111,7 @@ function transportsOf(mode: string, setting: Setting, home: string | undefined):
     case "require":
       return [anyName];
     case "verify-ca":
-      // A public authority signs for anybody, so then the name has to be checked too.
+      // A public CA issues certificates to anyone, so without a private root the host name must be checked too.
       return [ca ? anyName : verified];
     case "verify-full":
       return [verified];

@@ -6,12 +6,12 @@ import { leavesSessionUsable, postgresError } from "./postgres-error.js";
 import { connectToPrimary } from "./postgres-primary.js";
 import { type PostgresServer, serversOf } from "./postgres-url.js";
 
-// Nearly all statements finish sooner.
+// A statement that runs longer than this triggers a failover check. Nearly all finish sooner.
 const failoverCheckMs = 5000;
 const sessionId = "pid || ' ' || extract(epoch FROM backend_start)";
 
-// Keepalives free the lock of a machine that has vanished. Every statement here is meant to use an index, also while a
-// table grows faster than its statistics.
+// Keepalives release the lock if the catalog's machine disappears. The planner is steered to indexes, because a table
+// can grow faster than its statistics are updated.
 const sessionSettings = `
   SET tcp_keepalives_idle = 10; SET tcp_keepalives_interval = 5; SET tcp_keepalives_count = 3;
   SET enable_seqscan = off; SET jit = off; SET timezone = 'UTC'`;
@@ -81,8 +81,8 @@ export async function connectPostgres(url: string): Promise<Database> {
 }
 
 /**
- * A server that has lost its power or its network does not close its connections, and a statement that it never answers looks like
- * a slow one. So a slow statement leads to a second connection, which shows whether the primary still has this session.
+ * Detects a failover. A server that loses power or its network does not close its connections, so a statement sent to
+ * it just looks slow. This opens a second connection and checks whether the primary still has our session.
  */
 async function isReplaced(servers: readonly PostgresServer[], session: string): Promise<boolean> {
   let client: pg.Client | undefined;
