@@ -25,8 +25,8 @@ export const segmentBytes = 8 * 1024 * 1024;
 // disk's cache, which fdatasync does there.
 const writesThrough = process.platform === "linux";
 
-// Larger frames always go through the thread pool, since they keep even a fast disk busy for long enough. They also
-// skip direct I/O, for which they would have to be copied.
+// Larger frames always go through the thread pool, since even a fast disk would block the main thread for too long.
+// They also skip direct I/O, for which they would have to be copied.
 const smallFrameBytesMax = 256 * 1024;
 
 export interface JournalOptions {

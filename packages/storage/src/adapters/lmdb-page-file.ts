@@ -103,7 +103,10 @@ export function pageFile(descriptor: () => number): PageFile {
 
 let slab = Buffer.alloc(0);
 
-/** Node.js does not pool buffers as large as a page, and allocating one costs as much as reading into it. */
+/**
+ * Cuts buffers from a slab. Node.js does not pool buffers as large as a page, and allocating one costs as much as
+ * reading into it.
+ */
 function allocate(length: number): Buffer {
   if (length > slabBytes / 4) return Buffer.allocUnsafe(length);
   if (slab.length < length) slab = Buffer.allocUnsafe(slabBytes);

@@ -273,7 +273,7 @@ describe("directory", () => {
     ["create", "EMFILE", undefined],
     ["link", "ENOSPC", undefined],
     ["makeDirectory", "ENOSPC", undefined],
-  ] as const)("a full disk fails %s with %s, and works again once there is space", async (operation, code, keys) => {
+  ] as const)("reports %s failing with %s as resource_exhausted, and recovers", async (operation, code, keys) => {
     const { directory, files, fileSystem } = await opened({ shelfFilesMax: 1, keys });
     await publish(files, "aa", Buffer.from("x"));
     fileSystem.failWhen((step) => (step.operation === operation ? code : undefined));
