@@ -1,7 +1,9 @@
 import * as portable from "@node-rs/crc32";
 import { loadFastCrc32c } from "./adapters/fast-crc32c.js";
 
-/** Processes that never see this much data do not load a second native module. */
+/**
+ * Only inputs of this size load the faster native module, so processes that handle only small data never pay for it.
+ */
 const fastBytesMin = 16 * 1024;
 
 let fastest: typeof portable.crc32c | undefined;

@@ -8,7 +8,7 @@ const base64 = /^[a-z0-9+/]+={0,2}$/i;
 /** Printable ASCII without leading or trailing whitespace, which HTTP would strip. */
 const plain = /^(?![ \t])[\t -~]*(?<![ \t])$/;
 
-/** Leaves words that are malformed, or in an unknown character set, as they are. */
+/** Decodes encoded words. Malformed ones, and those in an unknown character set, are left unchanged. */
 export function decodeWords(value: string): string {
   if (!value.includes("=?")) return value;
   return value.replace(adjacentWords, (words) => {
@@ -17,7 +17,7 @@ export function decodeWords(value: string): string {
   });
 }
 
-/** Leaves text that a header can carry as it is. */
+/** Encodes text, unless a header can carry it unchanged. */
 export function encodeWord(text: string): string {
   return plain.test(text) ? text : `=?UTF-8?B?${Buffer.from(text).toString("base64")}?=`;
 }

@@ -53,7 +53,7 @@ test.each(["3x", "2+1", "4+2", "3+5", "8+3", "16+2"])("%s survives every loss of
   expect(losses.filter((lost) => !rebuilds(scheme, shards, lost))).toEqual([]);
 });
 
-test("the widest scheme survives the loss of any eight shards in a row", () => {
+test("the widest scheme survives the loss of any eight consecutive shards", () => {
   const scheme = parseScheme("16+8");
   const shards = encode(
     scheme,
@@ -86,7 +86,7 @@ test("too few shards, or a number outside the scheme, are refused", () => {
 test.each([
   ["SIMD", createWorkspace],
   ["scalar", createScalarWorkspace],
-])("the %s loop gets every product right", (_, create) => {
+])("the %s loop computes every product correctly", (_, create) => {
   const workspace = create(512);
   const [source, target] = [firstFreeByte, firstFreeByte + 256];
   workspace.memory.set(numbers(256), source);

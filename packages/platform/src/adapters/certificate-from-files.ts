@@ -68,7 +68,7 @@ export async function certificateFromFiles(options: CertificateFromFilesOptions)
     get own() {
       return own;
     },
-    // It trusts only itself: another certificate from the same public authority proves nothing.
+    // Trust only this certificate: another one from the same public CA proves nothing.
     get authority() {
       return new X509Certificate(own.chain).toString();
     },

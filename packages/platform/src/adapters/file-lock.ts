@@ -124,7 +124,7 @@ function stateOf({ pid, start, boot }: Holder, proc: string): "gone" | "alive" |
   if (!Number.isInteger(pid) || pid < 1 || pid === process.pid) return "gone";
   const currentBoot = bootOf(proc);
   if (boot !== undefined && currentBoot !== undefined && boot !== currentBoot) return "gone";
-  // Read before the signal, so that the signal detects a process that exits in between.
+  // Read the start time before probing with signal 0, so that the probe detects a process that exits in between.
   const currentStart = startOf(pid, proc);
   try {
     process.kill(pid, 0);

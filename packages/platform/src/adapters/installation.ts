@@ -29,8 +29,8 @@ export function commandScript(command: CommandName): string {
 }
 
 /**
- * How to start Node.js for a server, since a script cannot change these once it runs. The first lines of each server's
- * script in `bin/` repeat them. A variable that the user has set takes precedence.
+ * Node.js options and environment variables for servers. A running script cannot change them. The first lines of each
+ * server's script in `bin/` repeat them. A variable that the user has set takes precedence.
  */
 export const serverRuntime = {
   // V8 counts I/O buffers as heap growth, and would mark a 20 MiB heap once per 15 MiB received. This raises the
@@ -40,8 +40,8 @@ export const serverRuntime = {
   environment: {
     // fsync runs on the libuv thread pool, and a DataNode has many in flight.
     UV_THREADPOOL_SIZE: "8",
-    // glibc would give each thread an arena, and each would keep the most that the compiler or LMDB ever needed there.
-    // A single arena saves a little more, but costs about 10 % more CPU time on a busy machine.
+    // By default glibc gives each thread its own arena, and each stays at the peak size that V8's compiler or LMDB ever
+    // needed. A single arena saves a little more, but costs about 10 % more CPU time on a busy machine.
     MALLOC_ARENA_MAX: "2",
   },
 } as const;

@@ -52,7 +52,8 @@ async function fileContent(path: string): Promise<Buffer> {
     const file = await open(path, "r");
     try {
       const { mode, uid } = await file.stat();
-      // As in ssh, a file of another user, such as a secret mounted into a container, is that user's to protect.
+      // As in ssh, permissions are checked only on our own files, not on another user's, such as a secret mounted into
+      // a container.
       if (process.getuid?.() === uid && (mode & 0o077) !== 0) {
         throw invalidArgument(`others can read the key file ${path}; run: chmod 600 ${path}`);
       }

@@ -47,7 +47,7 @@ export function privateFile(path: string, { bytesMax = Infinity }: { readonly by
   };
 }
 
-/** Without it, a power cut may undo the rename. */
+/** Without this sync, a power cut may undo the rename. */
 async function syncDirectory(path: string): Promise<void> {
   // Windows cannot fsync directories.
   if (process.platform === "win32") return;

@@ -8,7 +8,7 @@ import { certificateLeewayMs, parseCertificateName, type ProvedCaller, type TlsS
  */
 const trust = { allowPartialTrustChain: true };
 
-/** Prefers the cheapest cipher: nothing here needs a longer key. */
+/** Prefer AES-128, the cheapest cipher: nothing here needs a longer key. */
 const ciphers = ["TLS_AES_128_GCM_SHA256", ...DEFAULT_CIPHERS.split(":")].join(":");
 
 /** A source's TLS options and secure context for Node.js. The context is cached until the source changes. */

@@ -4,8 +4,8 @@
  * Multiplication distributes over XOR, so a byte's product is the XOR of the products of its two halves. Each half has
  * 16 values, and one SIMD instruction looks up 16 of them in a table of 16 bytes.
  *
- * The WebAssembly module is one short function, so it is assembled here and needs no build step. The numbers are those
- * of the specification's chapter "Binary Format".
+ * The WebAssembly module is one short function, so it is assembled here and needs no build step. The opcodes come from
+ * the chapter "Binary Format" of the WebAssembly specification.
  */
 import { multiply } from "./galois.js";
 
@@ -20,7 +20,8 @@ export interface Workspace {
 const tableBytes = 32;
 
 // Large buffers begin at or just after the start of a page. On AMD Zen, memcpy is several times slower if source and
-// target are nearly aligned like that, which doubled the codec's cost. So the caller's part begins in mid-page.
+// target are nearly aligned like that, which doubled the codec's cost. So the caller's memory starts in the middle of a
+// page.
 export const firstFreeByte = 256 * tableBytes + 2048;
 
 const wasmPageBytes = 64 * 1024;
@@ -78,7 +79,7 @@ const sized = (bytes: Code): Code => [...integer(bytes.length), ...bytes];
 const list = (...items: Code[]): Code => [...integer(items.length), ...items.flat()];
 const name = (text: string): Code => sized([...Buffer.from(text)]);
 
-// Each instruction follows its operands.
+// WebAssembly is a stack machine, so each instruction comes after its operands.
 const local = {
   get: (index: number): Code => [0x20, index],
   set: (index: number, value: Code): Code => [...value, 0x21, index],

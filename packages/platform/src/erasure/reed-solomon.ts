@@ -64,14 +64,17 @@ function inputAt(slot: number): number {
   return firstFreeByte + slot * sliceBytes;
 }
 
-/** Returns a function that gives, for any shard, the factors by which it is a sum of the given k shards. */
+/**
+ * Returns a function that expresses any shard as a linear combination of the given k shards, and returns its
+ * coefficients.
+ */
 function solve(given: readonly number[]): (number: number) => readonly number[] {
   const k = given.length;
   const unit = (one: number) => given.map((_, at) => (at === one ? 1 : 0));
   const fromData = (s: number) => (s < k ? unit(s) : given.map((_, j) => divide(s, s ^ j)));
 
-  // Gaussian elimination. A row has k factors for the data shards, then k for the given shards. Every pivot row is an
-  // equation whose terms add up to zero, so adding it to another row does not change what that row adds up to.
+  // Gaussian elimination. A row has k coefficients for the data shards, then k for the given shards. The terms of a
+  // pivot row sum to zero, so adding it to another row does not change that row's value.
   const pivots: { readonly column: number; readonly row: readonly number[] }[] = [];
   const eliminate = (start: readonly number[]) =>
     pivots.reduce((row, pivot) => {
