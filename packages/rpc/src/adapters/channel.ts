@@ -205,7 +205,7 @@ export class GrpcChannel implements Channel {
       address: this.address,
       timeoutMs: options.timeoutMs,
       cancelled: watch.cancelled,
-      // A call that got a connection reports its peer; one that did not reports the target.
+      // `getPeer` returns the target until the call gets a connection, and the peer's address afterwards.
       sent: call.getPeer() !== this.#target,
     };
     return fromStatus(failure, failed, error);

@@ -99,7 +99,7 @@ export class ClientDuplex<Out, In> implements Duplex<Out, In> {
   #takeStatus(headers: IncomingHttpHeaders): void {
     const failure = failureOf(headers);
     this.#status = failure ?? "ok";
-    // Messages that preceded a failure are delivered in this turn; paused ones are not waited for.
+    // Defer the failure, so that messages received before it are delivered first, unless the reader is paused.
     if (failure !== undefined) setImmediate(() => this.#finish());
     else if (!this.#messages.isRead) this.#stream.resume();
   }

@@ -6,7 +6,7 @@ import { type CancelSignal, type Duplex, duplexRoute, invalidArgument, QuorumErr
 import { ChunkServiceService, ControlServiceService } from "@quorumfs/proto";
 
 const directPaths: ReadonlySet<string> = new Set([
-  // Large writes make these calls to several nodes, unless they travel on a lane.
+  // Large writes make these calls to several nodes when no lane (see `lane.ts`) carries them.
   ChunkServiceService.statChunks.path,
   ChunkServiceService.keepChunks.path,
   // Leader elections wait for this call.

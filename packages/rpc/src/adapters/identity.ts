@@ -17,7 +17,7 @@ export function identityFromMetadata(metadata: Metadata): ReadonlyMap<string, st
   return identity;
 }
 
-/** The same from the headers of a call. */
+/** Like {@link identityFromMetadata}, for a call's raw headers. */
 export function identityFromHeaders(headers: IncomingHttpHeaders): ReadonlyMap<string, string> {
   const identity = new Map<string, string>();
   for (const [key, value] of Object.entries(headers)) {

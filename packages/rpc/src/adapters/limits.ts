@@ -15,8 +15,8 @@ export const streamWindowBytes = 1024 * 1024;
  */
 export const connectionWindowBytes = 8 * 1024 * 1024;
 /**
- * What a connection may hold before it refuses new streams, in MB. Node's default of 10 is less than the window above
- * plus the streams' pending writes; each of these has its own bound.
+ * The memory that a connection may use before it refuses new streams, in MB. Node's default of 10 is less than the
+ * window above plus the streams' pending writes; each of these has its own bound.
  */
 export const sessionMemoryMbMax = 64;
 /** Concurrent calls on one connection. The SDK and peers need a dozen; the limit also applies to other gRPC clients. */
@@ -72,7 +72,7 @@ const channelOptions: ChannelOptions = {
   "grpc.initial_reconnect_backoff_ms": 100,
   // With the default of two minutes, a node would stay unreachable long after it is back.
   "grpc.max_reconnect_backoff_ms": 1_000,
-  // The default DNS interval of 30 s would do the same to a node that comes back at another address.
+  // The default DNS interval of 30 s would likewise delay reconnecting to a node whose address has changed.
   "grpc.dns_min_time_between_resolutions_ms": 1_000,
   // Every channel has its own connection, so that bulk data delays no vote.
   "grpc.use_local_subchannel_pool": 1,
@@ -103,7 +103,8 @@ export function channelOptionsFor({ purpose, server }: Pick<ConnectOptions, "pur
 export const serverOptions: ChannelOptions = {
   ...messages,
   "grpc.keepalive_time_ms": keepAliveMs,
-  // A server cannot tell bulk connections from others. A client that waits for votes has its own, shorter timeout.
+  // A server cannot tell bulk connections from others, so it uses the long timeout for all. Vote connections get a
+  // shorter one from the client's side.
   "grpc.keepalive_timeout_ms": bulkKeepAliveTimeoutMs,
   "grpc.max_concurrent_streams": concurrentStreamsMax,
 };

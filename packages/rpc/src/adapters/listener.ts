@@ -117,8 +117,8 @@ class Acceptor {
   async close(graceMs: number): Promise<void> {
     this.#isClosing = true;
     const closed = new Promise<void>((resolve) => this.#net.close(() => resolve()));
-    // A session closes when its last call has ended. grpc-js alone does not wait for that from Node.js 24 on, where closing
-    // an HTTP/2 server begins to close its sessions, too.
+    // Wait for the sessions, each of which closes after its last call. grpc-js does not wait on Node.js 24 and later,
+    // where closing an HTTP/2 server also starts to close its sessions.
     const calls = this.#sessions.ended();
     const shutdown = new Promise<void>((resolve) => this.#server.tryShutdown(() => resolve()));
     await within(Promise.all([shutdown, calls, this.#bulk.drain()]), graceMs);

@@ -40,7 +40,7 @@ export class ServerDuplex<Out, In> implements ServedDuplex<Out, In> {
       if (!stream.closed && !stream.destroyed) stream.sendTrailers(this.#trailers);
     });
     stream.on("close", () => this.#gone());
-    // A disconnecting client first looks like a half-close; the disconnect shows a moment later.
+    // A client's disconnect looks like a half-close at first, so wait a moment to tell them apart.
     stream.on("end", () => setImmediate(() => this.#messages.whenRead(() => this.#tell(undefined))));
     // Acknowledge the call at once.
     stream.respond(responseHeaders, { waitForTrailers: true });

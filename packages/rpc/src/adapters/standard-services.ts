@@ -17,7 +17,7 @@ export class StandardServices {
     this.#log = options.log;
   }
 
-  /** @returns what a call of this path has to wait for, if anything; never rejects */
+  /** @returns a promise that a call to this path must await, or undefined; it never rejects */
   readonly loadFor = (path: string): Promise<void> | undefined => {
     if (path.startsWith("/grpc.health.")) return this.#once("health", () => this.#addHealth());
     return path.startsWith("/grpc.reflection.") ? this.#once("reflection", () => this.#addReflection()) : undefined;

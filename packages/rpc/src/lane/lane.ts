@@ -55,13 +55,13 @@ export const queuedMaxDefault = 4096;
 export const batchBytesMaxDefault = 256 * 1024;
 // A peer that has not answered a new stream's first, empty frame by then counts as unreachable.
 const openTimeoutMs = 3000;
-// A silent peer that owes replies is probed, since it may only be slow. If it does not answer the probe either, it is
-// hung or cut off. Three seconds is what the cluster takes to mark a node down.
+// A peer that stays silent with calls outstanding is probed, since it may only be slow. If it does not answer the probe
+// either, it is hung or cut off. The cluster also takes three seconds to mark a node down.
 const silenceAskedMs = 1000;
 const silenceMaxMs = 3000;
 // Deadlines are watched by one timer for all calls, which fires no more often than this.
 const sweepMinMs = 5;
-// Nagle's algorithm, with limits: a few slow calls cause no delay, and many delay a request by no more than this.
+// Limits on Nagle-style batching: requests linger only if this many calls are in flight, and only for a bounded time.
 const lingerInFlightMin = 4;
 const lingerMs = 5;
 
@@ -103,9 +103,9 @@ export class Lane<Request extends LaneMessage, Response extends LaneMessage, Req
   #denial: QuorumError | undefined;
   #cancelSweep: CancelTimer | undefined;
   #sweepAtMs = Infinity;
-  /** Runs while the peer owes a reply. */
+  /** Cancels the watchdog timer, which runs while a reply is outstanding. */
   #cancelWatch: CancelTimer | undefined;
-  /** Since when the peer has been silent while owing a reply; undefined if it owes none. */
+  /** When the peer's silence began, while a reply is outstanding; undefined otherwise. */
   #owesSinceMs: number | undefined;
   readonly #flush = (): void => {
     this.#flushing = false;
@@ -326,7 +326,7 @@ export class Lane<Request extends LaneMessage, Response extends LaneMessage, Req
   #watchSilence(): void {
     const { clock, pack } = this.#options;
     this.#owesSinceMs = clock.nowMs();
-    // Calls may time out meanwhile, but the peer still owes a reply.
+    // The watchdog keeps running even if the calls time out, since the peer has still not replied.
     const look = (): void => {
       this.#cancelWatch = undefined;
       if (this.#owesSinceMs === undefined) return;
@@ -406,8 +406,8 @@ export class Lane<Request extends LaneMessage, Response extends LaneMessage, Req
   }
 }
 
-// A peer that restarts is back within a second or two; 50 ms keeps the first attempts close, and one attempt per
-// second costs nothing even if the peer never comes back.
+// A peer that restarts is back within a second or two; 50 ms makes the first retries quick, and one attempt per second
+// costs nothing even if the peer never comes back.
 const reconnectBounds = { firstMs: 50, longestMs: 1000 };
 
 // A full queue drains in one or two of the peer's event loop turns.

@@ -20,9 +20,9 @@ import {
 import { type Cluster, ControlServiceService, type FindLeaderResponse } from "@quorumfs/proto";
 import { type FoundLeader, searchLeader } from "./leader-search.js";
 
-/** About as long as the SuperNodes take to give up on their leader. */
+/** About as long as the SuperNodes take to detect that their leader has failed. */
 const checkEveryMs = 600;
-/** Each redirect is one change of leader during a call. */
+/** Each redirect means that the leader changed during the call. */
 const redirectsMax = 5;
 const learnedMax = 20;
 
@@ -37,7 +37,7 @@ export interface LeaderChannelOptions {
 /** A running call. Its signal is aborted by the caller, or by a change of leader. */
 interface OpenCall {
   readonly options: CallOptions;
-  /** Turns the cancellation by a change of leader into `unavailable`. */
+  /** Converts a cancellation that was caused by a change of leader into `unavailable`. */
   explain(thrown: unknown): QuorumError;
   end(): void;
 }
@@ -129,7 +129,7 @@ export class LeaderChannel implements Channel {
     }
   }
 
-  /** Goes to the leader that the last call has found. */
+  /** Opens the stream to the last known leader, without a new search. */
   duplex<Request, Response>(method: Method<Request, Response>, options: CallOptions): Duplex<Request, Response> {
     const channel = this.#channelTo(this.address);
     const call = this.#open(options);
@@ -210,7 +210,8 @@ export class LeaderChannel implements Channel {
     for (const call of [...this.#calls]) call.abort();
     for (const [address, channel] of this.#channels) {
       if (address === leader.address) continue;
-      // The next search connects afresh, instead of waiting out a back-off or a connection that has silently died.
+      // Close the channel, so that the next search connects afresh instead of waiting for a back-off or on a dead
+      // connection.
       channel.close();
       this.#channels.delete(address);
     }

@@ -5,7 +5,7 @@ import type { FindLeaderResponse } from "@quorumfs/proto";
 /** The likely leader is asked this much earlier than the others, so a hung one delays the search by only this much. */
 const headStartMs = 100;
 const askEveryMs = 100;
-/** Several times as long as a takeover. */
+/** Several times as long as a leader failover. */
 const searchTimeoutMs = 4000;
 
 export interface FoundLeader {

@@ -1,6 +1,6 @@
 /**
  * A manifest as stored in records and sent in votes: CRC-32C of what follows (4 bytes, little-endian), then the message
- * `Manifest`. The checksum goes with it from the client's memory to the last disk.
+ * `Manifest`. The checksum is end-to-end: the client computes it, and every replica stores it.
  */
 import { type Extent, type Manifest, QuorumError } from "@quorumfs/core";
 import { type Extent as ExtentMessage, Manifest as ManifestMessage } from "@quorumfs/proto";

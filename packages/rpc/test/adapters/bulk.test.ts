@@ -36,7 +36,7 @@ function connect(address: string): Channel {
 
 const contents: Buffer[] = [];
 
-/** Bytes that are different at every place of every message. Made once: all streams send the same. */
+/** Content that differs by message and by offset. Cached, since all streams send the same. */
 function contentOf(message: number): Buffer {
   const known = contents[message];
   if (known) return known;
@@ -45,7 +45,7 @@ function contentOf(message: number): Buffer {
   return data;
 }
 
-/** Sends messages as long as the stream takes them; the tally says how many it took. */
+/** Sends messages until the stream signals backpressure, and counts them in the tally. */
 function pump<Out>(stream: Duplex<Out, unknown>, count: number, make: (index: number) => Out, done: () => void) {
   const tally = { sent: 0 };
   const go = (): void => {
@@ -88,7 +88,7 @@ function frameOf(message: Uint8Array): Buffer {
 
 interface Download {
   readonly stream: Duplex<ReadChunkRequest, ReadChunkResponse>;
-  /** Messages that came in, each as it was sent. */
+  /** The number of messages that arrived intact. */
   readonly received: Promise<number>;
 }
 

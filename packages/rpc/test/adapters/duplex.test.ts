@@ -187,7 +187,7 @@ test("pausing delays the remaining messages of a packet, and keeps their order",
   const ended = endOf(stream);
   stream.write({ text: "go" });
   await ten.promise;
-  // What the server sent has long arrived when it answers on another stream of the same connection.
+  // Once the server answers on another stream of this connection, its earlier messages must have arrived.
   await new Promise((resolve) => setImmediate(resolve));
   expect(texts).toHaveLength(10);
   stream.resume();

@@ -225,7 +225,7 @@ describe("resources", () => {
     });
     const answered = statusOf(post(session, echo.path).end(frame(Buffer.from('{"text":"x"}'))));
     expect(await answered).toBe("0");
-    // What the server's WINDOW_UPDATE for the connection has added up to, less what is not yet acknowledged.
+    // The connection window that the server has granted, minus the bytes that it has not acknowledged yet.
     expect(session.state.remoteWindowSize).toBeGreaterThan(connectionWindowBytes - 64 * 1024);
   });
 
@@ -237,14 +237,14 @@ describe("resources", () => {
       stream.end(frame(Buffer.from('{"text":"x"}')));
       return stream;
     });
-    // Calls of other connections are not held up, and are answered behind all that this one has sent.
+    // Calls on other connections are not blocked. Each also gives the server time to read what this one has sent.
     while (waiting < concurrentStreamsMax) await expectAlive();
     await expectAlive();
     expect(waiting).toBe(concurrentStreamsMax);
     for (const stream of streams) stream.close(constants.NGHTTP2_CANCEL);
   });
 
-  test("streams that are opened and reset at once, by the thousand, do no harm", async () => {
+  test("survives thousands of streams that are opened and reset at once", async () => {
     const session = http2();
     await new Promise<void>((resolve) => session.once("remoteSettings", () => resolve()));
     for (let round = 0; round < 20 && !session.destroyed; round += 1) {
@@ -257,8 +257,8 @@ describe("resources", () => {
     }
   });
 
-  test("a stream whose session fails in the packet that opens it does no harm", async () => {
-    // A server that was paused reads in one piece what a client sent before it gave up.
+  test("survives a session that fails in the same packet that opens a stream", async () => {
+    // Simulates a paused server, which reads in one piece everything that a client sent before giving up.
     const sent: Buffer[] = [];
     const recorder = new Duplex({ read() {}, write: (bytes: Buffer, _encoding, done) => done(void sent.push(bytes)) });
     const session = connectHttp2("http://localhost", { createConnection: () => recorder });

@@ -56,7 +56,7 @@ class Bench {
     });
   }
 
-  /** Calls, and lets the turn end. */
+  /** Makes the calls, then ends the event loop turn. */
   send(...texts: string[]): void {
     for (const text of texts) this.call(text);
     this.clock.endTurn();
@@ -320,7 +320,7 @@ describe("connecting", () => {
     expect(bench.streams).toHaveLength(2);
   });
 
-  test("probes a silent peer that owes a reply, and drops it if it does not answer", () => {
+  test("probes a silent peer with calls outstanding, and drops it if it does not answer", () => {
     const bench = upBench();
     bench.call("a", 60_000);
     bench.clock.advance(999);

@@ -35,7 +35,7 @@ export class FakeClock implements Clock {
     while (this.#turn.length > 0) for (const action of this.#turn.splice(0)) action();
   }
 
-  /** Moves time on, firing what comes due, in order. */
+  /** Advances the time, and fires due timers in order. */
   advance(byMs: number): void {
     const untilMs = this.#nowMs + byMs;
     this.endTurn();

@@ -3,7 +3,7 @@ import type { Duplex } from "@quorumfs/core";
 /** One end of a stream whose other end is the test. */
 export class FakeDuplex<Out, In> implements Duplex<Out, In> {
   readonly written: Out[] = [];
-  /** What `write` answers. */
+  /** The return value of `write`; false signals backpressure. */
   free = true;
   paused = false;
   cancelled = false;
@@ -53,7 +53,7 @@ export class FakeDuplex<Out, In> implements Duplex<Out, In> {
     this.#message(message);
   }
 
-  /** The transport takes more again. */
+  /** Ends the backpressure. */
   drain(): void {
     this.free = true;
     this.#drain();

@@ -13,7 +13,7 @@ export const systemClock: Clock = {
   },
 };
 
-/** Always in the middle: no jitter to account for. */
+/** Always returns 0.5, so that tests need not allow for jitter. */
 export const evenRandom: Random = { fraction: () => 0.5, bytes: (length) => new Uint8Array(length) };
 
 /** Keeps the events of level warn and error. */

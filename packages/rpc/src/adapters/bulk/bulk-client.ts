@@ -18,7 +18,7 @@ import { messageOf } from "../system-errors.js";
 import { bulkPaths, bulkProtocol, BulkStream } from "./bulk-stream.js";
 import { FramedSocket, type FrameHandler, type FrameKind, frameKinds } from "./framed-socket.js";
 
-/** After a connection on which the server never answered, calls use gRPC for at least this long. */
+/** If the server never answers on a bulk connection, calls fall back to gRPC for at least this long. */
 const distrustMs = 10_000;
 
 /** The bulk connections to one server. Each carries one call at a time, and is kept for the next. */
@@ -105,7 +105,7 @@ interface BulkConnectionOptions {
 class BulkConnection implements FrameHandler {
   readonly #options: BulkConnectionOptions;
   readonly #frames: FramedSocket;
-  /** Limits the time to connect, and then the time without a call. */
+  /** The connect timeout at first, and the idle timeout afterwards. */
   #timer: NodeJS.Timeout;
   #call: Pick<ClientCall<unknown, unknown>, "receive" | "finish"> | undefined;
   #isConnected = false;

@@ -21,8 +21,8 @@ import { FramedSocket, type FrameHandler, type FrameKind, frameKinds } from "./f
 const idleMs = 6 * bulkIdleMs;
 
 /**
- * A client starts a call only after it has read the previous answer, whose write callback may still be pending here. A
- * client that is further ahead is not reading its answers, which would pile up in memory.
+ * A client starts a call only after it has read the previous answer, whose write callback may still be pending here. So
+ * one unsent answer is normal. More mean that the client is not reading them, and they would pile up in memory.
  */
 const unsentAnswersMax = 1;
 
@@ -71,7 +71,7 @@ class ServedConnection implements FrameHandler {
   readonly #idleTimer = setTimeout(() => this.#closeIfIdle(), idleMs);
   /** The latest call. */
   #call: ServedCall | undefined;
-  /** From a `call` frame until the client's `end` frame. */
+  /** True from a `call` frame until the client's `end` frame. */
   #isReceiving = false;
   /** Calls that have ended, but whose last frame has not been written to the kernel yet. */
   #unsentAnswers = 0;

@@ -117,7 +117,7 @@ export class FramedSocket implements Reader {
     socket.uncork();
   };
 
-  /** Stops delivering frames. The socket is read until more arrives, so that a peer that hangs up is noticed. */
+  /** Stops delivering frames. Reading continues until more data arrives, so that a disconnect is still noticed. */
   pause(): void {
     this.#isPaused = true;
   }
