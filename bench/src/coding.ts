@@ -36,6 +36,8 @@ const spaceSizes = [mebibyte + 1, 1_500_000, chunkBytes + 60_000, 4 * chunkBytes
 const filesAtOnce = 4;
 const rounds = 3;
 const pollMs = 100;
+/** Longer than the DataNodes take to report, and to delete what they have dropped. */
+const quietMs = 1_500;
 const patienceMs = 300_000;
 
 export async function benchCoding(args: readonly string[]): Promise<void> {
@@ -104,11 +106,16 @@ interface Setting {
 }
 
 async function measureSpace(setting: Setting, fileBytes: number, files: number): Promise<object> {
-  const { cluster, scheme } = setting;
+  const { cluster, client, scheme } = setting;
   const before = await chunkFileBytes(cluster);
   const names = Array.from({ length: files }, (_, index) => `coded/space/${fileBytes}/${index}`);
   await storeCoded(setting, names, fileBytes);
-  const diskBytesPerByte = rounded(((await chunkFileBytes(cluster)) - before) / (files * fileBytes), 3);
+  const after = await until("the dropped copies are deleted", async () => {
+    const bytes = await chunkFileBytes(cluster);
+    await sleep(quietMs);
+    return bytes === (await chunkFileBytes(cluster)) && isIdle(await codingOf(client)) && bytes;
+  });
+  const diskBytesPerByte = rounded((after - before) / (files * fileBytes), 3);
   return { scheme: scheme.name, fileBytes, files, diskBytesPerByte };
 }
 
@@ -179,12 +186,14 @@ async function storeCoded({ client, scheme }: Setting, names: readonly string[],
   // Each file may end in a chunk that is too small to be coded.
   const leastBytes = (names.length * (fileBytes - 64 * 1024) * (scheme.data + scheme.parity)) / scheme.data;
   await until("the files are coded", async () => {
-    const { shardBytes, waitingBytes, convertingBytes, leavingBytes, scanning } = await codingOf(client);
-    return (
-      shardBytes - before.shardBytes >= leastBytes && waitingBytes + convertingBytes + leavingBytes === 0 && !scanning
-    );
+    const coding = await codingOf(client);
+    return coding.shardBytes - before.shardBytes >= leastBytes && isIdle(coding);
   });
   return (names.length * fileBytes) / mebibyte / ((performance.now() - startedMs) / 1000);
+}
+
+function isIdle({ scanning, waitingBytes, convertingBytes, leavingBytes }: CodingInfo): boolean {
+  return !scanning && waitingBytes + convertingBytes + leavingBytes === 0;
 }
 
 async function rateOf(
