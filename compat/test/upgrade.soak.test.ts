@@ -109,6 +109,24 @@ test(
     const kept = [];
     for await (const { size, lock } of newClient.versions("vault")) if (lock) kept.unshift(size);
     expect(kept).toEqual(sizes);
+
+    // Old clients know nothing of shards. The replica that they ask assembles the chunk.
+    await newClient.buckets.create("coded", { store: { scheme: "2+1", afterMs: 0 } });
+    const coded = contentOf({ path: "coded", size: 4 * 2 ** 20 + 300_001 });
+    await oldClient.put("coded/a", coded);
+    await until("the copies have been replaced by shards", async () => {
+      const { coding } = await newClient.status();
+      return coding.shards === 6 && coding.waitingBytes + coding.convertingBytes + coding.leavingBytes === 0;
+    });
+    for (const id of [undefined, ...ids]) {
+      await servers.get(`datanode-${id}`)?.stop("SIGKILL");
+      expect(coded.equals((await oldClient.get("coded/a")).content)).toBe(true);
+      const range = await oldClient.get("coded/a", { offset: 2_000_000, length: 2_400_000 });
+      expect(coded.subarray(2_000_000, 4_400_000).equals(range.content)).toBe(true);
+      if (id === undefined) continue;
+      await dataNode(newRoot, id);
+      await untilInSync(newClient);
+    }
   },
   3 * patienceMs,
 );
