@@ -24,7 +24,7 @@ export interface CachedAccessKeysOptions {
   readonly log: Log;
 }
 
-// A restarting SuperNode is back within seconds, and retries during a long outage do not fill any log.
+// Short enough to notice a restarted SuperNode within seconds, and long enough not to flood logs during an outage.
 const retryBounds = { firstMs: 100, longestMs: 5_000 };
 
 /**
@@ -160,7 +160,7 @@ export class CachedAccessKeys {
     if (this.#problem !== undefined) log.info("access.followed", { revision: set.revision });
     this.#problem = undefined;
     this.#unconfirmedSinceMs = undefined;
-    // Day keys are refreshed before they run out, without a change of revision.
+    // Signing keys for single days are refreshed before they expire, without a new revision.
     if (known?.revision === set.revision && !set.credentials.some(({ dayKeys }) => dayKeys)) return;
     this.#install(set);
     try {

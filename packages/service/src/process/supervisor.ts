@@ -77,12 +77,12 @@ export class Supervisor<Child extends Supervised> {
     }
     await this.close();
     const errors = address.flatMap((one) => (one.status === "rejected" ? [QuorumError.from(one.reason)] : []));
-    // A service manager should try again if that may help any of them.
+    // Prefer a temporary error, so that a service manager retries if that could help any of the processes.
     throw errors.find(({ code }) => !permanent.includes(code)) ?? QuorumError.from(errors[0]);
   }
 
   /**
-   * Starts a process, and restarts it whatever the cause of its failure, for example because its disk may be mounted or
+   * Starts a process, and restarts it after any failure, even a permanent one, since its disk may be mounted or
    * replaced at any time.
    *
    * @returns the first attempt

@@ -30,7 +30,7 @@ export function settingsFromEnvironment(
   return found;
 }
 
-/** Takes several values: by giving the flag again, or separated by commas in the environment. */
+/** Whether the flag takes several values: repeated on the command line, or comma-separated in the environment. */
 export function isList(option: Options): boolean {
   return option.type === "array" || option.array === true;
 }

@@ -12,7 +12,8 @@ export interface SortedConnections {
 
 /** Lets an HTTP server also serve TLS on the port that it listens on. */
 export function sortConnections(server: Server, source: TlsSource, log: Log): SortedConnections {
-  // A second server that is not listening would honour neither its timeouts nor `closeAllConnections`.
+  // Hand TLS connections to this same server. A second one, which would not be listening, would ignore its timeouts and
+  // `closeAllConnections`.
   const listeners = server.listeners("connection");
   server.removeAllListeners("connection");
   const serve = (socket: Socket): void => {

@@ -117,7 +117,7 @@ function eventLoop(metrics: Metrics): void {
     name: "nodejs_eventloop_lag_max_seconds",
     help: "Longest event loop delay since the previous scrape.",
     read: () => {
-      // Declared last, so read last.
+      // Reset the histogram here: this metric is declared last, so it is also read last.
       const worst = seconds(delays.max);
       delays.reset();
       return worst;

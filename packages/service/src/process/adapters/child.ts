@@ -25,7 +25,7 @@ export interface Child {
   readonly running: boolean;
   /** The URL of a SuperNode's console. Set by the time the child is ready. */
   readonly consoleUrl: string | undefined;
-  /** Whether its service has ended by itself, as a node does that was removed from its cluster. */
+  /** Whether its service stopped by itself, for example because the node was removed from its cluster. */
   readonly hasEnded: boolean;
   kill(signal: "SIGTERM" | "SIGKILL" | "SIGSTOP" | "SIGCONT"): void;
   /** Asks it to stop, and kills it if that takes longer than `graceMs`. Resolves when it has exited. */

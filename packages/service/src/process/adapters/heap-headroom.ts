@@ -8,7 +8,7 @@ import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
 /** Above this, V8's own choice leaves enough headroom. */
 const smallHeapBytes = 64 * 1024 * 1024;
 
-/** The most that V8 would choose by itself. */
+/** The highest growth that V8 would choose by itself. */
 const growthPercent = 300;
 
 const checkEveryMs = 1000;

@@ -24,7 +24,7 @@ export interface Binary<S extends Settings, Config> extends ParseOptions<S> {
   readonly start: (config: Config) => Promise<Running>;
 }
 
-/** Longer than any server's own grace period; a process that still runs by then will not end by itself. */
+/** Longer than any server's own grace period; a process that is still running by then is stuck. */
 const closeTimeoutMsDefault = 15_000;
 
 /**
@@ -43,10 +43,10 @@ export async function runBinary<S extends Settings, Config>(binary: Binary<S, Co
     if (parsed.printConfig) return print(JSON.stringify(config, undefined, 2));
     // Until the service is up there is nothing to shut down gracefully, so a signal exits at once.
     const signalWatch = new SignalWatch();
-    // The clock's timers do not keep the process alive, and a binary may wait for nothing but a retry or its signal.
+    // Keep the process alive: the clock's timers do not, and a binary may be waiting only for a retry or a signal.
     setInterval(() => undefined, 2 ** 30);
     await serve(await binary.start(config), signalWatch);
-    // Timers and sockets of libraries must not keep a process alive whose work is done.
+    // Exit explicitly, since timers and sockets in libraries could keep the process alive.
     process.exit(0);
   } catch (thrown) {
     const error = QuorumError.from(thrown);
@@ -74,7 +74,7 @@ class SignalWatch {
     for (const [signal, exitCode] of signals) process.on(signal, () => this.#onSignal(exitCode));
   }
 
-  /** Resolves at the next signal, which then does nothing else. Those after it end the process at once. */
+  /** Resolves at the next signal instead of exiting. Any later signal ends the process at once. */
   next(): Promise<void> {
     return new Promise((resolve) => {
       this.#onSignal = () => {
@@ -100,7 +100,8 @@ async function serve(running: Running, signalWatch: SignalWatch): Promise<void> 
   let failure: { readonly thrown: unknown } | undefined;
   try {
     const hasEnded = await Promise.race([signalled.then(() => false), running.ended?.then(() => true) ?? signalled]);
-    // The exit code is 0 after a signal, too, and a parent restarts the process only then.
+    // Tell the parent that the service ended by itself. It restarts a child that exits after a signal, and both cases
+    // have exit code 0.
     if (hasEnded && running.ready !== undefined && hasParent()) print("ended");
   } catch (thrown) {
     failure = { thrown };
