@@ -66,7 +66,7 @@ export class ClusterStore {
   /**
    * Installs `cluster` if it is newer than the current view. Resolves once it or a newer one is in effect.
    *
-   * @throws QuorumError `permission_denied` if it describes another cluster, or one that has given this node up
+   * @throws QuorumError `permission_denied` if it describes another cluster, or one that has declared this node lost
    */
   async install(cluster: Cluster): Promise<void> {
     const before = this.#view;

@@ -40,7 +40,10 @@ import { versioningFromWire } from "@quorumfs/rpc";
 export interface BucketView {
   readonly id: BucketId;
   readonly name: string;
-  /** Those that it was created with. While N changes they differ from group to group, so use a place's voters. */
+  /**
+   * The quorums that the bucket was created with. While N changes they differ by partition, so use a {@link
+   * FilePlace}'s voters.
+   */
   readonly quorums: QuorumSettings;
   readonly durability: "fsync" | "memory";
   /** Being deleted: its files can be read, and no longer changed. */
@@ -52,7 +55,7 @@ export interface BucketView {
   /** Undefined if it has never been versioned. */
   readonly versioning?: BucketVersioning | undefined;
   readonly objectLock?: ObjectLockSettings | undefined;
-  /** Undefined if its chunks have only ever been N copies. */
+  /** Its erasure coding settings; undefined if its chunks have only ever been N copies. */
   readonly store?: BucketStore | undefined;
   /** Undefined while its change feed is off. */
   readonly feed?: { readonly bucket: number; readonly epoch: number; readonly keepMs: number } | undefined;
@@ -102,7 +105,7 @@ export class ClusterView {
   readonly nodes: ReadonlyMap<NodeId, NodeView>;
   /** Nodes of an earlier release, which cannot hold every file; see `file-rules.ts`. */
   readonly earlierNodes: readonly number[];
-  /** Includes twins, which cannot be found by name. */
+  /** Includes twins (the hidden buckets of older versions), which cannot be found by name. */
   readonly buckets: ReadonlyMap<BucketId, BucketView>;
   readonly tlsMode: "off" | "optional" | "required";
   readonly #nodeNumbers: ReadonlySet<number>;
@@ -223,7 +226,7 @@ export class ClusterView {
     return voters;
   }
 
-  /** Whether a recovery is unfinished, in which acknowledged writes to this file may have been lost. */
+  /** Whether an unfinished recovery may have lost acknowledged writes to this file. */
   isAtRisk(bucket: BucketView, path: string): boolean {
     const partitions = this.#atRisk.get(bucket.id) ?? partitionsAtRisk(this.layout?.recovery, bucket.quorums);
     this.#atRisk.set(bucket.id, partitions);

@@ -77,7 +77,7 @@ export class Cluster {
     this.#options = options;
     this.#superNode = new SuperNode({ network, address: supernode, self, store, clock });
     const stop = () => options.onFatal(givenUpError());
-    // Otherwise, the node would serve for a moment at each start.
+    // Record this on disk. Otherwise the node would briefly serve again after each restart.
     const onGivenUp = () => void rememberFault(disk, "given_up").then(stop, stop);
     const peers = (this.peers = new Peers({ self, store, network, clock, random, log, lanes, onGivenUp }));
     const superNode = this.#superNode;

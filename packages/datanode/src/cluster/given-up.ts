@@ -1,7 +1,8 @@
 /**
- * Stops a node that comes back after the cluster has recovered without it (PROTOCOL.md, "Recovery").
+ * Stops a node that comes back after the cluster has declared it lost and recovered without it (PROTOCOL.md,
+ * "Recovery").
  *
- * Such a node must not serve: together with other returning nodes it may have quorums, and would run a second cluster.
+ * Such a node must not serve: together with other returning nodes it could form quorums, which would be a split brain.
  * It must also keep its store, which may hold the only copy of some files. So it neither follows the new layout, under
  * which it would delete its partitions, nor starts again with an empty store.
  */
@@ -15,7 +16,7 @@ export function wasGivenUp(
   return node !== undefined && (layout?.recovery?.lostNodes.includes(node) ?? false);
 }
 
-/** Has no `storeFault`, so the store stays as it is. */
+/** The error has no `storeFault`, so the store is not set aside. */
 export function givenUpError(): QuorumError {
   const message =
     "the cluster has recovered without this DataNode, so it cannot join again. Its data directory was not changed, and may " +
@@ -24,8 +25,8 @@ export function givenUpError(): QuorumError {
 }
 
 /**
- * Tells these nodes why their streams are refused, since their own SuperNode may not know. The id that a caller claims is
- * enough: the answer stops only the caller.
+ * Rejects calls from nodes that were declared lost and tells them why, since their own SuperNode may not know. The
+ * caller's id need not be verified, because the answer stops only the caller.
  */
 export function refuseGivenUp(routes: readonly Route[], store: { readonly view: ClusterView }): readonly Route[] {
   return routes.map((route): Route => {

@@ -197,7 +197,7 @@ export class LocalPartitions implements ViewCompanion {
   #roleIn(view: ClusterView | undefined, partition: PartitionId): "holds" | "joins" | "none" {
     const role = roleAt(view?.layout, partition, this.#options.self.member?.nodeId);
     const isHeir = role === "holds" && assignmentAt(view?.layout, partition)?.survivors === true;
-    // A node that a recovery gives a partition which it does not hold begins with nothing, like one that joins.
+    // If a recovery assigns this node a partition that it does not hold, it starts empty, like a joining node.
     return isHeir && this.#written.get(partition)?.state !== "held" ? "joins" : role;
   }
 

@@ -36,9 +36,9 @@ export class Peer {
   contentBytes = 0;
   /** Whether the peer has announced support for `AcceptVote.record` on the current stream. */
   takesRecords = false;
-  /** The same for `ReplicaRequest.create`. */
+  /** Likewise, whether it supports `ReplicaRequest.create`. */
   takesCreates = false;
-  /** The same for `ReplicaRequest.range`. */
+  /** Likewise, whether it supports `ReplicaRequest.range`. */
   takesRanges = false;
   readonly #connect: (purpose: "votes" | "bulk") => Channel;
   readonly #votesChannel: Channel;

@@ -151,8 +151,8 @@ export class Refusals {
  * acknowledged a chunk, at least W - 1 are others. At most N - 1 - R others are down, which is at most W - 2 since R +
  * W > N, so a live node has the chunk.
  *
- * The others that are up must also hold enough shards of each scheme. Shards may still be on their way to the nodes that
- * the tables name, so it also waits until the others have checked their chunks, and found none unreadable.
+ * The others that are up must also hold enough shards of each scheme. Shards may not have reached their assigned nodes
+ * yet, so the others must also have checked their chunks and found none unreadable.
  *
  * @param cluster the SuperNode's current description
  */

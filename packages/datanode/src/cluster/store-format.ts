@@ -2,8 +2,9 @@
  * The format number of a DataNode's store. A store has none until it learns of a versioned bucket or a change of N, and
  * then has format 2. It has format 3 once a bucket may have shards.
  *
- * Earlier releases would take versioned records for damage and count votes wrongly, and they look for no format number. They do refuse to start on
- * a row of unknown length in the table `holdings`, so the number is kept there.
+ * Earlier releases must not open such a store: they would mistake versioned records for damage and miscount votes. They
+ * do not check a format number. They do refuse to start on a row of unknown length in the table `holdings`, so the
+ * number is kept there.
  */
 import { type Disk, QuorumError, type TableWrite } from "@quorumfs/core";
 import type { Cluster } from "@quorumfs/proto";

@@ -2,8 +2,8 @@
  * `--disks`: one DataNode process for each disk, and the rules for which disks may start.
  *
  * The main process never touches a disk, because any call on one may hang. Each child inspects its own disk and reports
- * what it found, and the main process decides. It keeps a roster in its data directory: a disk that is dead or not
- * mounted cannot tell its port, or that it once had a store.
+ * what it found, and the main process decides. It keeps a roster of the disks in its data directory, because a dead or
+ * unmounted disk cannot report its port, or whether it once had a store.
  */
 import { isAbsolute, relative, resolve } from "node:path";
 import { type Clock, invalidArgument, noop, pause, QuorumError } from "@quorumfs/core";
@@ -17,7 +17,7 @@ export interface RosterEntry {
   readonly path: string;
   /** From 1. It determines the ports. */
   readonly number: number;
-  /** What the path was when a DataNode last served from it; absent if none has. */
+  /** Whether the path was a mount point when a DataNode last served from it; absent if none ever has. */
   readonly usedAs?: "mount" | "directory";
 }
 

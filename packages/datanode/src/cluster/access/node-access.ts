@@ -71,7 +71,7 @@ export class NodeAccess {
       clock,
       log,
     });
-    // A node may have left, and TLS may be required by now.
+    // Check open streams again: in the new view a node may have left, or TLS may be required.
     this.#unsubscribe = store.onInstalled(() => this.#guard.recheck());
   }
 
@@ -110,7 +110,7 @@ export class NodeAccess {
     const { superNode } = this.#options;
     for await (const told of superNode.accessKeys(signal)) {
       yield accessKeySetOf(told);
-      // A SuperNode that missed a revocation must learn of it, or it would give the key to new nodes.
+      // Report revocations to a SuperNode that missed them, or it would hand the revoked key to new nodes.
       for (const [name, revokedAtMs] of this.#revocations.all) {
         const isTold = told.keys.every(({ key }) => key?.name !== name || key.revokedAtMs >= revokedAtMs);
         if (!isTold) await superNode.revokeAccessKey({ name, revokedAtMs });

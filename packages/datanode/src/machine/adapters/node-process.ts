@@ -25,7 +25,7 @@ export interface Slot {
   readonly number: number;
   readonly count: number;
   readonly machine: string | undefined;
-  /** Present with `--disks`. The child fills in what the main process does not know when it starts it. */
+  /** Present with `--disks`. The child fills in the fields that the main process does not know at spawn time. */
   readonly disk?: { readonly path: string; readonly onVolume?: number; readonly joinToken?: string | undefined };
 }
 
@@ -40,7 +40,7 @@ const slotVariable = "QUORUMFS_PROCESS_SLOT";
 /** Shorter than the 15 s that the main process is given to stop. */
 const killAfterMs = 12_000;
 
-/** A process that waits for a hanging disk outlives SIGKILL. */
+/** A process that is blocked on a hung disk survives SIGKILL, so stop waiting for it. */
 const giveUpAfterMs = killAfterMs + 1000;
 
 export function nodeSupervisor(log: Log): Supervisor<NodeProcess> {
@@ -114,7 +114,7 @@ export function askToStart(facts: DiskFacts): Promise<Siblings> {
   return new Promise((resolve) => process.once("message", (siblings: Siblings) => resolve(siblings)));
 }
 
-/** Asks the main process to stop this one, and to log why. Unlike this process, it can enforce that. */
+/** Asks the main process to log the reason and stop this one, which may be unable to exit by itself. */
 export function reportFailure({ code, message }: QuorumError): Promise<never> {
   send({ kind: "failed", code, message });
   return new Promise(noop);

@@ -28,7 +28,7 @@ export interface DisksOptions {
   readonly openLog: () => ProcessLog;
 }
 
-/** Only logged. Another process on that disk would hang as well. */
+/** A late inspection is only logged: a restarted process would hang on that disk too. */
 const inspectionLateMs = 30_000;
 
 /** @throws QuorumError if no disk can start */

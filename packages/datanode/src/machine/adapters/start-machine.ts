@@ -24,7 +24,7 @@ export async function startMachine<Config>(options: MachineOptions<Config>): Pro
 
   const roster = rosterFile(dataDirectory);
   const disks = (await roster.read()).map(({ path }) => path).join(",");
-  // An empty node would join at the first disk's port, and take that disk's place.
+  // Refuse to start without `--disks`: an empty node would join at the first disk's port, and replace that disk's node.
   if (disks !== "") {
     throw invalidArgument(`this service last ran with --disks ${disks}; set that again, or delete ${roster.path}`);
   }

@@ -4,10 +4,10 @@ import { type ChunkKey, chunkKeyBytes } from "../../store/chunks/chunk-key.js";
 /** Per queue: 128 GiB of chunks in about 15 MiB of memory. A later scan finds the rest again. */
 const queuedMax = 32_768;
 
-/** Chunks that have lost pieces are ranked by what they can still lose, and all others come last. */
+/** Queue priority: degraded chunks are ranked by how many more pieces they can lose, and all others get this rank. */
 const lastRank = 3;
 
-/** What a chunk adds to this node's status. */
+/** One chunk's contribution to this node's coding status. */
 export interface Tally {
   readonly waitingBytes?: number;
   readonly convertingBytes?: number;
@@ -15,18 +15,18 @@ export interface Tally {
   readonly degraded?: { readonly spare: number; readonly bytes: number } | undefined;
 }
 
-/** A chunk that needs another look. */
+/** A chunk that must be checked again. */
 export interface Task {
   readonly chunk: ChunkKey;
   /** By the monotonic clock. */
   readonly dueAtMs: number;
   /** How many more pieces the chunk can lose, if it has lost any. */
   readonly spare?: number | undefined;
-  /** Looks in a row that could not settle it. */
+  /** Consecutive checks that left it unfinished. */
   readonly attempts?: number;
-  /** Another holder finds the chunk old enough, or needs the space. */
+  /** Another holder has asked for it to be coded now, because it considers the chunk old enough or needs the space. */
   readonly isUrged?: boolean;
-  /** It only waits for its age. */
+  /** The chunk is only waiting to become old enough for coding. */
   readonly isYoung?: boolean;
   readonly obstacle?: string | undefined;
   readonly tally?: Tally;
@@ -34,17 +34,17 @@ export interface Task {
 
 type Totals = Pick<CodingStatus, "waitingBytes" | "convertingBytes" | "leavingBytes" | "degraded" | "obstacle">;
 
-/** The chunks that this node still has to look at, the least protected first. Its memory is bounded. */
+/** A bounded priority queue of the chunks that this node still has to check, least protected first. */
 export class Backlog {
   readonly #ready = Array.from({ length: lastRank + 1 }, () => new Map<string, Task>());
   readonly #later = new Map<string, Task>();
-  /** Taken, and not yet settled or put back. */
+  /** Tasks in progress: taken from the queue, and neither finished nor requeued. */
   #taken: readonly Task[] = [];
   #overflow = new Sum();
   /** The best rank and the earliest time among the tasks that did not fit. */
   #missed: { readonly rank: number; readonly dueAtMs: number } | undefined;
 
-  /** Whether no task is waiting, here or beyond the limit. */
+  /** Whether no task is waiting, including those that overflowed the queue. */
   get isEmpty(): boolean {
     return !this.#missed && this.#queues.every(({ size }) => size === 0);
   }
@@ -72,7 +72,7 @@ export class Backlog {
     for (const queue of this.#queues) queue.delete(name);
   }
 
-  /** Makes ready the tasks that are due, and with `isScarce` those that only wait for their age. */
+  /** Marks due tasks as ready. If space is scarce, also those that are only waiting to become old enough. */
   promote(nowMs: number, isScarce: boolean): void {
     for (const task of this.#later.values()) {
       if (task.dueAtMs <= nowMs || (isScarce && task.isYoung)) this.put({ ...task, dueAtMs: nowMs }, nowMs);
@@ -90,18 +90,18 @@ export class Backlog {
     return (this.#taken = taken);
   }
 
-  /** The tasks that were taken are settled, or have been put back. */
+  /** Call when the tasks from {@link take} have finished or been requeued. */
   release(): void {
     this.#taken = [];
   }
 
-  /** Whether tasks that did not fit are due, and more urgent than any that are here. */
+  /** Whether overflowed tasks are due and more urgent than any queued one, so that a scan must find them again. */
   needsScan(nowMs: number, isScarce: boolean): boolean {
     if (!this.#missed || (this.#missed.dueAtMs > nowMs && !isScarce)) return false;
     return this.#ready.slice(0, this.#missed.rank + 1).every(({ size }) => size === 0);
   }
 
-  /** A scan begins, and will find again what did not fit. */
+  /** Call when a scan begins, since it will find the overflowed tasks again. */
   forgetOverflow(): void {
     this.#overflow = new Sum();
     this.#missed = undefined;

@@ -1,4 +1,7 @@
-/** Takes chunks one step toward their target (PROTOCOL.md, "Erasure coding"), and says when to look at each again. */
+/**
+ * Moves chunks one step toward their target placement (PROTOCOL.md, "Erasure coding"), and schedules each one's next
+ * check.
+ */
 import { type Clock, includesPiece, type NodeId } from "@quorumfs/core";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { LocalNode } from "../../cluster/local-node.js";
@@ -7,11 +10,13 @@ import type { Tally, Task } from "./backlog.js";
 import type { PieceDelivery } from "./piece-delivery.js";
 import type { Finding, HeldChunk, Survey } from "./survey.js";
 
-// Most obstacles are over in a moment. A node that returns, or a new layout, starts a scan without waiting for these.
+// Most obstacles clear quickly. A returning node or a new layout triggers a scan without waiting for this back-off.
 const retryFirstMs = 500;
 const retryLongestMs = 30_000;
 
-/** By then the other replicas have their copies and the notice too, so that all agree on the driver. */
+/**
+ * Enough time for the other replicas to get their copies and the KEEP notice, so that all pick the same node to encode.
+ */
 const arrivalMs = 500;
 
 export interface ChunkReviewOptions {
@@ -30,7 +35,7 @@ export class ChunkReview {
     this.#options = options;
   }
 
-  /** For a scan: changes nothing. @returns tasks for the chunks that are not as they should be */
+  /** Checks chunks for a scan, without changing anything. @returns tasks for the chunks that need work */
   async assess(tasks: readonly Task[], signal: AbortSignal): Promise<readonly Task[]> {
     const { survey, clock } = this.#options;
     const findings = await survey.askOthers(await survey.lookHere(tasks), { withBlocks: false, signal });
@@ -41,26 +46,32 @@ export class ChunkReview {
     });
   }
 
-  /** For chunks that have just arrived or been kept: asks no other node. @returns tasks as {@link assess} */
+  /**
+   * Checks chunks that were just stored or first referenced, without asking other nodes. @returns tasks as {@link
+   * assess}
+   */
   async admit(tasks: readonly Task[]): Promise<readonly Task[]> {
     const { survey, clock } = this.#options;
     return (await survey.lookHere(tasks)).flatMap(({ task, targets, content, strays, youngForMs }) => {
       if (strays.length === 0) return [];
       const isYoung = youngForMs > 0 && targets.shards !== undefined && strays.every(({ key }) => !key.shard);
-      // Each replica has such a task.
+      // Every replica has a task for this chunk, so each reports only its share of the bytes.
       const share = content.size / targets.replicas;
       const tally = isYoung ? { waitingBytes: share } : { convertingBytes: share, leavingBytes: bytesOf(strays) };
       return [{ ...task, dueAtMs: clock.nowMs() + Math.max(arrivalMs, isYoung ? youngForMs : 0), isYoung, tally }];
     });
   }
 
-  /** Sends and drops what it can. @returns tasks for the chunks that need another look */
+  /**
+   * Sends missing pieces and drops surplus ones where possible. @returns tasks for the chunks that must be checked
+   * again
+   */
   async advance(tasks: readonly Task[], signal: AbortSignal): Promise<readonly Task[]> {
     const { store, survey, delivery } = this.#options;
     const look = async (some: readonly Task[], withBlocks: boolean) =>
       survey.askOthers(await survey.lookHere(some), { withBlocks, signal });
     const first = await look(tasks, true);
-    // Too few pieces are also what is left of a deleted file, on a node that has missed the notice.
+    // A chunk with too few pieces may just belong to a deleted file whose KEEP notice this node missed.
     const active = first.filter(({ step }) => step.send.length > 0 || step.spare === -1);
     const failures = await delivery.deliver(active, signal);
     const again = await look(
@@ -109,7 +120,7 @@ function tallyOf({ step, content, strays, reported }: Finding, self: NodeId): Ta
   const isDriver = step.driver === self;
   const degraded = isDriver && step.spare !== undefined ? { spare: step.spare, bytes: size } : undefined;
   if (step.isWaiting) {
-    // Copies are needed for now, and each of their holders reports its share.
+    // The chunk stays as copies for now, and each holder reports its share of the bytes.
     const copies = reported.filter(({ shard }) => !shard);
     const hasCopy = copies.some(({ node }) => node === self);
     return { degraded, waitingBytes: hasCopy ? size / copies.length : 0 };
@@ -118,12 +129,12 @@ function tallyOf({ step, content, strays, reported }: Finding, self: NodeId): Ta
   return { degraded, convertingBytes: isConverting ? size : 0, leavingBytes: bytesOf(strays) };
 }
 
-/** Once the target is complete, they can drop theirs. */
+/** The nodes with surplus pieces, which they can drop once the target is complete. */
 function holdersOfStrays({ step, reported }: Finding): readonly NodeId[] {
   return step.mayDrop ? reported.filter((piece) => !includesPiece(step.target, piece)).map(({ node }) => node) : [];
 }
 
-/** The driver may think the chunk too young, or may not know of it. */
+/** The node that should encode the chunk but has not: it may consider the chunk too young, or not know of it. */
 function lateDriver({ task, step }: Finding): readonly NodeId[] {
   const isLate = (task.attempts ?? 0) > 0 && step.missing.length > 0 && !step.isWaiting;
   return isLate && step.driver !== undefined ? [step.driver] : [];

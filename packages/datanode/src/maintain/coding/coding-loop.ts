@@ -1,6 +1,6 @@
 /**
- * Schedules a DataNode's share of erasure coding. Chunks come to its attention when they are kept, when another holder
- * asks, and in a scan of all chunks after each change of the cluster that can affect them.
+ * Schedules a DataNode's share of erasure coding. A chunk is queued when a version first references it, when another
+ * holder asks, and by a full scan after each relevant change of the cluster.
  */
 import { type CancelTimer, type Clock, holdersOf, type Log } from "@quorumfs/core";
 import type { CodingStatus } from "@quorumfs/proto";
@@ -18,13 +18,16 @@ import { ChunkReview } from "./chunk-review.js";
 import { PieceDelivery } from "./piece-delivery.js";
 import { Survey } from "./survey.js";
 
-/** Chunks that share their queries: about half a second of work, after which more urgent ones get their turn. */
+/**
+ * Chunks per batch, which share their queries to peers. A batch takes about half a second, so urgent chunks never wait
+ * long.
+ */
 const batchChunks = 32;
 
 /** How often waiting chunks are checked for being due. */
 const tickMs = 250;
 
-/** Beyond this many changed chunks that have not been looked at, a scan is cheaper. */
+/** With more changed chunks than this waiting to be checked, a full scan is cheaper. */
 const changedMax = 32_768;
 
 const stuckScanPauseMs = 60_000;
@@ -102,14 +105,14 @@ export class CodingLoop {
     this.#worker.wake();
   }
 
-  /** Whether this node is out of the layout, but may still have copies or shards that others must hold first. */
+  /** Whether this node has left the layout, but may still have copies or shards to hand over. */
   get hasPiecesToLeave(): boolean {
     const { self, store } = this.#options;
     if (this.#inputs === "" || holdersOf(store.view.layout).has(self.id)) return false;
     return this.#isLooking || this.#backlog.totals().leavingBytes > 0;
   }
 
-  /** Undefined while no bucket has a store. */
+  /** Undefined while no bucket uses erasure coding. */
   status(): CodingStatus | undefined {
     if (this.#inputs === "") return undefined;
     const done = { doneBytes: this.#doneBytes, bytesPerSecond: this.#rate() };
@@ -120,11 +123,11 @@ export class CodingLoop {
     return this.#isScanDue || this.#isScanning || this.#isAdmitting || this.#changed.length > 0;
   }
 
-  /** Scans leave time for the work that they find, also while a node keeps coming and going. */
+  /** Spaces scans apart, so that the work they find gets done even while a node is flapping. */
   #shouldScan(nowMs: number): boolean {
     const { endedAtMs, elapsedMs } = this.#lastScan;
     if (this.#isScanDue) return nowMs >= endedAtMs + elapsedMs;
-    // If the backlog is stuck, as when a node is down, another scan would only find the same.
+    // If the backlog is stuck, for example because a node is down, another scan would only find the same chunks.
     const pauseMs = this.#hasSettledSinceScan ? 4 * elapsedMs : Math.max(stuckScanPauseMs, 20 * elapsedMs);
     return nowMs >= endedAtMs + pauseMs && this.#backlog.needsScan(nowMs, this.#options.chunks.isScarce);
   }
@@ -149,7 +152,7 @@ export class CodingLoop {
       const tasks = backlog.take(batchChunks);
       if (tasks.length === 0) break;
       await this.#advance(tasks, signal);
-      // Neither a repair nor a disk that is filling up can wait for a quiet moment.
+      // Yield to clients, unless this is a repair or the disk is filling up.
       if (tasks[0]?.spare === undefined && !chunks.isScarce) await throttle.yieldToClients(signal);
     }
     if (this.#isScanDue || !backlog.isEmpty) this.#cancelTick = clock.after(tickMs, () => this.#worker.wake());
@@ -163,7 +166,7 @@ export class CodingLoop {
       this.#hasSettledSinceScan ||= left.length < tasks.length;
     } finally {
       this.#backlog.release();
-      // A task that has come in meanwhile is newer.
+      // Do not overwrite a newer task that was queued meanwhile.
       this.#putAll(left.filter(({ chunk }) => !this.#backlog.get(chunk)));
     }
   }
@@ -176,7 +179,8 @@ export class CodingLoop {
         const tasks = this.#changed.splice(0, findChunksMax).map((chunk) => ({ chunk, dueAtMs }));
         const admitted = await this.#review.admit(tasks);
         for (const { chunk } of tasks) {
-          // A task that knows more than a local look can is checked again, in case the chunk is gone.
+          // An existing task has information that a local check lacks. Keep it, but check it again in case the chunk is
+          // gone.
           const known = this.#backlog.get(chunk);
           if (known) this.#putAll([{ ...known, dueAtMs }]);
         }
@@ -248,7 +252,10 @@ export class CodingLoop {
   }
 }
 
-/** Everything in a view that decides where pieces belong or which can be reached. Empty while no bucket has a store. */
+/**
+ * A fingerprint of everything in a view that affects where pieces belong or which are reachable. Empty while no bucket
+ * uses erasure coding.
+ */
 function inputsOf({ buckets, shardTables, layoutNumber, nodes }: ClusterView): string {
   const stores = [...buckets.values()].flatMap(({ id, store }) => (store ? [{ id, store }] : []));
   if (stores.length === 0) return "";

@@ -18,7 +18,7 @@ import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import { NamedChunks } from "../../store/chunks/retention/named-chunks.js";
 import type { Finding } from "./survey.js";
 
-/** Each takes up to 12 MiB, and waits in turn for the network and for several disks. */
+/** Each chunk takes up to 12 MiB. Several at once overlap their waits for the network and the disks. */
 const chunksAtOnce = 4;
 
 const readTimeoutMs = 10_000;
@@ -41,7 +41,7 @@ export class PieceDelivery {
   }
 
   /**
-   * Sends what each finding's step asks for. A finding that asks for nothing only has its file checked.
+   * Sends the pieces that each finding lists. If it lists none, only checks that its file still needs the chunk.
    *
    * @returns why some of them failed
    */
@@ -89,7 +89,7 @@ export class PieceDelivery {
       }),
     );
     if (!file || receivers.size === 0) return;
-    // A piece counts only once its holder knows that a version names it.
+    // Send the KEEP notice too: a piece counts only once its holder knows that a version references it.
     await Promise.allSettled(
       [...receivers].map((node) => large.peers.keep(node, owner, file.value.version, file.ranges)),
     );
@@ -103,7 +103,7 @@ export class PieceDelivery {
     const { large, onDelivered } = this.#options;
     const { task, step, reported, content } = finding;
     for (const { node } of step.send) receivers.add(node);
-    // A piece that is there, but not known to be kept, lacks only the notice.
+    // A piece that exists but is not marked as referenced needs only the KEEP notice.
     const absent = step.send.filter((place) => !includesPiece(reported, place));
     if (absent.length === 0) return;
     const shards = absent.map(({ shard }) => shard);

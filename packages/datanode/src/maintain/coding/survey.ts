@@ -28,21 +28,21 @@ export interface SurveyOptions {
   readonly clock: Clock;
 }
 
-/** A chunk of which this node has an intact, kept piece. */
+/** A chunk of which this node has an intact piece that a version references. */
 export interface HeldChunk {
   readonly task: Task;
   readonly view: ClusterView;
-  /** Of the whole chunk. */
+  /** The size and checksum of the whole chunk. */
   readonly content: ChunkContent;
   readonly targets: ChunkTargets;
-  /** This node's kept pieces that the chunk's final form has no place for. */
+  /** This node's referenced pieces that are not part of the chunk's final placement. */
   readonly strays: readonly LocalPiece[];
   /** How long until it may be coded. */
   readonly youngForMs: number;
 }
 
 export interface Finding extends HeldChunk {
-  /** With our content, kept or not. */
+  /** The pieces whose content matches this node's, whether or not they are marked as referenced. */
   readonly reported: readonly ReportedPiece[];
   readonly step: CodingStep<NodeId>;
   /** Why the step cannot complete the chunk, if that is known. */
@@ -50,7 +50,7 @@ export interface Finding extends HeldChunk {
 }
 
 interface AskTerms {
-  /** Set it if the chunks are going to be read. */
+  /** Also fetches block checksums. Set it if the chunks are going to be read. */
   readonly withBlocks: boolean;
   readonly signal: CancelSignal;
 }
@@ -62,7 +62,7 @@ export class Survey {
     this.#options = options;
   }
 
-  /** The part that needs no other node. Chunks of which nothing usable is kept here are left out. */
+  /** The local half of the survey. Skips chunks of which this node has no intact, referenced piece. */
   async lookHere(tasks: readonly Task[]): Promise<readonly HeldChunk[]> {
     const { self, store, chunks, clock } = this.#options;
     const found = await chunks.pieces.find(
@@ -143,7 +143,9 @@ class Census {
     return this.#unasked([this.#self, ...[...copies, ...shards].map(({ node }) => node)]);
   }
 
-  /** A missing shard may still be on its former holder. With a copy at hand, it is not worth looking for. */
+  /**
+   * Further nodes to ask, since a missing shard may still be on its former holder. None if a full copy is available.
+   */
   get otherNodes(): readonly NodeId[] {
     const { step } = this.finding();
     const canBeFilled = step.missing.some(({ node }) => this.#hasAnswered(node));
@@ -166,7 +168,7 @@ class Census {
     if (reported.length === this.pieces.length) {
       return { ...this.held, reported, step, obstacle: this.#silenceAmong(step.missing) };
     }
-    // Only the manifest could tell which bytes are right, so spread neither.
+    // Only the manifest could tell which bytes are right, so replicate neither copy.
     const obstacle = "the copies of a chunk differ, since a client has sent different bytes under one upload id";
     return { ...this.held, reported, step: { ...step, send: [] }, obstacle };
   }

@@ -109,7 +109,10 @@ export class Leaving {
     if (!signal.aborted) for (const partition of due) this.#cleared.add(partition);
   }
 
-  /** The number of the layout in which this node joins the partition, or gets it by a recovery; otherwise undefined. */
+  /**
+   * The number of the layout in which this node joins the partition, or is assigned it by a recovery; otherwise
+   * undefined.
+   */
   #joinedIn(partition: PartitionId): number | undefined {
     const { self, store } = this.#options;
     const node = self.member?.nodeId;

@@ -54,7 +54,10 @@ export interface RebalanceOptions {
   readonly refresh: () => Promise<void>;
   /** Whether this node may hold shards that belong elsewhere. */
   readonly hasPiecesToLeave: () => boolean;
-  /** Called when partitions are fully copied. It is not yet known which versions reference their chunks. */
+  /**
+   * Called when partitions are fully copied. At that point this node does not know which versions reference their
+   * chunks.
+   */
   readonly onSynced: () => void;
 }
 

@@ -23,7 +23,10 @@ export interface TakeoverOptions {
   readonly chunks: Pick<ChunkTakeover, "run">;
   readonly clock: Clock;
   readonly log: Log;
-  /** Called when partitions are fully copied. It is not yet known which versions reference their chunks. */
+  /**
+   * Called when partitions are fully copied. At that point this node does not know which versions reference their
+   * chunks.
+   */
   readonly onSynced: () => void;
 }
 

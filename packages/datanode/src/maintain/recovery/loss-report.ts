@@ -1,8 +1,9 @@
 /**
- * Finds out what a recovery has cost, from what has survived (PROTOCOL.md, "Recovery"). It keeps no state, so a file
+ * Works out from the surviving data what a recovery has lost (PROTOCOL.md, "Recovery"). It keeps no state, so a file
  * drops out of the report once it has been written again.
  *
- * If a node that could know better does not answer, the report fails: an operator may delete what it calls unreadable.
+ * The report fails if a node that might have the data does not answer, because an operator may delete the files that it
+ * lists as unreadable.
  */
 import {
   blockOf,
@@ -41,7 +42,7 @@ export interface LossReportOptions {
 }
 
 const versionsPerPage = 1000;
-// Hides the round trips, and leaves the nodes time for clients.
+// Enough to hide the round trips without crowding out clients.
 const filesAtOnce = 8;
 
 export class LossReport {
@@ -51,7 +52,7 @@ export class LossReport {
     this.#options = options;
   }
 
-  /** The files of which this node has chunks that belong to a lost version. */
+  /** The files for which this node has chunks of a lost version. */
   async *lostVersions(signal: CancelSignal): AsyncGenerator<FileLoss> {
     const { store, chunks, history, clock } = this.#options;
     let before: FileOwner | undefined;
@@ -62,7 +63,7 @@ export class LossReport {
       before = owner;
       const bucket = store.view.buckets.get(owner.bucket);
       if (!bucket || !store.view.isAtRisk(bucket, owner.path)) continue;
-      // This comes first, so that the read finds a version at least as new, unless that is lost.
+      // Look this up before the read, so that a read that finds an older version proves a loss.
       const named = chunks.namedVersion(owner);
       const read = (deadlineMs: number) =>
         history.read({ bucket, path: owner.path, deadlineMs }, { withContent: false, signal });
@@ -77,7 +78,7 @@ export class LossReport {
     }
   }
 
-  /** The files of a bucket that may be old, and the versions that lack chunks, in pages. */
+  /** Yields, in pages, a bucket's files that may have been rolled back and the versions that lack chunks. */
   async *checkFiles(bucket: BucketView, signal: CancelSignal): AsyncGenerator<FileLoss[]> {
     const { history, clock } = this.#options;
     const turns = new Semaphore({ unitsMax: filesAtOnce });

@@ -1,12 +1,12 @@
 import { type CancelSignal, type Clock, pause, QuorumError } from "@quorumfs/core";
 
-// As for a client's operation.
+// The same timeout as for a client's operation.
 const timeoutMs = 10_000;
 const pauseMs = 200;
 
 /**
- * Repeats one step of a long walk while it fails for a reason that may pass. Partitions move all the time after a
- * recovery, and some are not served until a node has cleared them.
+ * Retries one step of a long scan after temporary errors. They are common after a recovery: partitions keep moving, and
+ * some are unavailable until a node has cleared their old data.
  */
 export async function patiently<Result>(
   clock: Clock,

@@ -13,7 +13,7 @@ export function recoveryRoutes(options: RecoveryRoutesOptions): readonly Route[]
   const { store, context } = options;
   const report = new LossReport(options);
 
-  // Under an older layout, this node would answer that nothing is at risk.
+  // Wait for the caller's layout: under an older one, this node would report that nothing is at risk.
   async function follow(layout: number): Promise<void> {
     if (await context.newerLayout(() => store.view.layoutNumber >= layout)) return;
     throw new QuorumError({ code: "unavailable", message: `this DataNode does not know layout ${layout} yet` });

@@ -1,7 +1,7 @@
 /**
- * A recovery can set the head of a versioned file back, or lose it, while newer entries survive in other partitions.
- * They would be invisible, and their chunks would be collected. This makes the newest of them current (PROTOCOL.md,
- * "Recovery").
+ * A recovery can roll back or lose a versioned file's head (its current version), while the entries of newer versions
+ * survive in other partitions. Those would be invisible, and their chunks would be collected. This makes the newest of
+ * them current (PROTOCOL.md, "Recovery").
  */
 import { blockOf, type CancelSignal, type Clock, parseEntryPath, type VersionBlock } from "@quorumfs/core";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
@@ -49,7 +49,7 @@ async function reinstate(
   signal: CancelSignal,
 ): Promise<void> {
   const head = blockOf((await history.read(file, { withContent: false, signal }))?.value);
-  // Every entry was written on behalf of a chosen revision of the head.
+  // Each entry records a chosen revision of the head, so a higher one proves that the head was rolled back.
   if (blocks.every(({ revision }) => revision <= head.revision)) return;
   const entry = await history.entry(file, blocks[0].id, { withContent: true, signal });
   if (!entry) return;

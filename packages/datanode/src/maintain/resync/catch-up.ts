@@ -21,7 +21,9 @@ import { type ComparedReplica, ReplicaComparison, type ReplicaComparisonOptions 
 /** Default interval between comparisons when nothing else triggers one. */
 export const compareEveryMsDefault = 60_000;
 
-/** A node that starts compares with all its peers at once, so they need not start comparisons with it meanwhile. */
+/**
+ * Delay before comparing with a peer that has restarted. It compares with all its peers first, so there is no hurry.
+ */
 const returnedMs = 10_000;
 
 /** A peer resumes sending votes once its new stream is answered, so only writes until then can be missing. */

@@ -46,7 +46,10 @@ export class DigestLog {
   readonly #records: Table;
   /** The digests being persisted; undefined if those on disk are invalid. */
   #digests: DigestTable | undefined;
-  /** Digest changes whose record writes have not been submitted to the disk yet, by the key object of the write. */
+  /**
+   * Digest changes whose record writes have not been submitted to the disk yet, keyed by the identity of the write's
+   * key.
+   */
   #decided = new Map<Uint8Array, DigestChange>();
   /** 1 for each partition that has changed in this era. */
   readonly #stale = new Uint8Array(partitionCount);
@@ -127,7 +130,7 @@ export class DigestLog {
   #commit(writes: readonly TableWrite[]): Promise<void> {
     const added: TableWrite[] = [];
     if (this.#decided.size > 0) this.#note(writes, added);
-    // In the middle of a turn, the digests are ahead of the writes given to the disk.
+    // Wait until no changes are pending: in mid-turn, the digests are ahead of the writes submitted to the disk.
     if (this.#isWholeDue && this.#decided.size === 0) this.#writeWhole(added);
     if (this.#isStateDue) added.push(this.#stateWrite());
     return this.#options.disk.commit(added.length === 0 ? writes : [...writes, ...added]);

@@ -2,7 +2,10 @@ import { type Clock, type Log, pause, QuorumError } from "@quorumfs/core";
 import type { FileOwner } from "../../store/chunks/chunk-key.js";
 import type { OwnerWalks } from "../../serve/large-files/retention/owner-walks.js";
 
-/** About 20 MiB of names. Files that do not fit are reported by their replicas when this node is back. */
+/**
+ * About 20 MiB of names. Files that do not fit are not lost: their other replicas report them to a node that has
+ * returned.
+ */
 const filesMax = 65_536;
 
 /** Often long enough for a quorum to return. */

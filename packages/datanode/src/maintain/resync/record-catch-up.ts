@@ -45,7 +45,10 @@ const settleTimeoutMs = 10_000;
 
 const noRequestId = new Uint8Array(0);
 
-/** `held`: this node has it durably. `unneeded`: nobody has it any more, or the bucket is gone. `full`: there is no room here. */
+/**
+ * `held`: this node has it durably. `unneeded`: no replica has it any more, or the bucket is gone. `full`: there is no
+ * room here.
+ */
 export const fetchOutcomes = ["held", "unneeded", "full", "failed"] as const;
 export type FetchOutcome = (typeof fetchOutcomes)[number];
 

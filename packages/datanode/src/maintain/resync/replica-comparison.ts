@@ -178,7 +178,7 @@ export class ReplicaComparison {
     );
   }
 
-  /** The regular interval, with jitter so that nodes do not compare in step. */
+  /** The regular interval, with jitter so that nodes do not all compare at once. */
   get #soon(): number {
     const { random, compareEveryMs } = this.#options;
     return compareEveryMs * (0.75 + random.fraction() / 2);

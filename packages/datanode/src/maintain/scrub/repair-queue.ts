@@ -20,10 +20,10 @@ export type RepairOutcome = "repaired" | "gone" | "failed";
 /** Queue limit; entries take about 2 KiB each. Items that do not fit are found again by the next scrub or read. */
 const entriesMaxDefault = 4096;
 
-// Free entries that the scrub needs: more than one step can find (128 records, or 32 chunks).
+// The scrub waits unless this many queue slots are free: more than one step can fill (128 records, or 32 chunks).
 const roomMin = 256;
 
-// A chunk takes a second. This long without a repair means that there is no good copy, so waiting is pointless.
+// A chunk's repair takes a second. If none succeeds for this long, no good copy exists, and the scrub stops waiting.
 const stalledMs = 60_000;
 
 // Peers return either within seconds or after a long time. An attempt costs a few messages.
@@ -81,9 +81,7 @@ export class RepairQueue<Item> {
     return this.#entries.size;
   }
 
-  /**
-   * Whether new entries may be dropped although there will soon be room, in which case the scrub should wait.
-   */
+  /** Whether the queue is nearly full but still draining, in which case the scrub should wait. */
   get isCongested(): boolean {
     const isRepairing = this.#options.clock.nowMs() - this.#repairedAtMs < stalledMs;
     return isRepairing && this.#entries.size > this.#entriesMax - roomMin;

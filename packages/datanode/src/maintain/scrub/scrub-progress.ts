@@ -23,7 +23,7 @@ export interface ScrubProgress {
   readonly bytesTotal: number;
   /** Index of the current walk. */
   readonly walk: number;
-  /** The last key of it that was checked. */
+  /** The last key that the current walk has checked. */
   readonly after: Uint8Array;
 }
 

@@ -17,7 +17,7 @@ export const scrubPeriodMsDefault = 14 * 86_400_000;
 /** A small store finishes its pass within minutes, instead of being read a byte at a time for two weeks. */
 export const bytesPerSecondFloor = 1024 * 1024;
 
-/** Less would mean more than an hour for one chunk. */
+/** At a lower rate, one chunk would take more than an hour. */
 export const bytesPerSecondMin = 1024;
 
 // After a crash, at most five seconds of scrubbing are repeated.

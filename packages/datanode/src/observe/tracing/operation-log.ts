@@ -7,7 +7,7 @@ import { Hex } from "../hex.js";
 
 /** Operations slower than this are logged. It is far above normal latency. */
 export const slowOperationMs = 1000;
-/** The same for a vote of this node's replica. */
+/** Votes of this node's replica that are slower than this are logged. */
 export const slowVoteMs = 500;
 
 const linesPerSecondMax = 20;

@@ -76,8 +76,8 @@ export class LatencyLimit {
       }
     } else {
       this.#slowWindows = 0;
-      // Up to its starting value it grows even if it is not reached. Otherwise a past overload would get the next burst
-      // refused.
+      // The limit recovers to its starting value even while it is not reached. Otherwise the next burst would be
+      // refused because of a past overload.
       const ceiling = this.#peak >= this.limit ? max : startsAt;
       if (this.#limit < ceiling) this.#limit = Math.min(ceiling, this.#limit * growth + growthMin);
     }

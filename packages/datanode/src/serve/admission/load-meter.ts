@@ -26,7 +26,7 @@ export interface LoadMeterOptions {
   readonly damage: () => DamageCounts;
   /** How far this node is behind the other replicas. */
   readonly sync: () => SyncStatus;
-  /** Undefined while no bucket has a store. */
+  /** Undefined while no bucket uses erasure coding. */
   readonly coding?: () => CodingStatus | undefined;
 }
 

@@ -73,7 +73,10 @@ export class FileAudit {
     audit?.appendIfRoom(`{"at":${clock.wallMs()},${caller.text()}${what},"outcome":"permission_denied"}`);
   }
 
-  /** The gateway has applied the limit. @throws QuorumError `unavailable`: it should use another node */
+  /**
+   * Records refusals that a gateway reports; it has rate-limited them. @throws QuorumError `unavailable`: it should use
+   * another node
+   */
   refusedByGateway({ refused, omitted }: RecordRefusalsRequest): void {
     const { audit, clock } = this.#options;
     const [first] = [...refused, ...omitted];
@@ -184,7 +187,7 @@ function isRecorded({ audit }: BucketView, operation: FileOperationMessage["$cas
   return audit === "all" || (audit === "writes" && writes.has(operation));
 }
 
-/** The entry's `op`. Reading versions counts as the same as reading files. */
+/** The entry's `op`. Reading a version is recorded like reading a file. */
 function nameOf({ $case, value }: FileOperationMessage): string {
   if ($case === "readVersion") return value.withContent ? "get" : "stat";
   if ($case === "listVersions") return "list";

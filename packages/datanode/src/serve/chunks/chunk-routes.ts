@@ -118,7 +118,10 @@ export function chunkRoutes(options: ChunkRoutesOptions): ChunkRoutes {
 class ChunkService {
   readonly #options: ChunkRoutesOptions;
   readonly #reads = readLimit();
-  /** Reads that assemble a chunk wait for these, so a shared limit could deadlock two nodes. */
+  /**
+   * A separate limit for piece reads. Reads that assemble a chunk wait for them, so a shared limit could deadlock two
+   * nodes.
+   */
   readonly #pieceReads = readLimit();
   readonly #questions = new Semaphore({
     unitsMax: askedMax,
@@ -145,8 +148,8 @@ class ChunkService {
   }
 
   /**
-   * The replicas of a coded chunk have no copy that would make them refuse other bytes under its name, and a CRC is
-   * easy to forge. Where older versions must stay as they are, a client's chunk is therefore compared with the shards.
+   * Once a chunk is coded, its replicas no longer have a copy to compare a second upload with, and a CRC is easy to
+   * forge. So where older versions must be immutable, a client's chunk is compared with the shards instead.
    */
   async #begin(key: ChunkKey, content: ChunkContent, call: CallContext): Promise<"held" | ChunkWrite> {
     const { store, context, assembler } = this.#options;
@@ -276,7 +279,7 @@ class ChunkService {
       throw new QuorumError({ code: "not_found", message: `bucket ${key.owner.bucket} is being deleted` });
     }
     if (key.shard) {
-      // Any node may take a shard: it counts only where the table puts it, and moves on from anywhere else.
+      // Any node may accept a shard. It counts only on its assigned node, and is moved there from anywhere else.
       requireNode(call, context);
       if (bucket.store) return key;
       throw unavailable(`this DataNode does not know yet that bucket ${key.owner.bucket} has shards`);
@@ -295,13 +298,15 @@ export function holdsChunk(context: ReplicaContext, upload: Uint8Array, index: n
   return holds(layout, context.self, chunkPartition(layout, upload, index));
 }
 
-/** For requests on routes that clients may use too. */
+/** Allows only DataNodes, on routes that clients may also call. */
 function requireNode(call: CallContext, context: ReplicaContext): void {
   if (!isNodeCall(call)) throw notAllowed(call.principal, "to handle shards");
   votingCaller(call, context);
 }
 
-/** Unlike {@link isFromNode}, an access key cannot claim this. */
+/**
+ * Whether the caller is a DataNode. Unlike with {@link isFromNode}, a caller with an access key cannot claim to be one.
+ */
 function isNodeCall(call: CallContext): boolean {
   return isFromNode(call) && (call.principal?.kind === "trusted" || call.principal?.kind === "datanode");
 }

@@ -41,7 +41,10 @@ function shardsOf(
   return new Map([...data, ...parity]);
 }
 
-/** A fault in the codec or in memory must not become the only way back to the data: decode once with each new shard. */
+/**
+ * Verifies each new parity shard by decoding with it, so that a codec or memory fault cannot corrupt the only remaining
+ * form of the data.
+ */
 function checkParity(
   scheme: Scheme,
   data: ReadonlyMap<number, Uint8Array>,

@@ -1,6 +1,6 @@
 /**
- * Reads the chunks of buckets that have a store, wherever their copies and shards are. A node that has the wanted
- * blocks serves them from its disk. Any other node fetches them, and decodes those of a missing shard.
+ * Reads the chunks of erasure-coded buckets, wherever their copies and shards are. A node that has the wanted blocks
+ * serves them from its disk. Any other node fetches them, and decodes those of a missing shard.
  */
 import { Buffer } from "node:buffer";
 import {
@@ -57,7 +57,7 @@ interface Range {
 
 interface AssemblyTerms {
   readonly expected?: ChunkContent | undefined;
-  /** Pieces that were reported a moment ago, which saves the search. */
+  /** Recently reported pieces, which make a search unnecessary. */
   readonly known?: readonly ReportedPiece[];
   readonly signal: CancelSignal;
 }
@@ -123,7 +123,7 @@ export class ChunkAssembler {
     return { bytes: data, checksum: checksumOfBlocks(digest), blocks: digest.blocks };
   }
 
-  /** A shard of the chunk that one of its holders keeps, if any that is up has one. */
+  /** Any referenced shard of the chunk on a holder that is up. */
   async codedAs(chunk: ChunkKey, signal: CancelSignal): Promise<ReportedPiece | undefined> {
     const { pieces, store } = this.#options;
     const holders = new Set(shardPlacesOf(store.view, chunk).map(({ node }) => node));

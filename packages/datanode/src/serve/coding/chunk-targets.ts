@@ -32,7 +32,7 @@ export function targetsOf(view: ClusterView, chunk: ChunkKey, bytes: number): Ch
   return { copies, replicas: assignment?.nodes.length ?? 0, shards, isCrowded: table?.crowded ?? false };
 }
 
-/** Where any table puts a shard of the chunk. It may still be stored under a scheme that its bucket had before. */
+/** The chunk's shard placements under all schemes, since it may still be stored under its bucket's previous one. */
 export function shardPlacesOf(view: ClusterView, chunk: ChunkKey): readonly PiecePlace<NodeId>[] {
   return view.shardTables.flatMap((table) => (table.scheme ? placesIn(table, table.scheme, chunk) : []));
 }

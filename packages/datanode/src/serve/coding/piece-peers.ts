@@ -54,7 +54,7 @@ export class PiecePeers {
   }
 
   /**
-   * The intact pieces that a node has of at most {@link findChunksMax} chunks, and the revision that it follows.
+   * The intact pieces that a node has of at most {@link findChunksMax} chunks, and its cluster revision.
    *
    * @throws QuorumError `unavailable`
    */
@@ -128,7 +128,7 @@ export class PiecePeers {
     filling: Filling,
     signal: CancelSignal,
   ): Promise<void> {
-    // A deadline would rule out a bulk connection.
+    // No deadline, because bulk connections do not support one.
     const stream = this.#peer(node).bulk.duplex(ChunkServiceService.readChunk, { signal });
     return new Promise((resolve, reject) => {
       const onStall = () => {
@@ -197,7 +197,7 @@ class Filling {
   }
 }
 
-/** Nothing if the piece is damaged. */
+/** Reports nothing for a damaged piece. */
 export function reportOf({ key, content, isKept }: LocalPiece, chunk: number, withBlocks = false): FoundPiece[] {
   if (!content) return [];
   const { whole } = content;

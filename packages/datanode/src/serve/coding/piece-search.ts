@@ -54,7 +54,7 @@ export async function searchPieces(options: PieceSearchOptions): Promise<readonl
     widenAfterMs,
   );
   const all = [...view.nodes.keys()].filter((node) => !wasGivenUp(view.layout, node));
-  // Shards may be on their way to new holders, and a node may have returned without the SuperNode's knowledge.
+  // Ask all nodes: shards may be moving to new holders, and a node may be back before the SuperNode knows it.
   if (!search.readable) await search.ask(all, undefined);
   if (search.readable) return search.readable;
   throw search.failure();

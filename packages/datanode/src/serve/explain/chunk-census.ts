@@ -33,7 +33,7 @@ export interface HeldChunks {
 export interface Census {
   readonly chunks: number;
   readonly heldChunks: ReadonlyMap<NodeId, HeldChunks>;
-  /** Only in a bucket that has a store. */
+  /** Only in an erasure-coded bucket. */
   readonly protection?: Protection;
 }
 

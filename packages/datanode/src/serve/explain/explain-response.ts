@@ -53,7 +53,7 @@ export function versionOf({ verdict, finding }: Judgement, chunks: number): Expl
   };
 }
 
-/** @param spareNodes what the whole file can lose, including its record */
+/** @param spareNodes how many nodes the file can lose, counting its record as well as its chunks */
 export function censusSentences(census: Census, spareNodes: number | undefined): readonly string[] {
   const { chunks, heldChunks, protection } = census;
   const total = (field: "wanted" | "held" | "shardsWanted") =>

@@ -179,7 +179,7 @@ export class Explainer {
   }
 }
 
-/** How many of the nodes that hold a version can be lost, so that a read quorum of them is left. */
+/** How many of a version's holders can fail while a read quorum of them remains. */
 function spareVotes({ groups }: Electorate, holders: readonly NodeId[]): number {
   const spare = groups.map(({ members, read }) => members.filter((node) => holders.includes(node)).length - read);
   return Math.max(0, Math.min(...spare));

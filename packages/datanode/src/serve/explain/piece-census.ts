@@ -1,4 +1,4 @@
-/** The census of a file in a bucket that has a store, whose chunks may be copies, shards, or on their way between. */
+/** Counts the pieces of a file in an erasure-coded bucket, whose chunks may be copies, shards, or in conversion. */
 import {
   type CancelSignal,
   type ChunkPiece,
@@ -16,15 +16,15 @@ import { findChunksMax, type PiecePeers, type ReportedPiece } from "../coding/pi
 import { isOf } from "../coding/piece-search.js";
 import type { HeldChunks } from "./chunk-census.js";
 
-/** How the chunks of a file are stored, and what the least protected one can lose. */
+/** How the chunks of a file are stored, and how many losses the least protected one survives. */
 export interface Protection {
   /** The schemes that any of its shards have, or should have. */
   readonly schemes: ReadonlySet<string>;
   /** Chunks that have a scheme, but are still copies. */
   readonly waiting: number;
-  /** Shards or copies; -1 if a chunk cannot be read. */
+  /** How many shards or copies can be lost; -1 if a chunk is unreadable. */
   readonly sparePieces: number;
-  /** Any DataNodes, each of which may hold several shards of a chunk. */
+  /** How many DataNodes can be lost, in the worst case. A node may hold several shards of one chunk. */
   readonly spareNodes: number;
 }
 
@@ -71,7 +71,7 @@ export class PieceCensus {
     await this.#ask(chunks, (chunk) =>
       [...targetsOf(view, chunk, chunk.piece.bytes).copies, ...shardPlacesOf(view, chunk)].map(({ node }) => node),
     );
-    // What is missing may still be on a former holder.
+    // Missing pieces may still be on a former holder.
     const up = [...view.nodes.values()].filter(({ state }) => state === "up").map(({ id }) => id);
     const incomplete = chunks.filter((chunk) => this.#wanted(chunk).some((one) => !includesPiece(chunk.held, one)));
     await this.#ask(incomplete, () => up);
@@ -142,7 +142,10 @@ export class PieceCensus {
 
 const nothingHeld: HeldChunks = { wanted: 0, held: 0, shardsWanted: 0, shardsHeld: 0, failure: undefined };
 
-/** What a chunk can lose in the worst case. While it is stored in several forms, the best protected one counts. */
+/**
+ * How many pieces and nodes a chunk can lose in the worst case. If it is stored in several forms, the safest one
+ * counts.
+ */
 function spareOf(held: readonly PiecePlace[]): { readonly pieces: number; readonly nodes: number } {
   const forms = [
     { needed: 1, pieces: held.filter(({ shard }) => !shard) },
@@ -154,7 +157,7 @@ function spareOf(held: readonly PiecePlace[]): { readonly pieces: number; readon
   };
 }
 
-/** The nodes that hold the most pieces are lost first. */
+/** Assumes the worst case, in which the nodes with the most pieces fail first. */
 function spareNodesOf(pieces: readonly PiecePlace[], sparePieces: number): number {
   const counts = new Map<number, number>();
   for (const { node } of pieces) counts.set(node, (counts.get(node) ?? 0) + 1);

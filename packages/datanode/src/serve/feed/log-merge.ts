@@ -50,7 +50,7 @@ export function advanceCursor(
   const caughtUp = coversAllWrites(scope, (node) => finished.has(node) && !gaps.has(node));
   if (!caughtUp) return { cursor: { ...cursor, positions, gaps: [...gaps] }, caughtUp };
 
-  // The other logs have made up for what was skipped in earlier rounds.
+  // A gap that was skipped in an earlier round is already covered by the other logs.
   for (const [node, page] of pages) if (!page.gap && cursor.positions.has(node)) gaps.delete(node);
   const { layoutNumber: layout, formerNodeCount: formerNodes } = view;
   return { cursor: { ...cursor, positions, gaps: [...gaps], layout, formerNodes }, caughtUp };
@@ -64,7 +64,7 @@ function hasGap(cursor: FeedCursor, pages: LogPages, node: NodeId): boolean {
  * Whether the logs of some nodes contain every write since a reader last caught up (PROTOCOL.md, "The change feed").
  */
 export function coversAllWrites({ view, bucket, cursor }: FeedScope, counts: (node: NodeId) => boolean): boolean {
-  // No log tells which files a recovery has set back.
+  // The logs do not show which files a recovery has rolled back.
   if (cursor.layout < (view.layout?.recovery?.layout ?? 0)) return false;
   const missing = [...view.nodes.keys()].filter((node) => !counts(node)).length;
   // Under layouts that the reader has not seen, any W nodes may have been a write quorum, even nodes that have left.

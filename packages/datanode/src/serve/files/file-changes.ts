@@ -42,7 +42,7 @@ export class FileChanges {
     const { bucket, path, manifest, mayHaveRun } = request;
     const owner = { bucket: bucket.id, path };
     if (bucket.versioning || hasBlock(value)) {
-      // Older versions keep their chunks. Only a sweep retires any.
+      // Older versions keep their chunks. Those are retired only by the sweep that follows a version's removal.
       const created = { ...value.version, counter: version };
       if (ranges) this.#options.notices.tellAll({ owner, version: created, ranges, adds: true });
       return;

@@ -42,7 +42,10 @@ export interface FileRoutesOptions {
   readonly lanes: LaneMeter;
   readonly dispatcher: FileDispatcher;
   readonly floors: KnownFloors;
-  /** Whether another client seems to write the same file. If so, a pinned put or delete is declined. */
+  /**
+   * Whether another client seems to write the same file. If so, a put or delete that is pinned to this coordinator is
+   * declined.
+   */
   readonly hasOtherWriter: (write: PutRequest | DeleteRequest) => boolean;
   readonly audit: FileAudit;
   readonly tracer: Tracer;

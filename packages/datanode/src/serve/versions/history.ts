@@ -25,7 +25,7 @@ import { finished } from "../large-files/current-file.js";
 import type { Lister, ListPage, ListRequest } from "../listing/lister.js";
 
 export interface VersionQuery extends ListQuery {
-  /** The listing begins with the versions of `after` that are older than this one. */
+  /** The listing starts with the versions of the path `after` that are older than this version. */
   readonly afterVersion: Exclude<VersionName, "current"> | undefined;
 }
 
@@ -61,7 +61,7 @@ export class VersionHistory {
     }
   }
 
-  /** The entry of one version, whatever the head says about it. */
+  /** Reads the stored entry of one version, ignoring any pending change in the head. */
   async entry(file: FileRequest, id: number, terms: ReadTerms): Promise<Found | undefined> {
     const found = await this.read(entryOf(file, id), terms);
     return found?.value.kind === "live" ? found : undefined;
@@ -97,7 +97,7 @@ export class VersionHistory {
     { deadlineMs, signal }: { readonly deadlineMs: () => number; readonly signal: CancelSignal },
   ): AsyncGenerator<Value> {
     if (head.id === 0) return;
-    // The first is often the only one that is wanted.
+    // Start with a small page, since callers often need only the first version.
     let query = { prefix: entryPrefix(path), delimiter: "", after: entryPath(path, head.id), limit: 8 };
     while (query.after !== "") {
       const page = await this.#page({ bucket: twinOf(bucket), query, deadlineMs: deadlineMs() }, signal);
@@ -143,7 +143,10 @@ export class VersionHistory {
   }
 }
 
-/** @throws QuorumError `unavailable` if this node has not heard of versioning, and would deny the file's older versions */
+/**
+ * @throws QuorumError `unavailable` if this node does not know yet that the bucket is versioned, and would report no
+ * older versions
+ */
 function checkView(bucket: BucketView, path: string, head: Value | undefined): void {
   if (bucket.versioning || !hasBlock(head)) return;
   throw errorOfOutcome({ kind: "outdated", counter: 0, mayHaveRun: false }, `${bucket.name}/${path}`);

@@ -10,7 +10,7 @@ export interface SecondClockOptions {
   readonly clock: Clock;
 }
 
-// Two, in case one has just died.
+// Ask two nodes, in case one has just died.
 const askedMax = 2;
 const timeoutMs = 2000;
 

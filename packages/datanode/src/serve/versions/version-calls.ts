@@ -59,7 +59,7 @@ interface Scope {
 }
 
 const noBytes = new Uint8Array(0);
-// Of the pending changes that one listing meets. Each is normally completed by its own coordinator a moment later.
+// How many pending changes one listing completes. Normally their own coordinators do that a moment later.
 const tidiedMax = 4;
 
 export class VersionCalls {
@@ -128,7 +128,7 @@ export class VersionCalls {
     }
   }
 
-  /** Each file of such a bucket is a null version, so purging that is an ordinary delete. */
+  /** In an unversioned bucket every file is a null version, so purging it is an ordinary delete. */
   async #changeUnversioned(
     file: FileRequest & MutationTerms,
     change: NamedChange,
@@ -171,7 +171,10 @@ export class VersionCalls {
   }
 }
 
-/** Validates the names in a request, and says under which kind it is metered. @throws QuorumError `invalid_argument` */
+/**
+ * Validates the names in a request, and returns the kind of operation that it counts as in metrics. @throws QuorumError
+ * `invalid_argument`
+ */
 export function subjectOf({ $case, value }: VersionOperation): Subject {
   const { bucket } = value;
   if ($case === "listVersions") {
@@ -184,7 +187,7 @@ export function subjectOf({ $case, value }: VersionOperation): Subject {
   return { kind, bucket, path: value.path, mayHaveRun: value.mutation?.mayHaveRun };
 }
 
-/** The id of the version that a put, a delete or a restore has made with this counter. */
+/** The id of the version that a put, delete or restore created with this counter. */
 export function newVersionId({ versioning }: BucketView, counter: number): string {
   return versioning === "enabled" ? String(counter) : "null";
 }
@@ -246,7 +249,7 @@ function changedInfo(
   return versionInfo(path, visibleEntry(block, target) ?? target, { isEntry: true });
 }
 
-/** An entry has a counter of its own, which means nothing to users: they see the one that created the version. */
+/** An entry's own ballot counter means nothing to users, so report the counter that created the version. */
 function versionInfo(path: string, value: Value, { isEntry }: { readonly isEntry: boolean }): FileInfo {
   const block = blockOf(value);
   const file = { ...fileInfo(path, value), versionId: versionIdText(block) };

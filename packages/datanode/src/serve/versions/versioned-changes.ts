@@ -62,14 +62,14 @@ export interface VersionedChangesOptions extends SecondClockOptions {
 export type ChangeRequest = Omit<MutateRequest, "intent" | "lock"> & { readonly change: VersionChange };
 
 export interface Changed extends Mutated {
-  /** The version that the change named, as it was before; undefined if an earlier attempt has removed it. */
+  /** The version that the change targets, in its previous state; undefined if an earlier attempt has removed it. */
   readonly target: Value | undefined;
 }
 
 /** One change, across its attempts. */
 interface Run extends ChangeRequest {
   readonly signal: CancelSignal;
-  /** Also set once a vote of this run has been left in doubt. */
+  /** Also set once a vote of this change has ended with an unknown outcome. */
   mayHaveRun: boolean;
 }
 
@@ -91,7 +91,7 @@ const repeatable = {
 
 export class VersionedChanges {
   readonly #options: VersionedChangesOptions;
-  /** Two changes to one file would only make each other start again. */
+  /** Serializes changes per file: concurrent ones would only force each other to restart. */
   readonly #turns = new KeyedQueue(waitingPerFileMax);
 
   constructor(options: VersionedChangesOptions) {
@@ -137,7 +137,7 @@ export class VersionedChanges {
     }
   }
 
-  /** Completes the pending change of a head, which a coordinator that crashed may have left. Never throws. */
+  /** Completes a head's pending change, such as one left by a crashed coordinator. Never throws. */
   async tidy(file: FileRequest, signal: CancelSignal): Promise<void> {
     const { history } = this.#options;
     await this.#bestEffort(file, () =>
@@ -158,7 +158,7 @@ export class VersionedChanges {
       if (changed) return changed;
       if (attempt === attemptsMax) throw errorOfOutcome({ kind: "contended" }, titleOf(run));
       if (attempt > 1) await pause(clock, random.fraction() * backOffMs * 2 ** attempt, signal);
-      // Not a read, which might keep missing a half-written value that the vote keeps finding.
+      // Use an identity round: a read could keep missing a half-written value that the vote keeps finding.
       const { bucket, path, deadlineMs, tracer } = run;
       const file = { bucket, path, deadlineMs, tracer };
       head = (await harmless(finished<Settled>((done) => coordinator.settle(file, done), signal))).value;
@@ -169,10 +169,10 @@ export class VersionedChanges {
   async #attempt(run: Run, head: Value | undefined): Promise<Changed | undefined> {
     const { coordinator, onChunksRemoved } = this.#options;
     const { bucket, path, condition, signal } = run;
-    // The entry of a head that a recovery has set back may have been amended again since.
+    // If a recovery rolled the head back, its entry may have a later amendment than the head knows.
     if (head && !(await this.#completePending(run, head, signal)) && run.change.kind !== "reinstate") return undefined;
     const { plan, target } = await this.#plan(run, head);
-    // If the condition fails at this revision, the vote will say so.
+    // Skip the copy if the condition fails at this revision; the vote will report the failure.
     const needsCopy = head && plan.copiesHead && conditionHolds(condition, head);
     if (needsCopy && !(await this.#writeEntry(run, { source: head, revision: blockOf(head).revision }, signal))) {
       return undefined;
@@ -204,7 +204,7 @@ export class VersionedChanges {
     const target = isCurrent ? head : (await history.older(run, { head: block, id }, { withContent, signal }))?.value;
     const successor = isCurrent && change.kind === "purge" ? await this.#newestOlder(run, head) : undefined;
     const nowMs = Math.trunc(run.modifiedAtMs ?? clock.wallMs());
-    // One clock that runs ahead must not end a retention.
+    // Confirm with a second clock, so that one fast clock cannot end a retention early.
     const seemsOver = !withContent && (blockOf(target).lock?.retention?.untilMs ?? Infinity) <= nowMs;
     const certainMs = seemsOver ? Math.min(nowMs, await secondClockMs(this.#options, signal)) : nowMs;
     const isSuspended = bucket.versioning === "suspended";
@@ -215,7 +215,7 @@ export class VersionedChanges {
     const { history } = this.#options;
     const { signal, deadlineMs } = run;
     for await (const listed of history.allOlder(run, blockOf(head), { deadlineMs: () => deadlineMs, signal })) {
-      // If it has gone since it was listed, the head has changed, and the vote will notice.
+      // If the entry was removed after it was listed, the head has changed too, and the vote will detect that.
       return (await history.entry(run, blockOf(listed).id, { withContent: true, signal }))?.value;
     }
     return undefined;
@@ -255,7 +255,8 @@ export class VersionedChanges {
       const write = entryWrite(source, { revision, unchangedSince });
       const outcome = await this.#update(entry, write, { seenVersion: unchangedSince, signal });
       if (outcome.kind !== "outdated") return true;
-      // The replicas cannot rule out a removal. If the head is still the same, any removal comes after their promise.
+      // The replicas cannot rule out that the entry was removed. If the head is unchanged, any removal must come after
+      // their promise, so it is safe to write.
       const head = await this.#options.history.read(file, { withContent: false, signal });
       if (blockOf(head?.value).revision !== revision) return false;
       unchangedSince = outcome.counter;
@@ -284,7 +285,10 @@ export class VersionedChanges {
   }
 }
 
-/** For a round that does not change the history: if its outcome is unknown, the caller's change has still not begun. */
+/**
+ * Wraps a round that does not change the history. Even if its outcome is unknown, the caller's change has not taken
+ * effect.
+ */
 async function harmless<Result>(round: Promise<Result>): Promise<Result> {
   try {
     return await round;
@@ -333,7 +337,7 @@ function lockText({ retention, legalHold }: VersionLock): string {
     : `${until} in governance mode; a key with the right bypass can override that`;
 }
 
-/** Whether the vote itself has given this answer, so that no attempt can take effect any more. */
+/** Whether this error was decided by the vote, so that no other attempt can still take effect. */
 function isFinal({ code, details }: QuorumError): boolean {
   return (
     code === "precondition_failed" || code === "not_found" || code === "unknown_outcome" || details.locked === true

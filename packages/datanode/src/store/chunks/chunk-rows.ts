@@ -98,7 +98,7 @@ export function encodeKeptRow(key: Uint8Array, sinceMs?: number): Buffer {
   return sealed(key, bytes);
 }
 
-/** @returns since when the upload is kept, or 0 if the row does not say; undefined if it is damaged */
+/** @returns when a version first referenced the upload, or 0 if the row has no time; undefined if it is damaged */
 export function openKeptRow(key: Uint8Array, bytes: Buffer): number | undefined {
   if ((bytes.length !== checksumBytes && bytes.length !== keptAt.end) || !isWhole(key, bytes)) return undefined;
   return bytes.length === keptAt.end ? bytes.readDoubleLE(keptAt.since) : 0;

@@ -71,7 +71,7 @@ export interface ChunkStoreOptions {
 }
 
 export class ChunkStore {
-  /** The copies and shards of buckets that have a store. */
+  /** The copies and shards of erasure-coded buckets. */
   readonly pieces: LocalPieces;
   readonly #options: ChunkStoreOptions;
   readonly #index: ChunkIndex;

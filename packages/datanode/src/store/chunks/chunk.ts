@@ -6,7 +6,7 @@ export interface ChunkContent {
   readonly size: number;
   /** CRC-32C of the whole chunk. */
   readonly checksum: number;
-  /** For a shard, whose own size and checksum the fields above are: the chunk that it belongs to. */
+  /** Shards only: the size and checksums of the whole chunk. The fields above describe the shard itself. */
   readonly whole?: ChunkDigest | undefined;
 }
 
@@ -21,9 +21,9 @@ export interface LocalPiece {
   readonly key: ChunkKey;
   /** Undefined if it is known to be damaged. */
   readonly content: ChunkContent | undefined;
-  /** A chosen version has named its upload, and it is not retired. */
+  /** A chosen version references its upload, and it is not retired. */
   readonly isKept: boolean;
-  /** When this node first heard of that version: wall clock, ms. 0 if its bucket had no store then. */
+  /** When this node first heard of that version: wall clock, ms. 0 if its bucket was not erasure-coded then. */
   readonly keptAtMs: number;
 }
 

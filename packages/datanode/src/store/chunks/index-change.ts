@@ -33,7 +33,7 @@ export interface IndexChangeOptions {
   readonly newUploads: Set<string>;
   /** When a lease that begins now will end; wall clock, ms. */
   readonly leaseFromNow: () => number;
-  /** The time to record for an upload that is kept from now on, if any. */
+  /** The timestamp to store when a version first references an upload; undefined if its bucket needs none. */
   readonly keptStamp: (uploadKey: Buffer) => number | undefined;
   readonly onLateChunk: (ownerKey: Buffer) => void;
 }

@@ -15,7 +15,7 @@ export interface LocalPiecesOptions {
   readonly drop: (select: () => readonly ChunkKey[]) => Promise<void>;
 }
 
-/** The chunk store as erasure coding sees it: by chunk, the copy and the shards that this node holds. */
+/** The chunk store's interface for erasure coding: the copy and shards that this node holds of each chunk. */
 export class LocalPieces {
   readonly #options: LocalPiecesOptions;
   #listener: (chunk: ChunkKey) => void = noop;
@@ -30,8 +30,8 @@ export class LocalPieces {
   }
 
   /**
-   * The pieces of each chunk. The lookup is a change of the index, so it reports nothing that is not durable yet, and
-   * nothing that an earlier {@link drop} has decided to delete.
+   * The pieces of each chunk. The lookup is queued like a change to the index, so it reports nothing that is not
+   * durable yet, and nothing that an earlier {@link drop} has decided to delete.
    *
    * @param revision called at the moment of the lookup
    */
@@ -71,12 +71,15 @@ export class LocalPieces {
     }
   }
 
-  /** Reports a chunk of which a piece was stored, kept or retired, in a bucket with a store. At most one listener. */
+  /**
+   * Reports a chunk in an erasure-coded bucket when one of its pieces is stored, referenced or retired. At most one
+   * listener.
+   */
   onChange(listener: (chunk: ChunkKey) => void): void {
     this.#listener = listener;
   }
 
-  /** For the rest of the chunk store. */
+  /** Notifies the {@link onChange} listener. Only the chunk store calls this. */
   changed({ owner, upload, index }: ChunkKey): void {
     if (this.#options.hasStore(owner.bucket)) this.#listener({ owner, upload, index });
   }

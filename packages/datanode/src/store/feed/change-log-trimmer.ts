@@ -95,7 +95,7 @@ export class ChangeLogTrimmer {
     const last = rows.pop();
     const writes: TableWrite[] = rows.map(({ key }) => ({ table, key, value: undefined }));
     if (last?.isDue && rows.length < limits.rowsMax) {
-      // The end of a live log stays as a marker: it tells readers whether they have missed anything.
+      // Keep the last row of an active log as a marker, which tells readers whether they have missed anything.
       if (!isOn) writes.push({ table, key: last.key, value: undefined });
       else if (!last.isMarker && !last.isDamaged)
         writes.push({ table, key: last.key, value: encodeChange(last.key, marker) });

@@ -23,7 +23,7 @@ export interface FeedId {
 export interface ChangeRow {
   readonly position: number;
   readonly previous: number;
-  /** Empty in the marker that remains of a log whose entries have all been trimmed. */
+  /** Empty in the marker row that remains when all of a log's entries have been trimmed. */
   readonly path: string;
   readonly version: number;
   readonly deleted: boolean;

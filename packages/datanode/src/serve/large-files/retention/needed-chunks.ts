@@ -15,7 +15,7 @@ import type { VersionHistory } from "../../versions/history.js";
 import { type CurrentFiles, finished } from "../current-file.js";
 
 export interface FileChunks {
-  /** Its version orders the KEEP notices of the file. */
+  /** Its version number determines the order of the file's KEEP notices. */
   readonly value: Pick<Value, "version">;
   readonly ranges: readonly ChunkRange[];
 }
@@ -27,7 +27,7 @@ export interface NeededChunksOptions {
   readonly clock: Clock;
 }
 
-// For each read, since a history may be of any length.
+// The timeout applies to each read, since a history may be of any length.
 const timeoutMs = 10_000;
 
 export class NeededChunks {
@@ -38,7 +38,7 @@ export class NeededChunks {
   }
 
   /**
-   * By a linearizable read.
+   * Finds the chunks with a linearizable read.
    *
    * @returns undefined if the file has no version
    * @throws QuorumError `unavailable`, `quorum_unavailable`; `cancelled` by `signal`
@@ -49,7 +49,7 @@ export class NeededChunks {
   }
 
   /**
-   * By an identity round.
+   * Finds the chunks with an identity round, after which no older proposal can be chosen.
    *
    * @param file.orTombstone writes a tombstone if the file never existed. Only that guarantees that no earlier proposal
    * can still be chosen: a promise does not stop a later proposer from finding an old vote and completing it
@@ -76,7 +76,8 @@ export class NeededChunks {
       const older = entry && (await current.open(file, entry.value, signal));
       for (const range of older?.ranges ?? []) ranges.set(keyOf(range), range);
     }
-    // A version may have been restored and then purged, so that the scan has seen its chunks in neither place.
+    // Read the head again: if a version was restored and then purged during the scan, the scan may have missed its
+    // chunks.
     const after = await history.read(fresh(), { withContent: false, signal });
     if (blockOf(after?.value).chunksRemovedAt !== block.chunksRemovedAt) {
       throw new QuorumError({ code: "unavailable", message: "a version was removed while the history was being read" });

@@ -18,7 +18,7 @@ export const ownersPerSecondDefault = 20;
 export const sweepEveryMsDefault = 60_000;
 // Other nodes usually start at the same time, and the first walk needs them.
 const startDelayMs = 5_000;
-// A sweep reads all versions of its file, so it waits for further removals.
+// A sweep reads all versions of its file, so it is delayed in order to cover several removals at once.
 const sweepDelayMs = 1_000;
 // About 20 MiB of names. The chunks of further files stay until the next scrub.
 const unsweptMax = 65_536;

@@ -88,7 +88,7 @@ export class OwnerWalks {
         const left = await current.read(file, signal);
         return left && chunks.keep(owner, left.value.version, left.ranges, { adds: true });
       }
-      // A read shows that the file is absent, but only an identity round shows since which version.
+      // A read shows that the file is absent, but only an identity round gives the tombstone's version.
       const found =
         (await current.read(file, signal)) ?? (await current.settle(file, signal)) ?? (await this.#end(file, signal));
       if (found) await chunks.keep(owner, found.value.version, found.ranges);
@@ -123,7 +123,8 @@ export class OwnerWalks {
     const { current, notices } = this.#options;
     return this.#walk(owners, signal, async (owner, file) => {
       if (!file) return;
-      // The tombstone of a file without versions may have been collected already, and a notice needs a version.
+      // A KEEP notice needs a version, but the tombstone of a file whose last version is gone may have been collected
+      // already.
       const found =
         (await current.read(file, signal)) ?? (await current.settle({ ...file, orTombstone: true }, signal));
       if (found) notices.tellAll({ owner, version: found.value.version, ranges: found.ranges });

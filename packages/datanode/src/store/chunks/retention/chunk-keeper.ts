@@ -58,7 +58,7 @@ export interface ChunkKeeperOptions {
   readonly belongsHere: (upload: Uint8Array, index: number) => boolean;
   /** Whether the bucket may have shards. */
   readonly hasStore: (bucket: BucketId) => boolean;
-  /** In a bucket with a store: a copy or shard of this chunk is now kept, or retired. */
+  /** Erasure-coded buckets only: called when a copy or shard of this chunk is marked as referenced, or retired. */
   readonly onChanged: (chunk: ChunkKey) => void;
   readonly onMissing: (chunk: ChunkKey) => void;
   readonly onForeign: (chunk: ChunkKey) => void;
@@ -70,7 +70,9 @@ interface Notice {
   readonly version: Ballot | undefined;
   readonly named: NamedChunks;
   readonly afterIdentityRound: boolean;
-  /** It names one of several versions. Such notices apply in any order, and retire nothing. */
+  /**
+   * The notice covers only one of the file's versions. Such notices may be applied in any order, and retire nothing.
+   */
   readonly adds: boolean;
 }
 
@@ -86,14 +88,14 @@ interface Job extends Notice {
   readonly foreign: ChunkKey[];
 }
 
-/** Chunks of one upload that a notice names. */
+/** The chunks of one upload that a notice lists. */
 interface NamedSpan {
   readonly upload: Uint8Array;
   readonly start: number;
   readonly end: number;
   /**
-   * False if the bucket has a store and the upload was kept before. A replica without a copy has then most likely
-   * dropped it for shards, and only the coding loop can tell.
+   * False if the bucket is erasure-coded and the upload was already referenced. A missing copy has then most likely
+   * been replaced by shards, which only the coding loop can check.
    */
   readonly isNew: boolean;
 }
@@ -222,7 +224,7 @@ export class ChunkKeeper {
   #knownVersion(change: IndexChange, job: Job): Ballot | "unknown" | undefined {
     const known = change.owner(job.ownerKey);
     if (known !== undefined && known !== "damaged") return known;
-    // A file with a kept upload always has an owner row. If it has such an upload, the row was lost.
+    // A file with a referenced upload always has an owner row, so a missing one has been lost.
     if (known === undefined && !change.hasAny(this.#options.index.tables.kept, job.ownerKey)) return undefined;
     if (job.afterIdentityRound) return zeroBallot;
     if (this.#doubtful.size < keepsMax) this.#doubtful.set(job.name, job.owner);

@@ -193,7 +193,7 @@ export class ChunkWriter {
   async #enter(chunk: Announced, place: string): Promise<void> {
     const { index, damage, leases, onStored } = this.#options;
     const { key, keyBytes, content } = chunk;
-    // Other nodes drop their copies once they see the shard's row.
+    // Read a shard back before adding its row, because other nodes drop their copies once they see the row.
     if (key.shard) await this.#readBack(chunk, place);
     const wasDamaged = damage.has(keyBytes);
     const before = await index.change((change): ChunkRow | "damaged" | undefined => {

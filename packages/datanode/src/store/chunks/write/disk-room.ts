@@ -52,7 +52,7 @@ export class DiskRoom {
   }
 
   /**
-   * @param isShard shards may take half of the reserve, or a full cluster could never shrink by coding
+   * @param isShard shards may use half of the reserve; otherwise a full cluster could never free space by coding
    * @throws QuorumError `resource_exhausted` if the node is full
    */
   check(isShard = false): void {
