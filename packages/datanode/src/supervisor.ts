@@ -16,7 +16,7 @@ export interface NodeRun {
 }
 
 export interface EarlierRuns {
-  /** Undefined: there was none. */
+  /** The previous run's address; undefined if there was no previous run. */
   readonly address: string | undefined;
   readonly news: readonly EarlierEvent[];
 }

@@ -63,7 +63,7 @@ describe("metrics (N=3 R=2 W=2)", () => {
     };
     expect(Object.fromEntries(Object.keys(expected).map((key) => [key, values.get(key)]))).toEqual(expected);
     const asked = values.get('votes_asked_total{operation="write"}') ?? 0;
-    // Three for each of three rounds.
+    // Three rounds of three votes each.
     expect(asked).toBe(9);
     expect(values.get('lane_frame_messages_sum{lane="votes"}')).toBeGreaterThanOrEqual(asked - 3);
   });
@@ -104,7 +104,7 @@ describe("metrics (N=3 R=2 W=2)", () => {
     await reading;
     const values = await valuesOf(cluster.metrics[0]);
     expect(values.get('vote_hedges_total{operation="read"}')).toBe(1);
-    // This node's own replica, the one that is late, the other one.
+    // The local replica, the late one, and the one that the hedge asked.
     expect(values.get('votes_asked_total{operation="read"}')).toBe(3);
     expect(values.get('vote_rounds_bucket{le="1",operation="read"}')).toBe(1);
     const inFlight = ["2", "3"].map((peer) => values.get(`peer_in_flight{peer="${peer}"}`));

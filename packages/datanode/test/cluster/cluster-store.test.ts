@@ -23,7 +23,7 @@ describe("cluster store", () => {
     expect(open(disk.crash()).view).toMatchObject({ revision: 4, layoutNumber: 2 });
   });
 
-  it("marks the store for good once it has seen a versioned bucket, and refuses a later format", async () => {
+  it("permanently marks the store once a bucket is versioned, and refuses a newer format", async () => {
     const disk = new MemoryDisk();
     const holdings = new SealedTable(disk.table("holdings"));
     const bucket = Bucket.fromPartial({ id: 1, name: "docs", readQuorum: 2, writeQuorum: 2 });

@@ -30,7 +30,7 @@ describe("admission", () => {
   const used = { volume: "1", inode: "2", isMountPoint: true, hasStore: true, hasJoinFile: false };
   const empty = { ...used, volume: "2", hasStore: false };
 
-  /** Asks for the disk /b, beside a healthy /a. */
+  /** Requests admission for the disk /b, next to a healthy /a. */
   function admit(usedAs: RosterEntry["usedAs"], facts: DiskFacts) {
     const disks = new Disks(
       [

@@ -15,7 +15,7 @@ function fakeProcess(attempt: Attempt, address: string): Supervised {
   return { ...process, ready: Promise.reject(error), exited: Promise.resolve(error) };
 }
 
-/** Each disk goes through its attempts, and repeats the last one. */
+/** Each disk plays its scripted start attempts in order, and then repeats the last one. */
 function groupOf(...disks: Attempt[][]) {
   const clock = new StepClock();
   const starts = disks.map(() => 0);
@@ -27,7 +27,7 @@ function groupOf(...disks: Attempt[][]) {
   return { supervisor: new Supervisor({ clock, random: systemRandom(), onExit: noop }), spawners, clock, starts };
 }
 
-test("a disk starts although the others hang or fail, and a failed one is tried until it serves", async () => {
+test("one disk starts while others hang or fail, and a failed one is retried until it serves", async () => {
   const { supervisor, spawners, clock, starts } = groupOf(
     ["hangs"],
     ["corrupt", "permission_denied", "serves"],
@@ -39,7 +39,7 @@ test("a disk starts although the others hang or fail, and a failed one is tried 
   expect(starts).toEqual([1, 3, 1]);
 });
 
-test("a disk that serves at its second attempt starts the service while another hangs", async () => {
+test("the service starts once one disk serves on its second attempt, even if another hangs", async () => {
   const { supervisor, spawners, clock } = groupOf(["hangs"], ["unavailable", "serves"]);
   const started = supervisor.startAny(spawners);
   await clock.pass(60_000);

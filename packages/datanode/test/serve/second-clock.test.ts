@@ -1,7 +1,7 @@
 import { expect, test } from "@jest/globals";
 import { secondClockMs } from "../../src/serve/versions/second-clock.js";
 
-/** This node is the first, and its clock says 1000. @param nodes address, and the time it answers with, if it does */
+/** Asks as the first node, whose clock reads 1000. @param nodes each node's address, and its time if it answers */
 function ask(nodes) {
   const answer = (wallMs) =>
     wallMs ? Promise.resolve({ process: { wallMs } }) : Promise.reject(new Error("no answer"));
@@ -22,6 +22,6 @@ test("a retention cannot end while no other machine answers", async () => {
   await expect(ask([["a:1"], ["b:1"]])).rejects.toMatchObject({ code: "unavailable" });
 });
 
-test("a cluster on one machine goes by that machine's clock", async () => {
+test("a single-machine cluster uses that machine's clock", async () => {
   expect(await ask([["a:1"], ["a:2"]])).toBe(1000);
 });

@@ -29,7 +29,7 @@ export class ManualClock implements Clock {
     while (this.#ends.length > 0) this.endTurn();
   }
 
-  /** Runs what only waits for promises. */
+  /** Runs all pending promise callbacks. */
   async settle(): Promise<void> {
     await new Promise<void>((resolve) => setImmediate(resolve));
   }

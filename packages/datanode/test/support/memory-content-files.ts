@@ -5,7 +5,7 @@ export class MemoryContentFiles implements ContentFiles {
   readonly #files = new Map<string, Uint8Array>();
   readonly quarantined = new Map<string, Uint8Array>();
   readonly #totalBytes: number;
-  /** Of drafts. */
+  /** Bytes used by drafts. */
   #draftBytes = 0;
   #published = 0;
   #failure: QuorumError | undefined;

@@ -15,12 +15,13 @@ import {
 } from "@quorumfs/core";
 import { ChunkServiceService } from "@quorumfs/proto";
 
-/** Whether a message may pass now: `from` is the sender's node number as its identity says, "" for none. */
+/** Whether a message may pass now. `from` is the node id in the sender's identity, or "" if it has none. */
 export type Gate = (message: { readonly from: string; readonly to: string; readonly path: string }) => boolean;
 
 /**
- * A network in this process: messages are encoded and decoded as on a wire, and arrive in a later turn. Requests that the
- * gate holds back wait in order until {@link release}; a host that is down refuses, and loses what was open.
+ * An in-process network. Messages are encoded and decoded as on the wire, and arrive in a later event loop turn.
+ * Requests that the gate holds back are queued until {@link release}. A host that is down refuses connections, and its
+ * open streams break.
  */
 export class MemoryNetwork implements Network {
   readonly #hosts = new Map<string, Host>();
@@ -54,7 +55,7 @@ export class MemoryNetwork implements Network {
     if (host) this.#takeDown(address, host);
   }
 
-  /** Cuts every stream to a host, which goes on taking new ones. */
+  /** Cuts every open stream to a host, which still accepts new ones. */
   interrupt(address: string): void {
     for (const cut of [...(this.#hosts.get(address)?.open ?? [])]) cut();
   }
@@ -78,7 +79,7 @@ export class MemoryNetwork implements Network {
 
 interface Host {
   readonly routes: ReadonlyMap<string, Route>;
-  /** Cuts a stream that is open here. */
+  /** One function for each open stream, which cuts it. */
   readonly open: Set<() => void>;
 }
 
@@ -243,7 +244,7 @@ class MemoryChannel implements Channel {
   }
 }
 
-/** The gate sees each call on a lane for chunks by itself, under the name that it has when it travels on its own. */
+/** Splits a chunk lane's frame into its calls, so that the gate sees each under the path of its standalone method. */
 function partsOf(path: string, bytes: Uint8Array): readonly { readonly path: string; readonly bytes: Uint8Array }[] {
   const { exchangeCalls, statChunks, keepChunks } = ChunkServiceService;
   const calls = path === exchangeCalls.path ? exchangeCalls.requestDeserialize(Buffer.from(bytes)).calls : [];

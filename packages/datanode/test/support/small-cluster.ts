@@ -14,7 +14,7 @@ import { MemoryContentFiles } from "./memory-content-files.js";
 import { MemoryNetwork } from "./memory-network.js";
 import { settle, StepClock } from "./step-clock.js";
 
-/** The same numbers every time; good enough for ids that nobody has to guess. */
+/** Deterministic randomness, good enough for ids that need not be secret. */
 export class CountingRandom implements Random {
   #count = 0;
 
@@ -49,7 +49,7 @@ export class SmallCluster {
   /** The metrics of each node's latest run. */
   readonly metrics: Metrics[] = [];
   readonly fatal: QuorumError[] = [];
-  /** Nodes (from 0) that have left as they were told to. */
+  /** The zero-based indices of nodes that have left the cluster on request. */
   readonly left: number[] = [];
   /** The id that newly started nodes request; 0 for any. */
   wantedNodeId = 0;
@@ -102,7 +102,7 @@ export class SmallCluster {
     return node;
   }
 
-  /** A client's own calls to node `index`. */
+  /** Direct file calls to node `index`, as a client would make them. */
   files(index: number) {
     const address = this.nodes[index]?.address ?? "";
     const channel = this.network.connect({ address, purpose: "files", identity: new Map() });

@@ -47,7 +47,7 @@ export class StepClock implements Clock {
   }
 }
 
-/** Runs everything that waits only for the event loop. No chain of ours needs a dozen turns. */
+/** Runs everything that waits only for the event loop. No callback chain of ours takes a dozen turns. */
 export async function settle(): Promise<void> {
   for (let turn = 0; turn < 12; turn += 1) await new Promise<void>((resolve) => setImmediate(resolve));
 }

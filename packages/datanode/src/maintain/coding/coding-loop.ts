@@ -179,7 +179,7 @@ export class CodingLoop {
         const tasks = this.#changed.splice(0, findChunksMax).map((chunk) => ({ chunk, dueAtMs }));
         const admitted = await this.#review.admit(tasks);
         for (const { chunk } of tasks) {
-          // An existing task has information that a local check lacks. Keep it, but check it again in case the chunk is
+          // An existing task knows more than this local check does. Keep it, but make it due, in case the chunk is
           // gone.
           const known = this.#backlog.get(chunk);
           if (known) this.#putAll([{ ...known, dueAtMs }]);

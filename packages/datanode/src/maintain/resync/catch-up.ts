@@ -21,9 +21,7 @@ import { type ComparedReplica, ReplicaComparison, type ReplicaComparisonOptions 
 /** Default interval between comparisons when nothing else triggers one. */
 export const compareEveryMsDefault = 60_000;
 
-/**
- * Delay before comparing with a peer that has restarted. It compares with all its peers first, so there is no hurry.
- */
+/** Delay before comparing with a peer that has returned. It starts by comparing with all its peers itself. */
 const returnedMs = 10_000;
 
 /** A peer resumes sending votes once its new stream is answered, so only writes until then can be missing. */

@@ -50,7 +50,7 @@ export function advanceCursor(
   const caughtUp = coversAllWrites(scope, (node) => finished.has(node) && !gaps.has(node));
   if (!caughtUp) return { cursor: { ...cursor, positions, gaps: [...gaps] }, caughtUp };
 
-  // A gap that was skipped in an earlier round is already covered by the other logs.
+  // A node's earlier gap no longer matters once it returns a page without one: the other logs covered what it skipped.
   for (const [node, page] of pages) if (!page.gap && cursor.positions.has(node)) gaps.delete(node);
   const { layoutNumber: layout, formerNodeCount: formerNodes } = view;
   return { cursor: { ...cursor, positions, gaps: [...gaps], layout, formerNodes }, caughtUp };

@@ -25,7 +25,7 @@ export function refusalOfFresh(request: ReplicaRequest, context: AcceptContext):
   const { value, ballot } = request;
   if (!isFull && value.content.kind !== "manifest") return undefined;
   if (!sameBallot(value.version, ballot)) return undefined;
-  // An existing version that is copied, amended or made current again. Refusing it would keep a full disk from being freed.
+  // Allow an existing version to be copied, amended or made current again, or a full disk could never be freed.
   if (blockOf(value).id !== ballot.counter) return undefined;
   if (isFull) return { kind: "refused", code: "resource_exhausted", reason: "its disk is nearly full" };
   const ageMs = wallMs - value.modifiedAtMs;

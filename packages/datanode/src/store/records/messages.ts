@@ -54,7 +54,7 @@ export type SurveyedRecord =
       /** Known to be chosen; zero if nothing is. */
       readonly committed: Ballot;
       readonly isTombstone: boolean;
-      /** Its value has a version block, so that a tombstone must stay. */
+      /** The value has a version block, so it must not be collected even if it is a tombstone. */
       readonly isVersioned?: boolean;
       readonly size: number;
       readonly modifiedAtMs: number;

@@ -22,7 +22,8 @@ export type MatchesKey = (key: RecordKey, row: Buffer) => boolean;
 /** Rows that belong to another file, but whose key equals this file's name or decodes to it. */
 export function misplacedRows(table: Table, at: DamagedFile, matches: MatchesKey): readonly MisplacedRow[] {
   const rows: MisplacedRow[] = [];
-  // Invalid UTF-8 was replaced when the name was decoded; only the part before it matches the stored key.
+  // Decoding replaced the invalid UTF-8 in the name, so only the part before the first replacement matches the stored
+  // key.
   let range = prefixRange(at.bucket, at.path.split("\ufffd", 1)[0] ?? "");
   for (let looked = 0; looked < lookedAtMax; looked += 1) {
     const [found] = table.range(range);

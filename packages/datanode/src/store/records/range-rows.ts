@@ -82,8 +82,9 @@ export class RangeRows {
   }
 
   /**
-   * The rows for a node that holds some partitions itself: only votes for those, and entries for the others. A row that
-   * is damaged, or after which paths were skipped, is always an entry, since a vote cannot say that.
+   * Encodes the rows for a caller that holds some partitions itself: only votes for those partitions, and full entries
+   * for the others. A row that is damaged, or after which paths were skipped, is always an entry, since a vote cannot
+   * express that.
    */
   split(
     partitions: number,

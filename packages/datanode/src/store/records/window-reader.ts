@@ -142,7 +142,7 @@ function isFull({ request, looked, rows, copiesBytes }: Draft): boolean {
 
 function copyOf(path: string, record: StoredRecord | undefined): RangeEntry {
   if (!record) return { kind: "corrupt", path };
-  // Comparing replicas does not need the attributes, and they may be long. They do tell a delete marker from a tombstone.
+  // Drop the attributes, which may be long, except where they distinguish a delete marker from a tombstone.
   const listed = record.listedValue();
   const value = { ...listed, attributes: isDeleteMarker(listed) ? markerAttributes : noAttributes };
   return { kind: "record", path, accepted: record.accepted, value, committed: zeroBallot };

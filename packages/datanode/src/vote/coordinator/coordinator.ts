@@ -98,8 +98,8 @@ export class Coordinator {
   }
 
   /**
-   * What this node can tell of a file without asking the others: a value that it got chosen itself, or that it has none.
-   * Either may be outdated, so use it only to plan an update.
+   * This node's local guess at a file's state: a value that it got chosen itself, or no value. The guess may be
+   * outdated, so use it only to plan an update.
    */
   guess({ bucket, path }: FileRequest): { readonly value: Value | undefined } | undefined {
     const { replica } = this.#options;

@@ -58,7 +58,7 @@ export class FileOperation<Outcome extends ReadingOutcome | MutationOutcome | Co
   #state: "new" | "running" | "refreshing" | "ended" = "new";
   #run: OperationRun<Outcome> | undefined;
   #attempts = 0;
-  /** Includes attempts under an older layout, which a failed attempt under a newer one does not rule out. */
+  /** Whether any attempt may have taken effect, including one under an older layout. */
   #mayHaveRun: boolean;
 
   constructor(context: OperationContext, options: FileOperationOptions<Outcome>) {

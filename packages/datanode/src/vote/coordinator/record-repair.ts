@@ -55,7 +55,7 @@ export class RecordRepair {
     const found = await replica.check(file);
     if (found !== "damaged") return found === "sound" || isRescued ? "repaired" : "gone";
     const bucket = store.view.buckets.get(file.bucket);
-    // Nobody votes on the files of a deleted bucket, or of one that is being deleted.
+    // Files of a deleted bucket, or of one that is being deleted, take no votes.
     if (!bucket || bucket.deleting) return store.view.layout ? "gone" : "failed";
     const place = store.view.place(bucket, file.path);
     if (place && !place.voters.members.includes(self.id)) return "gone";
@@ -69,9 +69,9 @@ export class RecordRepair {
   }
 
   /**
-   * A value that only this node has, and whose content is lost, blocks every round because it can never be chosen. It
-   * cannot have been chosen without this node's vote, so the record is abandoned. If the others have no quorum either,
-   * it is reinstated.
+   * If only this node has a value and its content is lost, that value can never be chosen, and blocks every round. So
+   * abandon the record and run a round without this node's vote. If the others have no quorum either, the record is
+   * reinstated.
    */
   async #roundWithoutOwnVote(bucket: BucketView, file: DamagedFile): Promise<void> {
     try {

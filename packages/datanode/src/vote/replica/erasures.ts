@@ -1,7 +1,7 @@
 /**
- * Remembers recent erasures by file name. A partition's floor only says that some file with versions up to it was
- * erased, so on its own it would make the outcome of any retried new file there unknown. The names are kept in memory;
- * an erasure that is too old, or from before startup, counts for all files of its partition.
+ * Remembers recent erasures by file name. A partition's floor does not say which file was erased, so with the floor
+ * alone, every retried create in that partition would have an unknown outcome. The names are kept in memory; an erasure
+ * that is too old, or from before startup, counts for all files of its partition.
  */
 
 // Two generations of names, some 10 MB.

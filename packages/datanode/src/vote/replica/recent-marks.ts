@@ -7,7 +7,7 @@ const filesMax = 256;
 
 // A history starts after this many writes in a row. The ring still has them all, and most files never get this far.
 const busyHeat = 4;
-// A busy file keeps its history through this many pauses in a row, such as back-offs when two coordinators compete.
+// Caps the heat, so a busy file keeps its history through this many consecutive pauses, such as contention back-offs.
 const heatMax = 16;
 
 interface Seen {
@@ -29,7 +29,7 @@ export class RecentMarks {
   note(file: string, value: Value): void {
     const ringSize = ringSizeOf(value);
     if (ringSize <= 1) return;
-    // A ring that is not full has the whole history. The write before it fills is the last chance to record the start.
+    // A ring that is not full still holds the whole history, so record the start now, before it fills up.
     const fromStart = ringSize < ringSizeMax;
     const seen = this.#written(file);
     if (seen.heat >= busyHeat) this.#busy.set(file, seen);

@@ -27,7 +27,7 @@ import type { Ballot as BallotMessage, Value as ValueMessage } from "@quorumfs/p
 
 const etagBytes = 32;
 const requestIdBytes = 16;
-// The path of an older version. A path plus one character, which means "after everything with this prefix", is shorter.
+// The longest path of an older version's entry. A cursor that skips a prefix (a path plus one character) is shorter.
 const afterBytesMax = pathBytesMax + entrySuffixBytes;
 
 const none: Content = Object.freeze({ kind: "none" });

@@ -5,13 +5,13 @@ import { keyOf } from "../../store/chunks/fixture.js";
 const taskOf = (index, more = {}) => ({ chunk: keyOf(1, index), dueAtMs: 0, ...more });
 const next = (backlog) => backlog.take(10).map(({ chunk }) => chunk.index);
 
-test("the least protected chunks come first, and those that have lost nothing last", () => {
+test("the least protected chunks come first, and fully protected ones last", () => {
   const backlog = new Backlog();
   for (const [index, spare] of [undefined, 1, 0, 2, 0].entries()) backlog.put(taskOf(index, { spare }), 0);
   expect([next(backlog), next(backlog), next(backlog), next(backlog)]).toEqual([[2, 4], [1], [3], [0]]);
 });
 
-test("scarce space ends the wait for age, but not the wait for a retry", () => {
+test("low disk space skips the minimum age for coding, but not a retry's back-off", () => {
   const backlog = new Backlog();
   backlog.put(taskOf(0, { dueAtMs: 100, isYoung: true }), 0);
   backlog.put(taskOf(1, { dueAtMs: 100 }), 0);
@@ -23,7 +23,7 @@ test("scarce space ends the wait for age, but not the wait for a retry", () => {
   expect(next(backlog)).toEqual([1]);
 });
 
-test("chunks that do not fit are counted, and call for a scan before any less urgent work", () => {
+test("chunks that overflow the queue are counted, and trigger a scan before less urgent work", () => {
   const backlog = new Backlog();
   const degraded = { spare: 0, bytes: 2 };
   backlog.put(taskOf(50_000, { spare: 1 }), 0);

@@ -113,7 +113,7 @@ describe("a partition that moves", () => {
     expect(await contentOf(cluster, 2, "file")).toBe(found);
   });
 
-  test("keeps an acknowledged write that only one surviving node has and no node knows was chosen", async () => {
+  test("keeps an acknowledged write that survives on one node only, with no commit hint", async () => {
     const { cluster, move } = await start({ nodes: 5 });
     await cluster.files(0).put("file", "first");
     const third = cluster.nodes[2]?.address;

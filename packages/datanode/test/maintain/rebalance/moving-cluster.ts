@@ -15,7 +15,7 @@ export class MovingCluster {
     this.#cluster = cluster;
   }
 
-  /** From now on every quorum is needed in the old group and in this one. */
+  /** Starts a move to these nodes. From now on, every quorum is needed in both groups. */
   async join(...joining: readonly number[]): Promise<void> {
     await this.#publish(({ nodes }) => ({ nodes, joining: [...joining] }));
   }
@@ -39,7 +39,7 @@ export class MovingCluster {
     return this.#cluster.superNode.cluster.layout?.number ?? 0;
   }
 
-  /** The last beat of a node, by its id. */
+  /** The last heartbeat of the node with this id. */
   beat(node: number): HeartbeatRequest | undefined {
     return this.#cluster.superNode.beats.findLast(({ nodeId }) => nodeId === node);
   }
@@ -48,7 +48,7 @@ export class MovingCluster {
     return this.beat(node)?.load?.sync;
   }
 
-  /** Whether these nodes have reported that they hold all of what the joint layout asks for. */
+  /** Whether these nodes have reported that they have copied everything for the joint layout. */
   areSynced(...nodes: readonly number[]): boolean {
     return nodes.every((node) => {
       const synced = this.beat(node)?.synced ?? [];

@@ -144,7 +144,7 @@ describe("votes that were lost (N=3 R=2 W=2)", () => {
 describe("a connection that broke for a moment (N=3 R=2 W=2)", () => {
   const addressOf = (index: number) => cluster.nodes[index]?.address ?? "";
 
-  /** Past the comparisons of the start, and well before the first regular one. */
+  /** Waits until the startup comparisons are over, but well before the first periodic one. */
   async function startAndSettle(): Promise<void> {
     await start();
     await cluster.clock.pass(12_000);
@@ -182,13 +182,13 @@ describe("a connection that broke for a moment (N=3 R=2 W=2)", () => {
     expect(comparisons.count).toBe(3);
   });
 
-  test("a restarted peer gets time to catch up before it is compared with", async () => {
+  test("a restarted peer gets time to catch up before others compare with it", async () => {
     await startAndSettle();
     await takeAway(2);
     await bringBack(2);
     const comparisons = countComparisons({ by: 0, with: 2 });
     await cluster.clock.pass(2000);
-    // Its lane may connect before or after the news of its return.
+    // The peer's lane may connect before or after the SuperNode reports its return.
     cluster.network.interrupt(addressOf(0));
     await cluster.clock.pass(6000);
     expect(comparisons.count).toBe(0);

@@ -37,7 +37,7 @@ class Subject {
   readonly disk: MemoryDisk;
   readonly #partitions: number;
 
-  /** @param run the default follows no earlier run, so stored digests are ignored */
+  /** @param run the incarnation. The default does not follow any earlier run, so stored digests are ignored */
   constructor(disk: MemoryDisk = new MemoryDisk(), partitions = partitionCount, run = 1000) {
     this.disk = disk;
     this.#partitions = partitions;

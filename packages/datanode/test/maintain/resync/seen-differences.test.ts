@@ -18,7 +18,7 @@ function shown({ confirmed, pending }: ReturnType<SeenDifferences["confirm"]>) {
 const later = { atOnce: false };
 
 describe("a digest difference", () => {
-  test("is taken for a write in flight if seen only once", () => {
+  test("is treated as a write in flight if seen only once", () => {
     const seen = new SeenDifferences();
     expect(shown(seen.confirm([difference(3, [1, 2])], later))).toEqual({ confirmed: [], pending: true });
     expect(shown(seen.confirm([difference(3, [7])], later))).toEqual({ confirmed: [], pending: true });

@@ -31,7 +31,7 @@ beforeEach(async () => {
 });
 afterEach(() => cluster.close());
 
-/** Part of what node `index` has on its disks. */
+/** Access to the stored data of node `index`. */
 class Disks {
   readonly #index: number;
 
@@ -131,7 +131,7 @@ async function damageOf(index: number) {
   return (await maintenance(index).unary(service.getScrub, {}, options)).status?.damage;
 }
 
-/** What node `index` itself answers for a chunk: the right bytes, wrong ones, or the code of its refusal. */
+/** Reads a chunk from node `index` alone, and reports correct bytes, wrong bytes, or the error code. */
 async function chunkState(index: number, chunk: number): Promise<string> {
   const address = cluster.nodes[index]?.address ?? "";
   const channel = cluster.network.connect({ address, purpose: "bulk", identity: new Map() });
@@ -218,7 +218,7 @@ describe.each(recordDamages)("%s", (_what, damage) => {
 
 /** Flips a bit in node `index`'s file of chunk 1. */
 const spoil = (index: number) => flip(new Disks(index).bytes(1), 70_000);
-/** Longer than a repair ever waits for its next try. */
+/** Longer than a repair's maximum back-off. */
 const retryMs = 5 * 60_000;
 
 describe("copies", () => {

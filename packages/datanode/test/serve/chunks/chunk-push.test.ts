@@ -12,7 +12,7 @@ let has: boolean;
 let listener: Listener;
 let channel: Channel;
 
-/** A replica that takes every chunk, or has it already. */
+/** Starts a replica that accepts every chunk, or reports that it already has it. */
 beforeEach(async () => {
   connections.clear();
   const route = duplexRoute(ChunkServiceService.writeChunk, (stream, { peer }) => {
@@ -48,7 +48,7 @@ function push(index: number): Promise<void> {
   });
 }
 
-// Node.js ends a connection on which the client resets more than 1,000 streams at once and 33 a second later on.
+// Node.js closes a connection if the client resets streams too fast: a burst of 1,000, then 33 a second.
 test.each([
   ["a replica that lacks them", false],
   ["a replica that has them", true],

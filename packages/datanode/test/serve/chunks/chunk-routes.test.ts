@@ -151,7 +151,7 @@ async function read(channel: Channel, more: Partial<ReadChunkRequest> = {}): Pro
   return messages;
 }
 
-/** Waits for what comes over a real connection; `what` documents the wait. */
+/** Polls a condition that depends on a real connection; `what` documents the wait. */
 async function until(_what: string, condition: () => boolean): Promise<void> {
   while (!condition()) await new Promise<void>((resolve) => setImmediate(resolve));
 }
@@ -316,7 +316,7 @@ describe("WriteChunk and ReadChunk", () => {
     greedy.write(requestOf());
     greedy.write(requestOf());
     const end = await new Promise<Error | undefined>((resolve) => greedy.onEnd(resolve));
-    // Unless the response arrived first.
+    // There is no error if the response arrived first.
     if (end) expect(end).toMatchObject({ code: "invalid_argument" });
   });
 });
@@ -437,7 +437,7 @@ describe("stalled callers", () => {
     const server = await serve();
     const channel = connect(server);
     await write(channel, bytesOf(1, 10));
-    // A stream is seen by the server with its first message or headers.
+    // The server does not see a stream until its headers or first message arrive.
     const mute = channel.duplex(ChunkServiceService.readChunk, {});
     const idle = new Writer(channel);
     await read(channel);
@@ -474,7 +474,7 @@ describe("stalled callers", () => {
       return !moved && readBytes > 0;
     });
     for (let turn = 0; turn < 20; turn += 1) await settle();
-    // Only what the connection buffers by itself, plus the read-ahead.
+    // The server has read only what the connection buffers, plus the read-ahead.
     expect(readBytes).toBeLessThan(4 * size);
     const ended = streams.map((stream) => new Promise<Error | undefined>((resolve) => stream.onEnd(resolve)));
     await server.node.clock.pass(31_000);
@@ -522,7 +522,7 @@ describe("stalled callers", () => {
   test("serves 1,000 concurrent writers while reserving at most 32 MiB", async () => {
     const server = await serve();
     const channels = Array.from({ length: 5 }, () => connect(server));
-    // Connect first: on a busy machine, opening all the streams takes longer than a connection may.
+    // Connect first: on a busy machine, opening all the streams would exceed the connect timeout.
     for (const channel of channels) {
       const empty = new Writer(channel);
       empty.stream.end();
@@ -533,7 +533,7 @@ describe("stalled callers", () => {
     const writing = Array.from({ length: 1000 }, async (_, index) => {
       const channel = channels[index % channels.length];
       if (!channel) throw new Error("no channel");
-      // A deadline selects gRPC, and so the connections that are already open.
+      // A deadline selects gRPC, which reuses the open connections.
       const writer = new Writer(channel, { timeoutMs: 600_000 });
       writer.stream.write(headerOf(bytes, { index }));
       await writer.step();

@@ -20,7 +20,7 @@ const pieceBytes = 256 * 1024;
 export interface PutLarge extends PutMore {
   /** The node to send the request to; defaults to the first. */
   readonly through?: number;
-  /** SHA-256 of the whole; default that of `bytes`, or zeros. */
+  /** The content, from which the SHA-256 is computed; without it the hash is all zeros. */
   readonly bytes?: Uint8Array;
 }
 
@@ -32,7 +32,9 @@ export class LargeClient {
     this.#cluster = cluster;
   }
 
-  /** Writes the chunks of upload `number` to all replicas of each, or to the nodes (from 0) that `to` picks of them. */
+  /**
+   * Writes each chunk of upload `number` to all its replicas, or only to those that `to` selects by zero-based index.
+   */
   async upload(
     path: string,
     number: number,

@@ -252,7 +252,7 @@ describe("appending (N=3 R=2 W=2)", () => {
 });
 
 describe("manifests in pages (N=3 R=2 W=2)", () => {
-  /** Uploads the file and a manifest of it in pages, and puts that. */
+  /** Uploads a file and its paged manifest, and puts that manifest. */
   async function putPaged(inner: Uint8Array, pagesTo?: readonly number[]): Promise<unknown> {
     await client.upload("a", 1, bytes);
     const pages = { ...extentOf(1, inner, 100), first: firstPageIndex };

@@ -18,7 +18,7 @@ const absent: Replica = () => new QuorumError({ code: "not_found", message: "no 
 const lying: Replica = (page) => page.map((byte) => byte ^ 1);
 const short: Replica = (page) => page.subarray(1);
 
-/** Pages whose replicas, nearest first, behave as told. */
+/** Manifest pages whose replicas, nearest first, behave as given. */
 function pagesOf(...replicas: readonly Replica[]): ManifestPages {
   return new ManifestPages({
     peers: {

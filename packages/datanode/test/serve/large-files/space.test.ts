@@ -66,7 +66,7 @@ describe("DataNodes whose disks are nearly full (N=3 R=2 W=2)", () => {
     await start();
     await cluster.files(2).put("a", "before");
     await fill(0, 1);
-    // The first put finds out.
+    // The first put is how the coordinator learns that they are full.
     await passing(cluster.files(2).put("b", "1")).catch(() => undefined);
     const nearlyFull = (node: number) => expect.objectContaining({ node, reason: "its disk is nearly full" });
     await expect(passing(cluster.files(2).put("b", "2"))).rejects.toMatchObject({

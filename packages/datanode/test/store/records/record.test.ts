@@ -84,7 +84,7 @@ describe("record", () => {
 
   test("empty content has the same checksum however its array was created", () => {
     const empty = new Uint8Array(0);
-    // From here on, `crc32` sees it as a null pointer.
+    // After this access, `crc32` gets a null pointer for the array.
     expect(empty.buffer.byteLength).toBe(0);
     const value: Value = { ...valueOf(1), size: 0, content: { kind: "inline", bytes: empty } };
     const { record } = encodeRecord(key, { promised: b(2), accepted: b(1), value });
@@ -113,7 +113,7 @@ describe("record", () => {
     const value = valueOf(1, "x".repeat(contentInRecordBytesMax));
     const ring = Array.from({ length: 8 }, () => ({ requestId: new Uint8Array(16), counter: 2 ** 52 }));
     const { bytes } = encodeRecord(key, { promised: b(1), accepted: b(1), value: { ...value, ring } }).record;
-    // Half a page of 4 KiB less the page's and the node's headers, and a path of 100 bytes.
+    // Half of a 4 KiB page, minus LMDB's page and node headers. The 100 bytes are for the path.
     expect(bytes.length + 100).toBeLessThan(2038);
   });
 });

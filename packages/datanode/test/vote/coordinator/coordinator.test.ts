@@ -48,7 +48,7 @@ describe("coordinator (N=3 R=2 W=2)", () => {
     const files = cluster.files(0);
     await files.put("a", "1");
     await settle();
-    // From its own last write this node has a promise, so that the next write begins with the ACCEPT.
+    // This node holds a promise from its last write, so the next write starts with ACCEPT.
     cluster.holdVotesFrom(0);
     const expectation = expect(files.put("a", "2")).rejects.toMatchObject({ code: "unknown_outcome" });
     await cluster.clock.pass(15_000);

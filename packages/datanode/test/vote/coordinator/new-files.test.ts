@@ -64,7 +64,7 @@ describe("a new file (N=3 R=2 W=2)", () => {
     cluster.network.gate = ({ from, to }) => from !== "2" || to !== cluster.nodes[0]?.address;
     await cluster.files(1).put("a", "1");
     expect(rows("records")).toEqual([0, 1, 1]);
-    // With a ballot above the file's, so that only the rule of CREATE stands in the way.
+    // Use a ballot above the file's, so that only the rule for CREATE can refuse it.
     const putting = cluster.files(0).put("a", "2", { ...ifAbsent, seenVersion: 50 });
     const refused = expect(putting).rejects.toMatchObject({ code: "precondition_failed" });
     await cluster.clock.pass(500);

@@ -8,7 +8,7 @@ test("reads that start together ask the same peer, in one frame", async () => {
   const read = (path: string) =>
     new Promise((resolve) => group.coordinator.read({ ...request, path, consistency: "linearizable" }, resolve));
   try {
-    // Both peers turn out to be equally quick.
+    // Lets the coordinator measure both peers as equally fast.
     await group.settle("a", { bucket: "files" });
     await settle();
     const asked: string[] = [];

@@ -189,7 +189,7 @@ describe.each([
     expect(replicas.rounds).toBe(1);
   });
 
-  test("a promise that the others never heard of is kept", async () => {
+  test("keeps a promise that the other replicas never saw", async () => {
     const replicas = start();
     await replicas.askAll(accept(3));
     const promised = 20 * ceilingStride + 7;

@@ -29,8 +29,7 @@ export interface KeepNotice {
 const waitingMax = 1024;
 // Limit on the ranges queued for one node: about 8 MiB.
 const rangesMax = 65_536;
-// About 3 MiB, more than any single version needs. A longer history gets no notice, and is left to each node's own
-// checks.
+// About 3 MiB, more than one version needs. Longer histories get no notice, and rely on each node's own checks.
 const noticeRangesMax = 100_000;
 // The notices of a batch share a message and a commit. A receiver can handle batches from 64 nodes at once.
 const batchMax = 16;

@@ -79,7 +79,7 @@ export class UploadLeases {
     let turnEnd = stepChunks;
     for (const { upload, first, count } of ranges) {
       const uploadKey = uploadKeyBytes(owner, upload);
-      // Renew retired shards separately: a reader needs them too, and the lookups below find only copies.
+      // Postpone deletion here: a reader also needs the retired shards, but the lookups below find only copies.
       if (terms.renew && !terms.forVote && index.totals.shards > 0) this.#options.onUse(uploadKey);
       for (let at = first; at < first + count;) {
         if (found.length === turnEnd) {

@@ -96,7 +96,7 @@ class History {
   async #upload(): Promise<{ readonly number: number; readonly bytes: Uint8Array; readonly extent: Extent }> {
     const number = (this.#uploads += 1);
     const bytes = noise(pieceBytes, number);
-    // Two of three get it now, the third has to fetch it.
+    // Two of the three replicas get the chunk now; the third has to fetch it later.
     const spared = this.#draw(4);
     const to = [0, 1, 2].filter((node) => node !== spared);
     const extent = await passing(this.#client.upload("a", number, bytes, { chunkBytes, to: () => to }));
@@ -128,7 +128,7 @@ class History {
     const { number, bytes, extent } = await this.#upload();
     const from = String(cluster.nodes[through]?.nodeId);
     const others = cluster.nodes.filter((_, node) => node !== through).map(({ address }) => address);
-    // Promises from both, mostly; then an ACCEPT to one, or to none.
+    // Usually lets both PREPAREs through, then an ACCEPT to at most one node.
     const framesLeft = new Map(others.map((address) => [address, 1 + this.#draw(2)]));
     cluster.network.gate = (message) => {
       if (message.from !== from || !message.path.endsWith("/Exchange")) return true;

@@ -177,7 +177,7 @@ describe("abandoned uploads (N=3 R=2 W=2)", () => {
     for (const witness of [0, 1]) {
       await start();
       const extent = await client.upload("a", 1, bytes);
-      // Everybody promises; then no other node hears of the ACCEPT, and the coordinator dies.
+      // All nodes promise, but the ACCEPT reaches no other node, and the coordinator dies.
       let frames = 0;
       const others = cluster.nodes.slice(1).map(({ address }) => address);
       cluster.network.gate = ({ from, to, path }) => {

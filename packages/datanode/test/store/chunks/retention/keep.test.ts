@@ -386,7 +386,7 @@ describe("random sequences of operations", () => {
     maxLength: 5,
   });
   const versions = 9;
-  /** By counter: a version names the same chunks in every notice. */
+  /** Indexed by counter, so that a version references the same chunks in every notice. */
   const namesOf = fc.array(names, { minLength: versions, maxLength: versions });
   const steps = fc.array(
     fc.oneof(
@@ -434,7 +434,7 @@ describe("random sequences of operations", () => {
           for (const [name, state] of oracle.chunks) {
             const [upload = 0, index = 0] = name.split("/").map(Number);
             const [found] = await node.store.stat(owner, [range(upload, index, 1)]);
-            // Retired and never named: it counts as gone.
+            // A retired chunk that was never referenced counts as gone.
             const shown = state === "needed" || oracle.named.has(upload);
             expect([name, found !== undefined]).toEqual([name, shown]);
             expect(await node.store.verify(keyOf(upload, index))).toBe("intact");
