@@ -3,10 +3,13 @@ import { consolePageDirectory } from "@quorumfs/platform";
 import { allowsPlaintextDefault, serveHttp } from "@quorumfs/service/http";
 import type { Metrics } from "@quorumfs/service/metrics";
 import { Connection } from "./connection.js";
+import { auditRoutes } from "./routes/audit.js";
+import { bucketPageRoutes } from "./routes/bucket.js";
 import { bucketRoutes } from "./routes/buckets.js";
 import { clusterRoutes } from "./routes/cluster.js";
 import { contentRoutes } from "./routes/content.js";
 import { fileRoutes } from "./routes/files.js";
+import { keyRoutes } from "./routes/keys.js";
 import { maintenanceRoutes } from "./routes/maintenance.js";
 import { metricsAnswers } from "./routes/metrics.js";
 import { selectionRoutes } from "./routes/selection.js";
@@ -99,6 +102,9 @@ export async function startConsole(options: ConsoleOptions): Promise<Console> {
       ...streamRoutes,
       ...clusterRoutes,
       ...bucketRoutes,
+      ...bucketPageRoutes,
+      ...keyRoutes,
+      ...auditRoutes,
       ...fileRoutes,
       ...contentRoutes(),
       ...selectionRoutes(options.random),

@@ -4,9 +4,11 @@
  * | request | body | answer |
  * |---|---|---|
  * | `GET /api/buckets` | | {@link BucketList} |
+ * | `GET /api/buckets/summaries` | | a list of {@link BucketSummary} |
  * | `POST /api/buckets` | {@link CreateBucketRequest} | 201 {@link BucketView} |
  * | `DELETE /api/buckets?bucket` | | 204 |
  */
+import type { UsageView } from "./bucket.js";
 
 export type Durability = "fsync" | "memory";
 
@@ -30,6 +32,14 @@ export interface BucketView {
   readonly createdAtMs: number;
   /** The failures that these quorums tolerate, and their cost. */
   readonly meaning: QuorumMeaning;
+  /** How large files are stored once they are `afterMs` old. Null, or the scheme `default`: as N copies. */
+  readonly store: { readonly scheme: string; readonly afterMs: number } | null;
+  readonly versioning: "enabled" | "suspended" | null;
+  readonly hasLock: boolean;
+  readonly quotaBytes: number | null;
+  /** The quota has been reached. */
+  readonly full: boolean;
+  readonly audit: "off" | "writes" | "all";
 }
 
 /** Quorums default to majorities. The name has 3 to 63 characters: a-z, 0-9 and, except at the ends, `-`. */
@@ -39,6 +49,7 @@ export interface CreateBucketRequest {
   readonly writeQuorum?: number;
   /** Default `fsync`. */
   readonly durability?: Durability;
+  readonly versioned?: boolean;
 }
 
 export interface QuorumChoice {
@@ -62,4 +73,11 @@ export interface QuorumMeaning {
   readonly costs: string;
   /** Null if there is nothing to warn about. */
   readonly warning: string | null;
+}
+
+/** What takes longer to find out about a bucket. A field is null if the key may not see it, or it is not known yet. */
+export interface BucketSummary {
+  readonly name: string;
+  readonly usage: UsageView | null;
+  readonly isPublic: boolean | null;
 }

@@ -33,6 +33,10 @@ export interface ClusterView {
   readonly machines: readonly MachineView[];
   /** The buckets in which some files cannot be read or written now. */
   readonly outages: readonly BucketOutage[];
+  readonly superNodes: readonly SuperNodeView[];
+  readonly gateways: readonly GatewayView[];
+  /** Null while no bucket is erasure-coded. */
+  readonly coding: CodingView | null;
 }
 
 export interface BucketOutage {
@@ -108,6 +112,8 @@ export interface NodeView {
   /** `host:port`. */
   readonly address: string;
   readonly zone: string;
+  /** The path of its disk, if its machine was started with `--disks`. */
+  readonly disk: string | null;
   readonly state: NodeState;
   readonly stateSinceMs: number;
   readonly role: NodeRole;
@@ -145,5 +151,34 @@ export interface NodeSync {
   readonly joiningPartitions: number;
   readonly leavingPartitions: number;
   /** What blocks its progress, for people. */
+  readonly obstacle: string | null;
+}
+
+export interface SuperNodeView {
+  readonly address: string;
+  readonly leader: boolean;
+  readonly role: "voter" | "standby" | "spare";
+  readonly state: "up" | "down";
+}
+
+export interface GatewayView {
+  readonly address: string;
+  /** For S3 clients. */
+  readonly url: string;
+  readonly version: string;
+  readonly state: "up" | "down";
+  readonly lastSeenAtMs: number;
+}
+
+/** The work of turning copies into shards, and of rebuilding lost shards. */
+export interface CodingView {
+  readonly shardBytes: number;
+  /** Not due yet, and due. */
+  readonly waitingBytes: number;
+  readonly convertingBytes: number;
+  /** Chunks that lack shards, the least protected first. `spare` more may be lost; -1: they cannot be read. */
+  readonly degraded: readonly { readonly spare: number; readonly chunks: number; readonly bytes: number }[];
+  readonly bytesPerSecond: number;
+  readonly repairMs: number | null;
   readonly obstacle: string | null;
 }

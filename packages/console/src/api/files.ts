@@ -3,12 +3,17 @@
  *
  * | request | body | answer |
  * |---|---|---|
- * | `GET /api/files?bucket&prefix&after&limit&delimiter` | | {@link FilePage} |
+ * | `GET /api/files?bucket&prefix&after&limit&delimiter&past` | | {@link FilePage}; `past` is a {@link PastView} |
  * | `GET /api/files/stat?bucket&path` | | {@link FileStat} |
- * | `GET /api/files/content?bucket&path` | | the bytes, as an attachment; `Range` works |
+ * | `GET /api/files/content?bucket&path&versionId` | | the bytes, as an attachment; `Range` works |
  * | `PUT /api/files/content?bucket&path` | the bytes | 200 or 201 {@link StoredFile}; `If-None-Match: *`, `If-Match: "VERSION"` |
  * | `DELETE /api/files/content?bucket&path` | | {@link DeletedFile}; `If-Match: "VERSION"` |
  * | `POST /api/files/delete` | {@link DeleteRequest} | {@link DeleteReport} |
+ * | `POST /api/files/restore` | {@link RestoreRequest} | {@link BulkReport} |
+ * | `POST /api/files/move` | {@link MoveRequest} | {@link BulkReport} |
+ * | `GET /api/files/versions?bucket&path&after` | | {@link VersionPage} |
+ * | `POST /api/files/metadata?bucket&path` | {@link MetadataRequest} | 204 |
+ * | `POST /api/files/share?bucket&path` | {@link ShareRequest} | {@link ShareView} |
  * | `POST /api/files/archive` | {@link ArchiveRequest} | 201 {@link ArchiveTicket} |
  * | `GET /api/files/archive?id` | | a ZIP file, as an attachment |
  */
@@ -24,8 +29,20 @@ export interface FilePage {
   readonly nextAfter: string | null;
 }
 
+/** In a versioned bucket: the files that are deleted now, or those that were current at a time. */
+export type PastView = "deleted" | number;
+
+/** How a version in a {@link PastView} relates to the file as it is now. */
+export interface PastVersion {
+  readonly versionId: string;
+  /** 0: the file is deleted. */
+  readonly currentVersion: number;
+  /** When the file was last written or deleted; null if this version is still the current one. */
+  readonly changedAtMs: number | null;
+}
+
 export type FileEntry =
-  | ({ readonly kind: "file" } & FileView)
+  | ({ readonly kind: "file"; readonly past?: PastVersion } & FileView)
   /** Its path ends with `/`. */
   | { readonly kind: "directory"; readonly path: string };
 
@@ -52,6 +69,11 @@ export interface FileStat {
   readonly bucket: string;
   readonly file: FileView;
   readonly attributes: Readonly<Record<string, string>>;
+  /** The attributes that people set, and the S3 tags. */
+  readonly metadata: readonly Pair[];
+  readonly tags: readonly Pair[];
+  readonly retention: { readonly mode: string; readonly untilMs: number } | null;
+  readonly legalHold: boolean;
   readonly vote: VoteView;
 }
 
@@ -73,10 +95,14 @@ export interface DeleteRequest {
   readonly files: readonly Pick<FileView, "path" | "version">[];
 }
 
-export interface DeleteReport {
+/** The files that are not named here were changed. */
+export interface BulkReport {
+  readonly failures: readonly { readonly path: string; readonly code: ApiErrorCode; readonly message: string }[];
+}
+
+export interface DeleteReport extends BulkReport {
   /** Including files that were already gone. */
   readonly deleted: number;
-  readonly failures: readonly { readonly path: string; readonly code: ApiErrorCode; readonly message: string }[];
 }
 
 export interface ArchiveRequest {
@@ -90,4 +116,57 @@ export interface ArchiveRequest {
 export interface ArchiveTicket {
   /** Valid for one download with the same login. */
   readonly id: string;
+}
+
+/** One version of a file, or a delete marker. */
+export interface VersionView extends FileView {
+  readonly versionId: string;
+  readonly isLatest: boolean;
+  readonly isDeleteMarker: boolean;
+}
+
+export interface VersionPage {
+  /** Newest first. */
+  readonly versions: readonly VersionView[];
+  /** For `after` of the next page; null: this is the last. */
+  readonly nextAfter: string | null;
+}
+
+export interface RestoreRequest {
+  readonly bucket: string;
+  /** At most 1,000. Each is restored only if `currentVersion` is still the file's version, or 0 and the file is deleted. */
+  readonly files: readonly { readonly path: string; readonly versionId: string; readonly currentVersion: number }[];
+}
+
+export interface MoveRequest {
+  readonly bucket: string;
+  /** At most 1,000. A file whose new path is taken stays where it is. */
+  readonly files: readonly { readonly path: string; readonly to: string }[];
+}
+
+/** Replaces both. What the S3 gateway keeps in other attributes stays. */
+export interface MetadataRequest {
+  /** The change is made only if the file still has this version. */
+  readonly version: number;
+  readonly metadata: readonly Pair[];
+  readonly tags: readonly Pair[];
+}
+
+export interface Pair {
+  readonly name: string;
+  readonly value: string;
+}
+
+export interface ShareRequest {
+  /** At most 7 days. */
+  readonly validMs: number;
+  /** A link for writing the file instead of reading it. */
+  readonly upload?: boolean;
+}
+
+export interface ShareView {
+  readonly url: string;
+  readonly expiresAtMs: number;
+  /** The link works only as long as this access key does. */
+  readonly key: string;
 }

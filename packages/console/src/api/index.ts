@@ -12,12 +12,15 @@
  * (paths, messages, addresses, zones) may contain any character, so never render them as HTML.
  */
 export type * from "./activity.js";
+export type * from "./audit.js";
+export type * from "./bucket.js";
 export type * from "./buckets.js";
 export type * from "./cluster.js";
 export type * from "./errors.js";
 export type * from "./events.js";
 export type * from "./explain.js";
 export type * from "./files.js";
+export type * from "./keys.js";
 export type * from "./layout.js";
 export type * from "./session.js";
 export type * from "./stream.js";

@@ -7,6 +7,7 @@
  * | `POST /api/login` | {@link LoginRequest} or {@link KeyLoginRequest} | 204 and a cookie, or 403 |
  * | `POST /api/logout` | | 204, and the cookie is gone |
  */
+import type { OwnKey } from "./keys.js";
 
 export interface About {
   /** The SuperNode's version; null for unauthorised requests. */
@@ -19,6 +20,8 @@ export interface About {
   readonly keyNeeded?: boolean;
   /** This request has valid credentials, or needs none. */
   readonly authorised: boolean;
+  /** Who is logged in, in a cluster with TLS. */
+  readonly key?: OwnKey;
 }
 
 export interface LoginRequest {

@@ -8,6 +8,7 @@
 import type { LiveSample } from "./activity.js";
 import type { ClusterView } from "./cluster.js";
 import type { EventPage } from "./events.js";
+import type { OwnKey } from "./keys.js";
 import type { LayoutView } from "./layout.js";
 import type { WorkloadView } from "./workload.js";
 
@@ -32,6 +33,8 @@ export interface StreamEvents {
   workload: WorkloadView;
   /** Parts that the stream omits because the access key may not see them. */
   hidden: readonly HiddenPart[];
+  /** The access key that is logged in; sent only in a cluster with TLS. */
+  key: OwnKey;
 }
 
 /** A piece of history. A piece with `from: 0` starts a new history. */

@@ -4,23 +4,26 @@ import { countText, durationText } from "@quorumfs/core";
 import type { ClusterView, Condition, ConditionLevel } from "../api/index.js";
 import type { Machine } from "./machines.js";
 import type { Availability } from "./outages.js";
+import { serviceProblems, type Services } from "./services.js";
 
 const badness: Readonly<Record<ConditionLevel, number>> = { error: 3, warning: 2, info: 1, good: 0 };
 
 /** A disk gets a warning if it would be full within a day, and not just because of a short burst. */
 const fullSoon = { withinMs: 86_400_000, observedMsMin: 10 * 60_000 };
 
-export function clusterConditions(
-  status: ClusterStatus,
-  machines: readonly Machine[],
-  availability: Availability,
-): Pick<ClusterView, "headline" | "conditions"> {
+export function clusterConditions(facts: {
+  readonly status: ClusterStatus;
+  readonly machines: readonly Machine[];
+  readonly availability: Availability;
+  readonly services: Services;
+}): Pick<ClusterView, "headline" | "conditions"> {
+  const { status, machines, availability, services } = facts;
   const obstacles = (status.change?.obstacles ?? []).map((text): Condition => ({ level: "warning", text }));
-  const problems = worstFirst([...machines.flatMap(problemsOf), ...obstacles]);
+  const problems = worstFirst([...machines.flatMap(problemsOf), ...serviceProblems(services), ...obstacles]);
   if (availability.headline) {
     return { headline: availability.headline, conditions: worstFirst([...availability.conditions, ...problems]) };
   }
-  const whole = overallCondition(status);
+  const whole = overallCondition(status, services);
   const conditions = worstFirst([whole, ...problems]);
   const [worst] = problems;
   if (!worst || whole.level === "error") return { headline: whole, conditions };
@@ -29,11 +32,15 @@ export function clusterConditions(
   return { headline: { level: "warning", text }, conditions };
 }
 
-function overallCondition({ ready, layout, condition, change }: ClusterStatus): Condition {
+function overallCondition({ ready, layout, condition, change, nodes }: ClusterStatus, services: Services): Condition {
   if (layout === undefined) return { level: "error", text: sentence(condition) };
   // The SuperNode's sentence would name a bucket that this login may not see.
   if (!ready) return { level: "info", text: "Your buckets can be read and written." };
-  return { level: condition === "ready" && !change ? "good" : "info", text: sentence(condition) };
+  if (condition !== "ready" || change) return { level: "info", text: sentence(condition) };
+  const processes = Object.entries({ DataNode: nodes, SuperNode: services.superNodes, gateway: services.gateways })
+    .map(([name, all]) => [name, all.filter(({ state }) => state === "up").length] as const)
+    .flatMap(([name, count]) => (count === 0 ? [] : countText(count, name)));
+  return { level: "good", text: `Ready: ${processes.join(", ")}.` };
 }
 
 /** The machine's worst problem, or else what it is doing. */

@@ -3,7 +3,9 @@ import { type CancelTimer, type Clock, type Log, pause, QuorumError } from "@quo
 import type { ClusterView, EventView, HiddenPart } from "../api/index.js";
 import type { Connection } from "../connection.js";
 import type { NodeTrends } from "../health/node-trends.js";
+import { fetchServices } from "../health/services.js";
 import { clusterView, unreachableView } from "../views/cluster-view.js";
+import { ownKeyView } from "../views/key-view.js";
 import { layoutView } from "../views/layout-view.js";
 import { liveSample } from "../views/live-sample.js";
 import type { Hub } from "./hub.js";
@@ -138,10 +140,12 @@ export class Upstream {
     let last: ClusterStatus | undefined;
     let partitions: readonly PartitionInfo[] = [];
     while (!signal.aborted) {
-      const status = await client.status({ timeoutMs: statusTimeoutMs, signal });
-      if (status.layout !== last?.layout)
-        partitions = await client.layout.partitions({ timeoutMs: statusTimeoutMs, signal });
-      this.#seen = clusterView({ status, partitions, trends, nowMs: clock.wallMs() });
+      const call = { timeoutMs: statusTimeoutMs, signal };
+      const [status, services] = await Promise.all([client.status(call), fetchServices(client, call)]);
+      const key = ownKeyView(status);
+      if (key) hub.publish("key", key);
+      if (status.layout !== last?.layout) partitions = await client.layout.partitions(call);
+      this.#seen = clusterView({ status, partitions, services, trends, nowMs: clock.wallMs() });
       hub.publish("nodes", this.#seen);
       // The layout lists every partition, so send it only if it has changed or is changing.
       const isSame = last?.layout === status.layout && last?.change === undefined && status.change === undefined;

@@ -1,10 +1,15 @@
-import type { BucketInfo } from "@quorumfs/client";
-import { invalidArgument, isInternalBucket, replicasMax } from "@quorumfs/core";
-import type { BucketList, BucketView } from "../api/index.js";
+import { invalidArgument, isInternalBucket, replicasMax, Semaphore } from "@quorumfs/core";
+import type { BucketList, BucketSummary, BucketView } from "../api/index.js";
 import { durabilities } from "../api/values.js";
 import { Fields, readJson } from "@quorumfs/service/http";
-import { quorumChoices, quorumMeaning } from "../views/quorum-meaning.js";
-import type { Routes } from "./route.js";
+import { unlessDenied } from "../unless-denied.js";
+import { bucketView, grantViews, usageView } from "../views/bucket-view.js";
+import { quorumChoices } from "../views/quorum-meaning.js";
+import { listKeys } from "./keys.js";
+import type { Exchange, Routes } from "./route.js";
+
+/** Measuring a bucket is a query of all DataNodes. */
+const measuredAtOnce = 4;
 
 export const bucketRoutes: Routes = {
   "GET /api/buckets": async ({ client, signal }): Promise<BucketList> => {
@@ -12,8 +17,15 @@ export const bucketRoutes: Routes = {
     const listed = buckets.filter(({ name }) => !isInternalBucket(name));
     return { replicas, buckets: listed.map(bucketView), choices: quorumChoices(replicas) };
   },
+  "GET /api/buckets/summaries": summaries,
   "POST /api/buckets": async ({ client, request, response, clock, signal }): Promise<BucketView> => {
-    const fields = new Fields(await readJson(request, clock), ["name", "readQuorum", "writeQuorum", "durability"]);
+    const fields = new Fields(await readJson(request, clock), [
+      "name",
+      "readQuorum",
+      "writeQuorum",
+      "durability",
+      "versioned",
+    ]);
     const name = fields.text("name");
     if (name === undefined) throw invalidArgument("name is missing");
     const readQuorum = fields.whole("readQuorum", replicasMax);
@@ -24,6 +36,7 @@ export const bucketRoutes: Routes = {
       ...(readQuorum !== undefined && { readQuorum }),
       ...(writeQuorum !== undefined && { writeQuorum }),
       ...(durability !== undefined && { durability }),
+      ...(fields.flag("versioned") && { versioning: "enabled" }),
       signal,
     });
     response.statusCode = 201;
@@ -35,16 +48,19 @@ export const bucketRoutes: Routes = {
   },
 };
 
-function bucketView(bucket: BucketInfo): BucketView {
-  const { name, id, replicas, readQuorum, writeQuorum, durability, createdAt } = bucket;
-  return {
-    name,
-    id,
-    replicas,
-    readQuorum,
-    writeQuorum,
-    durability,
-    createdAtMs: createdAt.getTime(),
-    meaning: quorumMeaning({ replicas, read: readQuorum, write: writeQuorum }, durability),
+async function summaries(exchange: Exchange): Promise<readonly BucketSummary[]> {
+  const { signal } = exchange;
+  const cluster = await exchange.client();
+  const [buckets, keys] = await Promise.all([
+    cluster.buckets.list({ signal }),
+    unlessDenied(listKeys(cluster, exchange)),
+  ]);
+  const summaryOf = async (name: string): Promise<BucketSummary> => {
+    const latest = (await unlessDenied(cluster.buckets.usage(name, { signal })))?.at(-1);
+    const stored = await unlessDenied(cluster.buckets.settings(name, { signal }));
+    const grants = stored && grantViews(name, stored.settings, keys ?? []);
+    return { name, usage: latest ? usageView(latest) : null, isPublic: grants?.some((one) => one.isPublic) ?? null };
   };
+  const turns = new Semaphore({ unitsMax: measuredAtOnce });
+  return Promise.all(buckets.map(({ name }) => turns.run(() => summaryOf(name))));
 }

@@ -2,6 +2,7 @@ import { invalidArgument } from "@quorumfs/core";
 import { toJson } from "@quorumfs/client";
 import type { ClusterView, EventPage, LayoutView } from "../api/index.js";
 import { severities } from "../api/values.js";
+import { fetchServices } from "../health/services.js";
 import { eventsShown } from "../live/upstream.js";
 import { clusterView } from "../views/cluster-view.js";
 import { layoutView } from "../views/layout-view.js";
@@ -14,8 +15,12 @@ const kindsMax = 20;
 export const clusterRoutes: Routes = {
   "GET /api/cluster": async ({ client, viewer, clock, signal }): Promise<ClusterView> => {
     const cluster = await client();
-    const [status, partitions] = await Promise.all([cluster.status({ signal }), cluster.layout.partitions({ signal })]);
-    return clusterView({ status, partitions, trends: viewer().trends, nowMs: clock.wallMs() });
+    const [status, partitions, services] = await Promise.all([
+      cluster.status({ signal }),
+      cluster.layout.partitions({ signal }),
+      fetchServices(cluster, { signal }),
+    ]);
+    return clusterView({ status, partitions, services, trends: viewer().trends, nowMs: clock.wallMs() });
   },
   "GET /api/layout": async ({ client, signal }): Promise<LayoutView> => layoutView(await client(), signal),
   "GET /api/events": async ({ client, query, signal }): Promise<EventPage> => {

@@ -49,7 +49,7 @@ async function download(exchange: Exchange): Promise<undefined> {
   const { request, response, signal } = exchange;
   const name = nameOf(exchange);
   const client = await exchange.client();
-  const found = await readRange(client, name, request, signal);
+  const found = await readRange(client, name, request, { versionId: exchange.query.text("versionId"), signal });
   const { file, offset, length, body } = found;
   try {
     response.setHeader("Content-Type", "application/octet-stream");
@@ -81,15 +81,15 @@ async function readRange(
   client: QuorumFs,
   name: string,
   { headers }: IncomingMessage,
-  signal: AbortSignal,
+  call: { readonly versionId: string | undefined; readonly signal: AbortSignal },
 ): Promise<ReadResult & { readonly isPart: boolean }> {
   const range = parseByteRange(headers.range);
-  if (!range) return { ...(await client.read(name, { signal })), isPart: false };
-  const { file } = await client.stat(name, { signal });
+  if (!range) return { ...(await client.read(name, call)), isPart: false };
+  const { file } = await client.stat(name, call);
   // The file has changed since the download began, so send all of it.
   const since = headers["if-range"];
   if (since !== undefined && since !== versionTag(file.version)) {
-    return { ...(await client.read(name, { signal })), isPart: false };
+    return { ...(await client.read(name, call)), isPart: false };
   }
   const offset = "last" in range ? Math.max(0, file.size - range.last) : range.from;
   const length = "last" in range ? file.size - offset : range.length;
@@ -100,7 +100,7 @@ async function readRange(
       `the range starts at byte ${offset}, past the end of the file (${file.size} bytes)`,
     );
   }
-  const part = await client.read(name, { offset, ...(length !== undefined && { length }), signal });
+  const part = await client.read(name, { offset, ...(length !== undefined && { length }), ...call });
   return { ...part, isPart: true };
 }
 
@@ -136,7 +136,7 @@ async function remove(exchange: Exchange): Promise<DeletedFile> {
   return { version: deleted.version, vote: voteView(deleted) };
 }
 
-function nameOf({ query }: Exchange): string {
+export function nameOf({ query }: Exchange): string {
   return `${query.required("bucket")}/${query.required("path")}`;
 }
 

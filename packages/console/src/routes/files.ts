@@ -1,46 +1,116 @@
-import type { Explanation, FileEntry, FilePage, FileStat } from "../api/index.js";
+import { attributesMax, QuorumError } from "@quorumfs/core";
+import { Fields } from "@quorumfs/service/http";
+import type {
+  Explanation,
+  FileEntry,
+  FilePage,
+  FileStat,
+  Pair,
+  ShareView,
+  VersionPage,
+  VersionView,
+} from "../api/index.js";
+import { folderEntries } from "../files/listing.js";
+import { metadataOf, withMetadata } from "../files/metadata.js";
 import { explanationView } from "../views/explanation-view.js";
 import { fileView, voteView } from "../views/file-view.js";
-import type { Routes } from "./route.js";
+import { nameOf } from "./content.js";
+import { readFields, required } from "./fields.js";
+import type { Exchange, Routes } from "./route.js";
 
 const entriesDefault = 200;
 const entriesMax = 1000;
+const versionsAtOnce = 50;
 
-/** Routes for listings and file metadata. */
+/** Routes for listings, and for everything about one file but its content. */
 export const fileRoutes: Routes = {
-  "GET /api/files": async ({ client, query, signal }): Promise<FilePage> => {
-    const bucket = query.required("bucket");
-    const prefix = query.text("prefix") ?? "";
-    const limit = query.whole("limit", entriesMax) ?? entriesDefault;
-    const listing = (await client()).list(bucket, {
-      prefix,
-      delimiter: query.text("delimiter") ?? "/",
-      after: query.text("after") ?? "",
-      // Fetch one extra entry to learn whether there is another page.
-      pageSize: limit + 1,
-      signal,
-    });
-    const entries: FileEntry[] = [];
-    for await (const entry of listing) {
-      if (entries.length === limit) return { bucket, prefix, entries, nextAfter: entries.at(-1)?.path ?? null };
-      entries.push(
-        entry.kind === "file" ? { kind: "file", ...fileView(entry) } : { kind: "directory", path: entry.path },
-      );
-    }
-    return { bucket, prefix, entries, nextAfter: null };
-  },
-  "GET /api/files/stat": async ({ client, query, signal }): Promise<FileStat> => {
-    const bucket = query.required("bucket");
-    const found = await (await client()).stat(`${bucket}/${query.required("path")}`, { signal });
+  "GET /api/files": listFolder,
+  "GET /api/files/stat": async (exchange): Promise<FileStat> => {
+    const found = await (await exchange.client()).stat(nameOf(exchange), { signal: exchange.signal });
+    const { bucket, attributes, lock } = found.file;
     return {
       bucket,
       file: fileView(found.file),
-      attributes: found.file.attributes,
+      attributes,
+      ...metadataOf(attributes),
+      retention: lock?.retention ? { mode: lock.retention.mode, untilMs: lock.retention.until.getTime() } : null,
+      legalHold: lock?.legalHold ?? false,
       vote: voteView(found),
     };
   },
-  "GET /api/files/explain": async ({ client, query, signal }): Promise<Explanation> => {
-    const name = `${query.required("bucket")}/${query.required("path")}`;
-    return explanationView(await (await client()).explain(name, { signal }));
+  "GET /api/files/explain": async (exchange): Promise<Explanation> =>
+    explanationView(await (await exchange.client()).explain(nameOf(exchange), { signal: exchange.signal })),
+  "GET /api/files/versions": listVersions,
+  "POST /api/files/metadata": changeMetadata,
+  "POST /api/files/share": async (exchange): Promise<ShareView> => {
+    const fields = await readFields(exchange, ["validMs", "upload"]);
+    const validMs = required(fields.whole("validMs", Number.MAX_SAFE_INTEGER), "validMs");
+    const options = { validMs, upload: fields.flag("upload") ?? false, signal: exchange.signal };
+    const { url, expiresAt, key } = await (await exchange.client()).share(nameOf(exchange), options);
+    return { url, expiresAtMs: expiresAt.getTime(), key };
   },
 };
+
+async function listFolder({ client, query, signal }: Exchange): Promise<FilePage> {
+  const bucket = query.required("bucket");
+  const prefix = query.text("prefix") ?? "";
+  const limit = query.whole("limit", entriesMax) ?? entriesDefault;
+  const listing = folderEntries(await client(), {
+    bucket,
+    prefix,
+    delimiter: query.text("delimiter") ?? "/",
+    after: query.text("after") ?? "",
+    // Fetch one extra entry to learn whether there is another page.
+    pageSize: limit + 1,
+    past: query.text("past") === "deleted" ? "deleted" : query.whole("past"),
+    signal,
+  });
+  const entries: FileEntry[] = [];
+  for await (const entry of listing) {
+    if (entries.length === limit) return { bucket, prefix, entries, nextAfter: entries.at(-1)?.path ?? null };
+    entries.push(entry);
+  }
+  return { bucket, prefix, entries, nextAfter: null };
+}
+
+async function listVersions({ client, query, signal }: Exchange): Promise<VersionPage> {
+  const path = query.required("path");
+  const afterVersionId = query.text("after");
+  const listing = (await client()).versions(query.required("bucket"), {
+    prefix: path,
+    ...(afterVersionId && { after: path, afterVersionId }),
+    pageSize: versionsAtOnce + 1,
+    signal,
+  });
+  const versions: VersionView[] = [];
+  let nextAfter: string | null = null;
+  for await (const entry of listing) {
+    if (entry.kind !== "version" || entry.path !== path) break;
+    if (versions.length === versionsAtOnce) return { versions, nextAfter };
+    const { versionId, isLatest, isDeleteMarker, sequence } = entry;
+    versions.push({ ...fileView(entry), versionId, isLatest, isDeleteMarker });
+    nextAfter = String(sequence);
+  }
+  return { versions, nextAfter: null };
+}
+
+async function changeMetadata(exchange: Exchange): Promise<void> {
+  const { response, signal } = exchange;
+  const fields = await readFields(exchange, ["version", "metadata", "tags"]);
+  const ifVersion = required(fields.whole("version", Number.MAX_SAFE_INTEGER), "version");
+  const pairs = (name: string): readonly Pair[] => fields.list(name, attributesMax).map(pairOf);
+  const client = await exchange.client();
+  const { file } = await client.stat(nameOf(exchange), { signal });
+  if (file.version !== ifVersion) {
+    const message = `${file.name} has changed since this page was loaded; reload it`;
+    throw new QuorumError({ code: "precondition_failed", message, details: { currentVersion: file.version } });
+  }
+  const attributes = withMetadata(file.attributes, { metadata: pairs("metadata"), tags: pairs("tags") });
+  await client.setAttributes(file.name, attributes, { ifVersion, signal });
+  response.statusCode = 204;
+}
+
+function pairOf(item: unknown): Pair {
+  const pair = new Fields(item, ["name", "value"]);
+  return { name: pair.text("name") ?? "", value: pair.text("value") ?? "" };
+}

@@ -4,16 +4,16 @@
  */
 import { pipeline } from "node:stream/promises";
 import { invalidArgument, type Random } from "@quorumfs/core";
-import { Fields, readJson, Refusal } from "@quorumfs/service/http";
-import type { ArchiveRequest, ArchiveTicket, DeleteReport } from "../api/index.js";
+import { Fields, Refusal } from "@quorumfs/service/http";
+import type { ArchiveRequest, ArchiveTicket, BulkReport, DeleteReport } from "../api/index.js";
 import { archiveFilesMax, checkArchive, openArchive } from "../files/archive.js";
-import { deleteFiles } from "../files/delete-files.js";
+import { deleteFiles, moveFiles, restoreFiles } from "../files/bulk.js";
 import type { Viewer } from "../viewer.js";
 import { attachment, transfers } from "./content.js";
+import { readFields, required } from "./fields.js";
 import type { Exchange, Routes } from "./route.js";
 
-const deletesMax = 1000;
-const selectionBytesMax = 4 * 2 ** 20;
+const changesMax = 1000;
 const archivesMax = 4;
 /** Tickets are used within a moment. Beyond this many, the oldest is dropped. */
 const ticketsMax = 16;
@@ -28,6 +28,8 @@ export function selectionRoutes(random: Random): Routes {
   let tickets: readonly Ticket[] = [];
   return {
     "POST /api/files/delete": deleteSelection,
+    "POST /api/files/restore": restoreSelection,
+    "POST /api/files/move": moveSelection,
     "POST /api/files/archive": (exchange) =>
       archives.run(async (): Promise<ArchiveTicket> => {
         const selection = await readArchiveRequest(exchange);
@@ -51,30 +53,45 @@ export function selectionRoutes(random: Random): Routes {
   };
 }
 
-async function deleteSelection({ client, request, clock, signal }: Exchange): Promise<DeleteReport> {
-  const fields = new Fields(await readJson(request, clock, selectionBytesMax), ["bucket", "files"]);
-  const files = fields.list("files", deletesMax).map((item) => {
-    const file = new Fields(item, ["path", "version"]);
-    const [path, version] = [file.text("path"), file.whole("version", Number.MAX_SAFE_INTEGER)];
-    if (path === undefined || version === undefined) throw invalidArgument("each file needs a path and a version");
-    return { path, version };
-  });
-  return deleteFiles(await client(), { bucket: bucketOf(fields), files }, signal);
+async function deleteSelection(exchange: Exchange): Promise<DeleteReport> {
+  const request = await readSelection(exchange, ["path", "version"], (file) => ({
+    version: required(file.whole("version", Number.MAX_SAFE_INTEGER), "version"),
+  }));
+  const { failures } = await deleteFiles(await exchange.client(), request, exchange.signal);
+  return { deleted: request.files.length - failures.length, failures };
 }
 
-async function readArchiveRequest({ request, clock }: Exchange): Promise<ArchiveRequest> {
-  const fields = new Fields(await readJson(request, clock, selectionBytesMax), ["bucket", "prefix", "names"]);
+async function restoreSelection(exchange: Exchange): Promise<BulkReport> {
+  const request = await readSelection(exchange, ["path", "versionId", "currentVersion"], (file) => ({
+    versionId: required(file.text("versionId"), "versionId"),
+    currentVersion: required(file.number("currentVersion"), "currentVersion"),
+  }));
+  return restoreFiles(await exchange.client(), request, exchange.signal);
+}
+
+async function moveSelection(exchange: Exchange): Promise<BulkReport> {
+  const request = await readSelection(exchange, ["path", "to"], (file) => ({ to: required(file.text("to"), "to") }));
+  // The connection is silent while a large file is copied. The SDK ends a copy that makes no progress.
+  exchange.response.setTimeout(0);
+  return moveFiles(await exchange.client(), request, exchange.signal);
+}
+
+async function readSelection<Rest>(exchange: Exchange, known: readonly string[], restOf: (file: Fields) => Rest) {
+  const fields = await readFields(exchange, ["bucket", "files"]);
+  const files = fields.list("files", changesMax).map((item) => {
+    const file = new Fields(item, known);
+    return { path: required(file.text("path"), "path"), ...restOf(file) };
+  });
+  return { bucket: required(fields.text("bucket"), "bucket"), files };
+}
+
+async function readArchiveRequest(exchange: Exchange): Promise<ArchiveRequest> {
+  const fields = await readFields(exchange, ["bucket", "prefix", "names"]);
   const names = fields.list("names", archiveFilesMax);
   if (names.length === 0 || !names.every((name) => typeof name === "string")) {
     throw invalidArgument("names must be a list of files and folders");
   }
-  return { bucket: bucketOf(fields), prefix: fields.text("prefix") ?? "", names };
-}
-
-function bucketOf(fields: Fields): string {
-  const bucket = fields.text("bucket");
-  if (bucket === undefined) throw invalidArgument("bucket is missing");
-  return bucket;
+  return { bucket: required(fields.text("bucket"), "bucket"), prefix: fields.text("prefix") ?? "", names };
 }
 
 /** Names the archive after the selected folder, or else after the folder that holds the selection. */

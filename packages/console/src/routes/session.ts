@@ -2,6 +2,7 @@ import type { About } from "../api/index.js";
 import type { Authentication } from "../server/authentication.js";
 import { noCookie } from "../server/cookie.js";
 import { Fields, readJson } from "@quorumfs/service/http";
+import { ownKeyView } from "../views/key-view.js";
 import type { Routes } from "./route.js";
 
 /** Routes that need no login. */
@@ -21,17 +22,15 @@ export function sessionRoutes(options: {
     "GET /api/about": async ({ request, client }): Promise<About> => {
       const session = authentication.sessionOf(request);
       if (!session) return { version: null, clusterId: null, ...needed, authorised: false };
-      const clusterId = await client()
+      const status = await client()
         .then((connected) => connected.status())
-        .then(
-          (status) => status.clusterId,
-          () => null,
-        );
+        .catch(() => undefined);
       // The page calls this when its stream has ended, which may be because the access key was revoked.
-      if (clusterId === null && !(await session.recheck())) {
+      if (!status && !(await session.recheck())) {
         return { version: null, clusterId: null, ...needed, authorised: false };
       }
-      return { version, clusterId, ...needed, authorised: true };
+      const key = status && ownKeyView(status);
+      return { version, clusterId: status?.clusterId ?? null, ...needed, authorised: true, ...(key && { key }) };
     },
     "POST /api/login": async ({ request, response, clock }) => {
       const fields = new Fields(await readJson(request, clock), fieldsKnown);

@@ -1,19 +1,21 @@
-import type { ClusterStatus, PartitionInfo } from "@quorumfs/client";
+import type { ClusterStatus, CodingInfo, PartitionInfo } from "@quorumfs/client";
 import type { QuorumError } from "@quorumfs/core";
-import type { ClusterView, Condition } from "../api/index.js";
+import type { ClusterView, CodingView, Condition } from "../api/index.js";
 import { clusterConditions, machineSummary } from "../health/conditions.js";
 import { machinesOf } from "../health/machines.js";
 import type { NodeTrends } from "../health/node-trends.js";
 import { availabilityOf } from "../health/outages.js";
+import type { Services } from "../health/services.js";
 import { nodeView } from "./node-view.js";
 
 export function clusterView(facts: {
   readonly status: ClusterStatus;
   readonly partitions: readonly PartitionInfo[];
+  readonly services: Services;
   readonly trends: NodeTrends;
   readonly nowMs: number;
 }): ClusterView {
-  const { status, partitions, nowMs } = facts;
+  const { status, partitions, services, nowMs } = facts;
   const machines = machinesOf(status.nodes, facts);
   const availability = availabilityOf(status, partitions);
   return {
@@ -25,11 +27,19 @@ export function clusterView(facts: {
     ready: status.ready,
     replicas: status.replicas,
     layout: status.layout ?? null,
-    ...clusterConditions(status, machines, availability),
+    ...clusterConditions({ status, machines, availability, services }),
     nodes: status.nodes.map(nodeView),
     machines: machines.map((machine) => ({ ...machine.view, summary: machineSummary(machine) })),
     outages: availability.outages,
+    ...services,
+    coding: status.coding ? codingView(status.coding) : null,
   };
+}
+
+function codingView(coding: CodingInfo): CodingView {
+  const { shardBytes, waitingBytes, convertingBytes, degraded, bytesPerSecond, repairMs = null } = coding;
+  const obstacle = coding.obstacle ?? null;
+  return { shardBytes, waitingBytes, convertingBytes, degraded, bytesPerSecond, repairMs, obstacle };
 }
 
 const neverSeen: Omit<ClusterView, "atMs" | "conditions" | "headline"> = {
@@ -43,6 +53,9 @@ const neverSeen: Omit<ClusterView, "atMs" | "conditions" | "headline"> = {
   nodes: [],
   machines: [],
   outages: [],
+  superNodes: [],
+  gateways: [],
+  coding: null,
 };
 
 /** The last known state, for use while the SuperNode does not answer. */

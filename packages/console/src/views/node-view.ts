@@ -8,6 +8,7 @@ export function nodeView(node: NodeInfo): NodeView {
     id,
     address,
     zone,
+    disk: node.disk ?? null,
     state,
     stateSinceMs: node.stateSince.getTime(),
     role,

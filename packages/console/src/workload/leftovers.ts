@@ -1,7 +1,7 @@
 import type { FileInfo } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
 import type { Connection } from "../connection.js";
-import { deleteFiles } from "../files/delete-files.js";
+import { deleteFiles } from "../files/bulk.js";
 
 const batchFiles = 256;
 

@@ -13,15 +13,28 @@ export async function useScreen(page: Page, { colorScheme, ...size }: (typeof sc
   await page.emulateMedia({ colorScheme });
 }
 
+/** Does nothing unless `QUORUMFS_TEST_SCREENSHOTS` names a folder. */
+export async function saveScreenshot(page: Page, name: string): Promise<void> {
+  const folder = process.env["QUORUMFS_TEST_SCREENSHOTS"];
+  if (!folder) return;
+  // A dialog, or a long list, says all in one screen.
+  const fullPage = await page.evaluate<boolean>(
+    "!document.querySelector('dialog') && document.body.scrollHeight < 3000",
+  );
+  await page.screenshot({
+    path: join(folder, `${name}-${page.viewportSize()?.width}.png`),
+    fullPage,
+    caret: "initial",
+  });
+}
+
 /**
  * Checks the page as it is now: no axe violations (WCAG A and AA, and best practices), and no sideways scrolling.
  *
- * @param name of the screenshot that is saved if `QUORUMFS_TEST_SCREENSHOTS` names a folder
+ * @param name of the screenshot, for {@link saveScreenshot}
  */
 export async function expectAccessible(page: Page, name: string): Promise<void> {
-  const folder = process.env["QUORUMFS_TEST_SCREENSHOTS"];
-  if (folder)
-    await page.screenshot({ path: join(folder, `${name}-${page.viewportSize()?.width}.png`), caret: "initial" });
+  await saveScreenshot(page, name);
   if (await page.evaluate<boolean>("!window.axe")) await page.evaluate(axe.source);
   const options: axe.RunOptions = { resultTypes: ["violations"], preload: false };
   const violations = await page.evaluate<axe.Result[]>(

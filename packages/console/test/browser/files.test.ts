@@ -234,7 +234,7 @@ describe(`on a screen of ${screen.width} px`, () => {
     await session.send("Network.enable");
     await limitUploads(30_000);
     await choose("Upload files", { "video.bin": "v".repeat(5e6) });
-    await pressByKeyboard(page.getByRole("link", { name: "Events" }));
+    await pressByKeyboard(page.getByRole("link", { name: "Buckets" }));
     await see(/iB\/s · \d+ \w+ left/);
     await expectAccessible("tray");
     const [warning] = await Promise.all([page.waitForEvent("dialog"), session.send("Page.close")]);

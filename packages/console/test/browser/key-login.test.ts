@@ -44,9 +44,10 @@ test("over TLS, a key sees only what it may, is told what is hidden, and leaves 
     .first()
     .waitFor();
   expect(await page.getByRole("heading", { name: "Activity" }).count()).toBe(0);
-  await page.getByRole("link", { name: "Layout" }).click();
+  expect(await page.getByRole("link", { name: "Layout" }).count()).toBe(0);
+  await page.goto(page.url().replace("overview", "layout"));
   await page.getByText(/may not see which DataNodes hold/).waitFor();
-  await page.getByRole("link", { name: "Files" }).click();
+  await page.getByRole("link", { name: "Files", exact: true }).click();
   await page.getByRole("link", { name: "builds" }).waitFor();
   expect(await page.getByRole("link", { name: "secrets" }).count()).toBe(0);
   const kept = await page.evaluate<string>(
@@ -57,30 +58,25 @@ test("over TLS, a key sees only what it may, is told what is hidden, and leaves 
 
   await page.getByRole("button", { name: "Log out" }).click();
   await logIn(page, cluster.adminKey);
-  await page.getByRole("link", { name: "secrets" }).waitFor();
-  await page.getByRole("link", { name: "Overview" }).click();
   await page.getByRole("heading", { name: "Activity" }).waitFor();
+  await page.getByRole("link", { name: "Files", exact: true }).click();
+  await page.getByRole("link", { name: "secrets" }).waitFor();
   expect(problems).toEqual([]);
   await page.close();
 });
 
-test("a view-only key cannot delete, download or change the cluster, and is told so", async () => {
+test("a view-only key is not offered to delete, download or change the cluster", async () => {
   await cluster.admin.put("builds/logs/one", "1");
   const { page } = await openPage(browser);
   await page.goto(`${cluster.url}/#/files/builds/`);
   await logIn(page, await cluster.keyFor("onlooker", "list:builds", "observe:*"));
   const dialog = page.getByRole("dialog");
-  await page.getByRole("button", { name: "Download logs/" }).click();
-  await page.getByText(/^Could not download/).waitFor();
-  await page.getByRole("button", { name: "Delete logs/" }).click();
-  await dialog.getByRole("button", { name: "Delete" }).click();
-  await page.getByText(/^Deleted 0 of 1 file/).waitFor();
-  expect((await cluster.admin.stat("builds/logs/one")).file.size).toBe(1);
-  await page.getByRole("link", { name: "Nodes" }).click();
+  await page.getByRole("link", { name: "logs/" }).waitFor();
+  expect(await page.getByRole("button", { name: /^(Download|Delete|Rename|Upload|New folder)/ }).count()).toBe(0);
+  await page.getByRole("link", { name: "Cluster" }).click();
   await page.getByRole("button", { name: "Run checks" }).click();
   await page.getByText("use an access key with the right operate").waitFor();
-  await page.getByRole("button", { name: "Add a node" }).click();
-  await dialog.getByRole("alert").getByText("operate").waitFor();
+  expect(await page.getByRole("button", { name: "Add a node" }).count()).toBe(0);
 
   await page.context().clearCookies();
   await page.reload();

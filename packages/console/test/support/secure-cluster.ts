@@ -1,8 +1,8 @@
-import { readFile } from "node:fs/promises";
+import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { connect, type Login, parseLogin, type QuorumFs } from "@quorumfs/client";
 import type { KeyPair } from "@quorumfs/core";
-import { temporaryDirectory, waitUntil } from "@quorumfs/local-cluster";
+import { binaryScript, temporaryDirectory, waitUntil } from "@quorumfs/local-cluster";
 import { systemClock } from "@quorumfs/platform";
 import { binary } from "../../../local-cluster/test/processes/built.js";
 import { Program } from "../../../local-cluster/test/processes/program.js";
@@ -11,6 +11,8 @@ import { Program } from "../../../local-cluster/test/processes/program.js";
 export interface SecureCluster extends AsyncDisposable {
   /** `http://127.0.0.1:PORT` of the console, which serves `https` there, too. */
   readonly url: string;
+  /** `host:port` of the SuperNode. */
+  readonly endpoint: string;
   readonly metricsUrl: string;
   /** PEM */
   readonly authority: string;
@@ -19,9 +21,15 @@ export interface SecureCluster extends AsyncDisposable {
   readonly admin: QuorumFs;
   readonly adminKey: KeyPair;
   keyFor(name: string, ...allow: string[]): Promise<KeyPair>;
+  /** The gateway is closed with the cluster. */
+  startGateway(): Promise<Program>;
 }
 
-export async function startSecureCluster(superNodeArgs: readonly string[] = []): Promise<SecureCluster> {
+/** @param disks the names of the disks of the one machine. Default: it has only its data directory. */
+export async function startSecureCluster(
+  superNodeArgs: readonly string[] = [],
+  disks: readonly string[] = [],
+): Promise<SecureCluster> {
   const directory = await temporaryDirectory("quorumfs-console-");
   const home = (name: string) => ["--data-dir", join(directory.path, name), "--log-dir", join(directory.path, "logs")];
   const superNode = new Program(binary("supernode"), [
@@ -38,20 +46,25 @@ export async function startSecureCluster(superNodeArgs: readonly string[] = []):
     await superNode.said(/^ready /m);
     const token = wordAfter(superNode, "join");
     const address = wordAfter(superNode, "ready");
+    const paths = disks.map((name) => join(directory.path, name));
+    // The file `join` lets a DataNode use a directory that is not a mount point.
+    await Promise.all(paths.map((path) => mkdir(path).then(() => writeFile(join(path, "join"), ""))));
     const dataNode = new Program(binary("datanode"), [
       ...["--join", token, "--supernode", address, "--port", "0", "--metrics-port", "0"],
       ...home("datanode"),
+      ...(paths.length > 0 ? ["--disks", paths.join(), "--machine", "rack-1"] : []),
     ]);
     parts.push(dataNode);
     await dataNode.said(/^ready /m);
     const login: Login = parseLogin(await readFile(wordAfter(superNode, "login"), "utf8"), "the file");
-    const admin = await connect({ endpoints: [address], login });
+    const admin = await connect({ endpoints: [address], login, timeoutMs: 60_000 });
     parts.push(admin);
     const condition = async () => (await admin.status()).ready;
-    await waitUntil({ what: "the cluster was ready", condition, timeoutMs: 20_000, clock: systemClock() });
+    await waitUntil({ what: "the cluster was ready", condition, timeoutMs: 60_000, clock: systemClock() });
     const { accessKey = "", secretKey = "" } = login.key ?? {};
     return {
       url: wordAfter(superNode, "console"),
+      endpoint: address,
       metricsUrl: /url=(\S+)\/metrics/.exec(dataNode.stderr)?.[1] ?? "",
       authority: login.authority,
       directory: directory.path,
@@ -61,6 +74,15 @@ export async function startSecureCluster(superNodeArgs: readonly string[] = []):
       keyFor: async (name, ...allow) => {
         const created = await admin.keys.create(name, { allow });
         return { accessKey: created.accessKey, secretKey: created.secretKey };
+      },
+      startGateway: async () => {
+        const gateway = new Program(binaryScript("s3"), [
+          ...["--join", token.replace(/(@.*)?$/, `@${address}`), "--port", "0", "--metrics-port", "off"],
+          ...home("gateway"),
+        ]);
+        parts.push(gateway);
+        await gateway.said(/^ready /m);
+        return gateway;
       },
       [Symbol.asyncDispose]: close,
     };

@@ -8,11 +8,14 @@ import type {
   ApiError,
   ArchiveRequest,
   ArchiveTicket,
+  AuditPage,
+  BucketDetails,
   BucketList,
+  BucketSummary,
   BucketView,
+  BulkReport,
   ClusterView,
   CreateBucketRequest,
-  DeletedFile,
   DeleteReport,
   DeleteRequest,
   DoctorReport,
@@ -20,12 +23,29 @@ import type {
   Explanation,
   FilePage,
   FileStat,
+  FolderSizes,
   JoinView,
+  KeyList,
   KeyLoginRequest,
+  KeyRequest,
+  KeySecret,
   LayoutRequest,
+  LifecyclePreview,
+  LifecycleRule,
   LoginRequest,
+  MetadataRequest,
+  MoveRequest,
+  PastView,
   PlanView,
+  RestoreRequest,
+  SettingsRequest,
+  ShareRequest,
+  ShareView,
+  StorePlanView,
+  StoreRequest,
   StoredFile,
+  UsageView,
+  VersionPage,
   WorkloadRequest,
   WorkloadRun,
 } from "../../src/api/index.js";
@@ -78,21 +98,55 @@ export const api = {
   buckets: (signal?: AbortSignal) => get<BucketList>("buckets", {}, signal),
   createBucket: (request: CreateBucketRequest) => send<BucketView>("POST", "buckets", {}, request),
   deleteBucket: (bucket: string) => send<undefined>("DELETE", "buckets", { bucket }),
+  bucketSummaries: (signal: AbortSignal) => get<readonly BucketSummary[]>("buckets/summaries", {}, signal),
+  bucket: (bucket: string, signal?: AbortSignal) => get<BucketDetails>("bucket", { bucket }, signal),
+  bucketUsage: (bucket: string, signal: AbortSignal) => get<readonly UsageView[]>("bucket/usage", { bucket }, signal),
+  folderSizes: (bucket: string, prefix: string, signal: AbortSignal) =>
+    get<FolderSizes>("bucket/folders", { bucket, prefix }, signal),
+  changeSettings: (bucket: string, request: SettingsRequest) =>
+    send<undefined>("POST", "bucket/settings", { bucket }, request),
+  changeAudit: (bucket: string, audit: BucketView["audit"]) =>
+    send<undefined>("POST", "bucket/audit", { bucket }, { audit }),
+  previewLifecycle: (bucket: string, rules: readonly LifecycleRule[], signal: AbortSignal) =>
+    send<LifecyclePreview>("POST", "bucket/lifecycle-preview", { bucket }, { rules }, signal),
+  planStore: (bucket: string, request: StoreRequest, signal: AbortSignal) =>
+    send<StorePlanView>("POST", "bucket/store-plan", { bucket }, request, signal),
+  changeStore: (bucket: string, request: StoreRequest) => send<undefined>("POST", "bucket/store", { bucket }, request),
+  keys: (signal: AbortSignal) => get<KeyList>("keys", {}, signal),
+  createKey: (request: KeyRequest) => send<KeySecret>("POST", "keys", {}, request),
+  changeKey: (request: KeyRequest) => send<undefined>("POST", "keys/change", {}, request),
+  enableKey: (name: string, enabled: boolean) => send<undefined>("POST", "keys/enabled", {}, { name, enabled }),
+  rotateKey: (name: string, graceMs: number) => send<KeySecret>("POST", "keys/rotate", {}, { name, graceMs }),
+  deleteKey: (name: string) => send<undefined>("DELETE", "keys", { name }),
+  audit: (query: Query, signal: AbortSignal) => get<AuditPage>("audit", query, signal),
   files: (
-    query: { bucket: string; prefix?: string; after?: string; limit?: number; delimiter?: string },
+    query: {
+      bucket: string;
+      prefix?: string;
+      after?: string;
+      limit?: number;
+      delimiter?: string;
+      past?: PastView | undefined;
+    },
     signal?: AbortSignal,
   ) => get<FilePage>("files", query, signal),
   stat: (file: FileName, signal?: AbortSignal) => get<FileStat>("files/stat", file, signal),
   explain: (file: FileName, signal?: AbortSignal) => get<Explanation>("files/explain", file, signal),
-  deleteFile: (file: FileName, version?: number) =>
-    send<DeletedFile>("DELETE", "files/content", file, undefined, version && { "If-Match": `"${version}"` }),
-  contentUrl: (file: FileName) => apiUrl("files/content", file),
+  versions: (file: FileName, after: string | undefined, signal: AbortSignal) =>
+    get<VersionPage>("files/versions", { ...file, after }, signal),
+  changeMetadata: (file: FileName, request: MetadataRequest) =>
+    send<undefined>("POST", "files/metadata", file, request),
+  share: (file: FileName, request: ShareRequest) => send<ShareView>("POST", "files/share", file, request),
+  createFolder: (folder: FileName) => send<StoredFile>("PUT", "files/content", folder),
+  contentUrl: (file: FileName & { readonly versionId?: string | undefined }) => apiUrl("files/content", file),
   /** Fetches the first bytes of a non-empty file. */
   head: async (file: FileName, bytes: number, signal: AbortSignal) =>
     (
       await respond(apiUrl("files/content", file), { headers: { Range: `bytes=0-${bytes - 1}` }, signal })
     ).arrayBuffer(),
   deleteFiles: (request: DeleteRequest) => send<DeleteReport>("POST", "files/delete", {}, request),
+  restoreFiles: (request: RestoreRequest) => send<BulkReport>("POST", "files/restore", {}, request),
+  moveFiles: (request: MoveRequest) => send<BulkReport>("POST", "files/move", {}, request),
   archiveUrl: async (request: ArchiveRequest) =>
     apiUrl("files/archive", { ...(await send<ArchiveTicket>("POST", "files/archive", {}, request)) }),
   plan: (request: LayoutRequest) => send<PlanView>("POST", "layout/plan", {}, request),
@@ -113,16 +167,17 @@ function get<T>(path: string, query?: Query, signal?: AbortSignal): Promise<T> {
 }
 
 function send<T>(
-  method: "POST" | "DELETE",
+  method: "POST" | "PUT" | "DELETE",
   path: string,
   query?: Query,
   body?: unknown,
-  headers?: Readonly<Record<string, string>> | 0,
+  signal?: AbortSignal,
 ): Promise<T> {
   const json = body === undefined ? {} : { "Content-Type": "application/json" };
   return request<T>(apiUrl(path, query), {
     method,
-    headers: { ...ownHeader, ...json, ...headers },
+    headers: { ...ownHeader, ...json },
+    ...(signal && { signal }),
     ...(body === undefined ? {} : { body: JSON.stringify(body) }),
   });
 }

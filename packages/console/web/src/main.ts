@@ -1,10 +1,11 @@
 /** The page's entry point: shows the login form if one is needed, and otherwise the console. */
 import { effect } from "alien-signals";
 import { api, loginNeeded } from "./api.js";
+import { homePage } from "./rights.js";
 import { startRouter } from "./router.js";
-import { about } from "./store.js";
+import { about, ownKey } from "./store.js";
 import { glance, startStream, stopStream } from "./stream.js";
-import { slot } from "./ui/dynamic.js";
+import { keyed } from "./ui/dynamic.js";
 import { startTheme } from "./ui/theme.js";
 import { toastRegion } from "./ui/toast.js";
 import { isVisible } from "./ui/visibility.js";
@@ -13,18 +14,23 @@ import { loginForm } from "./views/login.js";
 
 async function start(): Promise<void> {
   startTheme();
-  startRouter();
   // If the server does not answer yet, the stream retries.
   const answer = await api.about().catch(() => undefined);
   about(answer);
+  ownKey(answer?.key);
   loginNeeded(answer?.authorised === false);
+  if (location.hash === "" && answer?.key) history.replaceState(null, "", homePage());
+  startRouter();
   effect(() => {
     if (loginNeeded()) stopStream();
     else if (isVisible()) startStream();
     else glance();
   });
   document.body.append(
-    slot(() => (loginNeeded() ? loginForm() : appFrame())),
+    keyed(
+      () => loginNeeded(),
+      (isNeeded) => (isNeeded ? loginForm() : appFrame()),
+    ),
     toastRegion(),
   );
 }

@@ -1,7 +1,8 @@
 /** Maps the URL to a view: `#/files/photos/2026/` is the view `files` at `photos/2026/`. */
 import { signal } from "alien-signals";
+import type { PastView } from "../../src/api/index.js";
 
-export const viewNames = ["overview", "layout", "nodes", "files", "buckets", "workload", "events"] as const;
+const viewNames = ["overview", "files", "buckets", "nodes", "layout", "keys", "audit", "events", "workload"] as const;
 export type ViewName = (typeof viewNames)[number];
 
 export interface Route {
@@ -10,9 +11,9 @@ export interface Route {
   readonly segments: readonly string[];
   /** The path names a file, although it ends with a slash. */
   readonly isFile: boolean;
+  /** For a folder: `?deleted`, or `?at=TIME`. */
+  readonly past: PastView | undefined;
 }
-
-const fileMark = "?file";
 
 export const route = signal<Route>(parseRoute(location.hash));
 
@@ -20,16 +21,17 @@ export const route = signal<Route>(parseRoute(location.hash));
 export function startRouter(): void {
   // Folders restore their own position once their rows have loaded.
   history.scrollRestoration = "manual";
+  route(parseRoute(location.hash));
   addEventListener("hashchange", () => route(parseRoute(location.hash)));
 }
 
 export function parseRoute(hash: string): Route {
   // Question marks in names are encoded.
-  const isFile = hash.endsWith(fileMark);
-  const address = isFile ? hash.slice(0, -fileMark.length) : hash;
+  const [, address = hash, mark, atMs] = /^(.*)\?(file|deleted|at=(\d+))$/.exec(hash) ?? [];
+  const past = mark === "deleted" ? mark : Number(atMs) || undefined;
   const [name = "", ...segments] = address.replace(/^#?\/?/, "").split("/");
   const view = viewNames.find((known) => known === name) ?? "overview";
-  return { view, segments: segments.map(decode), isFile };
+  return { view, segments: segments.map(decode), isFile: mark === "file", past };
 }
 
 export function linkTo(view: ViewName, ...segments: readonly string[]): string {
@@ -37,7 +39,13 @@ export function linkTo(view: ViewName, ...segments: readonly string[]): string {
 }
 
 export function linkToFile({ bucket, path }: { readonly bucket: string; readonly path: string }): string {
-  return `${linkTo("files", bucket, ...path.split("/"))}${path.endsWith("/") ? fileMark : ""}`;
+  return `${linkTo("files", bucket, ...path.split("/"))}${path.endsWith("/") ? "?file" : ""}`;
+}
+
+export function linkToFolder(folder: { bucket: string; prefix: string; past?: PastView | undefined }): string {
+  const { bucket, prefix, past } = folder;
+  const mark = typeof past === "number" ? `?at=${past}` : past ? `?${past}` : "";
+  return linkTo("files", bucket, ...prefix.split("/")) + mark;
 }
 
 // Tolerates bad escapes, since the URL may have been typed by hand.

@@ -7,6 +7,7 @@ import type {
   HiddenPart,
   LayoutView,
   LiveSample,
+  OwnKey,
   WorkloadView,
 } from "../../src/api/index.js";
 import { untracked } from "./ui/scope.js";
@@ -21,6 +22,8 @@ export type Connection = "connecting" | "live" | "lost";
 
 /** The server's `About`; undefined until it has answered. */
 export const about = signal<About | undefined>(undefined);
+/** The access key that is logged in; undefined in a cluster without TLS. */
+export const ownKey = signal<OwnKey | undefined>(undefined);
 export const connection = signal<Connection>("connecting");
 /** When the last stream message arrived, by this machine's clock; undefined before the first. */
 export const heardAtMs = signal<number | undefined>(undefined);

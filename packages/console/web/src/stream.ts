@@ -17,6 +17,7 @@ import {
   heardAtMs,
   hidden,
   layout,
+  ownKey,
   workload,
 } from "./store.js";
 import { batch } from "./ui/scope.js";
@@ -39,6 +40,10 @@ const handlers: Handlers = {
   layout: (view) => layout(view),
   workload: (view) => workload(view),
   hidden: (parts) => hidden(parts),
+  key: (key) => {
+    // The stream repeats it after each reconnect, and much of the page depends on it.
+    if (JSON.stringify(key) !== JSON.stringify(ownKey())) ownKey(key);
+  },
 };
 
 let source: EventSource | undefined;
@@ -89,6 +94,7 @@ function connect(): void {
   listen(opened, "layout");
   listen(opened, "workload");
   listen(opened, "hidden");
+  listen(opened, "key");
   opened.addEventListener("error", () => {
     connection("lost");
     if (opened.readyState === EventSource.CLOSED) retryLater();

@@ -79,6 +79,11 @@ export class Fields {
     throw invalidArgument(`${name} must be true or false`);
   }
 
+  /** For a value that the caller checks itself. */
+  unchecked(name: string): unknown {
+    return this.#values.get(name);
+  }
+
   /** The items still have to be checked. A list that is missing is empty. */
   list(name: string, lengthMax: number): readonly unknown[] {
     const value = this.#values.get(name) ?? [];

@@ -1,10 +1,16 @@
 import { h } from "./h.js";
 import type { Signal } from "./scope.js";
 
-export function checkbox(options: { label: string; value: Signal<boolean>; title?: string }): HTMLLabelElement {
+export function checkbox(options: {
+  label: string;
+  value: Signal<boolean>;
+  title?: string;
+  isRequired?: boolean;
+}): HTMLLabelElement {
   const { label, value, title } = options;
   const box: HTMLInputElement = h("input", {
     type: "checkbox",
+    required: options.isRequired,
     checked: () => value(),
     onchange: () => value(box.checked),
   });

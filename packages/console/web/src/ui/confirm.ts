@@ -1,4 +1,4 @@
-/** Asks before something that cannot be undone. */
+/** Asks before an action. */
 import { dialogButtons, openDialog } from "./dialog.js";
 import { type Child, h } from "./h.js";
 
@@ -7,14 +7,19 @@ export async function confirm({
   title,
   text,
   action,
+  isHarmless = false,
 }: {
   title: string;
   text: Child;
   action: string;
+  isHarmless?: boolean;
 }): Promise<boolean> {
   const build = (): Child => [
     h("p", { class: "break" }, text),
-    dialogButtons("Cancel", h("button", { class: "button danger", value: "yes" }, action)),
+    dialogButtons(
+      "Cancel",
+      h("button", { class: isHarmless ? "button primary" : "button danger", value: "yes" }, action),
+    ),
   ];
   return (await openDialog({ title, build })) === "yes";
 }

@@ -10,16 +10,19 @@ export function openDialog(options: {
   title: string;
   isWide?: boolean;
   build: (close: () => void) => Child;
+  /** Called instead of closing the dialog when its form is submitted. */
+  onSubmit?: (close: () => void) => void;
 }): Promise<string> {
   const dialog = h("dialog", { "aria-label": options.title, class: options.isWide && "wide" });
+  const close = (): void => dialog.close();
+  const onsubmit = (event: Event): void => {
+    if (!options.onSubmit) return;
+    event.preventDefault();
+    options.onSubmit(close);
+  };
   const end = scope(() =>
     dialog.append(
-      h(
-        "form",
-        { method: "dialog" },
-        h("h2", { class: "break" }, options.title),
-        options.build(() => dialog.close()),
-      ),
+      h("form", { method: "dialog", onsubmit }, h("h2", { class: "break" }, options.title), options.build(close)),
     ),
   );
   document.body.append(dialog);

@@ -1,10 +1,10 @@
 /** Notes for the parts that this access key may not see. */
 import { computed } from "alien-signals";
 import type { HiddenPart } from "../../../src/api/index.js";
+import { mayInCluster } from "../rights.js";
 import { hidden } from "../store.js";
-import { slot } from "./dynamic.js";
-import { h } from "./h.js";
-import { shape } from "./state.js";
+import { keyed, slot } from "./dynamic.js";
+import { note } from "./state.js";
 
 const names: Readonly<Record<HiddenPart, string>> = {
   activity: "how busy the cluster is, or what happens to it",
@@ -22,6 +22,15 @@ export function onlyIfSeen(part: HiddenPart, build: () => HTMLElement): Document
   return eitherOf(part, build, () => undefined);
 }
 
+/** Shows `build()` to keys with the right `operate`, and to others why not. */
+export function onlyForOperators(what: string, build: () => HTMLElement): DocumentFragment {
+  const text = `Your access key may not see ${what}. That takes a key with the right operate:*.`;
+  return keyed(
+    () => mayInCluster("operate"),
+    (isAllowed) => (isAllowed ? build() : note("info", text)),
+  );
+}
+
 function eitherOf(
   part: HiddenPart,
   build: () => HTMLElement,
@@ -33,5 +42,5 @@ function eitherOf(
 
 function hiddenNote(part: HiddenPart): HTMLElement {
   const text = `Your access key may not see ${names[part]}. That takes a key with the right observe:*.`;
-  return h("p", { class: "note" }, shape("info"), h("span", {}, text));
+  return note("info", text);
 }

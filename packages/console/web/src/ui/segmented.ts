@@ -17,6 +17,7 @@ export function segmented<T extends string | number>(options: {
   value: Signal<T>;
   /** Show the label, too. */
   labelled?: boolean;
+  hint?: Child;
 }): HTMLFieldSetElement {
   groups += 1;
   const name = `choice-${groups}`;
@@ -44,5 +45,6 @@ export function segmented<T extends string | number>(options: {
         ),
       ),
     ),
+    options.hint && h("p", { class: "hint" }, options.hint),
   );
 }

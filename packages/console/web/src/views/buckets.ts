@@ -1,12 +1,15 @@
-/** The list of buckets with their quorums, and a form to create one. */
-import { api } from "../api.js";
+/** All buckets at `#/buckets`, one of them at `#/buckets/NAME`. */
+import { route } from "../router.js";
+import { keyed } from "../ui/dynamic.js";
 import { h } from "../ui/h.js";
-import { loaded } from "../ui/loaded.js";
-import { createPanel } from "./buckets/create.js";
-import { bucketTable } from "./buckets/list.js";
+import { bucketPage } from "./bucket/page.js";
+import { bucketList } from "./buckets/list.js";
 
 export function bucketsView(): HTMLElement {
-  const list = loaded((abort) => api.buckets(abort));
-  list.load();
-  return h("div", { class: "view" }, bucketTable(list), createPanel(list));
+  const name = (): string => route().segments[0] ?? "";
+  return h(
+    "div",
+    { class: "view" },
+    keyed(name, (bucket) => (bucket === "" ? bucketList() : bucketPage(bucket))),
+  );
 }

@@ -15,12 +15,12 @@ export function filesView(): HTMLElement {
     { class: "view" },
     keyed(
       () => route(),
-      ({ view, segments, isFile }) => {
+      ({ view, segments, isFile, past }) => {
         if (view !== "files") return undefined;
         const [bucket, ...path] = segments;
         if (bucket === undefined || bucket === "") return bucketChoice();
         return path.length === 0 || (path.at(-1) === "" && !isFile)
-          ? folderPage({ bucket, prefix: path.join("/") })
+          ? folderPage({ bucket, prefix: path.join("/"), past })
           : filePage({ bucket, path: path.join("/") });
       },
     ),

@@ -1,9 +1,11 @@
 /** Cluster administration: all nodes at `#/nodes`, one of them at `#/nodes/ID`. */
 import { signal } from "alien-signals";
+import { mayInCluster } from "../rights.js";
 import { route } from "../router.js";
 import { button } from "../ui/button.js";
 import { slot } from "../ui/dynamic.js";
 import { h } from "../ui/h.js";
+import { onlyIfSeen } from "../ui/hidden-note.js";
 import { icon } from "../ui/icons.js";
 import { changeUnderWay } from "./layout/change.js";
 import { addNode } from "./nodes/add-node.js";
@@ -11,6 +13,8 @@ import { capacityPanel } from "./nodes/capacity.js";
 import { doctorPanel } from "./nodes/doctor.js";
 import { nodePage } from "./nodes/node-page.js";
 import { rebalance } from "./nodes/plan.js";
+import { repairPanel } from "./nodes/repair.js";
+import { servicePanels } from "./nodes/services.js";
 import { nodeTable } from "./nodes/table.js";
 import { conditionList } from "./overview/conditions.js";
 
@@ -32,17 +36,20 @@ export function nodesView(): HTMLElement {
 }
 
 function allNodes(): HTMLElement {
+  const hidden = (): boolean => !mayInCluster("operate");
   const actions = [
-    button("Rebalance", rebalance),
-    button([icon("plus"), "Add a node"], addNode, { class: "button primary" }),
+    button("Rebalance", rebalance, { hidden }),
+    button([icon("plus"), "Add a node"], addNode, { class: "button primary", hidden }),
   ];
   return h(
     "div",
-    { class: "stack" },
+    { class: "stack page" },
     conditionList(),
     changeUnderWay(),
     capacityPanel(),
     nodeTable(seconds, actions),
-    doctorPanel(),
+    servicePanels(),
+    repairPanel(),
+    onlyIfSeen("activity", doctorPanel),
   );
 }

@@ -1,110 +1,111 @@
-/** All buckets: what their quorums are and mean. */
-import type { BucketList, BucketView } from "../../../../src/api/index.js";
-import { api, describeError } from "../../api.js";
+/** All buckets: their size, and how their files are protected. */
+import type { BucketSummary, BucketView } from "../../../../src/api/index.js";
+import { api } from "../../api.js";
+import { homeFolder, may, mayCreateBuckets } from "../../rights.js";
 import { linkTo } from "../../router.js";
-import { confirm } from "../../ui/confirm.js";
-import { each, slot } from "../../ui/dynamic.js";
+import { button } from "../../ui/button.js";
+import { slot } from "../../ui/dynamic.js";
 import { faultNote } from "../../ui/failure.js";
-import { formatTime } from "../../ui/format.js";
-import { h } from "../../ui/h.js";
+import { formatBytes, formatCount, noFigure, plural } from "../../ui/format.js";
+import { type Child, h } from "../../ui/h.js";
 import { icon } from "../../ui/icons.js";
-import type { Loaded } from "../../ui/loaded.js";
-import { toast } from "../../ui/toast.js";
+import { loaded } from "../../ui/loaded.js";
+import { panel } from "../../ui/panel.js";
+import { cardTable, type Column } from "../../ui/table.js";
+import { createBucket } from "./create.js";
 import { outageNote } from "./outage.js";
-import { untracked } from "../../ui/scope.js";
 
-export function bucketTable(list: Loaded<BucketList>): HTMLElement {
-  return h(
-    "section",
-    { class: "panel", "aria-labelledby": "buckets" },
-    h("header", {}, h("h2", { id: "buckets" }, "Buckets")),
-    faultNote(list.fault),
-    h(
-      "div",
-      { class: "scroll", tabindex: 0, role: "group", "aria-label": "Buckets, table" },
-      h(
-        "table",
-        { class: "cards buckets" },
+export function bucketList(): HTMLElement {
+  const list = loaded((abort) => api.buckets(abort));
+  const summaries = loaded((abort) => api.bucketSummaries(abort));
+  const load = (): void => {
+    list.load();
+    summaries.load();
+  };
+  load();
+  const create = async (): Promise<void> => {
+    const known = list.value();
+    if (known && (await createBucket(known))) load();
+  };
+  const summaryOf = ({ name }: BucketView) => summaries.value()?.find((summary) => summary.name === name);
+  return panel(
+    {
+      title: "All buckets",
+      actions: button([icon("plus"), "Create a bucket"], create, {
+        class: "button primary",
+        hidden: () => !mayCreateBuckets(),
+        disabled: () => !list.value(),
+      }),
+    },
+    faultNote(() => list.fault() || summaries.fault()),
+    slot(() => {
+      const buckets = list.value()?.buckets;
+      if (buckets?.length === 0) return h("p", { class: "empty" }, "There are no buckets yet.");
+      return buckets && cardTable("Buckets", columns(summaryOf), buckets);
+    }),
+  );
+}
+
+function columns(summaryOf: (bucket: BucketView) => BucketSummary | undefined): readonly Column<BucketView>[] {
+  const figure = (bucket: BucketView, field: "bytes" | "files", format: (value: number) => string) => (): string => {
+    const usage = summaryOf(bucket)?.usage;
+    return usage ? format(usage[field]) : noFigure;
+  };
+  return [
+    { title: "Name", cell: ({ name }) => h("a", { href: pageOf(name) }, name) },
+    {
+      title: "Size",
+      class: "number",
+      cell: (bucket) => [
+        figure(bucket, "bytes", formatBytes),
+        bucket.quotaBytes !== null && h("span", { class: "muted" }, ` of ${formatBytes(bucket.quotaBytes)}`),
+      ],
+    },
+    { title: "Files", class: "number", cell: (bucket) => figure(bucket, "files", formatCount) },
+    {
+      title: "Protection",
+      class: "protection whole",
+      cell: (bucket) => [protectionTags(bucket, () => summaryOf(bucket)?.isPublic === true), outageNote(bucket.name)],
+    },
+    {
+      title: "Actions",
+      class: "number actions",
+      cell: ({ name }) =>
         h(
-          "thead",
-          {},
-          h(
-            "tr",
-            {},
-            h("th", { scope: "col" }, "Name"),
-            ["N", "R", "W"].map((letter) => h("th", { scope: "col", class: "number" }, letter)),
-            h("th", { scope: "col" }, "Durability"),
-            h("th", { scope: "col", class: "meaning" }, "What that means"),
-            h("th", { scope: "col" }, "Created"),
-            h("th", { scope: "col" }, h("span", { class: "heard" }, "Actions")),
-          ),
+          "a",
+          { class: "button plain", href: homeFolder(name), "aria-label": `Browse ${name}` },
+          icon("folder"),
+          "Browse",
         ),
-        each({
-          parent: h("tbody"),
-          items: () => list.value()?.buckets ?? [],
-          key: ({ name, id }) => `${name} ${id}`,
-          build: (bucket) => bucketRow(untracked(bucket), list.load),
-        }),
-      ),
-    ),
-    slot(() =>
-      list.value()?.buckets.length === 0 ? h("p", { class: "empty" }, "There are no buckets yet.") : undefined,
-    ),
-  );
+    },
+  ];
 }
 
-function bucketRow(bucket: BucketView, reload: () => void): HTMLElement {
-  const { name, replicas, readQuorum, writeQuorum, durability, createdAtMs, meaning } = bucket;
+/** A key for a part of a bucket may not see its settings, so it is taken to its files. */
+function pageOf(bucket: string): string {
+  return may("list", { bucket }) || may("admin", { bucket }) ? linkTo("buckets", bucket) : homeFolder(bucket);
+}
+
+/** `3 copies`, or `4+2 coded`. */
+function redundancyText({ store, replicas }: BucketView): string {
+  if (store?.scheme.includes("+")) return `${store.scheme} coded`;
+  return plural(store?.scheme.endsWith("x") ? Number.parseInt(store.scheme) : replicas, "copy", "copies");
+}
+
+export function protectionTags(bucket: BucketView, isPublic: () => boolean): HTMLElement {
+  const { replicas, readQuorum, writeQuorum, meaning } = bucket;
+  const tag = (text: string, tone = "", title?: string): Child => h("span", { class: `tag ${tone}`, title }, text);
+  const isUsual = writeQuorum === Math.floor(replicas / 2) + 1 && readQuorum <= writeQuorum;
   return h(
-    "tr",
-    {},
-    h("th", { scope: "row" }, h("a", { href: linkTo("files", name, "") }, name)),
-    h("td", { class: "number", "data-label": "N" }, replicas),
-    h("td", { class: "number", "data-label": "R" }, readQuorum),
-    h("td", { class: "number", "data-label": "W" }, writeQuorum),
-    h(
-      "td",
-      { class: "nowrap whole" },
-      durability === "fsync" ? "on disk" : h("span", { class: "tag tone-warning" }, "in memory"),
-    ),
-    h(
-      "td",
-      { class: "meaning whole" },
-      outageNote(name),
-      meaning.summary,
-      meaning.warning !== null && h("p", { class: "small tone-warning" }, meaning.warning),
-    ),
-    h("td", { class: "nowrap muted created" }, formatTime(createdAtMs)),
-    h(
-      "td",
-      { class: "number actions" },
-      h(
-        "button",
-        {
-          type: "button",
-          class: "button plain only-icon",
-          "aria-label": `Delete bucket ${name}`,
-          title: "Delete",
-          onclick: () => void deleteBucket(name, reload),
-        },
-        icon("trash"),
-      ),
-    ),
+    "div",
+    { class: "tags" },
+    tag(redundancyText(bucket), replicas === 1 ? "tone-warning" : "", meaning.summary),
+    !isUsual && tag(`R ${readQuorum}, W ${writeQuorum}`, "", meaning.summary),
+    bucket.durability === "memory" && tag("in memory", "tone-warning", meaning.warning ?? ""),
+    bucket.versioning && tag(bucket.versioning === "enabled" ? "versioned" : "versioning suspended"),
+    bucket.hasLock && tag("Object Lock"),
+    bucket.audit !== "off" && tag("audited"),
+    bucket.full && tag("full", "tone-error"),
+    h("span", { class: "tag tone-warning", hidden: () => !isPublic() }, "public"),
   );
-}
-
-async function deleteBucket(name: string, reload: () => void): Promise<void> {
-  const sure = await confirm({
-    title: "Delete this bucket?",
-    text: [h("code", {}, name), " must be empty, and every DataNode must be up."],
-    action: "Delete",
-  });
-  if (!sure) return;
-  try {
-    await api.deleteBucket(name);
-    toast("good", `Deleted bucket ${name}`);
-    reload();
-  } catch (error) {
-    toast("error", `Could not delete bucket ${name}: ${describeError(error)}`);
-  }
 }

@@ -1,43 +1,41 @@
 /** The buckets as folders. */
 import { api } from "../../api.js";
+import { homeFolder } from "../../rights.js";
 import { linkTo } from "../../router.js";
 import { slot } from "../../ui/dynamic.js";
+import { faultNote } from "../../ui/failure.js";
+import { formatBytes, plural } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
 import { icon } from "../../ui/icons.js";
 import { loaded } from "../../ui/loaded.js";
-import { shape } from "../../ui/state.js";
+import { panel } from "../../ui/panel.js";
 import { outageNote } from "../buckets/outage.js";
 
 export function bucketChoice(): HTMLElement {
   const list = loaded((abort) => api.buckets(abort));
+  const summaries = loaded((abort) => api.bucketSummaries(abort));
   list.load();
-  return h(
-    "section",
-    { class: "panel", "aria-labelledby": "choose-bucket" },
+  summaries.load();
+  const sizeOf = (bucket: string): string => {
+    const usage = summaries.value()?.find(({ name }) => name === bucket)?.usage;
+    if (usage?.files === 0) return "empty";
+    return usage ? `${plural(usage.files, "file")} · ${formatBytes(usage.bytes)}` : "";
+  };
+  const item = ({ name }: { name: string }): HTMLElement =>
     h(
-      "header",
+      "li",
       {},
-      h("h2", { id: "choose-bucket" }, "Buckets"),
-      h("a", { class: "end", href: linkTo("buckets") }, "Create a bucket"),
-    ),
+      h("a", { href: homeFolder(name) }, icon("buckets"), name),
+      h("span", { class: "muted small" }, () => sizeOf(name)),
+      outageNote(name),
+    );
+  return panel(
+    { title: "Choose a bucket" },
+    faultNote(list.fault),
     slot(() => {
-      if (list.fault() !== "") return h("p", { class: "note tone-error", role: "alert" }, shape("error"), list.fault());
       const buckets = list.value()?.buckets;
-      if (!buckets) return h("p", { class: "muted" }, "Loading buckets …");
-      if (buckets.length === 0) return h("p", { class: "empty" }, "There are no buckets yet.");
-      return h(
-        "ul",
-        { class: "folders" },
-        buckets.map(({ name, meaning }) =>
-          h(
-            "li",
-            {},
-            h("a", { href: linkTo("files", name, "") }, icon("buckets"), name),
-            h("span", { class: "muted small" }, meaning.summary),
-            outageNote(name),
-          ),
-        ),
-      );
+      if (buckets?.length !== 0) return buckets && h("ul", { class: "folders" }, buckets.map(item));
+      return h("p", { class: "empty" }, "There are no buckets yet.", h("a", { href: linkTo("buckets") }, "Create one"));
     }),
   );
 }

@@ -8,7 +8,8 @@ import type { Folder } from "./listing.js";
 export async function downloadEntries({ bucket, prefix }: Folder, entries: readonly FileEntry[]): Promise<void> {
   const save = (href: string): void => h("a", { href, download: "" }).click();
   const [first] = entries;
-  if (entries.length === 1 && first?.kind === "file") return save(api.contentUrl({ bucket, path: first.path }));
+  if (entries.length === 1 && first?.kind === "file")
+    return save(api.contentUrl({ bucket, path: first.path, versionId: first.past?.versionId }));
   toast("info", "Preparing a ZIP file …");
   try {
     save(await api.archiveUrl({ bucket, prefix, names: entries.map(({ path }) => path.slice(prefix.length)) }));

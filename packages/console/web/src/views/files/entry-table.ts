@@ -1,18 +1,17 @@
 /** The rows of a folder. Tab stops at one row only, and the arrow keys move between rows, as in a file manager. */
 import { computed, effect } from "alien-signals";
-import type { FileEntry } from "../../../../src/api/index.js";
-import { api } from "../../api.js";
-import { linkTo, linkToFile } from "../../router.js";
+import type { FileEntry, PastVersion } from "../../../../src/api/index.js";
+import { linkToFile, linkToFolder } from "../../router.js";
 import { button, iconButton } from "../../ui/button.js";
 import { each } from "../../ui/dynamic.js";
-import { formatBytes, formatCount, formatTime } from "../../ui/format.js";
-import { h } from "../../ui/h.js";
+import { formatBytes, formatTime } from "../../ui/format.js";
+import { type Child, h } from "../../ui/h.js";
 import { icon } from "../../ui/icons.js";
 import { type Computed, onEnd, untracked } from "../../ui/scope.js";
 import { shownName } from "../../ui/shown-name.js";
+import { relativeTime } from "../../ui/time.js";
 import type { Order } from "./arrange.js";
-import { deleteEntries } from "./delete-entries.js";
-import { downloadEntries } from "./download-entries.js";
+import type { Command } from "./commands.js";
 import type { FolderState } from "./folder-state.js";
 
 const steps: Readonly<Record<string, number>> = {
@@ -24,7 +23,7 @@ const steps: Readonly<Record<string, number>> = {
   Home: -Infinity,
 };
 
-export function entryTable(state: FolderState): HTMLElement {
+export function entryTable(state: FolderState, commands: readonly Command[]): HTMLElement {
   const { shown, current } = state;
   let index = 0;
   // If the current row is deleted, the one that moves up takes its place.
@@ -45,16 +44,17 @@ export function entryTable(state: FolderState): HTMLElement {
         h("td", { class: "pick" }, selectAllBox(state)),
         sortHeading(state, "name", "Name", "name"),
         sortHeading(state, "size", "Size", "number size"),
-        h("th", { scope: "col", class: "number version wide-only" }, "Version"),
         sortHeading(state, "modifiedAtMs", "Modified", "modified"),
+        state.folder.past !== undefined && h("th", { scope: "col", class: "since" }, "Since then"),
         h("th", { scope: "col", class: "actions wide-only" }, h("span", { class: "heard" }, "Actions")),
       ),
     ),
     each({
       parent: h("tbody"),
       items: () => shown(),
-      key: (entry) => `${entry.kind === "file" ? entry.version : ""} ${entry.path}`,
-      build: (entry) => entryRow(state, untracked(entry), tabStop),
+      key: (entry) =>
+        entry.kind === "file" ? `${entry.version} ${entry.past?.currentVersion} ${entry.path}` : entry.path,
+      build: (entry) => entryRow(state, untracked(entry), { tabStop, commands }),
     }),
   );
 }
@@ -87,16 +87,19 @@ function sortHeading({ order, sortBy }: FolderState, by: Order["by"], title: str
   );
 }
 
-function entryRow(state: FolderState, entry: FileEntry, tabStop: Computed<string | undefined>): HTMLElement {
+function entryRow(
+  state: FolderState,
+  entry: FileEntry,
+  { tabStop, commands }: { tabStop: Computed<string | undefined>; commands: readonly Command[] },
+): HTMLElement {
   const { bucket, prefix } = state.folder;
   const { path } = entry;
   const file = entry.kind === "file" && entry;
   // Object stores mark a folder with a file that has the folder's own name.
   const name = shownName(path.slice(prefix.length)) || "(the folder itself)";
-  const href = file ? linkToFile({ bucket, path }) : linkTo("files", bucket, ...path.split("/"));
+  const href = file ? linkToFile({ bucket, path }) : linkToFolder({ ...state.folder, prefix: path });
   const isTabStop = computed(() => tabStop() === path);
   const tabindex = (): number => (isTabStop() ? 0 : -1);
-  const download = `Download ${shownName(path)}`;
   const box: HTMLInputElement = h("input", {
     type: "checkbox",
     tabindex,
@@ -109,7 +112,7 @@ function entryRow(state: FolderState, entry: FileEntry, tabStop: Computed<string
     {
       onfocusin: () => state.current(path),
       onkeydown: (event) => {
-        if (moveByKey(state, row, event) || actByKey(state, entry, event)) event.preventDefault();
+        if (moveByKey(state, row, event) || actByKey(state, { entry, commands }, event)) event.preventDefault();
       },
     },
     h("td", { class: "pick" }, h("label", {}, box)),
@@ -118,27 +121,17 @@ function entryRow(state: FolderState, entry: FileEntry, tabStop: Computed<string
       { class: "name" },
       h("a", { href, tabindex }, icon(file ? "file" : "folder"), h("span", { class: "break" }, name)),
     ),
-    h("td", { class: "number" }, file && formatBytes(file.size)),
-    h("td", { class: "number wide-only" }, file && formatCount(file.version)),
+    h("td", { class: "number size" }, file && formatBytes(file.size)),
     h("td", { class: "modified" }, file && formatTime(file.modifiedAtMs)),
+    state.folder.past !== undefined && h("td", { class: "since" }, file && file.past && sinceThen(file.past)),
     h(
       "td",
-      { class: "number wide-only" },
-      file
-        ? h(
-            "a",
-            {
-              class: "button plain only-icon",
-              href: api.contentUrl({ bucket, path }),
-              download: "",
-              "aria-label": download,
-              title: download,
-              tabindex,
-            },
-            icon("download"),
-          )
-        : iconButton("download", download, () => downloadEntries(state.folder, [entry]), { tabindex }),
-      iconButton("trash", `Delete ${shownName(path)}`, () => deleteEntries(state, [entry]), { tabindex }),
+      { class: "number actions wide-only" },
+      commands
+        .filter(({ isOffered }) => isOffered([entry]))
+        .map(({ icon: picture, label, run }) =>
+          iconButton(picture, `${label} ${shownName(path)}`, () => run([entry]), { tabindex, title: label }),
+        ),
     ),
   );
   onEnd(() => {
@@ -147,6 +140,11 @@ function entryRow(state: FolderState, entry: FileEntry, tabStop: Computed<string
     if (hadFocus) queueMicrotask(focusCurrentRow);
   });
   return row;
+}
+
+function sinceThen({ currentVersion, changedAtMs }: PastVersion): Child {
+  if (changedAtMs === null) return "unchanged";
+  return [currentVersion === 0 ? "deleted " : "changed ", relativeTime(changedAtMs)];
 }
 
 /** With Shift, also selects the rows that it passes. @returns whether it was a navigation key */
@@ -171,12 +169,17 @@ function moveByKey(
 }
 
 /** @returns whether the key was handled */
-function actByKey(state: FolderState, entry: FileEntry, { key, target, ctrlKey, metaKey }: KeyboardEvent): boolean {
-  const selected = untracked(state.selected);
+function actByKey(
+  state: FolderState,
+  { entry, commands }: { entry: FileEntry; commands: readonly Command[] },
+  { key, target, ctrlKey, metaKey }: KeyboardEvent,
+): boolean {
+  const subjects = state.selected().length > 0 ? state.selected() : [entry];
+  const command = commands.find((one) => one.key === key && one.isOffered(subjects));
   if (key === " " && target instanceof HTMLAnchorElement) state.select(entry, { isSelected: !state.isSelected(entry) });
   else if (key === "a" && (ctrlKey || metaKey)) state.selectAll();
   else if (key === "Escape") state.selectNone();
-  else if (key === "Delete") void deleteEntries(state, selected.length > 0 ? selected : [entry]);
+  else if (command) command.run(subjects);
   else return false;
   return true;
 }

@@ -1,76 +1,115 @@
-/** One file's metadata and the vote on it. */
+/** One file: its facts, content, metadata, history, and the vote on it. */
+import { signal } from "alien-signals";
 import type { FileStat } from "../../../../src/api/index.js";
-import { api, describeError, type FileName, RequestError } from "../../api.js";
-import { linkTo } from "../../router.js";
-import { confirm } from "../../ui/confirm.js";
-import { slot } from "../../ui/dynamic.js";
+import { api, type FileName, RequestError } from "../../api.js";
+import { may } from "../../rights.js";
+import { linkToFile, linkToFolder } from "../../router.js";
+import { button } from "../../ui/button.js";
+import { keyed } from "../../ui/dynamic.js";
+import { faultNote } from "../../ui/failure.js";
 import { enumerate, formatBytes, formatCount, formatTime } from "../../ui/format.js";
-import { h } from "../../ui/h.js";
+import { type Child, h } from "../../ui/h.js";
 import { icon } from "../../ui/icons.js";
 import { loaded } from "../../ui/loaded.js";
-import { shownName } from "../../ui/shown-name.js";
-import { shape } from "../../ui/state.js";
-import { toast } from "../../ui/toast.js";
+import { panel } from "../../ui/panel.js";
+import { note } from "../../ui/state.js";
+import { deleteEntries, renameEntry } from "./actions.js";
 import { explainPanel } from "./explain.js";
+import { historyPanel } from "./history.js";
+import { metadataPanel } from "./metadata.js";
+import { versioningOf } from "./past.js";
 import { previewPanel } from "./preview.js";
+import { shareFile } from "./share.js";
 import { trail } from "./trail.js";
-
-/** What is shown when there is no such file. */
-const absent = { isAbsent: true } as const;
 
 /** The etag of a multipart upload is not a SHA-256. */
 const isOfParts = (etag: string): boolean => etag.startsWith("0".repeat(16));
 
 export function filePage(file: FileName): HTMLElement {
-  const stat = loaded<FileStat | typeof absent>(async (abort) => {
-    try {
-      return await api.stat(file, abort);
-    } catch (error) {
-      if (error instanceof RequestError && error.error?.code === "not_found") return absent;
-      throw error;
-    }
-  });
-  stat.load();
+  const versioning = versioningOf(file.bucket);
+  const changes = signal(0);
+  const reload = (): void => changes(changes() + 1);
   return h(
     "div",
-    { class: "stack" },
-    h(
-      "section",
-      { class: "panel", "aria-label": "File" },
-      h("header", {}, trail(file.bucket, file.path)),
-      slot(() => {
-        if (stat.fault() !== "")
-          return h("p", { class: "note tone-error", role: "alert" }, shape("error"), stat.fault());
-        const known = stat.value();
-        if (!known) return h("p", { class: "muted", role: "status" }, "Loading the file …");
-        if ("isAbsent" in known)
-          return h("p", { class: "note" }, shape("info"), "This file does not exist, or has been deleted.");
-        return facts(known);
-      }),
+    {},
+    keyed(
+      () => changes(),
+      () => panels(file, versioning, reload),
     ),
-    slot(() => {
-      const known = stat.value();
-      return known && "file" in known ? previewPanel(known) : undefined;
-    }),
-    explainPanel(file),
   );
 }
 
-function facts({ bucket, file, attributes, vote }: FileStat): HTMLElement {
+function panels(file: FileName, versioning: ReturnType<typeof versioningOf>, reload: () => void): HTMLElement {
+  /** Null if there is no such file. */
+  const stat = loaded((abort) =>
+    api.stat(file, abort).catch((error: unknown) => {
+      if (error instanceof RequestError && error.error?.code === "not_found") return null;
+      throw error;
+    }),
+  );
+  stat.load();
+  const ifFound = (build: (known: FileStat) => HTMLElement) =>
+    keyed(stat.value, (known) => (known ? build(known) : undefined));
+  return h(
+    "div",
+    { class: "stack page" },
+    h(
+      "header",
+      { class: "page-head" },
+      trail(file),
+      ifFound((known) => actions(known, () => versioning() === "enabled")),
+    ),
+    faultNote(stat.fault),
+    keyed(stat.value, (known) =>
+      known === null ? note("info", "This file does not exist, or has been deleted.") : undefined,
+    ),
+    h(
+      "div",
+      { class: "file-columns" },
+      ifFound(previewPanel),
+      h(
+        "div",
+        { class: "stack page" },
+        ifFound(facts),
+        ifFound((known) => metadataPanel(known, reload)),
+        keyed(
+          () => versioning() !== null && may("list", file),
+          (hasHistory) => (hasHistory ? historyPanel(file, reload) : undefined),
+        ),
+      ),
+    ),
+    may("read", file) && explainPanel(file),
+  );
+}
+
+function actions({ bucket, file }: FileStat, isKept: () => boolean): HTMLElement {
   const name = { bucket, path: file.path };
-  const folder = file.path.split("/").slice(0, -1);
+  const entry = { kind: "file", ...file } as const;
+  const folder = { bucket, prefix: file.path.slice(0, file.path.lastIndexOf("/") + 1) };
   const remove = async (): Promise<void> => {
-    if (await deleteFile(name, file.version)) location.hash = linkTo("files", bucket, ...folder, "");
+    if (await deleteEntries(folder, [entry], isKept)) location.hash = linkToFolder(folder);
+  };
+  const rename = async (): Promise<void> => {
+    const { outcome, path } = await renameEntry(folder, entry);
+    if (outcome) location.hash = linkToFile({ bucket, path });
   };
   return h(
     "div",
-    { class: "stack" },
-    h(
-      "div",
-      { class: "row" },
-      h("a", { class: "button primary", href: api.contentUrl(name), download: "" }, icon("download"), "Download"),
-      h("button", { type: "button", class: "button danger", onclick: () => void remove() }, icon("trash"), "Delete"),
-    ),
+    { class: "row end" },
+    may("delete", name) && button("Delete", remove, { class: "button danger" }),
+    may(["write", "delete"], name) && button("Rename", rename),
+    button([icon("link"), "Share"], () => shareFile(name)),
+    h("a", { class: "button primary", href: api.contentUrl(name), download: "" }, icon("download"), "Download"),
+  );
+}
+
+function facts({ file, vote, retention, legalHold }: FileStat): HTMLElement {
+  const fact = (name: string, value: Child): Child => [h("dt", {}, name), h("dd", {}, value)];
+  const nodes = (ids: readonly number[]): string =>
+    `${ids.length === 1 ? "node" : "nodes"} ${enumerate(ids.toSorted((a, b) => a - b))}`;
+  const medium = vote.durability === "fsync" ? "on disk" : "in memory";
+  return panel(
+    { title: "File" },
     h(
       "dl",
       { class: "facts" },
@@ -78,42 +117,9 @@ function facts({ bucket, file, attributes, vote }: FileStat): HTMLElement {
       fact("Version", formatCount(file.version)),
       fact("Modified", formatTime(file.modifiedAtMs)),
       fact(isOfParts(file.etag) ? "Etag of its parts" : "SHA-256", h("code", {}, file.etag)),
-      fact(
-        "Held by",
-        `nodes ${enumerate(inOrder(vote.acknowledged))} of ${enumerate(inOrder(vote.replicas))}, ` +
-          (vote.durability === "fsync" ? "on disk" : "in memory"),
-      ),
-      Object.entries(attributes).map(([key, value]) => fact(key, value)),
+      fact("Held by", `${nodes(vote.acknowledged)} of ${nodes(vote.replicas)}, ${medium}`),
+      retention && fact("Retained", `until ${formatTime(retention.untilMs)}, in ${retention.mode} mode`),
+      legalHold && fact("Legal hold", "on"),
     ),
   );
-}
-
-function inOrder(ids: readonly number[]): readonly number[] {
-  return [...ids].sort((a, b) => a - b);
-}
-
-function fact(name: string, value: string | Node): readonly Node[] {
-  return [h("dt", {}, name), h("dd", {}, value)];
-}
-
-/** Deletes a file after asking, and only the version that was shown. @returns whether it is gone */
-async function deleteFile(file: FileName, version: number): Promise<boolean> {
-  const name = shownName(file.path);
-  const sure = await confirm({
-    title: "Delete this file?",
-    text: [
-      h("code", {}, `${file.bucket}/${name}`),
-      ` is deleted for everyone, provided it is still at version ${version}.`,
-    ],
-    action: "Delete",
-  });
-  if (!sure) return false;
-  try {
-    await api.deleteFile(file, version);
-    toast("good", `Deleted ${name}`);
-    return true;
-  } catch (error) {
-    toast("error", `Could not delete ${name}: ${describeError(error)}`);
-    return false;
-  }
 }

@@ -4,6 +4,7 @@ import type { FileEntry } from "../../../../src/api/index.js";
 import { batch, untracked } from "../../ui/scope.js";
 import { arrange, type Order } from "./arrange.js";
 import { type Folder, folderListing } from "./listing.js";
+import { versioningOf } from "./past.js";
 import type { Place } from "./places.js";
 
 /** Enough rows for a few screens. */
@@ -49,6 +50,7 @@ export function folderState(folder: Folder, place: Place | undefined) {
 
   return {
     folder,
+    versioning: versioningOf(folder.bucket),
     listing,
     filter,
     order,

@@ -1,5 +1,6 @@
 /** A folder: find files in it, select them, and add more. */
 import { computed, effect } from "alien-signals";
+import { mayWriteIn } from "../../rights.js";
 import { button, iconButton } from "../../ui/button.js";
 import { faultNote } from "../../ui/failure.js";
 import { formatCount, plural } from "../../ui/format.js";
@@ -10,12 +11,14 @@ import { onEnd, untracked } from "../../ui/scope.js";
 import { outageNote } from "../buckets/outage.js";
 import { totals } from "../uploads/queue.js";
 import { dropTarget, uploadButtons } from "../uploads/sources.js";
-import { deleteEntries } from "./delete-entries.js";
-import { downloadEntries } from "./download-entries.js";
+import { createFolder } from "./actions.js";
+import { type Command, commandsOf } from "./commands.js";
 import { entryTable, focusCurrentRow } from "./entry-table.js";
 import { type FolderState, folderState } from "./folder-state.js";
 import { entriesMax, type Folder } from "./listing.js";
+import { pastSwitch, timeChooser } from "./past.js";
 import { placeIn, rememberPlace } from "./places.js";
+import { requestUpload } from "./share.js";
 import { trail } from "./trail.js";
 
 /** How often the folder refreshes while uploads complete. */
@@ -24,21 +27,39 @@ const refreshEveryMs = 1_000;
 export function folderPage(folder: Folder): HTMLElement {
   const state = folderState(folder, placeIn(folder));
   const { listing } = state;
+  const commands = commandsOf(state);
+  const isWritable = folder.past === undefined && mayWriteIn(folder);
   refreshAfterUploads(state);
   const page = h(
     "section",
     { class: "panel folder", "aria-label": "Folder" },
-    h("header", {}, trail(folder.bucket, folder.prefix), h("div", { class: "row end" }, uploadButtons(folder))),
+    h(
+      "header",
+      {},
+      trail({ ...folder, path: folder.prefix }),
+      isWritable && addButtons(folder),
+      typeof folder.past === "number" && timeChooser(folder, folder.past),
+    ),
     outageNote(folder.bucket),
-    toolbar(state),
+    toolbar(state, commands),
     faultNote(listing.fault, listing.refresh),
-    entryTable(state),
-    tableEnd(state),
-    dropTarget(folder),
+    entryTable(state, commands),
+    tableEnd(state, isWritable),
+    isWritable && dropTarget(folder),
   );
   // Registered last, so that its cleanup runs first, while the rows still give the page its height.
   keepPlace(state);
   return page;
+}
+
+function addButtons(folder: Folder): HTMLElement {
+  return h(
+    "div",
+    { class: "row end add-files" },
+    button([icon("plus"), "New folder"], () => createFolder(folder)),
+    button([icon("link"), "Upload link"], () => requestUpload(folder)),
+    uploadButtons(folder),
+  );
 }
 
 function refreshAfterUploads({ listing }: FolderState): void {
@@ -71,7 +92,7 @@ function keepPlace({ folder, listing, filter, order, rows, current }: FolderStat
   }));
 }
 
-function toolbar(state: FolderState): HTMLElement {
+function toolbar(state: FolderState, commands: readonly Command[]): HTMLElement {
   const { selected } = state;
   const filter: HTMLInputElement = h("input", {
     type: "search",
@@ -88,7 +109,7 @@ function toolbar(state: FolderState): HTMLElement {
     },
   });
   listen("keydown", (event) => {
-    if (event.key !== "/" || event.target === filter) return;
+    if (event.key !== "/" || isTyping(event)) return;
     event.preventDefault();
     filter.focus({ preventScroll: true });
     filter.select();
@@ -102,6 +123,7 @@ function toolbar(state: FolderState): HTMLElement {
     { class: "row toolbar" },
     filter,
     h("span", { class: "muted small", role: "status" }, () => countText(state)),
+    pastSwitch(state.folder, () => state.versioning() !== null),
     h(
       "div",
       {
@@ -111,13 +133,19 @@ function toolbar(state: FolderState): HTMLElement {
         hidden: () => selected().length === 0,
       },
       h("strong", { role: "status" }, () => `${formatCount(selected().length)} selected`),
-      button([icon("download"), "Download"], () => downloadEntries(state.folder, untracked(selected)), {
-        class: "button end",
-      }),
-      button([icon("trash"), "Delete"], () => deleteEntries(state, untracked(selected)), { class: "button danger" }),
+      commands.map(({ label, icon: picture, isOffered, run }) =>
+        button([icon(picture), h("span", {}, label)], () => run(selected()), {
+          class: label === "Delete" ? "button danger" : "button",
+          hidden: () => !isOffered(selected()),
+        }),
+      ),
       iconButton("close", "Clear the selection", clear),
     ),
   );
+}
+
+function isTyping({ target }: KeyboardEvent): boolean {
+  return target instanceof Element && target.matches("dialog *, input:not([type=checkbox])");
 }
 
 function countText({ listing, matches, filter }: FolderState): string {
@@ -128,8 +156,14 @@ function countText({ listing, matches, filter }: FolderState): string {
   return filter() === "" ? all : `${formatCount(matches().length)} of ${all}`;
 }
 
+function emptyText({ past }: Folder, isWritable: boolean): string {
+  if (past !== undefined)
+    return past === "deleted" ? "This folder has no deleted files." : "This folder was empty then.";
+  return `This folder is empty.${isWritable ? " Drop files or folders here to upload them." : ""}`;
+}
+
 /** The end of the table. More rows are loaded before it scrolls into view. */
-function tableEnd({ listing, matches, shown, showMore }: FolderState): HTMLElement {
+function tableEnd({ folder, listing, matches, shown, showMore }: FolderState, isWritable: boolean): HTMLElement {
   const hasMore = computed(
     () => shown().length < matches().length || (!listing.isComplete() && listing.entries().length < entriesMax),
   );
@@ -137,16 +171,18 @@ function tableEnd({ listing, matches, shown, showMore }: FolderState): HTMLEleme
     "div",
     { class: "table-end" },
     h("p", { class: "empty", hidden: () => listing.isLoading() || shown().length > 0 }, () =>
-      listing.entries().length === 0
-        ? "This folder is empty. Drop files or folders here to upload them."
-        : "No name in this folder matches the filter.",
+      listing.entries().length === 0 ? emptyText(folder, isWritable) : "No name in this folder matches the filter.",
     ),
     h(
       "p",
       { class: "muted small more wide-only", hidden: () => hasMore() || shown().length === 0 },
-      Object.entries({ "/": "filter", "↑ ↓": "move", Space: "select", Enter: "open", Del: "delete" }).map(
-        ([key, action]) => [h("kbd", {}, key), action],
-      ),
+      Object.entries({
+        "/": "filter",
+        "↑ ↓": "move",
+        Space: "select",
+        Enter: "open",
+        ...(isWritable && { F2: "rename", Del: "delete" }),
+      }).map(([key, action]) => [h("kbd", {}, key), action]),
     ),
   );
   effect(() => {

@@ -1,6 +1,6 @@
 /** The entries of a folder, fetched page by page on demand. */
 import { effect, signal } from "alien-signals";
-import type { FileEntry } from "../../../../src/api/index.js";
+import type { FileEntry, PastView } from "../../../../src/api/index.js";
 import { api } from "../../api.js";
 import { retriedFailure } from "../../ui/failure.js";
 import { onEnd, untracked } from "../../ui/scope.js";
@@ -14,6 +14,8 @@ export interface Folder {
   readonly bucket: string;
   /** Empty, or with a slash at its end. */
   readonly prefix: string;
+  /** Undefined: the files as they are now. */
+  readonly past?: PastView | undefined;
 }
 
 interface Pages {
@@ -46,7 +48,11 @@ export function folderListing(folder: Folder, wanted: () => number): Listing {
 
   async function withNextPage({ entries, nextAfter }: Pages): Promise<Pages> {
     const page = await api.files({ ...folder, after: nextAfter ?? "", limit: pageEntries }, abort.signal);
-    return { entries: [...entries, ...page.entries], nextAfter: page.nextAfter };
+    // The empty file that stands for the folder itself is of no interest inside it.
+    const added = page.entries.filter(
+      (entry) => entry.path !== folder.prefix || entry.kind !== "file" || entry.size > 0,
+    );
+    return { entries: [...entries, ...added], nextAfter: page.nextAfter };
   }
 
   async function fetchWanted(): Promise<void> {

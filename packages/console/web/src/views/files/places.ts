@@ -17,7 +17,7 @@ const placesMax = 100;
 const storageKey = "quorumfs-place";
 
 const places = new Map(takeStored());
-const keyOf = ({ bucket, prefix }: Folder): string => `${bucket}/${prefix}`;
+const keyOf = ({ bucket, prefix, past }: Folder): string => `${past ?? ""}/${bucket}/${prefix}`;
 
 export function placeIn(folder: Folder): Place | undefined {
   return places.get(keyOf(folder));

@@ -1,8 +1,10 @@
 /** The breadcrumb trail. */
-import { linkTo } from "../../router.js";
+import type { FileName } from "../../api.js";
+import { linkTo, linkToFolder } from "../../router.js";
 import { h } from "../../ui/h.js";
 import { icon } from "../../ui/icons.js";
 import { shownName } from "../../ui/shown-name.js";
+import type { Folder } from "./listing.js";
 
 /**
  * Splits a path into folders, with their slashes, and possibly a final file. A folder can be just a slash, as in
@@ -12,15 +14,15 @@ function partsOf(path: string): readonly string[] {
   return path.match(/[^/]*\/|[^/]+$/gu) ?? [];
 }
 
-export function trail(bucket: string, path: string): HTMLElement {
+export function trail({ bucket, path, past }: FileName & Pick<Folder, "past">): HTMLElement {
   const parts = partsOf(path);
   const steps = [
     { text: "Files", href: linkTo("files") },
-    { text: bucket, href: linkTo("files", bucket, "") },
+    { text: bucket, href: linkToFolder({ bucket, prefix: "", past }) },
     ...parts.map((part, index) => {
       const folder = parts.slice(0, index + 1).join("");
       const text = part === "/" ? part : shownName(part.replace(/\/$/, ""));
-      return { text, href: linkTo("files", bucket, ...folder.split("/")) };
+      return { text, href: linkToFolder({ bucket, prefix: folder, past }) };
     }),
   ];
   return h(

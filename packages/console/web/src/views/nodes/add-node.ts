@@ -1,9 +1,9 @@
 /** Adding a node: the command that starts it, and once it has joined, the plan that gives it files. */
-import { computed, signal } from "alien-signals";
+import { computed } from "alien-signals";
 import type { JoinView } from "../../../../src/api/index.js";
 import { api } from "../../api.js";
 import { cluster } from "../../store.js";
-import { button } from "../../ui/button.js";
+import { copyBox } from "../../ui/copy-box.js";
 import { dialogButtons, openDialog } from "../../ui/dialog.js";
 import { slot } from "../../ui/dynamic.js";
 import { faultNote } from "../../ui/failure.js";
@@ -54,28 +54,12 @@ function steps(): Child {
 }
 
 function commandBox(join: JoinView): HTMLElement {
-  const command = joinCommand(join);
-  const label = signal("Copy");
-  const copy = (): Promise<void> =>
-    navigator.clipboard.writeText(command).then(
-      () => label("Copied"),
-      () => label("Could not copy"),
-    );
+  const secret = join.token === null ? "" : " The token is secret, and valid for an hour.";
   return h(
     "div",
-    { class: "stack" },
-    h("pre", { class: "command" }, command),
-    h(
-      "p",
-      { class: "row" },
-      h(
-        "span",
-        { class: "muted small" },
-        "Fill in the words in capitals.",
-        join.token !== null && " The token is secret, and valid for an hour.",
-      ),
-      isSecureContext && button(() => label(), copy, { class: "button end" }),
-    ),
+    { class: "field" },
+    copyBox("Command", joinCommand(join)),
+    h("p", { class: "hint" }, `Fill in the words in capitals.${secret}`),
   );
 }
 

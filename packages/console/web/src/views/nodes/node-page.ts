@@ -2,11 +2,13 @@
 import { computed } from "alien-signals";
 import type { MachineView, NodeRole } from "../../../../src/api/index.js";
 import type { Colour } from "../../charts/palette.js";
-import { type ChartLine, dashes, timeChart } from "../../charts/time-chart.js";
+import { dashes } from "../../charts/line-chart.js";
+import { type LiveLine, timeChart } from "../../charts/time-chart.js";
+import { mayInCluster } from "../../rights.js";
 import { linkTo } from "../../router.js";
 import { cluster } from "../../store.js";
 import { button } from "../../ui/button.js";
-import { each, slot } from "../../ui/dynamic.js";
+import { each, keyed, slot } from "../../ui/dynamic.js";
 import {
   formatBytes,
   formatCount,
@@ -24,6 +26,7 @@ import { nodeLook, note, stateBadge } from "../../ui/state.js";
 import { changeUnderWay } from "../layout/change.js";
 import { newestEvents } from "../overview/newest-events.js";
 import { capacityPanel } from "./capacity.js";
+import { diskPanel, disksOf } from "./disks.js";
 import { changeRole } from "./plan.js";
 import { cpuOf, errorsOf, operationsOf, p50Of, p99Of, type Reading, stallOf } from "./readings.js";
 import { replicationLine } from "./table.js";
@@ -61,7 +64,7 @@ function panels(machine: Computed<MachineView>, seconds: Signal<number>): HTMLEl
         h(
           "ol",
           { class: "trail" },
-          h("li", {}, h("a", { href: linkTo("nodes") }, "Nodes")),
+          h("li", {}, h("a", { href: linkTo("nodes") }, "Cluster")),
           h(
             "li",
             {},
@@ -84,6 +87,10 @@ function panels(machine: Computed<MachineView>, seconds: Signal<number>): HTMLEl
     ),
     changeUnderWay(),
     capacityPanel(() => machine()),
+    keyed(
+      () => disksOf(machine()).length > 0,
+      (hasDisks) => (hasDisks ? diskPanel(machine) : undefined),
+    ),
     unlessHidden("activity", () => charts(machine, seconds)),
     onlyIfSeen("events", () => newestEvents(() => machine().members)),
   );
@@ -93,7 +100,7 @@ function actions(machine: Computed<MachineView>): Child {
   const action = (label: string, role: NodeRole, isOffered: (machine: MachineView) => boolean): Child =>
     button(label, () => changeRole(untracked(machine), role), {
       class: role === "leaving" || role === "lost" ? "button danger" : "button",
-      hidden: () => machine().role === "lost" || !isOffered(machine()),
+      hidden: () => !mayInCluster("operate") || machine().role === "lost" || !isOffered(machine()),
     });
   return [
     action("Activate", "active", ({ role, partitions }) => role !== "active" || partitions === 0),
@@ -141,7 +148,7 @@ function facts(machine: Computed<MachineView>): HTMLElement {
 }
 
 function charts(machine: Computed<MachineView>, seconds: Signal<number>): HTMLElement {
-  const line = (label: string, read: Reading, colour: Colour, dash: ChartLine["dash"] = dashes.solid): ChartLine => ({
+  const line = (label: string, read: Reading, colour: Colour, dash: LiveLine["dash"] = dashes.solid): LiveLine => ({
     label,
     colour,
     dash,

@@ -19,6 +19,7 @@ import {
 import { type Child, h } from "../../ui/h.js";
 import { type Computed, type Signal, untracked } from "../../ui/scope.js";
 import { nodeLook, stateBadge } from "../../ui/state.js";
+import { diskBars } from "./disks.js";
 import { operationsOf, p99Of, type Reading } from "./readings.js";
 
 const headings = [
@@ -187,8 +188,8 @@ function machineBadge(machine: Computed<MachineView>): DocumentFragment {
   return slot(() => stateBadge(isSlow() ? { tone: "warning", word: "slow" } : nodeLook(state())));
 }
 
-function nodeLine({ zone, address, members }: MachineView): string {
-  const where = members.length === 1 ? address : plural(members.length, "DataNode");
+function nodeLine({ zone, address, members, disk: path }: MachineView): string {
+  const where = members.length === 1 ? address : plural(members.length, path === null ? "DataNode" : "disk");
   return zone === "" ? where : `${zone} · ${where}`;
 }
 
@@ -204,21 +205,12 @@ function since({ state, stateSinceMs }: MachineView): string {
 }
 
 function disk(node: Signal<MachineView>): HTMLElement {
-  const used = () => node().load?.diskUsedBytes ?? 0;
   const free = () => node().load?.diskFreeBytes ?? 0;
-  const total = () => used() + free();
   const isFull = computed(() => node().load?.full === true);
   return h(
     "div",
     { class: "disk-use" },
-    h("meter", {
-      min: 0,
-      max: () => Math.max(1, total()),
-      value: used,
-      high: () => 0.85 * total(),
-      optimum: 0,
-      "aria-label": () => `${formatBytes(used())} used, ${formatBytes(free())} free`,
-    }),
+    diskBars(node),
     h("div", { class: "small nowrap" }, () => (node().load ? `${formatBytes(free())} free` : noFigure)),
     slot(() => (isFull() ? h("span", { class: "tag tone-warning" }, "full") : undefined)),
   );

@@ -1,11 +1,12 @@
 /** The four charts of client activity. */
 import type { LiveSample, OperationKind } from "../../../../src/api/index.js";
-import { type ChartLine, dashes, timeChart } from "../../charts/time-chart.js";
+import { dashes } from "../../charts/line-chart.js";
+import { type LiveLine, timeChart } from "../../charts/time-chart.js";
 import { formatBytes, formatMs, formatShort } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
 import type { Signal } from "../../ui/scope.js";
 
-const kindLines: readonly (Omit<ChartLine, "value"> & { kind: OperationKind })[] = [
+const kindLines: readonly (Omit<LiveLine, "value"> & { kind: OperationKind })[] = [
   { kind: "get", label: "get", colour: "--series-1", dash: dashes.solid, area: true },
   { kind: "put", label: "put", colour: "--series-2", dash: dashes.solid, area: true },
   { kind: "stat", label: "stat", colour: "--series-3", dash: dashes.long },

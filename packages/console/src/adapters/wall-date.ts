@@ -1,0 +1,4 @@
+/** The SDK takes points in time as dates. */
+export function wallDate(ms: number): Date {
+  return new Date(ms);
+}

@@ -1,0 +1,36 @@
+/**
+ * The audit log. It needs the right `operate`.
+ *
+ * | request | body | answer |
+ * |---|---|---|
+ * | `GET /api/audit?bucket&prefix&key&outcome&since&until&limit` | | {@link AuditPage} |
+ */
+
+export interface AuditPage {
+  /** Newest first. */
+  readonly entries: readonly AuditEntryView[];
+  /** Older entries match too. */
+  readonly more: boolean;
+  /** Why entries may be missing, if a DataNode did not answer. */
+  readonly warning: string | null;
+}
+
+export interface AuditEntryView {
+  readonly atMs: number;
+  readonly node: number;
+  /** `put`, `get`, ...; `note` for an entry about the log itself. */
+  readonly operation: string;
+  readonly key: string | null;
+  /** `gateway`, if the caller was no client. */
+  readonly by: string | null;
+  readonly address: string | null;
+  readonly bucket: string | null;
+  readonly path: string | null;
+  /** `ok`, or the code of the error. */
+  readonly outcome: string | null;
+  /** The S3 error code, if a gateway refused the request. */
+  readonly reason: string | null;
+  readonly version: number | null;
+  readonly size: number | null;
+  readonly note: string | null;
+}

@@ -1,0 +1,115 @@
+/**
+ * The page of one bucket.
+ *
+ * | request | body | answer |
+ * |---|---|---|
+ * | `GET /api/bucket?bucket` | | {@link BucketDetails} |
+ * | `GET /api/bucket/usage?bucket` | | a list of {@link UsageView}, oldest first |
+ * | `GET /api/bucket/folders?bucket&prefix` | | {@link FolderSizes} |
+ * | `POST /api/bucket/settings?bucket` | {@link SettingsRequest} | 204; 412 if they are no longer at `revision` |
+ * | `POST /api/bucket/audit?bucket` | `{ audit }` | 204 |
+ * | `POST /api/bucket/lifecycle-preview?bucket` | `{ rules }` | {@link LifecyclePreview} |
+ * | `POST /api/bucket/store-plan?bucket` | {@link StoreRequest} | {@link StorePlanView} |
+ * | `POST /api/bucket/store?bucket` | {@link StoreRequest} | 204 |
+ */
+import type { BucketSettings, BucketSettingsChange, CorsRule, LifecycleRule, NotificationRule } from "@quorumfs/core";
+import type { BucketView } from "./buckets.js";
+import type { KeyView } from "./keys.js";
+
+export type { BucketSettingsChange, CorsRule, LifecycleRule, NotificationRule };
+
+export interface BucketDetails {
+  readonly bucket: BucketView;
+  readonly revision: number;
+  readonly settings: BucketSettings;
+  /** What the policy, the ACL and the key `anonymous` allow. */
+  readonly grants: readonly GrantView[];
+  /** The keys that have rules for the bucket, with only those rules. Null without the right `operate`. */
+  readonly keys: readonly KeyView[] | null;
+  readonly lastLifecyclePass: (LifecycleCounts & { readonly atMs: number; readonly error: string | null }) | null;
+  /** The names to which notifications can be sent. */
+  readonly targets: readonly string[];
+  readonly replications: readonly ReplicationView[];
+}
+
+export interface GrantView {
+  /** `everybody`, `any key`, or the names of keys. */
+  readonly to: string;
+  readonly isPublic: boolean;
+  readonly rights: readonly string[];
+  /** A path, or a prefix followed by `*`. */
+  readonly paths: readonly string[];
+  readonly source: "policy or ACL" | "key anonymous";
+}
+
+export interface ReplicationView {
+  readonly prefix: string;
+  readonly target: string;
+  readonly lagMs: number;
+  readonly pending: number;
+  readonly failing: number;
+  /** The time since its last report. */
+  readonly silentMs: number;
+}
+
+export interface UsageView {
+  readonly atMs: number;
+  readonly files: number;
+  readonly bytes: number;
+  readonly olderVersions: number;
+  readonly olderBytes: number;
+}
+
+export interface FolderSizes {
+  /** The largest first. The entry whose path is the prefix itself stands for the files directly in it. */
+  readonly folders: readonly { readonly path: string; readonly files: number; readonly bytes: number }[];
+  /** All that were counted, also those of folders that are not listed. */
+  readonly files: number;
+  readonly bytes: number;
+  /** False if there are too many files to count them all. */
+  readonly isComplete: boolean;
+}
+
+export type PublicAccess = "none" | "read" | "list";
+
+export interface SettingsRequest {
+  readonly revision: number;
+  readonly change?: BucketSettingsChange;
+  /** Replaces what the policy and the ACL allow to everybody, for the files below `prefix`. */
+  readonly publicAccess?: PublicAccess;
+  readonly prefix?: string;
+}
+
+export interface LifecycleCounts {
+  readonly files: number;
+  readonly versions: number;
+  readonly markers: number;
+  readonly uploads: number;
+  readonly bytes: number;
+  readonly locked: number;
+}
+
+/** What rules would remove if they were applied now. */
+export interface LifecyclePreview extends LifecycleCounts {
+  /** The first few. */
+  readonly paths: readonly string[];
+}
+
+export interface StoreRequest {
+  /** `4+2`, `2x` or `default`. */
+  readonly scheme: string;
+  readonly afterMs?: number;
+}
+
+export interface StorePlanView {
+  readonly before: ProtectionView;
+  readonly after: ProtectionView;
+  readonly warnings: readonly string[];
+}
+
+export interface ProtectionView {
+  /** Bytes on disk for each byte of a large file. */
+  readonly cost: number;
+  readonly usableBytes: number;
+  readonly survives: { readonly disks: number; readonly machines: number; readonly zones: number };
+}

@@ -1,0 +1,53 @@
+/** Changes many files. A failure does not stop the others. */
+import type { QuorumFs } from "@quorumfs/client";
+import { QuorumError, Semaphore } from "@quorumfs/core";
+import type { BulkReport, DeleteRequest, MoveRequest, RestoreRequest } from "../api/index.js";
+
+/** Enough for the SDK to batch small changes well, but not enough to crowd out other clients. */
+const changesAtOnce = 64;
+/** Each may keep the DataNodes busy with several chunks. */
+const copiesAtOnce = 8;
+
+/** Deletes each file that still has the given version. */
+export function deleteFiles(client: QuorumFs, request: DeleteRequest, signal: AbortSignal): Promise<BulkReport> {
+  return forEach(request.files, changesAtOnce, ({ path, version }) =>
+    client.delete(`${request.bucket}/${path}`, { ifVersion: version, signal }).catch((thrown: unknown) => {
+      if (QuorumError.from(thrown).code !== "not_found") throw thrown;
+    }),
+  );
+}
+
+export function restoreFiles(client: QuorumFs, request: RestoreRequest, signal: AbortSignal): Promise<BulkReport> {
+  return forEach(request.files, changesAtOnce, ({ path, versionId, currentVersion }) => {
+    const condition = currentVersion === 0 ? { ifAbsent: true } : { ifVersion: currentVersion };
+    return client.restore(`${request.bucket}/${path}`, { versionId, ...condition, signal });
+  });
+}
+
+/** Copies and then deletes, as `quorumfs mv` does: a file can end up under both names, but never under neither. */
+export function moveFiles(client: QuorumFs, request: MoveRequest, signal: AbortSignal): Promise<BulkReport> {
+  return forEach(request.files, copiesAtOnce, async ({ path, to }) => {
+    const name = `${request.bucket}/${path}`;
+    const { file } = await client.stat(name, { signal });
+    await client.copy(name, `${request.bucket}/${to}`, { ifAbsent: true, signal });
+    await client.delete(name, { ifVersion: file.version, signal });
+  });
+}
+
+async function forEach<File extends { readonly path: string }>(
+  files: readonly File[],
+  atOnce: number,
+  change: (file: File) => Promise<unknown>,
+): Promise<BulkReport> {
+  const turns = new Semaphore({ unitsMax: atOnce });
+  const outcomes = files.map(async (file) => {
+    try {
+      await turns.run(() => change(file));
+      return [];
+    } catch (thrown) {
+      const { code, message } = QuorumError.from(thrown);
+      return [{ path: file.path, code, message }];
+    }
+  });
+  return { failures: (await Promise.all(outcomes)).flat() };
+}

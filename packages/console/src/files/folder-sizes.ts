@@ -1,0 +1,26 @@
+import type { QuorumFs } from "@quorumfs/client";
+import type { FolderSizes } from "../api/index.js";
+
+/** The console shares its process with the SuperNode, and counts this many in about a second. */
+const filesMax = 250_000;
+const foldersShown = 8;
+
+/** Adds up the files below a prefix by the folder that comes next in their paths. */
+export async function folderSizes(
+  client: QuorumFs,
+  query: { readonly bucket: string; readonly prefix: string; readonly signal: AbortSignal },
+): Promise<FolderSizes> {
+  const { prefix } = query;
+  const sums = new Map<string, { path: string; files: number; bytes: number }>();
+  const state = client.state({ ...query, limit: filesMax });
+  for await (const file of state) {
+    const path = file.path.slice(0, file.path.indexOf("/", prefix.length) + 1) || prefix;
+    const sum = sums.get(path) ?? { path, files: 0, bytes: 0 };
+    sum.files += 1;
+    sum.bytes += file.size;
+    sums.set(path, sum);
+  }
+  const { files = 0, bytes = 0 } = state.summary ?? {};
+  const folders = [...sums.values()].sort((a, b) => b.bytes - a.bytes).slice(0, foldersShown);
+  return { folders, files, bytes, isComplete: state.next === undefined };
+}

@@ -1,0 +1,91 @@
+/** The entries of a folder: as it is, as it was, or its deleted files. */
+import type { QuorumFs, VersionInfo } from "@quorumfs/client";
+import { comparePaths, QuorumError } from "@quorumfs/core";
+import type { FileEntry, PastView } from "../api/index.js";
+import { fileView } from "../views/file-view.js";
+import { ownKeyView } from "../views/key-view.js";
+
+export interface FolderQuery {
+  readonly bucket: string;
+  readonly prefix: string;
+  readonly delimiter: string;
+  readonly after: string;
+  readonly pageSize: number;
+  readonly past: PastView | undefined;
+  readonly signal: AbortSignal;
+}
+
+/** A key that may list only some prefixes in the folder gets those, so that it can find its way to them. */
+export async function* folderEntries(client: QuorumFs, query: FolderQuery): AsyncGenerator<FileEntry> {
+  let isBegun = false;
+  try {
+    for await (const entry of entriesOf(client, query)) {
+      isBegun = true;
+      yield entry;
+    }
+  } catch (thrown) {
+    if (isBegun || QuorumError.from(thrown).code !== "permission_denied") throw thrown;
+    const prefixes = await allowedPrefixes(client, query);
+    if (prefixes.length === 0) throw thrown;
+    yield* entriesWithin(client, query, prefixes);
+  }
+}
+
+/** Sorted, and none begins with another. */
+async function allowedPrefixes(client: QuorumFs, { bucket, prefix, signal }: FolderQuery): Promise<readonly string[]> {
+  const rules = ownKeyView(await client.status({ signal }))?.rules ?? [];
+  const all = rules
+    .filter((rule) => rule.bucket === bucket && rule.rights.includes("list") && rule.prefix.startsWith(prefix))
+    .map((rule) => rule.prefix)
+    .sort(comparePaths);
+  return all.filter((one, index) => !all.slice(0, index).some((other) => one.startsWith(other)));
+}
+
+async function* entriesWithin(
+  client: QuorumFs,
+  query: FolderQuery,
+  prefixes: readonly string[],
+): AsyncGenerator<FileEntry> {
+  const { delimiter } = query;
+  let { after } = query;
+  for (const prefix of prefixes) {
+    const end = delimiter === "" ? -1 : prefix.indexOf(delimiter, query.prefix.length);
+    const path = prefix.slice(0, end + delimiter.length);
+    if (end < 0) yield* entriesOf(client, { ...query, prefix });
+    else if (comparePaths(path, after) > 0) {
+      after = path;
+      yield { kind: "directory", path };
+    }
+  }
+}
+
+async function* entriesOf(client: QuorumFs, { bucket, past, ...options }: FolderQuery): AsyncGenerator<FileEntry> {
+  if (past === undefined) {
+    for await (const entry of client.list(bucket, options)) {
+      yield entry.kind === "file" ? { kind: "file", ...fileView(entry) } : { kind: "directory", path: entry.path };
+    }
+    return;
+  }
+  // The versions of a file come newest first. `latest` is set until the wanted one has been found.
+  let latest: VersionInfo | undefined;
+  for await (const entry of client.versions(bucket, options)) {
+    if (entry.kind === "prefix") {
+      yield { kind: "directory", path: entry.path };
+      continue;
+    }
+    if (entry.isLatest) latest = past === "deleted" && !entry.isDeleteMarker ? undefined : entry;
+    const isWanted = past === "deleted" ? !entry.isDeleteMarker : entry.modifiedAt.getTime() <= past;
+    if (latest?.path !== entry.path || !isWanted) continue;
+    if (!entry.isDeleteMarker) yield pastEntry(entry, latest);
+    latest = undefined;
+  }
+}
+
+function pastEntry(version: VersionInfo, latest: VersionInfo): FileEntry {
+  const past = {
+    versionId: version.versionId,
+    currentVersion: latest.isDeleteMarker ? 0 : latest.version,
+    changedAtMs: version.isLatest ? null : latest.modifiedAt.getTime(),
+  };
+  return { kind: "file", ...fileView(version), past };
+}

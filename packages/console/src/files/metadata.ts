@@ -1,0 +1,44 @@
+/** A file's attributes as people see them: metadata, S3 tags, and the S3 gateway's own, which stay hidden. */
+import { invalidArgument, s3TagsAttribute } from "@quorumfs/core";
+import type { Pair } from "../api/index.js";
+
+type Attributes = Readonly<Record<string, string>>;
+
+const gatewayPrefix = "s3:";
+/** S3's limits. */
+const tagLimits = { count: 10, nameLength: 128, valueLength: 256 } as const;
+
+export function metadataOf(attributes: Attributes): { metadata: readonly Pair[]; tags: readonly Pair[] } {
+  const own = Object.entries(attributes).filter(([name]) => !name.startsWith(gatewayPrefix));
+  return { metadata: pairsOf(own), tags: pairsOf([...new URLSearchParams(attributes[s3TagsAttribute])]) };
+}
+
+/** @throws QuorumError `invalid_argument` */
+export function withMetadata(attributes: Attributes, { metadata, tags }: ReturnType<typeof metadataOf>): Attributes {
+  for (const pairs of [metadata, tags]) {
+    if (pairs.some(({ name }) => name === "")) throw invalidArgument("every entry needs a name");
+    if (new Set(pairs.map(({ name }) => name)).size < pairs.length) throw invalidArgument("a name is used twice");
+  }
+  if (metadata.some(({ name }) => name.startsWith(gatewayPrefix))) {
+    throw invalidArgument(`names that begin with ${gatewayPrefix} belong to the S3 gateway`);
+  }
+  const { count, nameLength, valueLength } = tagLimits;
+  if (tags.length > count || tags.some(({ name, value }) => name.length > nameLength || value.length > valueLength)) {
+    throw invalidArgument(
+      `a file can have ${count} tags, with names of up to ${nameLength} characters and values of up to ${valueLength}`,
+    );
+  }
+  const kept = Object.entries(attributes).filter(
+    ([name]) => name.startsWith(gatewayPrefix) && name !== s3TagsAttribute,
+  );
+  const tagging = new URLSearchParams(entriesOf(tags)).toString();
+  return { ...Object.fromEntries([...kept, ...entriesOf(metadata)]), ...(tagging && { [s3TagsAttribute]: tagging }) };
+}
+
+function pairsOf(entries: readonly (readonly [string, string])[]): readonly Pair[] {
+  return entries.map(([name, value]) => ({ name, value }));
+}
+
+function entriesOf(pairs: readonly Pair[]): [string, string][] {
+  return pairs.map(({ name, value }) => [name, value]);
+}

@@ -1,0 +1,41 @@
+/** The processes besides the DataNodes: SuperNodes and S3 gateways. */
+import type { QuorumFs } from "@quorumfs/client";
+import { QuorumError } from "@quorumfs/core";
+import type { ClusterView, Condition } from "../api/index.js";
+
+export type Services = Pick<ClusterView, "superNodes" | "gateways">;
+
+export async function fetchServices(
+  client: QuorumFs,
+  call: { readonly timeoutMs?: number; readonly signal: AbortSignal },
+): Promise<Services> {
+  const [superNodes, gateways] = await Promise.all([
+    client.superNodes.list(call).catch(noneIfUnknown),
+    client.gateways.list(call).catch(noneIfUnknown),
+  ]);
+  return {
+    superNodes,
+    gateways: gateways.map(({ address, url, version, state, lastSeenAt }) => {
+      return { address, url, version, state, lastSeenAtMs: lastSeenAt.getTime() };
+    }),
+  };
+}
+
+/** During an upgrade, the leader may run a release that does not know the call. */
+function noneIfUnknown(thrown: unknown): readonly never[] {
+  if (["internal", "precondition_failed"].includes(QuorumError.from(thrown).code)) return [];
+  throw thrown;
+}
+
+export function serviceProblems({ superNodes, gateways }: Services): readonly Condition[] {
+  const voters = superNodes.filter(({ role }) => role === "voter");
+  const isLastMajority = voters.filter(({ state }) => state === "up").length === Math.floor(voters.length / 2) + 1;
+  const risk = isLastMajority ? ", and the cluster cannot afford to lose another" : "";
+  const texts = [
+    ...superNodes
+      .filter(({ state }) => state === "down")
+      .map(({ address, role }) => `The SuperNode at ${address} is down${role === "voter" ? risk : ""}.`),
+    ...gateways.filter(({ state }) => state === "down").map(({ address }) => `The S3 gateway at ${address} is down.`),
+  ];
+  return texts.map((text) => ({ level: "warning", text }));
+}

@@ -1,0 +1,42 @@
+import type { AuditEntry } from "@quorumfs/client";
+import { QuorumError } from "@quorumfs/core";
+import type { AuditEntryView, AuditPage } from "../api/index.js";
+import type { Routes } from "./route.js";
+
+const entriesDefault = 100;
+const entriesMax = 5000;
+
+export const auditRoutes: Routes = {
+  "GET /api/audit": async ({ client, query, signal }): Promise<AuditPage> => {
+    const limit = query.whole("limit", entriesMax) ?? entriesDefault;
+    const [bucket, prefix, key, outcome] = ["bucket", "prefix", "key", "outcome"].map((name) => query.text(name));
+    const [since, until] = [query.whole("since"), query.whole("until")];
+    const found = (await client()).audit.entries({
+      ...(bucket && { bucket }),
+      ...(prefix && { prefix }),
+      ...(key && { key }),
+      ...(outcome && { outcome }),
+      ...(since && { since }),
+      ...(until && { until }),
+      // One more tells whether there are older ones.
+      newest: limit + 1,
+      signal,
+    });
+    const entries: AuditEntryView[] = [];
+    let warning: string | null = null;
+    try {
+      for await (const entry of found) entries.push(entryView(entry));
+    } catch (thrown) {
+      const error = QuorumError.from(thrown);
+      if (error.code !== "unavailable") throw error;
+      warning = error.message;
+    }
+    return { entries: entries.reverse().slice(0, limit), more: entries.length > limit, warning };
+  },
+};
+
+function entryView(entry: AuditEntry): AuditEntryView {
+  const { at, node, operation, key = null, by = null, address = null, bucket = null, path = null } = entry;
+  const { outcome = null, reason = null, version = null, size = null, note = null } = entry;
+  return { atMs: at.getTime(), node, operation, key, by, address, bucket, path, outcome, reason, version, size, note };
+}

@@ -1,0 +1,152 @@
+/** The routes of one bucket's page. */
+import type { BucketStoreChange, LifecyclePass, Protection } from "@quorumfs/client";
+import {
+  anonymousName,
+  type BucketSettings,
+  type BucketSettingsChange,
+  checkSettingsChange,
+  type PolicyAction,
+  withPublicAccess,
+} from "@quorumfs/core";
+import type {
+  BucketDetails,
+  FolderSizes,
+  LifecycleCounts,
+  LifecyclePreview,
+  ProtectionView,
+  PublicAccess,
+  StorePlanView,
+  UsageView,
+} from "../api/index.js";
+import { folderSizes } from "../files/folder-sizes.js";
+import { unlessDenied } from "../unless-denied.js";
+import { bucketView, grantViews, keysOfBucket, usageView } from "../views/bucket-view.js";
+import { readFields, required } from "./fields.js";
+import { listKeys } from "./keys.js";
+import type { Exchange, Routes } from "./route.js";
+
+const previewPathsMax = 8;
+
+const publicActions: Readonly<Record<PublicAccess, readonly PolicyAction[]>> = {
+  none: [],
+  read: ["GetObject"],
+  list: ["GetObject", "ListBucket"],
+};
+
+export const bucketPageRoutes: Routes = {
+  "GET /api/bucket": details,
+  "GET /api/bucket/usage": async ({ client, query, signal }): Promise<readonly UsageView[]> =>
+    (await (await client()).buckets.usage(query.required("bucket"), { signal })).map(usageView),
+  "GET /api/bucket/folders": async ({ client, query, signal }): Promise<FolderSizes> =>
+    folderSizes(await client(), { bucket: query.required("bucket"), prefix: query.text("prefix") ?? "", signal }),
+  "POST /api/bucket/settings": changeSettings,
+  "POST /api/bucket/audit": async (exchange) => {
+    const { client, query, response, signal } = exchange;
+    const audit = (await readFields(exchange, ["audit"])).oneOf("audit", ["off", "writes", "all"]);
+    await (await client()).buckets.setAudit(query.required("bucket"), required(audit, "audit"), { signal });
+    response.statusCode = 204;
+  },
+  "POST /api/bucket/lifecycle-preview": previewLifecycle,
+  "POST /api/bucket/store-plan": async (exchange): Promise<StorePlanView> => {
+    const { client, query, signal } = exchange;
+    const change = await readStoreRequest(exchange);
+    const plan = await (await client()).buckets.planStore(query.required("bucket"), change, { signal });
+    return { before: protectionView(plan.before), after: protectionView(plan.after), warnings: plan.warnings };
+  },
+  "POST /api/bucket/store": async (exchange) => {
+    const { client, query, response, signal } = exchange;
+    const change = await readStoreRequest(exchange);
+    await (await client()).buckets.setStore(query.required("bucket"), change, { signal });
+    response.statusCode = 204;
+  },
+};
+
+async function details(exchange: Exchange): Promise<BucketDetails> {
+  const { query, clock, signal } = exchange;
+  const name = query.required("bucket");
+  const cluster = await exchange.client();
+  const [info, { revision, settings }, keys, { lastPass }, targets, replications] = await Promise.all([
+    cluster.buckets.info(name, { signal }),
+    cluster.buckets.settings(name, { signal }),
+    unlessDenied(listKeys(cluster, exchange)),
+    cluster.lifecycle.status(name, { signal }),
+    cluster.notificationTargets.list({ signal }),
+    cluster.buckets.replications(name, { signal }),
+  ]);
+  return {
+    bucket: bucketView(info),
+    revision,
+    settings,
+    grants: grantViews(name, settings, keys ?? []),
+    keys: keys && keysOfBucket(keys, name).filter((key) => key.name !== anonymousName),
+    lastLifecyclePass: lastPass
+      ? { ...countsOf(lastPass), atMs: lastPass.endedAt.getTime(), error: lastPass.error ?? null }
+      : null,
+    targets,
+    replications: replications.map(({ reportedAt, ...report }) => ({
+      ...report,
+      silentMs: Math.max(0, clock.wallMs() - reportedAt.getTime()),
+    })),
+  };
+}
+
+async function changeSettings(exchange: Exchange): Promise<void> {
+  const { query, response, signal } = exchange;
+  const bucket = query.required("bucket");
+  const fields = await readFields(exchange, ["revision", "change", "publicAccess", "prefix"]);
+  const ifRevision = required(fields.number("revision"), "revision");
+  const access = fields.oneOf("publicAccess", ["none", "read", "list"]);
+  let change = checkSettingsChange(fields.unchecked("change") ?? {}, bucket);
+  const { buckets } = await exchange.client();
+  if (access !== undefined) {
+    const { settings } = await buckets.settings(bucket, { signal });
+    change = { ...change, ...publicChange(settings, { bucket, access, prefix: fields.text("prefix") ?? "" }) };
+  }
+  await buckets.setSettings(bucket, change, { ifRevision, signal });
+  response.statusCode = 204;
+}
+
+/** As `quorumfs bucket set --public`. */
+function publicChange(
+  { policy, acl, publicAccessBlock: block }: BucketSettings,
+  { bucket, access, prefix }: { readonly bucket: string; readonly access: PublicAccess; readonly prefix: string },
+): BucketSettingsChange {
+  const noBlock = { blockPublicAcls: false, blockPublicPolicy: false, restrictPublicBuckets: false };
+  return {
+    policy: withPublicAccess(policy, { bucket, actions: publicActions[access], prefixes: [prefix] }) ?? null,
+    ...(acl && { acl: null }),
+    // Single files may have public ACLs too.
+    ...(access === "none" && { publicAccessBlock: { ...noBlock, ...block, ignorePublicAcls: true } }),
+  };
+}
+
+async function previewLifecycle(exchange: Exchange): Promise<LifecyclePreview> {
+  const bucket = exchange.query.required("bucket");
+  const fields = await readFields(exchange, ["rules"]);
+  const rules = checkSettingsChange({ lifecycle: fields.unchecked("rules") }, bucket).lifecycle ?? [];
+  const paths = new Set<string>();
+  const { lifecycle } = await exchange.client();
+  const pass = await lifecycle.run(bucket, {
+    dryRun: true,
+    rules,
+    onAction: ({ name, outcome }) => {
+      if (outcome === "due" && paths.size < previewPathsMax) paths.add(name.slice(bucket.length + 1));
+    },
+    signal: exchange.signal,
+  });
+  return { ...countsOf(pass), paths: [...paths] };
+}
+
+function countsOf({ files, versions, markers, uploads, bytes, locked }: LifecyclePass): LifecycleCounts {
+  return { files, versions, markers, uploads, bytes, locked };
+}
+
+async function readStoreRequest(exchange: Exchange): Promise<BucketStoreChange> {
+  const fields = await readFields(exchange, ["scheme", "afterMs"]);
+  const afterMs = fields.number("afterMs");
+  return { scheme: required(fields.text("scheme"), "scheme"), ...(afterMs !== undefined && { afterMs }) };
+}
+
+function protectionView({ cost, usableBytes, survives }: Protection): ProtectionView {
+  return { cost, usableBytes, survives };
+}

@@ -1,0 +1,26 @@
+import type { AccessKeyInfo, ClusterStatus } from "@quorumfs/client";
+import { anonymousName, parseAccessRule } from "@quorumfs/core";
+import type { KeyView, OwnKey } from "../api/index.js";
+
+export function keyView(key: AccessKeyInfo, nowMs: number): KeyView {
+  return {
+    name: key.name,
+    rules: key.allow.map(parseAccessRule),
+    state: stateOf(key, nowMs),
+    createdAtMs: key.createdAt.getTime(),
+    expiresAtMs: key.expiresAt?.getTime() ?? null,
+    lastUsedAtMs: key.lastUsedAt?.getTime() ?? null,
+    pairs: key.pairs.map(({ accessKey, expiresAt }) => ({ accessKey, expiresAtMs: expiresAt?.getTime() ?? null })),
+  };
+}
+
+function stateOf({ name, enabled, expiresAt, pairs }: AccessKeyInfo, nowMs: number): KeyView["state"] {
+  if (!enabled) return "disabled";
+  if ((expiresAt?.getTime() ?? Infinity) <= nowMs) return "expired";
+  return pairs.length === 0 && name !== anonymousName ? "revoked" : "active";
+}
+
+/** @returns null in a cluster without TLS, where everybody may do everything */
+export function ownKeyView({ key }: ClusterStatus): OwnKey | null {
+  return key ? { name: key.name, rules: key.allow.map(parseAccessRule) } : null;
+}

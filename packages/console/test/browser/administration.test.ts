@@ -1,0 +1,462 @@
+/**
+ * Runs a cluster from the console: keys, buckets, file history, share links and the audit log. CI plays each feature once,
+ * on the small screen. The soak run plays them on both screens by keyboard, and checks each page in both colour schemes.
+ */
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
+import { afterAll, afterEach, beforeAll, describe, expect, jest, test } from "@jest/globals";
+import type { QuorumFs } from "@quorumfs/client";
+import type { KeyPair } from "@quorumfs/core";
+import { startCluster, waitUntil } from "@quorumfs/local-cluster";
+import { systemClock } from "@quorumfs/platform";
+import type { Browser, Locator, Page } from "playwright-core";
+import { isSoak } from "../../../../scripts/test-suite.mjs";
+import { binary, buildOnce, buildTimeoutMs } from "../../../local-cluster/test/processes/built.js";
+import { Program } from "../../../local-cluster/test/processes/program.js";
+import { ask } from "../support/ask.js";
+import { type SecureCluster, startSecureCluster } from "../support/secure-cluster.js";
+import { expectAccessible, pressByKeyboard, saveScreenshot, screens, useScreen } from "./accessibility.js";
+import { chromiumTimeoutMs, launchChromium } from "./chromium.js";
+import { openPage } from "./watched-page.js";
+
+jest.setTimeout(isSoak ? 600_000 : 180_000);
+
+let browser: Browser;
+let cluster: SecureCluster;
+let admin: QuorumFs;
+let page: Page;
+let problems: string[];
+
+beforeAll(async () => {
+  buildOnce();
+  cluster = await startSecureCluster([], ["disk-a", "disk-b"]);
+  ({ admin } = cluster);
+  browser = await launchChromium();
+  await cluster.startGateway();
+  await admin.notificationTargets.add("indexer");
+  ({ page, problems } = await openPage(browser));
+  page.setDefaultTimeout(45_000);
+}, buildTimeoutMs + chromiumTimeoutMs);
+
+afterAll(async () => {
+  await browser?.close();
+  await cluster?.[Symbol.asyncDispose]();
+});
+
+afterEach(() => expect(problems.splice(0)).toEqual([]));
+
+const dialog = (): Locator => page.locator("dialog");
+const panel = (name: string): Locator => page.locator(`section[aria-label="${name}"]`);
+const row = (text: string): Locator => page.locator("tbody tr", { hasText: text });
+const see = (text: string | RegExp, within = page.locator("body")) => within.getByText(text).first().waitFor();
+const activate = (control: Locator) => (isSoak ? pressByKeyboard(control) : control.dispatchEvent("click"));
+const press = (name: string, within = page.locator("main")) =>
+  activate(within.getByRole("button", { name, exact: true }));
+const follow = (name: string, within = page.locator("main")) =>
+  activate(within.getByRole("link", { name, exact: true }));
+const field = (label: string): Locator => page.getByLabel(label, { exact: true }).last();
+const choose = (name: string) => field(name).press("Space");
+const textOf = (name: string) => dialog().locator(`[aria-label="${name}"] pre`).innerText();
+const until = (what: string, condition) => waitUntil({ what, condition, timeoutMs: 60_000, clock: systemClock() });
+const contentOf = async (name: string) => Buffer.from((await admin.get(name)).content).toString();
+
+async function open(view: string, url = cluster.url): Promise<void> {
+  await page.goto(`${url}/#/${view}`);
+  // A test that has failed may have left one open.
+  await page.evaluate("document.querySelector('dialog')?.close()");
+}
+
+async function submit(name: string): Promise<void> {
+  const title = await dialog().getAttribute("aria-label");
+  await dialog().locator("button:enabled", { hasText: name }).last().waitFor();
+  await press(name, dialog());
+  await page.locator(`dialog[aria-label="${title}"]`).waitFor({ state: "detached" });
+}
+
+/** Selects a row of a folder, and presses a button of the selection. */
+async function command(name: string, entry: string): Promise<void> {
+  await field(`Select ${entry}`).press("Space");
+  await press(name, page.locator(".selection"));
+}
+
+async function logIn({ accessKey, secretKey }: KeyPair): Promise<void> {
+  await page.context().clearCookies();
+  await page.goto(cluster.url);
+  await field("Access key").fill(accessKey);
+  await field("Secret key").fill(secretKey);
+  await until("the key is logged in", async () => {
+    // On a busy machine, the console may give up connecting to the cluster.
+    const [answer] = await Promise.all([page.waitForResponse("**/api/login"), page.keyboard.press("Enter")]);
+    return answer.ok();
+  });
+  await page.locator(".health").waitFor();
+}
+
+async function look(name: string): Promise<void> {
+  if (!isSoak) return saveScreenshot(page, name);
+  await page.evaluate("document.querySelectorAll('.toast').forEach((toast) => toast.remove())");
+  for (const colorScheme of ["dark", "light"] as const) {
+    await page.emulateMedia({ colorScheme });
+    // Later tests build on this one, so a finding fails it only at its end.
+    await expectAccessible(page, `${name}-${colorScheme}`).catch((error) => problems.push(error.message));
+  }
+}
+
+/** @returns the status of a request to a share link, and its text */
+async function fetchLink(link: string, options = {}): Promise<string> {
+  const { origin, pathname, search } = new URL(link);
+  const { status, text } = await ask(origin, pathname + search, { ca: cluster.authority, ...options });
+  return status === 200 ? `200 ${text}` : String(status);
+}
+
+describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (screen) => {
+  const bucket = `reports-${screen.width}`;
+  const keyName = `auditor-${screen.width}`;
+  const longName = "2026/quarterly-figures-for-the-board-with-appendices-and-notes-final.csv";
+  const settings = async () => (await admin.buckets.settings(bucket)).settings;
+  const keyInfo = async () => (await admin.keys.list()).find(({ name }) => name === keyName);
+  let key: KeyPair;
+
+  beforeAll(async () => {
+    await useScreen(page, screen);
+    await logIn(cluster.adminKey);
+  });
+
+  test("says who is logged in, and shows the disks, the SuperNode and the gateway", async () => {
+    await open("nodes");
+    // On a busy machine, the headline is about slow nodes instead.
+    await see(/^Ready: 2 DataNodes, 1 SuperNode, 1 gateway\.$| is slow| is missing heartbeats/);
+    await see("leads", panel("SuperNodes"));
+    await see(/^https:/, panel("S3 gateways"));
+    await see("2 disks");
+    await look("cluster");
+    await follow("Machine rack-1");
+    await see(/disk-b$/, panel("Disks"));
+    await look("machine");
+    if (screen.width < 760) await press("More", page.locator("nav"));
+    await see("Logged in as admin");
+    await look("navigation");
+    await follow("Audit log", page.locator("nav"));
+    await see(/^No bucket is audited|audit mode changed/);
+    await look("audit-empty");
+  });
+
+  test("creates a bucket, and changes its settings on its page", async () => {
+    await open("buckets");
+    await press("Create a bucket");
+    await field("Name").fill(bucket);
+    await look("bucket-create");
+    await submit("Create bucket");
+    await follow(bucket);
+    await see("There are no files yet.");
+    await look("bucket-empty");
+    await press("Change Versioning");
+    await submit("Turn on");
+    await see("On. Overwritten");
+    await press("Change Quota");
+    await field("Limit").fill("1.5");
+    await submit("Save");
+    await see("of 1.5 GiB");
+    await press("Change Audit log");
+    await choose("changes");
+    await submit("Save");
+    await press("Add a CORS rule");
+    await field("Origins").fill("https://app.example.com/");
+    await look("bucket-cors");
+    await submit("Save");
+    await see("https://app.example.com", panel("CORS"));
+    await press("Add a notification rule");
+    await choose("deletes");
+    await submit("Save");
+    await see("Writes go to indexer");
+    expect(await settings()).toMatchObject({
+      versioning: "enabled",
+      quotaBytes: 1.5 * 2 ** 30,
+      cors: [{ origins: ["https://app.example.com"] }],
+      notifications: [{ target: "indexer", events: ["s3:ObjectCreated:*"] }],
+    });
+  });
+
+  test("does not overwrite a setting that somebody else has changed", async () => {
+    await press("Remove CORS rule 1");
+    await admin.buckets.setSettings(bucket, { tags: { team: "finance" } });
+    await press("Remove", dialog());
+    await see("Somebody else has changed these settings");
+    await submit("Cancel");
+    expect((await settings()).cors).toHaveLength(1);
+  });
+
+  test("shows sizes, previews a lifecycle rule, and makes a prefix public", async () => {
+    for (const text of ["first", "second", "third"]) await admin.put(`${bucket}/2026/plan.txt`, text);
+    await admin.put(`${bucket}/${longName}`, "x".repeat(3000));
+    await admin.put(`${bucket}/press/logo.svg`, "<svg/>");
+    await admin.put(`${bucket}/notes.txt`, "notes");
+    await until("the files are counted", async () => (await admin.buckets.usage(bucket)).at(-1)?.files === 4);
+    await page.reload();
+    await press("2026/", panel("Largest folders"));
+    await see("in 2026/");
+    await press("Up");
+    await press("Add a lifecycle rule");
+    await field("Older versions to keep per file").fill("1");
+    await see("Applied now, it would remove 1 older version (5 B).");
+    await choose("Pause this rule");
+    await see("2026/plan.txt", dialog());
+    await look("bucket-lifecycle");
+    await submit("Save");
+    await see("Remove older versions except the newest 1");
+    await press("Public access");
+    await choose("read");
+    await field("Only below this prefix").fill("press/");
+    await look("bucket-public");
+    await submit("Save");
+    await see("read in press/*", panel("Access"));
+    expect((await settings()).lifecycle).toEqual([{ id: "rule-1", keepOlder: 1, disabled: true }]);
+    await follow("Buckets");
+    await see("public", row(bucket));
+    expect(await row(bucket).locator(".number").allTextContents()).toEqual(["2.95 KiB of 1.5 GiB", "4", "Browse"]);
+    await look("buckets");
+  });
+
+  test("shows how far a replication is behind", async () => {
+    await admin.buckets.create(`${bucket}-copy`);
+    await using _replication = new Program(
+      binary("client"),
+      [
+        "replicate",
+        bucket,
+        `${bucket}-copy`,
+        "--endpoint",
+        cluster.endpoint,
+        "--state-file",
+        join(cluster.directory, bucket),
+      ],
+      { QUORUMFS_LOGIN: join(cluster.directory, "supernode/admin-login.json") },
+    );
+    await until("it has reported", async () => (await admin.buckets.replications(bucket)).length > 0);
+    await open(`buckets/${bucket}`);
+    await see(/s behind$/, panel("Replication"));
+    await see(`/${bucket}-copy/`, panel("Replication"));
+    await look("bucket");
+  });
+
+  test("edits a file's metadata and tags, and downloads and restores an older version", async () => {
+    const name = `${bucket}/2026/plan.txt`;
+    await open(`files/${name}`);
+    await press("Edit metadata and tags");
+    for (const [noun, text, value] of [
+      ["field", "owner", "finance"],
+      ["tag", "stage", "a & b"],
+    ]) {
+      await press(`Add ${noun}`, dialog());
+      await field("Name").fill(text);
+      await field("Value").fill(value);
+    }
+    await look("file-metadata");
+    await submit("Save");
+    await see("stage: a & b");
+    expect((await admin.stat(name)).file.attributes).toEqual({ owner: "finance", "s3:tags": "stage=a+%26+b" });
+    const oldest = panel("History").locator("li").nth(3);
+    const [download] = await Promise.all([page.waitForEvent("download"), activate(oldest.getByRole("link"))]);
+    expect(await readFile(await download.path(), "utf8")).toBe("first");
+    await look("file");
+    await activate(oldest.getByRole("button"));
+    await submit("Restore");
+    await see("first", page.locator(".preview"));
+  });
+
+  test("creates a folder, renames one without overwriting, and brings back a deleted file", async () => {
+    await open(`files/${bucket}/`);
+    await press("New folder");
+    await field("Name").fill("drafts");
+    await submit("Create folder");
+    await see("This folder is empty");
+    await look("folder-empty");
+    await admin.put(`${bucket}/drafts/a.txt`, "a");
+    await admin.put(`${bucket}/drafts/logo.svg`, "draft");
+    await open(`files/${bucket}/`);
+    await command("Rename", "drafts/");
+    await field(`New path in ${bucket}`).fill("press");
+    await see("This moves 3 files");
+    await look("rename");
+    await submit("Rename");
+    await see("Renamed 2 of 3 files. Kept 1 file whose new name is taken");
+    const contents = ["press/a.txt", "press/logo.svg", "drafts/logo.svg"].map((path) => contentOf(`${bucket}/${path}`));
+    expect(await Promise.all(contents)).toEqual(["a", "<svg/>", "draft"]);
+    await admin.delete(`${bucket}/notes.txt`);
+    await follow("Deleted");
+    await see(/^deleted/, row("notes.txt"));
+    await look("folder-deleted");
+    await command("Restore", "notes.txt");
+    await submit("Restore");
+    await row("notes.txt").waitFor({ state: "detached" });
+    expect(await contentOf(`${bucket}/notes.txt`)).toBe("notes");
+  });
+
+  test("shows a folder as it was at a time, and restores it", async () => {
+    const { file } = await admin.put(`${bucket}/2026/plan.txt`, "as agreed");
+    await until("the clock has moved on", () => Date.now() > file.modifiedAt.getTime());
+    await admin.put(`${bucket}/2026/plan.txt`, "by mistake");
+    await admin.put(`${bucket}/2026/later.txt`, "later");
+    await open(`files/${bucket}/2026/?at=${file.modifiedAt.getTime()}`);
+    await see(/^changed/, row("plan.txt"));
+    expect(await row(".").count()).toBe(2);
+    await look("folder-earlier");
+    await follow(bucket);
+    await command("Restore", "2026/");
+    await see("This resets 1 file");
+    await submit("Restore");
+    expect(await contentOf(`${bucket}/2026/plan.txt`)).toBe("as agreed");
+    await field("As it was on").fill("2020-01-01T00:00");
+    await press("Show");
+    await row("notes.txt").waitFor({ state: "detached" });
+  });
+
+  test("creates a key, and shows its secret once with the lines for aws and rclone", async () => {
+    await open("keys");
+    await press("Create a key");
+    await field("Name").fill(keyName);
+    await field("Expires").selectOption("in a week");
+    await field("Bucket").selectOption(bucket);
+    await field("Prefix").fill("2026/");
+    await look("key-create");
+    await submit("Create key");
+    key = { accessKey: await textOf("Access key"), secretKey: await textOf("Secret key") };
+    expect(await textOf("Commands")).toContain(`AWS_SECRET_ACCESS_KEY=${key.secretKey}\naws --endpoint-url https://`);
+    await look("key-secret");
+    await choose("rclone");
+    expect(await textOf("Commands")).toContain(`access_key_id=${key.accessKey}`);
+    await submit("Done");
+    await see("in 7 days", row(keyName));
+    expect(await page.content()).not.toContain(key.secretKey);
+    await press(`Edit ${keyName}`);
+    await choose("write");
+    await submit("Save");
+    expect(await keyInfo()).toMatchObject({ allow: [`read,write,list:${bucket}/2026/`], expiresAt: expect.anything() });
+  });
+
+  test("a key for one prefix lands there, finds its way back, and is offered only what it may do", async () => {
+    await logIn(key);
+    await see("plan.txt");
+    expect(page.url()).toBe(`${cluster.url}/#/files/${bucket}/2026/`);
+    expect(await page.getByRole("button", { name: /^(Delete|Rename)/ }).count()).toBe(0);
+    expect((await row("quarterly").locator(".name").boundingBox())?.height).toBeLessThan(48);
+    await look("limited-folder");
+    await follow(bucket);
+    await see("1 item");
+    await follow("2026/");
+    await follow("plan.txt");
+    await see("current", panel("History"));
+    await look("limited-file");
+    for (const [view, text] of [
+      ["buckets", "versioned"],
+      ["nodes", "leads"],
+      ["keys", "may not see"],
+      ["audit", "may not see"],
+    ]) {
+      await open(view);
+      await see(text, page.locator("main"));
+      await look(`limited-${view}`);
+    }
+    const status = (path: string) => page.evaluate(`fetch("api/${path}").then(({ status }) => status)`);
+    const hidden = ["keys", "audit", ...["", "/usage", "/folders"].map((part) => `bucket${part}?bucket=${bucket}`)];
+    for (const path of [...hidden, `files?bucket=${bucket}&prefix=press/`])
+      expect([path, await status(path)]).toEqual([path, 403]);
+  });
+
+  test("makes links to download and to upload, which end with their key", async () => {
+    await open(`files/${bucket}/2026/`);
+    await command("Share", "plan.txt");
+    await choose("1 hour");
+    await look("share");
+    await submit("Create link");
+    const link = await textOf("Link");
+    await look("share-link");
+    await submit("Done");
+    expect(link).toContain("X-Amz-Expires=3600");
+    expect(await fetchLink(link)).toBe("200 as agreed");
+    await press("Upload link");
+    await field("File name").fill("answer.txt");
+    await submit("Create link");
+    const [, upload = ""] = /^curl -T FILE '(.*)'$/.exec(await textOf("Command")) ?? [];
+    await fetchLink(upload, { method: "PUT", body: "an answer" });
+    expect(await contentOf(`${bucket}/2026/answer.txt`)).toBe("an answer");
+
+    await logIn(cluster.adminKey);
+    await open("keys");
+    await press(`Disable ${keyName}`);
+    await see("disabled", row(keyName));
+    await until("the link is refused", async () => (await fetchLink(link)) === "403");
+  });
+
+  test("shows a key's last use, and rotates and deletes it", async () => {
+    await until("the use is known", async () => (await keyInfo())?.lastUsedAt !== undefined);
+    await press(`Enable ${keyName}`);
+    await see("active", row(keyName));
+    await see(/ago$|just now/, row(keyName));
+    await press(`Rotate ${keyName}`);
+    await submit("Rotate");
+    expect(await textOf("Secret key")).not.toBe(key.secretKey);
+    await submit("Done");
+    await see(`${key.accessKey} ends in 24 hours`);
+    await look("keys");
+    await press(`Delete ${keyName}`);
+    await submit("Delete");
+    await row(keyName).waitFor({ state: "detached" });
+  });
+
+  test("filters the audit log", async () => {
+    await until("the log has the upload", async () => {
+      for await (const _entry of admin.audit.entries({ key: keyName, prefix: "2026/answer.txt" })) return true;
+      return false;
+    });
+    await open(`audit/${bucket}`);
+    await see("notes.txt");
+    await look("audit");
+    await field("Name of the key").fill(keyName);
+    await field("Outcome").selectOption("succeeded");
+    await until("only the upload is shown", async () => {
+      const files = await page.locator("tbody tr:has(.state) .subject").allTextContents();
+      return files.length > 0 && files.every((file) => file.includes("2026/answer.txt"));
+    });
+  });
+
+  test("turns Object Lock on only after a confirmation, and shows the retention of new files", async () => {
+    await open(`buckets/${bucket}`);
+    await press("Change Object Lock");
+    await choose("governance");
+    await press("Turn on for good", dialog());
+    expect((await settings()).objectLock).toBeUndefined();
+    await choose("I understand that this is permanent");
+    await look("bucket-lock");
+    await submit("Turn on for good");
+    await see("retained for 30 days, in governance mode");
+    await admin.put(`${bucket}/locked.txt`, "x");
+    await open(`files/${bucket}/locked.txt`);
+    await see(/^until .* in governance mode$/);
+  });
+
+  // It needs a second cluster. In CI, test/server/services.test.ts covers the same without a browser.
+  (isSoak ? test : test.skip)(
+    "previews and sets erasure coding, and names a SuperNode that is down in the headline",
+    async () => {
+      await using plain = await startCluster({ nodes: 3, superNodes: 3, zones: ["a", "b", "c"], console: {} });
+      const url = plain.consoleUrl ?? "";
+      await open("buckets/files", url);
+      await press("Change Redundancy");
+      await choose("erasure-coded shards");
+      await see("1.5 GiB", row("Disk space"));
+      await look("bucket-redundancy");
+      await submit("Save");
+      await see("Large files become 2 data and 1 parity shards after an hour.");
+      const leader = await plain.leader();
+      await plain.kill(plain.superNodes.find(({ id }) => id !== leader)?.id ?? leader);
+      await open("nodes", url);
+      await see(/The SuperNode at \S+ is down, and the cluster cannot afford to lose another/);
+      await page.locator(".health.tone-warning").waitFor();
+      await see("down", panel("SuperNodes"));
+      await see("Erasure coding", panel("Repair and coding"));
+      await look("cluster-degraded");
+      await page.goto("about:blank");
+    },
+  );
+});

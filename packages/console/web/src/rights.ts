@@ -1,0 +1,50 @@
+/**
+ * What the access key that is logged in may do, so that the page offers only that. The cluster decides in any case.
+ * Without TLS there is no key, and everything is allowed.
+ */
+import type { AccessRule } from "../../src/api/index.js";
+import { linkTo } from "./router.js";
+import { ownKey } from "./store.js";
+
+export type Right = AccessRule["rights"][number];
+
+/** The rights that `all` stands for. */
+export const bucketRights = ["read", "write", "delete", "list", "admin", "purge"] as const satisfies readonly Right[];
+
+/** @param place without a path, the whole bucket */
+export function may(rights: Right | readonly Right[], place: { bucket: string; path?: string }): boolean {
+  const { bucket, path = "" } = place;
+  const rules = ownKey()?.rules.filter((rule) => [bucket, "*"].includes(rule.bucket) && path.startsWith(rule.prefix));
+  return [rights].flat().every((right) => rules?.some((rule) => rule.rights.includes(right)) ?? true);
+}
+
+/** Also true if the key may write only some names in the folder, such as those that begin with `ci-`. */
+export function mayWriteIn({ bucket, prefix }: { bucket: string; prefix: string }): boolean {
+  const inFolder = (ownKey()?.rules ?? [])
+    .map((rule) => rule.prefix)
+    .filter((path) => path.replace(/[^/]*$/, "") === prefix);
+  return [prefix, ...inFolder].some((path) => may("write", { bucket, path }));
+}
+
+export function mayInCluster(right: "observe" | "operate"): boolean {
+  return ownKey()?.rules.some(({ rights }) => rights.includes(right) || rights.includes("operate")) ?? true;
+}
+
+export function mayCreateBuckets(): boolean {
+  return ownKey()?.rules.some(({ rights }) => rights.includes("admin")) ?? true;
+}
+
+/** The folder to open for a bucket: the deepest one that contains everything that the key may list there. */
+export function homeFolder(bucket: string): string {
+  const rules = ownKey()?.rules.filter((rule) => [bucket, "*"].includes(rule.bucket) && rule.rights.includes("list"));
+  const folders = (rules?.[0]?.prefix ?? "").split("/").slice(0, -1);
+  while (folders.length > 0 && !rules?.every(({ prefix }) => prefix.startsWith(`${folders.join("/")}/`))) folders.pop();
+  return linkTo("files", bucket, ...folders, "");
+}
+
+/** The first page after logging in: the overview, or for a key that has only rights to files, those files. */
+export function homePage(): string {
+  if (mayInCluster("observe")) return linkTo("overview");
+  const [only = "*", ...others] = new Set(ownKey()?.rules.map(({ bucket }) => bucket));
+  return only === "*" || others.length > 0 ? linkTo("files") : homeFolder(only);
+}

@@ -1,0 +1,30 @@
+import { signal } from "alien-signals";
+import { button } from "./button.js";
+import { h } from "./h.js";
+
+const confirmedMs = 2_000;
+
+/** A text with a button that copies it. Browsers allow that only over HTTPS or loopback; a click selects it everywhere. */
+export function copyBox(name: string, text: string): HTMLElement {
+  const outcome = signal("");
+  const copy = async (): Promise<void> => {
+    outcome(
+      await navigator.clipboard.writeText(text).then(
+        () => "Copied",
+        () => "Could not copy",
+      ),
+    );
+    setTimeout(() => outcome(""), confirmedMs);
+  };
+  return h(
+    "div",
+    { class: "copy-box", role: "group", "aria-label": name },
+    h("pre", { class: "command" }, text),
+    isSecureContext && button(() => outcome() || "Copy", copy, { "aria-live": "polite" }),
+  );
+}
+
+/** Quotes a word for a POSIX shell, if it needs that. */
+export function shellWord(word: string): string {
+  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
+}

@@ -1,0 +1,95 @@
+/** Labelled inputs that keep a signal up to date. */
+import { type Attributes, type Child, h } from "./h.js";
+import { type Signal, untracked } from "./scope.js";
+
+let ids = 0;
+
+interface FieldOptions<T> {
+  readonly label: string;
+  readonly value: Signal<T>;
+  readonly hint?: Child;
+  /** For the rows of an editor, whose columns are obvious. */
+  readonly isLabelHidden?: boolean;
+}
+
+/** @param options.input attributes of the input, such as `type`, `required` and `placeholder` */
+export function textField(options: FieldOptions<string> & { readonly input?: Attributes }): HTMLElement {
+  const input: HTMLInputElement = h("input", {
+    type: "text",
+    autocomplete: "off",
+    autocapitalize: "none",
+    spellcheck: "false",
+    value: untracked(options.value),
+    oninput: () => options.value(input.value),
+    ...options.input,
+  });
+  return labelled(input, options);
+}
+
+/** For whole numbers from 1. The value is empty while the input is. */
+export function countField(options: FieldOptions<string> & { readonly input?: Attributes }): HTMLElement {
+  return textField({ ...options, input: { type: "number", min: 1, step: 1, ...options.input } });
+}
+
+export function selectField<T extends string | number>(
+  options: FieldOptions<T> & { readonly choices: readonly (readonly [value: NoInfer<T>, label: string])[] },
+): HTMLElement {
+  const { value, choices } = options;
+  const choose = (): void => {
+    const chosen = choices[select.selectedIndex];
+    if (chosen) value(chosen[0]);
+  };
+  const select: HTMLSelectElement = h(
+    "select",
+    { onchange: choose },
+    choices.map(([one, label]) => h("option", { selected: one === untracked(value) }, label)),
+  );
+  return labelled(select, options);
+}
+
+/** A checkbox for each choice. The value has the checked ones, in the order of the choices. */
+export function checkboxes<T extends string>(
+  options: FieldOptions<readonly T[]> & { readonly choices: readonly (readonly [value: NoInfer<T>, label: string])[] },
+): HTMLElement {
+  const { label, value, choices } = options;
+  const toggle = (toggled: T): void =>
+    value(choices.map(([one]) => one).filter((one) => value().includes(one) !== (one === toggled)));
+  return h(
+    "fieldset",
+    { class: "field" },
+    h("legend", { class: options.isLabelHidden && "heard" }, label),
+    h(
+      "div",
+      { class: "checks" },
+      choices.map(([one, text]) =>
+        h(
+          "label",
+          { class: "check" },
+          h("input", { type: "checkbox", checked: () => value().includes(one), onchange: () => toggle(one) }),
+          text,
+        ),
+      ),
+    ),
+  );
+}
+
+/** Fields side by side, as far as there is room. */
+export function fieldRow(...fields: readonly Child[]): HTMLElement {
+  return h("div", { class: "field-row" }, fields);
+}
+
+function labelled(
+  control: HTMLElement,
+  { label, hint, isLabelHidden }: Omit<FieldOptions<never>, "value">,
+): HTMLElement {
+  ids += 1;
+  control.id = `field-${ids}`;
+  if (hint) control.setAttribute("aria-describedby", `${control.id}-hint`);
+  return h(
+    "div",
+    { class: "field" },
+    h("label", { for: control.id, class: isLabelHidden && "heard" }, label),
+    control,
+    hint && h("p", { class: "hint", id: `${control.id}-hint` }, hint),
+  );
+}

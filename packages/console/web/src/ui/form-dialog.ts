@@ -1,0 +1,61 @@
+import { signal } from "alien-signals";
+import { describeError } from "../api.js";
+import { button } from "./button.js";
+import { openDialog } from "./dialog.js";
+import { faultNote } from "./failure.js";
+import { capitalized } from "./format.js";
+import { type Child, h } from "./h.js";
+
+/**
+ * A dialog with fields. If `submit` fails, the dialog stays open and shows why.
+ *
+ * @returns what `submit` returned; undefined if the user cancelled
+ */
+export async function formDialog<T>(options: {
+  title: string;
+  action: string;
+  isWide?: boolean;
+  isDanger?: boolean;
+  build: () => Child;
+  submit: () => Promise<T>;
+}): Promise<T | undefined> {
+  const fault = signal("");
+  const isBusy = signal(false);
+  let result: T | undefined;
+  let submitted: Promise<void> | undefined;
+  const submit = async (close: () => void): Promise<void> => {
+    isBusy(true);
+    fault("");
+    try {
+      result = await options.submit();
+      close();
+    } catch (error) {
+      fault(capitalized(describeError(error)));
+    } finally {
+      isBusy(false);
+    }
+  };
+  await openDialog({
+    ...options,
+    onSubmit: (close) => {
+      if (!isBusy()) submitted = submit(close);
+    },
+    build: (close) => [
+      options.build(),
+      faultNote(() => fault()),
+      h(
+        "div",
+        { class: "row" },
+        button("Cancel", close, { class: "button end" }),
+        h(
+          "button",
+          { class: `button ${options.isDanger ? "danger" : "primary"}`, "aria-disabled": () => isBusy() && "true" },
+          options.action,
+        ),
+      ),
+    ],
+  });
+  // Closing the dialog does not take back a request, and its answer may be a secret that is shown only once.
+  await submitted;
+  return result;
+}

@@ -1,0 +1,54 @@
+import { signal } from "alien-signals";
+import { button, iconButton } from "./button.js";
+import { each } from "./dynamic.js";
+import { type Child, h } from "./h.js";
+import { icon } from "./icons.js";
+import { untracked } from "./scope.js";
+
+export interface RowEditor<Row> {
+  readonly rows: () => readonly Row[];
+  /** Call it while a dialog or a view is built. */
+  readonly element: () => HTMLElement;
+}
+
+/** A list to which the user adds rows, and from which they remove them. Each row holds its own signals. */
+export function rowEditor<Row>(options: {
+  label: string;
+  /** `rule`, for the buttons. */
+  noun: string;
+  rows: readonly Row[];
+  newRow: () => Row;
+  build: (row: Row) => Child;
+}): RowEditor<Row> {
+  const { label, noun, newRow, build } = options;
+  let count = 0;
+  const numbered = (row: Row) => ({ id: (count += 1), row });
+  const items = signal(options.rows.map(numbered));
+  const element = (): HTMLElement => {
+    const list: HTMLElement = each({
+      parent: h("ul", { class: "edited-rows" }),
+      items: () => items(),
+      key: ({ id }) => id,
+      build: (item) => {
+        const { id, row } = untracked(item);
+        const remove = (): void => {
+          items(items().filter((other) => other.id !== id));
+          adder.focus();
+        };
+        return h(
+          "li",
+          {},
+          h("div", { class: "stack" }, build(row)),
+          iconButton("close", `Remove this ${noun}`, remove),
+        );
+      },
+    });
+    const add = (): void => {
+      items([...items(), numbered(newRow())]);
+      list.lastElementChild?.querySelector<HTMLElement>("input, select")?.focus();
+    };
+    const adder = button([icon("plus"), `Add ${noun}`], add, { class: "button plain add-row" });
+    return h("fieldset", { class: "field" }, h("legend", {}, label), list, adder);
+  };
+  return { rows: () => items().map(({ row }) => row), element };
+}

@@ -1,0 +1,56 @@
+/** Which web pages may use a bucket through an S3 gateway. */
+import { signal } from "alien-signals";
+import type { CorsRule } from "../../../../src/api/index.js";
+import { checkboxes, fieldRow, textField } from "../../ui/fields.js";
+import { h } from "../../ui/h.js";
+import type { EditedBucket } from "./edited-bucket.js";
+import { type RuleForm, rulePanel } from "./rule-panel.js";
+
+const usual: CorsRule = { origins: [], methods: ["GET", "HEAD"], headers: ["*"], exposeHeaders: ["ETag"] };
+
+export function corsPanel(bucket: EditedBucket): HTMLElement {
+  return rulePanel({
+    bucket,
+    kind: "cors",
+    title: "CORS",
+    noun: "CORS rule",
+    needs: ["admin"],
+    empty: ["No rules. Each gateway's ", h("code", { class: "nowrap" }, "--cors-origin"), " applies."],
+    describe: ({ origins, methods }) => [origins.includes("*") ? "Any origin" : origins.join(", "), methods.join(", ")],
+    form: (rule) => ruleForm(rule ?? usual),
+  });
+}
+
+function ruleForm(before: CorsRule): RuleForm<CorsRule> {
+  const text = (list: readonly string[] = []) => signal(list.join(", "));
+  const list = (words: string): string[] => words.split(/[\s,]+/).filter((word) => word !== "");
+  const [origins, headers, exposed] = [text(before.origins), text(before.headers), text(before.exposeHeaders)];
+  const methods = signal(before.methods);
+  return {
+    build: () => [
+      textField({
+        label: "Origins",
+        value: origins,
+        hint: "Separated by commas. Each may contain one *.",
+        input: { required: true, placeholder: "https://app.example.com" },
+      }),
+      checkboxes({
+        label: "Methods",
+        value: methods,
+        choices: ["GET", "HEAD", "PUT", "POST", "DELETE"].map((method) => [method, method]),
+      }),
+      fieldRow(
+        textField({ label: "Headers that scripts may send", value: headers }),
+        textField({ label: "Headers that scripts may read", value: exposed }),
+      ),
+    ],
+    rule: () => ({
+      ...before,
+      // Browsers send an origin without a slash at its end, so one with it would never match.
+      origins: list(origins()).map((origin) => origin.replace(/\/$/, "")),
+      methods: methods(),
+      headers: list(headers()),
+      exposeHeaders: list(exposed()),
+    }),
+  };
+}

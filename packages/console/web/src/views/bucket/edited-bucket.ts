@@ -1,0 +1,49 @@
+/** What the panels of a bucket's page share. */
+import type { BucketDetails, SettingsRequest } from "../../../../src/api/index.js";
+import { api, RequestError } from "../../api.js";
+import { formDialog } from "../../ui/form-dialog.js";
+import type { Child } from "../../ui/h.js";
+import { toast } from "../../ui/toast.js";
+
+export interface EditedBucket {
+  readonly name: string;
+  readonly details: () => BucketDetails;
+  readonly reload: () => void;
+}
+
+export interface SettingDialog {
+  readonly title: string;
+  readonly action?: string;
+  readonly isWide?: boolean;
+  readonly isDanger?: boolean;
+  readonly build: () => Child;
+}
+
+/** Asks for a change, makes it, and reloads the page's data. */
+export async function changeDialog(
+  bucket: EditedBucket,
+  { submit, ...dialog }: SettingDialog & { readonly submit: () => Promise<unknown> },
+): Promise<void> {
+  const isSaved = await formDialog({ action: "Save", ...dialog, submit: () => submit().then(() => true) });
+  if (isSaved) toast("good", `Saved the settings of ${bucket.name}`);
+  // Also after a failure, which may have come from a change by somebody else.
+  bucket.reload();
+}
+
+/** Like {@link changeDialog}. The change fails instead of overwriting one that somebody else has made meanwhile. */
+export function settingsDialog(
+  bucket: EditedBucket,
+  { request, ...dialog }: SettingDialog & { readonly request: () => Omit<SettingsRequest, "revision"> },
+): Promise<void> {
+  const { revision } = bucket.details();
+  const submit = async (): Promise<void> => {
+    try {
+      await api.changeSettings(bucket.name, { ...request(), revision });
+    } catch (error) {
+      const isRefused = error instanceof RequestError && error.status === 412;
+      if (!isRefused || (await api.bucket(bucket.name)).revision === revision) throw error;
+      throw new Error("Somebody else has changed these settings. Cancel to see them, and try again.", { cause: error });
+    }
+  };
+  return changeDialog(bucket, { ...dialog, submit });
+}

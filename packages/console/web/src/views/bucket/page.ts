@@ -1,0 +1,89 @@
+/** The page of one bucket: how large it is, who can reach it, and all its settings. */
+import { api } from "../../api.js";
+import { homeFolder, may } from "../../rights.js";
+import { linkTo } from "../../router.js";
+import { attempt } from "../../ui/attempt.js";
+import { button } from "../../ui/button.js";
+import { confirm } from "../../ui/confirm.js";
+import { keyed } from "../../ui/dynamic.js";
+import { faultNote } from "../../ui/failure.js";
+import { h } from "../../ui/h.js";
+import { icon } from "../../ui/icons.js";
+import { loaded } from "../../ui/loaded.js";
+import { protectionTags } from "../buckets/list.js";
+import { outageNote } from "../buckets/outage.js";
+import { accessPanel } from "./access.js";
+import { corsPanel } from "./cors.js";
+import type { EditedBucket } from "./edited-bucket.js";
+import { lifecyclePanel } from "./lifecycle.js";
+import { notificationPanel } from "./notifications.js";
+import { replicationPanel } from "./replication.js";
+import { settingsPanel } from "./settings.js";
+import { folderPanel, usagePanels } from "./usage.js";
+
+export function bucketPage(name: string): HTMLElement {
+  const details = loaded((abort) => api.bucket(name, abort));
+  details.load();
+  const isKnown = (): boolean => details.value() !== undefined;
+  return h(
+    "div",
+    { class: "stack page" },
+    h(
+      "header",
+      { class: "page-head" },
+      h(
+        "ol",
+        { class: "trail" },
+        h("li", {}, h("a", { href: linkTo("buckets") }, "Buckets")),
+        h("li", {}, icon("chevron"), h("h2", {}, name)),
+      ),
+      keyed(
+        details.value,
+        (known) => known && protectionTags(known.bucket, () => known.grants.some(({ isPublic }) => isPublic)),
+      ),
+      h(
+        "div",
+        { class: "row end" },
+        button("Delete", () => deleteBucket(name), {
+          class: "button danger",
+          hidden: () => !isKnown() || !may("admin", { bucket: name }),
+        }),
+        h("a", { class: "button primary", href: homeFolder(name) }, icon("folder"), "Browse files"),
+      ),
+    ),
+    faultNote(details.fault),
+    outageNote(name),
+    keyed(isKnown, () => {
+      const first = details.value();
+      return first && panels({ name, details: () => details.value() ?? first, reload: details.load });
+    }),
+  );
+}
+
+function panels(bucket: EditedBucket): HTMLElement {
+  return h(
+    "div",
+    { class: "stack page" },
+    usagePanels(bucket),
+    h(
+      "div",
+      { class: "columns" },
+      h("div", { class: "stack page" }, settingsPanel(bucket), lifecyclePanel(bucket), corsPanel(bucket)),
+      h(
+        "div",
+        { class: "stack page" },
+        may("list", { bucket: bucket.name }) && folderPanel(bucket.name),
+        accessPanel(bucket),
+        notificationPanel(bucket),
+        replicationPanel(bucket),
+      ),
+    ),
+  );
+}
+
+async function deleteBucket(name: string): Promise<void> {
+  const text = [h("code", {}, name), " must be empty, and every DataNode must be up."];
+  if (!(await confirm({ title: "Delete this bucket?", text, action: "Delete" }))) return;
+  const words = { what: `delete bucket ${name}`, done: `Deleted bucket ${name}` };
+  if (await attempt(api.deleteBucket(name), words)) location.hash = linkTo("buckets");
+}

@@ -1,0 +1,114 @@
+/** Copies or erasure coding, with what a choice costs and survives. */
+import { effect, signal } from "alien-signals";
+import type { BucketView, ProtectionView, StorePlanView } from "../../../../src/api/index.js";
+import { api } from "../../api.js";
+import { slot } from "../../ui/dynamic.js";
+import { countField, fieldRow, selectField } from "../../ui/fields.js";
+import { capitalized, formatBytes, formatRoughly, formatShort, plural } from "../../ui/format.js";
+import { h } from "../../ui/h.js";
+import { loaded } from "../../ui/loaded.js";
+import { untracked } from "../../ui/scope.js";
+import { segmented } from "../../ui/segmented.js";
+import { note } from "../../ui/state.js";
+import { dayMs, hourMs } from "../../ui/time.js";
+import { changeDialog, type EditedBucket } from "./edited-bucket.js";
+
+const delays = [0, hourMs, dayMs, 7 * dayMs, 30 * dayMs];
+
+export function redundancySentence({ store, replicas }: BucketView): string {
+  const copies = plural(replicas, "copy", "copies");
+  if (!store || store.scheme === "default") return `${copies} of every file.`;
+  const [data = 0, parity] = store.scheme.split("+").map((count) => Number.parseInt(count));
+  const form = parity ? `${data} data and ${parity} parity shards` : plural(data, "copy", "copies");
+  return `Large files become ${form} ${delayText(store.afterMs)}. Small ones keep ${copies}.`;
+}
+
+function delayText(afterMs: number): string {
+  const named = { [hourMs]: "an hour", [dayMs]: "a day" }[afterMs];
+  return afterMs === 0 ? "at once" : `after ${named ?? formatRoughly(afterMs)}`;
+}
+
+export function changeRedundancy(bucket: EditedBucket): Promise<void> {
+  const { store, replicas } = bucket.details().bucket;
+  const [, first, second] = /^(\d+)(?:x|\+(\d+))$/.exec(store?.scheme ?? "") ?? [];
+  const kind = signal(second ? "coded" : "copies");
+  const copies = signal((!second && first) || String(replicas));
+  const [data, parity] = [signal((second && first) || "2"), signal(second ?? "1")];
+  const afterMs = signal(store?.afterMs ?? hourMs);
+  const request = () => {
+    const plain = Number(copies()) === replicas ? "default" : `${copies()}x`;
+    return { scheme: kind() === "coded" ? `${data()}+${parity()}` : plain, afterMs: afterMs() };
+  };
+  const input = { required: true };
+  const fields = (): HTMLElement =>
+    fieldRow(
+      kind() === "copies"
+        ? countField({ label: "Number of copies", value: copies, input })
+        : [
+            countField({ label: "Data shards", value: data, input }),
+            countField({ label: "Parity shards", value: parity, input }),
+          ],
+      selectField({
+        label: "Convert files",
+        value: afterMs,
+        choices: [...new Set([...delays, untracked(afterMs)])].map((ms) => [ms, delayText(ms)]),
+      }),
+    );
+  return changeDialog(bucket, {
+    title: "Redundancy of large files",
+    isWide: true,
+    build: () => {
+      const plan = loaded((abort) => api.planStore(bucket.name, request(), abort));
+      effect(plan.load);
+      return [
+        segmented({
+          label: "Store them as",
+          labelled: true,
+          value: kind,
+          choices: [
+            { value: "copies", label: "copies" },
+            { value: "coded", label: "erasure-coded shards" },
+          ],
+        }),
+        slot(fields),
+        h(
+          "div",
+          { role: "status" },
+          slot(() => (plan.fault() === "" ? comparison(plan.value()) : note("warning", capitalized(plan.fault())))),
+        ),
+      ];
+    },
+    submit: () => api.changeStore(bucket.name, request()),
+  });
+}
+
+function comparison(plan: StorePlanView | undefined): HTMLElement | undefined {
+  if (!plan) return undefined;
+  const row = (title: string, text: (protection: ProtectionView) => string): HTMLElement =>
+    h(
+      "tr",
+      {},
+      h("th", { scope: "row" }, title),
+      [plan.before, plan.after].map((one) => h("td", { class: "number" }, text(one))),
+    );
+  const headings = ["Now", "Afterwards"].map((title) => h("th", { scope: "col", class: "number" }, title));
+  return h(
+    "div",
+    { class: "stack" },
+    h(
+      "table",
+      { class: "comparison" },
+      h("thead", {}, h("tr", {}, h("td"), headings)),
+      h(
+        "tbody",
+        {},
+        row("Disk space per GiB", ({ cost }) => `${formatShort(cost)} GiB`),
+        row("The cluster could hold", ({ usableBytes }) => formatBytes(usableBytes)),
+        row("Disks that may fail", ({ survives }) => String(survives.disks)),
+        row("Machines that may fail", ({ survives }) => String(survives.machines)),
+        row("Zones that may fail", ({ survives }) => String(survives.zones)),
+      ),
+    ),
+    plan.warnings.map((warning) => note("warning", capitalized(warning))),
+  );
+}

@@ -1,0 +1,43 @@
+/** How far the copies that `quorumfs replicate` keeps of a bucket are behind. */
+import type { ReplicationView } from "../../../../src/api/index.js";
+import { slot } from "../../ui/dynamic.js";
+import { every } from "../../ui/every.js";
+import { formatDuration, formatRoughly, plural } from "../../ui/format.js";
+import { h } from "../../ui/h.js";
+import { itemList, listItem, panel } from "../../ui/panel.js";
+import { shownName } from "../../ui/shown-name.js";
+import { stateBadge, type StateLook } from "../../ui/state.js";
+import type { EditedBucket } from "./edited-bucket.js";
+
+const reportEveryMs = 5_000;
+/** After this many missed reports, a replication has probably stopped. */
+const missedReportsMax = 6;
+const lagWarningMs = 60_000;
+
+export function replicationPanel({ details, reload }: EditedBucket): HTMLElement {
+  const none = ["None is running. ", h("code", {}, "quorumfs replicate"), " keeps a copy in another cluster or in S3."];
+  every(reportEveryMs, () => {
+    if (details().replications.length > 0) reload();
+  });
+  return panel(
+    { title: "Replication" },
+    slot(() => itemList(details().replications.map(item), none)),
+  );
+}
+
+function item(replication: ReplicationView): HTMLElement {
+  const { prefix, target, pending, failing } = replication;
+  const facts = [
+    prefix === "" ? "the whole bucket" : `${shownName(prefix)}*`,
+    pending > 0 && `${plural(pending, "file")} waiting`,
+    failing > 0 && `${failing} failing`,
+  ];
+  return listItem(shownName(target), facts.filter(Boolean).join(" · "), stateBadge(lookOf(replication)));
+}
+
+function lookOf({ lagMs, failing, silentMs }: ReplicationView): StateLook {
+  if (silentMs > missedReportsMax * reportEveryMs) {
+    return { tone: "error", word: `silent for ${formatRoughly(silentMs)}` };
+  }
+  return { tone: failing > 0 || lagMs > lagWarningMs ? "warning" : "good", word: `${formatDuration(lagMs)} behind` };
+}

@@ -1,0 +1,84 @@
+/** A panel for one of a bucket's lists of rules, which adds, edits and removes them. */
+import type { BucketDetails } from "../../../../src/api/index.js";
+import { may, type Right } from "../../rights.js";
+import { button, iconButton } from "../../ui/button.js";
+import { keyed } from "../../ui/dynamic.js";
+import { type Child, h } from "../../ui/h.js";
+import { icon } from "../../ui/icons.js";
+import { itemList, listItem, panel } from "../../ui/panel.js";
+import { type EditedBucket, settingsDialog } from "./edited-bucket.js";
+
+type Kind = "lifecycle" | "cors" | "notifications";
+type RuleOf<Of extends Kind> = NonNullable<BucketDetails["settings"][Of]>[number];
+
+export interface RuleForm<Rule> {
+  readonly build: () => Child;
+  /** The rule as the fields have it now. It keeps what the form has no field for. */
+  readonly rule: () => Rule;
+}
+
+export function rulePanel<Of extends Kind>(options: {
+  bucket: EditedBucket;
+  kind: Of;
+  title: string;
+  /** `lifecycle rule` */
+  noun: string;
+  needs: readonly Right[];
+  empty: Child;
+  footer?: Child;
+  canAdd?: () => boolean;
+  describe: (rule: RuleOf<Of>) => readonly [title: Child, details: Child];
+  /** @param rule undefined for a new one, which gets the id */
+  form: (rule: RuleOf<Of> | undefined, id: string) => RuleForm<RuleOf<Of>>;
+}): HTMLElement {
+  const { bucket, kind, noun, describe, canAdd = () => true } = options;
+  const rules = (): readonly RuleOf<Of>[] => bucket.details().settings[kind] ?? [];
+  const isReadOnly = (): boolean => !may(options.needs, { bucket: bucket.name });
+  const requestFor = (all: readonly RuleOf<Of>[]) => ({ change: { [kind]: all.length > 0 ? all : null } });
+  const edit = (index: number): Promise<void> => {
+    const all = rules();
+    const { build, rule } = options.form(all[index], unusedId(all));
+    const title = `${all[index] ? "Edit the" : "Add a"} ${noun}`;
+    const request = () => requestFor(all.toSpliced(index, 1, rule()));
+    return settingsDialog(bucket, { title, isWide: true, build, request });
+  };
+  const remove = (rule: RuleOf<Of>, index: number): Promise<void> => {
+    const rest = rules().toSpliced(index, 1);
+    return settingsDialog(bucket, {
+      title: `Remove this ${noun}?`,
+      action: "Remove",
+      isDanger: true,
+      build: () => h("ul", { class: "items" }, listItem(...describe(rule))),
+      request: () => requestFor(rest),
+    });
+  };
+  const item = (rule: RuleOf<Of>, index: number): HTMLElement =>
+    listItem(...describe(rule), [
+      iconButton("edit", `Edit ${noun} ${index + 1}`, () => edit(index), { hidden: isReadOnly }),
+      iconButton("trash", `Remove ${noun} ${index + 1}`, () => remove(rule, index), { hidden: isReadOnly }),
+    ]);
+  const add = button([icon("plus"), "Add"], () => edit(rules().length), {
+    "aria-label": `Add a ${noun}`,
+    hidden: () => isReadOnly() || !canAdd(),
+  });
+  return panel(
+    { title: options.title, actions: add },
+    // A reload that changes no rule must not take the focus away.
+    keyed(
+      () => JSON.stringify(rules()),
+      () => itemList(rules().map(item), options.empty),
+    ),
+    options.footer,
+  );
+}
+
+function unusedId(rules: readonly { readonly id?: string }[]): string {
+  let number = rules.length + 1;
+  while (rules.some(({ id }) => id === `rule-${number}`)) number += 1;
+  return `rule-${number}`;
+}
+
+/** Drops the fields that are undefined or empty, which is how a rule leaves something out. */
+export function withoutBlanks<Rule extends object>(rule: { [Field in keyof Rule]: Rule[Field] | undefined }): Rule {
+  return Object.fromEntries(Object.entries(rule).filter(([, value]) => value !== undefined && value !== "")) as Rule;
+}

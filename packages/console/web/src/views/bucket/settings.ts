@@ -1,0 +1,184 @@
+/** The settings of a bucket that have one value each. */
+import { signal } from "alien-signals";
+import type { BucketDetails } from "../../../../src/api/index.js";
+import { api } from "../../api.js";
+import { may, mayInCluster } from "../../rights.js";
+import { linkTo } from "../../router.js";
+import { button } from "../../ui/button.js";
+import { checkbox } from "../../ui/checkbox.js";
+import { slot } from "../../ui/dynamic.js";
+import { countField, fieldRow, selectField, textField } from "../../ui/fields.js";
+import { formatBytes, formatTime, plural } from "../../ui/format.js";
+import { type Child, h } from "../../ui/h.js";
+import { panel } from "../../ui/panel.js";
+import { segmented } from "../../ui/segmented.js";
+import { note } from "../../ui/state.js";
+import { changeDialog, type EditedBucket, settingsDialog } from "./edited-bucket.js";
+import { changeRedundancy, redundancySentence } from "./redundancy.js";
+
+const auditTexts = {
+  off: "Nothing is recorded.",
+  writes: "Changes and refused requests are recorded.",
+  all: "Reads, listings, changes and refused requests are recorded.",
+} as const;
+
+export function settingsPanel(bucket: EditedBucket): HTMLElement {
+  const { name, details } = bucket;
+  const isAdmin = (): boolean => may("admin", { bucket: name });
+  const isOperator = (): boolean => mayInCluster("operate");
+  const canLock = (): boolean => isAdmin() && details().bucket.durability === "fsync";
+  const canVersion = (): boolean => canLock() && !details().bucket.hasLock;
+  const row = (title: string, text: Child, change?: (bucket: EditedBucket) => unknown, isOffered = isAdmin): Child => {
+    const attributes = { class: "button plain", "aria-label": `Change ${title}`, hidden: () => !isOffered() };
+    const action =
+      change &&
+      h(
+        "dd",
+        {},
+        button("Change", () => change(bucket), attributes),
+      );
+    return h("div", {}, h("dt", {}, title), h("dd", {}, text), action);
+  };
+  const auditLink = h(
+    "a",
+    { class: "nowrap", href: linkTo("audit", name), hidden: () => details().bucket.audit === "off" || !isOperator() },
+    "Open the log",
+  );
+  const { readQuorum, writeQuorum, durability, meaning, createdAtMs } = details().bucket;
+  return panel(
+    { title: "Settings" },
+    h(
+      "dl",
+      { class: "settings" },
+      row("Redundancy", () => redundancySentence(details().bucket), changeRedundancy),
+      row("Versioning", () => versioningText(details()), changeVersioning, canVersion),
+      row("Object Lock", () => lockText(details()), changeLock, canLock),
+      row("Quota", () => quotaText(details()), changeQuota),
+      row("Audit log", [() => `${auditTexts[details().bucket.audit]} `, auditLink], changeAudit, isOperator),
+      row("Quorums", [
+        `R ${readQuorum}, W ${writeQuorum}, ${durability === "fsync" ? "on disk" : "in memory"}. ${meaning.summary}`,
+        meaning.warning !== null && h("p", { class: "small tone-warning" }, meaning.warning),
+      ]),
+      row("Created", formatTime(createdAtMs)),
+    ),
+  );
+}
+
+function versioningText({ bucket: { versioning } }: BucketDetails): string {
+  if (versioning === null) return "Off. What is overwritten or deleted is gone.";
+  return versioning === "enabled"
+    ? "On. Overwritten and deleted files can be restored."
+    : "Suspended. Existing versions stay, and no new ones are kept.";
+}
+
+function lockText({ settings: { objectLock } }: BucketDetails): string {
+  if (!objectLock) return "Off.";
+  const { mode, days, years = 0 } = objectLock.defaultRetention ?? {};
+  if (!mode) return "On, with no default retention.";
+  return `New versions are retained for ${days ? plural(days, "day") : plural(years, "year")}, in ${mode} mode.`;
+}
+
+function quotaText({ bucket: { quotaBytes, full } }: BucketDetails): string {
+  if (quotaBytes === null) return "None.";
+  return `${formatBytes(quotaBytes)}${full ? ". It has been reached, so writes are refused" : ""}.`;
+}
+
+function changeVersioning(bucket: EditedBucket): Promise<void> {
+  const isOn = bucket.details().bucket.versioning === "enabled";
+  const text = isOn
+    ? "Existing versions stay. From now on, what is overwritten or deleted is no longer kept."
+    : "Every overwritten or deleted file is kept, and takes space until a lifecycle rule removes it. " +
+      "Versioning can be suspended later, but not turned off.";
+  return settingsDialog(bucket, {
+    title: isOn ? "Suspend versioning?" : "Turn versioning on?",
+    action: isOn ? "Suspend" : "Turn on",
+    build: () => h("p", {}, text),
+    request: () => ({ change: { versioning: isOn ? "suspended" : "enabled" } }),
+  });
+}
+
+function changeLock(bucket: EditedBucket): Promise<void> {
+  const { objectLock } = bucket.details().settings;
+  const before = objectLock?.defaultRetention;
+  const mode = signal<"none" | "governance" | "compliance">(before?.mode ?? "none");
+  const count = signal(String(before?.days ?? before?.years ?? 30));
+  const unit = signal<"days" | "years">(before?.years ? "years" : "days");
+  const hints = {
+    none: "Versions are locked only on request.",
+    governance: "A key with the right bypass can still remove a version early.",
+    compliance: "Nobody can remove a version early, not even an administrator.",
+  };
+  const period = (): HTMLElement =>
+    fieldRow(
+      countField({ label: "Retain for", value: count, input: { required: true } }),
+      selectField({ label: "Unit", value: unit, choices: (["days", "years"] as const).map((one) => [one, one]) }),
+    );
+  return settingsDialog(bucket, {
+    title: "Object Lock",
+    action: objectLock ? "Save" : "Turn on for good",
+    build: () => [
+      !objectLock && note("warning", "Object Lock also turns versioning on. Neither can be turned off again."),
+      segmented({
+        label: "Default retention of new versions",
+        labelled: true,
+        value: mode,
+        hint: () => hints[mode()],
+        choices: (["none", "governance", "compliance"] as const).map((value) => ({ value, label: value })),
+      }),
+      slot(() => (mode() === "none" ? undefined : period())),
+      !objectLock && checkbox({ label: "I understand that this is permanent", value: signal(false), isRequired: true }),
+    ],
+    request: () => {
+      const chosen = mode();
+      const lock = chosen === "none" ? {} : { defaultRetention: { mode: chosen, [unit()]: Number(count()) } };
+      return { change: { versioning: "enabled", objectLock: lock } };
+    },
+  });
+}
+
+function changeQuota(bucket: EditedBucket): Promise<void> {
+  const units = [
+    [2 ** 20, "MiB"],
+    [2 ** 30, "GiB"],
+    [2 ** 40, "TiB"],
+  ] as const;
+  const before = bucket.details().bucket.quotaBytes;
+  const [fitting] = before === null ? units[1] : (units.findLast(([size]) => size <= before) ?? units[0]);
+  const unit = signal(fitting);
+  const amount = signal(before === null ? "" : String(before / fitting));
+  return settingsDialog(bucket, {
+    title: "Quota",
+    build: () => [
+      fieldRow(
+        textField({
+          label: "Limit",
+          value: amount,
+          input: { type: "number", min: 0, step: "any", placeholder: "none" },
+        }),
+        selectField({ label: "Unit", value: unit, choices: units }),
+      ),
+      h("p", { class: "muted" }, "Older versions count too. Writes are refused within ten seconds of reaching it."),
+    ],
+    request: () => ({ change: { quotaBytes: amount() === "" ? null : Math.round(Number(amount()) * unit()) } }),
+  });
+}
+
+function changeAudit(bucket: EditedBucket): Promise<void> {
+  const audit = signal(bucket.details().bucket.audit);
+  return changeDialog(bucket, {
+    title: "Audit log",
+    build: () =>
+      segmented({
+        label: "Record",
+        labelled: true,
+        value: audit,
+        hint: () => auditTexts[audit()],
+        choices: [
+          { value: "off", label: "nothing" },
+          { value: "writes", label: "changes" },
+          { value: "all", label: "everything" },
+        ],
+      }),
+    submit: () => api.changeAudit(bucket.name, audit()),
+  });
+}

@@ -1,0 +1,100 @@
+/** Deletes, restores and renames files and folders, and creates folders. */
+import { signal } from "alien-signals";
+import type { FileEntry } from "../../../../src/api/index.js";
+import { api } from "../../api.js";
+import { linkToFolder } from "../../router.js";
+import { textField } from "../../ui/fields.js";
+import { formDialog } from "../../ui/form-dialog.js";
+import { plural } from "../../ui/format.js";
+import { bulkDialog } from "./bulk-dialog.js";
+import type { Folder } from "./listing.js";
+
+const changedMeanwhile = "that changed in the meantime";
+
+function subjectOf(entries: readonly FileEntry[]): string {
+  if (entries.length !== 1) return plural(entries.length, "item");
+  return entries[0]?.kind === "file" ? "this file" : "this folder";
+}
+
+/** @param isKept whether the bucket keeps older versions @returns as {@link bulkDialog} */
+export function deleteEntries(folder: Folder, entries: readonly FileEntry[], isKept: () => boolean) {
+  return bulkDialog({
+    folder,
+    entries,
+    title: `Delete ${subjectOf(entries)}?`,
+    words: { verb: "Delete", done: "Deleted", command: "rm -r" },
+    isDanger: true,
+    consequence: (files) =>
+      `This deletes ${files} for everyone${isKept() ? ". Deleted files can be restored." : ", and cannot be undone."}`,
+    keptBecause: changedMeanwhile,
+    perform: (files) =>
+      api.deleteFiles({ bucket: folder.bucket, files: files.map(({ path, version }) => ({ path, version })) }),
+  });
+}
+
+/** @param entries from a view of the past @returns as {@link bulkDialog} */
+export function restoreEntries(folder: Folder, entries: readonly FileEntry[]) {
+  return bulkDialog({
+    folder,
+    entries,
+    title: `Restore ${subjectOf(entries)}?`,
+    words: { verb: "Restore", done: "Restored", command: folder.past === "deleted" ? "undelete -r" : "restore -r" },
+    consequence: (files) =>
+      folder.past === "deleted"
+        ? `This brings back ${files}.`
+        : `This resets ${files} to that time. Files that were added since then stay.`,
+    keptBecause: changedMeanwhile,
+    perform: (files) =>
+      api.restoreFiles({
+        bucket: folder.bucket,
+        files: files.flatMap(({ path, past }) =>
+          past ? { path, versionId: past.versionId, currentVersion: past.currentVersion } : [],
+        ),
+      }),
+  });
+}
+
+/** @returns the outcome of {@link bulkDialog}, and the new path */
+export async function renameEntry({ bucket }: Pick<Folder, "bucket">, entry: FileEntry) {
+  const isFolder = entry.kind === "directory";
+  const typed = signal(isFolder ? entry.path.slice(0, -1) : entry.path);
+  const to = (): string => {
+    if (isFolder) return typed().endsWith("/") ? typed() : `${typed()}/`;
+    // As with mv, a path that ends with a slash is the folder to move the file into.
+    return typed().endsWith("/") ? typed() + entry.path.replace(/^.*\//s, "") : typed();
+  };
+  const selectName = ({ target }: Event): void => {
+    if (target instanceof HTMLInputElement) target.setSelectionRange(typed().lastIndexOf("/") + 1, typed().length);
+  };
+  const outcome = await bulkDialog({
+    folder: { bucket, prefix: "" },
+    entries: [entry],
+    title: `Rename or move ${subjectOf([entry])}`,
+    words: { verb: "Rename", done: "Renamed", command: "mv -r" },
+    fields: () =>
+      textField({ label: `New path in ${bucket}`, value: typed, input: { required: true, onfocus: selectName } }),
+    consequence: (files) => `This moves ${files}. Nothing is overwritten, and older versions stay under the old name.`,
+    keptBecause: "whose new name is taken, or that changed in the meantime",
+    perform: (files) =>
+      api.moveFiles({ bucket, files: files.map(({ path }) => ({ path, to: to() + path.slice(entry.path.length) })) }),
+  });
+  return { outcome, path: to() };
+}
+
+/** A folder without files exists only as an empty file with the folder's name, as in S3. */
+export async function createFolder({ bucket, prefix }: Folder): Promise<void> {
+  const name = signal("");
+  const path = await formDialog({
+    title: "New folder",
+    action: "Create folder",
+    build: () => textField({ label: "Name", value: name, input: { required: true } }),
+    submit: async () => {
+      const parts = name()
+        .split("/")
+        .filter((part) => part.trim() !== "");
+      if (parts.length === 0) throw new Error("A folder needs a name.");
+      return (await api.createFolder({ bucket, path: `${prefix}${parts.join("/")}/` })).file.path;
+    },
+  });
+  if (path !== undefined) location.hash = linkToFolder({ bucket, prefix: path });
+}

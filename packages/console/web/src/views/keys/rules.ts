@@ -1,0 +1,122 @@
+/** Shows and edits what an access key may do. */
+import { signal } from "alien-signals";
+import type { AccessRule } from "../../../../src/api/index.js";
+import { bucketRights, type Right } from "../../rights.js";
+import { checkboxes, fieldRow, selectField, textField } from "../../ui/fields.js";
+import { type Child, h } from "../../ui/h.js";
+import { rowEditor } from "../../ui/row-editor.js";
+import { segmented } from "../../ui/segmented.js";
+import { shownName } from "../../ui/shown-name.js";
+
+type ClusterAccess = "none" | "observe" | "operate";
+
+const clusterHints: Readonly<Record<ClusterAccess, string>> = {
+  none: "The key sees only the buckets of its rules.",
+  observe: "The key also sees load, events, layout and the names of all files.",
+  operate: "The key also changes nodes and keys, which amounts to full control.",
+};
+
+const isAboutCluster = (right: Right): boolean => right === "observe" || right === "operate";
+
+/** The rights to buckets and files, with `all` for the usual six. */
+export function rightsText(rights: readonly Right[]): string {
+  const own = rights.filter((right) => !isAboutCluster(right));
+  if (!bucketRights.every((right) => own.includes(right))) return own.join(", ");
+  return own.includes("bypass") ? "all, bypass" : "all";
+}
+
+export function ruleList(rules: readonly AccessRule[]): HTMLElement {
+  const access = clusterAccessOf(rules);
+  return h(
+    "ul",
+    { class: "break" },
+    bucketRulesOf(rules).map(({ rights, bucket, prefix }) =>
+      h(
+        "li",
+        {},
+        rightsText(rights),
+        h("span", { class: "muted" }, " in "),
+        bucket === "*" ? "every bucket" : h("code", {}, prefix === "" ? bucket : `${bucket}/${shownName(prefix)}`),
+      ),
+    ),
+    access !== "none" && h("li", {}, access, h("span", { class: "muted" }, " the cluster")),
+  );
+}
+
+function clusterAccessOf(rules: readonly AccessRule[]): ClusterAccess {
+  const all = rules.flatMap(({ rights }) => rights);
+  return (["operate", "observe"] as const).find((right) => all.includes(right)) ?? "none";
+}
+
+function bucketRulesOf(rules: readonly AccessRule[]): readonly AccessRule[] {
+  return rules
+    .map((rule) => ({ ...rule, rights: rule.rights.filter((right) => !isAboutCluster(right)) }))
+    .filter(({ rights }) => rights.length > 0);
+}
+
+/** @param given undefined for a new key */
+export function ruleEditor(
+  given: readonly AccessRule[] | undefined,
+  buckets: readonly string[],
+): { readonly rules: () => readonly AccessRule[]; readonly element: () => Child } {
+  const usual: AccessRule = { rights: ["read", "list"], bucket: buckets[0] ?? "*", prefix: "" };
+  const rowOf = ({ rights, bucket, prefix }: AccessRule) => ({
+    rights: signal(rights),
+    bucket: signal(bucket),
+    prefix: signal(prefix),
+  });
+  // A rule may name a bucket that does not exist yet.
+  const names = new Set([...buckets, ...(given ?? []).map(({ bucket }) => bucket), "*"]);
+  const access = signal(clusterAccessOf(given ?? []));
+  const editor = rowEditor({
+    label: "Rules",
+    noun: "rule",
+    rows: bucketRulesOf(given ?? [usual]).map(rowOf),
+    newRow: () => rowOf(usual),
+    build: ({ rights, bucket, prefix }) => [
+      fieldRow(
+        selectField({
+          label: "Bucket",
+          value: bucket,
+          choices: [...names].map((name) => [name, name === "*" ? "every bucket" : name]),
+        }),
+        textField({
+          label: "Prefix",
+          value: prefix,
+          input: { placeholder: "the whole bucket", disabled: () => bucket() === "*" },
+        }),
+      ),
+      checkboxes({
+        label: "Rights",
+        isLabelHidden: true,
+        value: rights,
+        choices: (["read", "list", "write", "delete", "purge", "admin", "bypass"] as const).map((one) => [one, one]),
+      }),
+    ],
+  });
+  const ruleOf = (row: ReturnType<typeof rowOf>): AccessRule => {
+    const bucket = row.bucket();
+    return { rights: row.rights(), bucket, prefix: bucket === "*" ? "" : row.prefix() };
+  };
+  return {
+    rules: () => withClusterAccess(editor.rows().map(ruleOf), access()),
+    element: () => [
+      editor.element(),
+      segmented({
+        label: "Rights on the cluster",
+        labelled: true,
+        value: access,
+        hint: () => clusterHints[access()],
+        choices: (["none", "observe", "operate"] as const).map((value) => ({ value, label: value })),
+      }),
+    ],
+  };
+}
+
+/** Joins a rule for every bucket if there is one, because only with `operate` does such a rule cover internal buckets. */
+function withClusterAccess(rules: readonly AccessRule[], access: ClusterAccess): readonly AccessRule[] {
+  if (access === "none") return rules;
+  const general = rules.find(({ bucket }) => bucket === "*");
+  if (!general) return [...rules, { rights: [access], bucket: "*", prefix: "" }];
+  return rules.map((rule) => (rule === general ? { ...rule, rights: [...rule.rights, access] } : rule));
+}

@@ -1,0 +1,52 @@
+/** The SuperNodes and the S3 gateways. */
+import type { GatewayView, SuperNodeView } from "../../../../src/api/index.js";
+import { cluster } from "../../store.js";
+import { keyed } from "../../ui/dynamic.js";
+import { formatClock } from "../../ui/format.js";
+import { h } from "../../ui/h.js";
+import { itemList, listItem, panel } from "../../ui/panel.js";
+import { nodeLook, stateBadge } from "../../ui/state.js";
+
+const roles: Readonly<Record<SuperNodeView["role"], string>> = {
+  voter: "follows the leader, and can take over",
+  standby: "has a copy, and votes once there are three",
+  spare: "has a copy, and does not vote",
+};
+
+export function servicePanels(): HTMLElement {
+  const superNodes = () => cluster()?.superNodes ?? [];
+  const gateways = () => cluster()?.gateways ?? [];
+  const noGateway = ["None is running. ", h("code", {}, "quorumfs-s3"), " serves S3 clients and share links."];
+  return h(
+    "div",
+    { class: "columns live" },
+    panel(
+      { title: "SuperNodes" },
+      keyed(
+        () => JSON.stringify(superNodes()),
+        () => itemList(superNodes().map(superNodeItem), "Not known yet."),
+      ),
+    ),
+    panel(
+      { title: "S3 gateways" },
+      keyed(
+        () => JSON.stringify(gateways().map(({ url, version, state }) => [url, version, state])),
+        () => itemList(gateways().map(gatewayItem), noGateway),
+      ),
+    ),
+  );
+}
+
+function superNodeItem({ address, leader, role, state }: SuperNodeView): HTMLElement {
+  const duty = state === "down" ? role : roles[role];
+  return listItem(h("strong", {}, address), leader ? "leads" : duty, stateBadge(nodeLook(state)));
+}
+
+function gatewayItem({ url, address, version, state, lastSeenAtMs }: GatewayView): HTMLElement {
+  const facts = [
+    !url.endsWith(address) && `at ${address}`,
+    `version ${version}`,
+    state === "down" && `last seen at ${formatClock(lastSeenAtMs)}`,
+  ];
+  return listItem(h("strong", {}, url), facts.filter(Boolean).join(" · "), stateBadge(nodeLook(state)));
+}
