@@ -65,7 +65,7 @@ export class ControlLedger {
     this.means(`revision ${revision} of ${clusterId}`, [layout?.number, buckets.map(({ id }) => id), members]);
   }
 
-  /** Checks that a number always identifies the same content. */
+  /** Checks that a revision or layout number always identifies the same content. */
   means(number: string, content: unknown): void {
     const text = JSON.stringify(content);
     if ((this.#meanings.get(number) ?? text) !== text) this.violations.push(`${number} was given out twice`);

@@ -2,9 +2,9 @@ import type { PartitionAssignment } from "@quorumfs/core";
 import type { EventQueue } from "./event-queue.js";
 import type { Prng } from "./prng.js";
 
-/** The rules by which a node follows layouts. A mutation test takes one out. */
+/** The rules by which a node adopts layouts. A mutation test disables one. */
 export interface LayoutRules {
-  /** A layout is acted on once it is on the disk; otherwise a crash may bring an older one back. */
+  /** A layout takes effect only once it is on disk; otherwise a crash could bring back an older one. */
   readonly followsWhenDurable: boolean;
 }
 

@@ -8,7 +8,7 @@ import {
   isZeroBallot,
 } from "@quorumfs/core";
 
-/** Protocol messages in one line each, for traces that people read and that golden files keep. */
+/** Formats protocol messages as single lines, for readable traces and golden files. */
 export function formatRequest(request: ReplicaRequest): string {
   switch (request.kind) {
     case "read":

@@ -25,8 +25,8 @@ export class Network {
   }
 
   /**
-   * @param options.lost called when the sender learns that the message, or the answer to it, will not come; it may never
-   *   be called, and the message may have arrived all the same
+   * @param options.lost called when the sender gives up on the message or its reply. It may never be called, and the
+   * message may still have arrived
    */
   send(options: { from: number; to: number; deliver: () => void; lost: () => void }): void {
     const { from, to, deliver, lost } = options;

@@ -79,7 +79,7 @@ const duelling: PlanProfile = {
   calm: 0.2,
 };
 
-/** Conditional writes that are tried again and again while others change the file. */
+/** Conditional writes that are retried many times while others change the file. */
 const retrying: PlanProfile = {
   ...duelling,
   conditions: { none: 2, absent: 3, version: 3, etag: 1 },
@@ -149,7 +149,7 @@ const haunted: PlanProfile = {
   calm: 0.1,
 };
 
-/** Moves among deletes and collections. */
+/** Moves during deletes and tombstone collections. */
 const sweeping: PlanProfile = {
   ...collecting,
   operationsPerClient: [2, 6],
@@ -167,7 +167,7 @@ const sweeping: PlanProfile = {
   },
 };
 
-/** Moves among crashes and damage. */
+/** Moves during crashes and damage. */
 const failing: PlanProfile = {
   ...moving,
   faults: { ...noFaults, replica_crash: 4, coordinator_crash: 2, corruption: 3, partition: 1, collection: 1 },
@@ -264,7 +264,7 @@ export function drawAnyPlan(seed: number, quorum: QuorumSettings): HistoryPlan {
   return withGuesses(drawPlan(seed, { ...usualRanges, ...profile, quorum }));
 }
 
-/** Clusters create files in both ways: with CREATE when all is well, and with a full round of promises otherwise. */
+/** Real clusters create files in two ways: with CREATE when healthy, and with a full PREPARE round otherwise. */
 function withGuesses(plan: HistoryPlan): HistoryPlan {
   return { ...plan, guessesNew: plan.seed % 2 === 0 };
 }

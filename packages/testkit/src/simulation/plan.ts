@@ -23,7 +23,7 @@ export interface PlannedOperation {
   readonly timeoutMs: number;
   /** The coordinator's deadline. It exceeds the client's timeout if the cancellation arrives late. */
   readonly deadlineMs: number;
-  /** Whether the client says which version it knew. */
+  /** Whether the client sends the last version that it has seen. */
   readonly tellsSeenVersion: boolean;
   /** The node whose floor the client knows. The client sends it if it exceeds the version it has seen. */
   readonly tellsFloorOf?: number | undefined;
@@ -115,7 +115,7 @@ export interface PlanRanges {
   readonly restMs: number;
   readonly attempts: readonly [low: number, high: number];
   readonly timeoutMs: readonly [low: number, high: number];
-  /** The most by which a deadline exceeds the client's timeout, as a fraction: 1 means twice as long. */
+  /** The maximum by which a deadline exceeds the client's timeout, as a fraction: 1 means twice as long. */
   readonly overrun: number;
   readonly tellsSeenVersion: number;
   readonly faults: Readonly<Record<DrawnFault, number>>;
@@ -179,7 +179,7 @@ function within(prng: Prng, [low, high]: readonly [low: number, high: number]): 
 }
 
 function drawClient(prng: Prng, ranges: PlanRanges, coordinators: number): PlannedClient {
-  // Most clients stay with one coordinator, as real routing makes them do. Kept promises depend on that.
+  // Most clients stay with one coordinator, as with real routing. Cached promises are only used then.
   const favourite = prng.below(coordinators);
   const loyalty = prng.pick([0, 0.5, 0.9]);
   const operations = Array.from({ length: within(prng, ranges.operationsPerClient) }, (): PlannedOperation => {

@@ -26,12 +26,12 @@ import type { SimulatedReplica } from "./simulated-replica.js";
 import { Violation } from "./violation.js";
 import type { VoteLedger } from "./vote-ledger.js";
 
-/** The rules of the shell around the state machines. A mutation test disables one. */
+/** The rules that the coordinator applies around the state machines. A mutation test disables one. */
 export interface CoordinatorRules {
   readonly countsIncarnations: boolean;
-  /** Kept promises end with their layout. */
+  /** Cached promises are dropped when the layout changes. */
   readonly keepsWithinLayout: boolean;
-  /** A failed attempt under a newer layout does not resolve the doubt about an attempt under an older one. */
+  /** An unknown outcome under an older layout stays unknown, even if a later attempt under a newer one fails. */
   readonly doubtsOutlastLayouts: boolean;
 }
 

@@ -31,7 +31,10 @@ export interface ReplicaRules {
   readonly refusesOlderLayouts: boolean;
   /** Votes of a newer layout wait until the replica follows it. */
   readonly waitsForNewerLayouts: boolean;
-  /** A replica hands over its state only once it follows the joint layout, and so refuses votes of the previous one. */
+  /**
+   * A replica hands over its state only after it has adopted the joint layout, and so refuses votes under the previous
+   * one.
+   */
   readonly tellsWhenFenced: boolean;
   /** A joining node drops what it held of the partition. */
   readonly joinsWithNothing: boolean;
@@ -62,7 +65,7 @@ interface Stored {
   readonly damage: Damage | undefined;
   /** The joint layout in which it began to hold the file: 0 for the first layout, undefined if it does not hold it. */
   readonly heldSince: number | undefined;
-  /** Under which layout the value was voted for. */
+  /** The layout under which the value was voted for. */
   readonly votedIn: number;
 }
 
@@ -104,7 +107,7 @@ export class SimulatedReplica {
   #syncing: Stored[] = [];
   #syncedAtMs = 0;
   #committed: Ballot = zeroBallot;
-  /** The highest floor that an erasure of this file may have left, as far as is known since the last start. */
+  /** An upper bound on the floor that erasing this file may have left, as known since the last start. */
   #erased = 0;
   #history = new MarkHistory();
   /** The record is readable but is treated as lost. */
@@ -161,7 +164,7 @@ export class SimulatedReplica {
     return this.#durable.floor;
   }
 
-  /** What it remembers of the file's mutations beyond the ring. */
+  /** The file's earlier mutations that the replica remembers, beyond those in the request ring. */
   get earlierMarks(): KnownMarks {
     return this.#history;
   }

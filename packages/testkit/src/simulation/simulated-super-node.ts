@@ -8,7 +8,7 @@ export interface SuperNodeRules {
   readonly fence: "N - min(R, W) + 1" | "R" | "none";
   /** N, R and W in that formula are those of the old group, even if the new one is smaller. */
   readonly fencesOldSize: boolean;
-  /** All of the new group must have taken over. */
+  /** Every node of the new group must have finished its takeover. */
   readonly waitsForAll: boolean;
   /** A takeover counts only for the joint layout in which it happened. */
   readonly asksForWhich: boolean;
@@ -37,7 +37,7 @@ export interface SimulatedSuperNodeOptions {
   readonly queue: EventQueue;
   readonly coverage: Coverage;
   readonly tickMs: number;
-  /** Every DataNode that can hold the file, and the others. */
+  /** All DataNodes, including those that can only coordinate. */
   readonly nodes: readonly NodeId[];
   readonly others: readonly NodeId[];
   /** Sends the layout to a node, and brings its report back, if both arrive. */

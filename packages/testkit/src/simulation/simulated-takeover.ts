@@ -20,9 +20,9 @@ import type { Protocol } from "./protocol.js";
 import type { SimulatedCoordinator, Trace } from "./simulated-coordinator.js";
 import type { SimulatedReplica, Told } from "./simulated-replica.js";
 
-/** The rules by which a node takes the file over, or catches up. A mutation test takes one out. */
+/** The rules by which a node takes the file over, or catches up. A mutation test disables one. */
 export interface TakeoverRules {
-  /** A node that was in the old group takes over as well. */
+  /** A node that stays from the old group also runs the takeover. */
   readonly staysAndTakesOver: boolean;
   /** A node that was in the old group counts its own record among the answers. */
   readonly countsItsOwn: boolean;
@@ -70,7 +70,7 @@ export class SimulatedTakeover {
     options.followed.onFollowed(() => this.begin());
   }
 
-  /** Number of the joint layout in which this node holds everything; forgotten when it crashes. */
+  /** The joint layout for which this node has finished its takeover; lost in a crash. */
   get synced(): number | undefined {
     return this.#synced;
   }

@@ -35,7 +35,7 @@ const shortenedTimes = { uploadLeaseMs: 12_000, retireAfterMs: 3_000, scrubPerio
 /** A DataNode that is down this long is replaced, if enough others are up. */
 const deadAfterMs = 20_000;
 
-/** Two minutes of virtual time after the last fault: far longer than anything that heals by itself takes. */
+/** Two minutes of virtual time after the last fault: far longer than any automatic recovery takes. */
 const healingMs = 120_000;
 
 /** With default settings, an unreferenced chunk stays until it has not been read for ten minutes. */
@@ -62,7 +62,7 @@ export async function runSystem(plan: SystemPlan, options: RunOptions = {}): Pro
   } catch (thrown) {
     violation = thrown instanceof Error ? (thrown.stack ?? thrown.message) : String(thrown);
   }
-  // A violation in the history is often the cause of a failed recovery, and says more.
+  // A violation in the history is often the cause of a failed recovery, and is the more useful report.
   const inHistory = run.check();
   if (inHistory !== undefined) violation = violation === undefined ? inHistory : `${inHistory}\nthen: ${violation}`;
   const { coverage } = run;
@@ -143,7 +143,7 @@ class SystemRun {
     await Promise.all([trouble, Promise.race([work, this.#world.sleep(troubleMs)])]);
     this.#world.say(() => "everything is put right");
     runner.heal();
-    // A plan that takes machines out of a cluster of three needs spare ones.
+    // Add spare machines if the plan removes any, since a cluster of three cannot do without them.
     if (faults.some(({ kind }) => kind === "remove" || kind === "lost disk" || kind === "old disk")) {
       void cluster.addDataNode().supervise();
     }
@@ -176,7 +176,7 @@ class SystemRun {
       withinMs: healingMs + (this.#plan.hasty ? 0 : lingeringMs),
     });
     if (!this.#versioned) return;
-    // By then, a tombstone has been collected if it ever will be, and so has a chunk that was retired.
+    // Wait until tombstones and retired chunks have had time to be collected.
     await this.#world.sleep(this.#plan.hasty ? collectedMs : 0);
     await this.#versioned.audit(auditor, healingMs);
   }

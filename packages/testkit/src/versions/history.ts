@@ -8,7 +8,7 @@ export interface SeenVersion {
   readonly id: number;
   readonly value: string;
   readonly isNull: boolean;
-  /** What the last amendment of this version has set. */
+  /** The label that this version's last amendment has set. */
   readonly label?: string | undefined;
 }
 

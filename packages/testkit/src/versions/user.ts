@@ -20,11 +20,11 @@ export interface VersionUserOptions {
   readonly files: number;
   /** Share of puts whose content is one chunk. */
   readonly largeShare: number;
-  /** The least size of a large version. Default: just too large to travel with votes. */
+  /** The minimum size of a large version. Default: just above the inline limit. */
   readonly largeBytes?: number | undefined;
-  /** The user purges nothing from a history this short, so that old versions are there to be checked at the end. */
+  /** The user does not purge from a history this short, so that old versions remain for the final check. */
   readonly versionsKept: number;
-  /** Each call gets one of these. */
+  /** Each call picks one of these timeouts at random. */
   readonly timeoutsMs: readonly number[];
   readonly random: Prng;
   readonly nowMs: () => number;
@@ -69,7 +69,7 @@ export class VersionUser {
     else if (kind === "delete") await this.#delete(file);
     else if (kind === "list" || !target || (kind === "purge" && known.length <= versionsKept)) await this.#list();
     else if (kind === "purge") await this.#purge(file, target);
-    // The name `null` may stand for another version by now, and a marker has no content.
+    // Skip null versions, since the id `null` may refer to another version by now, and markers, which have no content.
     else if (target.isNull || target.value === markerValue) await this.#read(file, "current");
     else if (kind === "restore") await this.#restore(file, target);
     else if (kind === "amend") await this.#amend(file, target.id);
@@ -128,7 +128,7 @@ export class VersionUser {
 
   #purge(file: string, target: SeenVersion): Promise<void> {
     const id = target.isNull ? "null" : target.id;
-    // Sometimes the user names a version again that it has purged.
+    // Sometimes targets a version that this user has already purged.
     const others = (this.#known.get(file) ?? []).filter((one) => one !== target);
     if (this.#options.random.chance(0.9)) this.#known.set(file, others);
     return this.#perform(file, { kind: "purge", id }, async (call) => {
@@ -194,7 +194,7 @@ export class VersionUser {
       } catch (thrown) {
         const error = expected(thrown);
         const outcome = outcomeOf(error);
-        // A repetition that had no effect says nothing about the earlier attempts.
+        // A retry that had no effect says nothing about the earlier attempts.
         if (!repeat || outcome.kind !== "failed") operation.outcome = outcome;
         const { requestId } = error.details;
         const isRepeatable = error.code === "unknown_outcome" && request.kind !== "amend";
@@ -210,7 +210,7 @@ export class VersionUser {
   }
 }
 
-/** A restore copies the attributes, so the name of the label says which version it was meant for. */
+/** A restore copies attributes, so the label's name includes the id of the version that it was set on. */
 function labelName(id: number): string {
   return `label-of-${id}`;
 }

@@ -1,8 +1,9 @@
 /**
  * Checks the histories of versioned files against the guarantees in PROTOCOL.md, "Versions".
  *
- * No search is needed, because an id never recurs: each version comes once, and goes at most once. Every answer that
- * shows or lacks a version narrows down when that was, and a violation is two answers that contradict each other.
+ * No search is needed, because ids are never reused: each version is created once, and removed at most once. Every
+ * answer that includes or omits a version narrows down when it existed, and a violation is two answers that contradict
+ * each other.
  */
 import type { SeenVersion, VersionOperation } from "./history.js";
 
@@ -16,9 +17,9 @@ export interface VersionViolation {
 /** What is known of one version. */
 interface Life {
   readonly id: number;
-  /** The first operation to end that has shown it. */
+  /** The earliest-ending operation that showed this version, and so proves that it existed. */
   readonly proof: VersionOperation;
-  /** The first operation to end that has removed it, or has missed it after its proof. */
+  /** The earliest-ending operation that removed it, or that found it missing after it was proved to exist. */
   gone: VersionOperation | undefined;
   isNull: boolean;
   value: string | undefined;
@@ -36,11 +37,11 @@ export function findVersionViolations(history: readonly VersionOperation[]): rea
 
 class FileCheck {
   readonly violations: VersionViolation[] = [];
-  /** By start. */
+  /** Sorted by start time. */
   readonly #operations: readonly VersionOperation[];
-  /** By id, in the order of their proofs. */
+  /** By version id, in the order in which the versions were proved to exist. */
   readonly #lives = new Map<number, Life>();
-  /** The purges and amendments that may have taken effect, by the version that they name. */
+  /** The purges and amendments that may have taken effect, by the version that they target. */
   readonly #changes: ReadonlyMap<unknown, readonly VersionOperation[]>;
 
   constructor(operations: readonly VersionOperation[]) {
@@ -75,7 +76,7 @@ class FileCheck {
     }
   }
 
-  /** Each version must come from a request of its own. */
+  /** Checks that each version was created by a distinct request. */
   #checkOrigins(): void {
     const acknowledged = new Set<number>();
     const unanswered = new Map<string | undefined, number>();
@@ -96,7 +97,7 @@ class FileCheck {
     }
   }
 
-  /** Compares each operation with the versions that were proved before it started. */
+  /** Checks each operation against the versions that were known to exist before it started. */
   #checkAbsences(): void {
     const coming = [...this.#lives.values()].reverse();
     const present = new Set<Life>();
@@ -146,7 +147,7 @@ class FileCheck {
     this.#report("doubled", operation, `shows a version twice or out of order: ${ids.join(", ")}`);
   }
 
-  /** A label is stale if another amendment has begun after its own, and has ended before the read. */
+  /** A label is stale if another amendment started after the one that set it, and ended before the read. */
   #checkLabel(operation: VersionOperation, { id, label }: SeenVersion): void {
     const amendments = (this.#changes.get(id) ?? []).filter(({ request }) => request.kind === "amend");
     const own = amendments.find(({ request }) => request.kind === "amend" && request.label === label);

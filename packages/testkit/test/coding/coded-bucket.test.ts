@@ -1,4 +1,4 @@
-/** A bucket with a scheme on a simulated cluster, where hours pass in moments and the disks can be inspected. */
+/** Tests an erasure-coded bucket on a simulated cluster, where time is virtual and the disks can be inspected. */
 import { expect, test } from "@jest/globals";
 import { crc32c } from "@quorumfs/platform";
 import { ChunkServiceService } from "@quorumfs/proto";
@@ -27,7 +27,7 @@ async function play({ nodes = 3, dataNode = {}, bucket }, story): Promise<void> 
   await world.run(run());
 }
 
-test("a file remains copies for as long as the bucket says, also across restarts, and then becomes shards", () =>
+test("a file stays as copies for the bucket's delay, even across restarts, and then becomes shards", () =>
   play({ bucket: { store: { scheme: "2+1", afterMs: 30_000 } } }, async ({ world, cluster, client, cost }) => {
     await client.put("box/a", content);
     for (const node of cluster.dataNodes) {
@@ -43,7 +43,7 @@ test("a file remains copies for as long as the bucket says, also across restarts
     expect((await client.status()).coding).toMatchObject({ shards: 3, waitingBytes: 0, leavingBytes: 0 });
   }));
 
-test("with a holder down, old files are decoded, new ones remain copies, and the status tells both", () =>
+test("with a node down, old files are decoded, new ones stay as copies, and the status shows both", () =>
   play({ bucket: { store: { scheme: "2+1", afterMs: 0 } } }, async ({ world, cluster, client, cost, readsBack }) => {
     await client.put("box/old", content);
     await world.sleep(3_000);
@@ -67,7 +67,7 @@ test("with a holder down, old files are decoded, new ones remain copies, and the
     expect((await client.status()).coding.degraded).toEqual([]);
   }));
 
-test("every node serves every range of a coded chunk, also with as many shards gone as the scheme allows", () =>
+test("every node serves every range of a coded chunk, even with the maximum of shards lost", () =>
   play(
     { nodes: 6, bucket: { store: { scheme: "4+2", afterMs: 0 } } },
     async ({ world, cluster, client, process, bucketId }) => {
@@ -114,7 +114,7 @@ test("the scrub finds a damaged shard and has it rebuilt", () =>
     }
   }));
 
-test("a cluster that is full codes its files early, and so has room again", () =>
+test("a full cluster codes its files early to free space", () =>
   play({ bucket: {}, dataNode: { fullBelow: 0.5 } }, async ({ world, client, volumes, cost }) => {
     await client.buckets.setStore("box", { scheme: "2+1", afterMs: 3_600_000 });
     for (let file = 0; file < 8; file += 1) await client.put(`box/${file}`, content);
@@ -142,7 +142,7 @@ test("the shards of a replaced file stay while it is being read, and are deleted
     },
   ));
 
-test("a client cannot store other bytes under the name of a coded chunk of a versioned file", () =>
+test("a client cannot replace a coded chunk of a versioned file with other bytes", () =>
   play(
     { bucket: { versioning: "enabled", store: { scheme: "2+1", afterMs: 0 } } },
     async ({ world, cluster, client, process, bucketId }) => {
@@ -158,7 +158,7 @@ test("a client cannot store other bytes under the name of a coded chunk of a ver
           stream.onEnd((error) => resolve(error?.code));
           stream.write({ part: { $case: "header", value: { ...name, size: content.length, ...header } } });
         });
-      // Bytes with a forged checksum are never asked for.
+      // With a forged checksum, the node answers that the chunk is stored, and never accepts the bytes.
       expect(await answerTo({ crc32c: crc32c(content) })).toBe("stored");
       expect(await answerTo({ crc32c: 1 })).toBe("invalid_argument");
       expect(await answerTo({ crc32c: 1, shard: { data: 2, parity: 1, number: 0 } })).toBe("permission_denied");

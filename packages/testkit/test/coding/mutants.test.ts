@@ -1,4 +1,4 @@
-/** PROTOCOL.md, "Erasure coding": without any one of its rules, something goes wrong. */
+/** Mutation tests for PROTOCOL.md, "Erasure coding": removing any one of its rules must cause a failure. */
 import { describe, expect, test } from "@jest/globals";
 import { isSoak } from "../../../../scripts/test-suite.mjs";
 import { loadPatched } from "../patched-sources.js";
@@ -9,7 +9,7 @@ const nextStep = "core/src/coding/next-step.ts";
 const survey = "datanode/src/maintain/coding/survey.ts";
 
 describe("dropping pieces while schemes and holders change", () => {
-  test("the chunk always has one complete target", async () => {
+  test("the chunk always has a complete set of copies or shards", async () => {
     let drops = 0;
     for (let seed = 1; seed <= (isSoak ? 3000 : 30); seed += 1) {
       const result = await playOneChunk(seed);
@@ -35,7 +35,7 @@ describe("dropping pieces while schemes and holders change", () => {
       "() => store.view.revision === view.revision",
       "() => true",
     ],
-  ])("it does not without this rule: %s", async (_rule, file, find, replace) => {
+  ])("the chunk can be left incomplete without this rule: %s", async (_rule, file, find, replace) => {
     const mutant = await loadPatched("testkit/test/coding/one-chunk.ts", [{ file, find, replace }]);
     let seed = 1;
     while (seed <= 100 && !(await mutant.playOneChunk(seed)).isLost) seed += 1;

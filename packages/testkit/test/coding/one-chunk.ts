@@ -1,6 +1,6 @@
 /**
- * Four nodes work on one chunk with the DataNode's own decisions, while its scheme and its holders change all the time.
- * A seed orders every query, answer, write and commit, and decides when each node hears of a new revision.
+ * Simulates four nodes that run the DataNode's coding decisions on one chunk, while its scheme and holders keep
+ * changing. A seed orders every query, answer, write and commit, and decides when each node learns of a new revision.
  */
 import { setImmediate } from "node:timers/promises";
 import { includesPiece } from "@quorumfs/core";
@@ -55,7 +55,7 @@ export async function playOneChunk(seed: number) {
     const local = {
       find: async () => ({ pieces: [piecesAt(id)], revision: store.view.revision }),
       drop: async (keys, isAllowed) => {
-        // The worst moment for a change of mind: both the old and the new target are complete.
+        // The worst moment to change the target again: both the old and the new one are complete.
         if (store.view === views.at(-1) && random.chance(0.5)) views.push({ ...views.at(-2), revision: views.length });
         await step(random.pick([0.8, 0.05]));
         if (!isAllowed()) return;
@@ -107,7 +107,7 @@ export async function playOneChunk(seed: number) {
   for (let turn = 0; turn < 200; turn += 1) {
     if (turn % 50 === 0) views.push(viewOf(views.length, shuffled().slice(1), random.pick(schemes), shuffled()));
     for (const [id, chance] of hearing) if (random.chance(chance)) stores.get(id).view = views.at(-1);
-    // A copy that no version is known to name may be aborted.
+    // A copy that no known version references may be removed by an abort.
     if (random.chance(0.02)) pieces = pieces.filter(({ isKept }) => isKept);
     const due = pending.filter(({ chance }) => random.chance(chance));
     for (const action of due) pending.splice(pending.indexOf(action), 1)[0].go();

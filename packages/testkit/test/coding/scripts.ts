@@ -1,4 +1,4 @@
-/** Short histories on single parts of a DataNode. Each returns whether it has ended badly. */
+/** Short scripted scenarios for single components of a DataNode. Each returns true if a guarantee was broken. */
 import { PieceDelivery } from "../../../datanode/src/maintain/coding/piece-delivery.js";
 import { buildPieces } from "../../../datanode/src/serve/coding/build-pieces.js";
 import {
@@ -26,7 +26,7 @@ async function storeShard({ store }: TestStore): Promise<void> {
   await write.commit();
 }
 
-/** A node has missed that the file now consists of upload 2. */
+/** A node has missed that the file was replaced by upload 2. */
 export async function spreadsReplacedChunk(): Promise<boolean> {
   let isSent = false;
   const large = {
@@ -48,7 +48,7 @@ export async function spreadsReplacedChunk(): Promise<boolean> {
   return isSent;
 }
 
-/** Bad only if the codec has been made to fail. */
+/** Fails only if a mutant has broken the codec. */
 export async function buildsParity(): Promise<boolean> {
   try {
     return buildPieces(whole, [{ ...shard, number: 2 }]).length === 1;
@@ -67,7 +67,7 @@ export async function confirmsUnreadableShard(): Promise<boolean> {
   return pieces[0].length > 0;
 }
 
-/** A drop has passed its check of the revision, and the node is asked under the next one. */
+/** A drop has passed its revision check but is not committed yet, and the node is queried under the next revision. */
 export async function confirmsDroppedShard(): Promise<boolean> {
   const node = await TestStore.open({ hasStore: () => true });
   await storeShard(node);

@@ -194,7 +194,7 @@ export class ScriptedCluster {
     this.#start({ ...options, machine });
   }
 
-  /** The round in which a node has its own damaged record replaced. */
+  /** Starts the round that repairs a node's own damaged record. */
   repair(options: { name: string; at: number }): void {
     const { forgotten, register } = this.#replica(options.at);
     const machine = new Mutation({
@@ -341,7 +341,7 @@ export class ScriptedCluster {
     this.#perform(operation, operation.machine.onDeadline());
   }
 
-  /** The process dies and starts again: what was in memory is gone, what was on disk is there. */
+  /** Restarts the process: its memory is lost, and its disk survives. */
   crash(node: number): void {
     const coordinator = this.#coordinator(node);
     coordinator.life += 1;

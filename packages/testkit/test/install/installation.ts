@@ -1,4 +1,4 @@
-/** The one pack and global install that all tests share. It follows the README, in a clone in which nothing has run yet. */
+/** Packs QuorumFS and installs it globally, once for all tests. It follows the README, in a fresh clone. */
 import { execFileSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
@@ -14,7 +14,7 @@ const kept = process.env["QUORUMFS_TEST_INSTALLATION"];
 export class Installation {
   readonly directory = kept ?? join(tmpdir(), `quorumfs-installation-${randomUUID()}`);
   readonly clone = join(this.directory, "clone");
-  /** What /usr/local would hold. */
+  /** The install prefix, in place of /usr/local. */
   readonly prefix = join(this.directory, "prefix");
   readonly package = join(this.prefix, "lib/node_modules/quorumfs");
 
@@ -28,13 +28,17 @@ export class Installation {
     if (kept === undefined) this.#installing = this.#installFurther();
   }
 
-  /** One at a time, so that they do not slow down the clusters of the tests. The test that needs an install reports its failure. */
+  /**
+   * Runs the extra installs one at a time, so that they do not slow down the tests' clusters. A failure is reported by
+   * the test that needs the install.
+   */
   async #installFurther(): Promise<void> {
     for (const install of this.#further) await install().catch(() => undefined);
   }
 
   /**
-   * Declares a further install, into a folder of its own. It runs in the background, because the manual's tests mostly wait.
+   * Declares an extra install, into a folder of its own. It runs in the background, because the manual's tests mostly
+   * wait.
    *
    * @returns a function that waits for it
    */

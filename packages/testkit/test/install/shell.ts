@@ -4,7 +4,7 @@ import { EventEmitter, once } from "node:events";
 /** Installing asks a registry, which may be slow. */
 export const timeoutMs = 600_000;
 
-/** Far more than anything else takes. What hangs is then reported with its output. */
+/** Far more than any other command takes. A command that hangs is then reported with its output. */
 export const commandTimeoutMs = 300_000;
 
 export interface Ran {
@@ -89,7 +89,7 @@ export class Job {
 /** Runs a script so that its first failing command ends it. */
 export const bash = ["bash", "-e", "-o", "pipefail", "-c"] as const;
 
-/** For npm: no requests that the tests do not need, and the default of npm 12 for git. */
+/** npm settings: skip requests that the tests do not need, and refuse git dependencies as npm 12 does by default. */
 export const npmSettings = {
   npm_config_prefer_offline: "true",
   npm_config_audit: "false",

@@ -1,4 +1,4 @@
-/** Each rule of PROTOCOL.md, "The change feed", with a situation that goes right with the rule and wrong without it. */
+/** Each rule of PROTOCOL.md, "The change feed", with a scenario that passes with the rule and fails without it. */
 import { expect, test } from "@jest/globals";
 import { assert, bucketId, type NodeId, nodeId, type Value } from "@quorumfs/core";
 import { ChangeLogEntry, Cluster, FeedCursor, ReadChangeLogResponse } from "@quorumfs/proto";

@@ -110,7 +110,7 @@ const mustMove = [
 ];
 
 function cannotHappen(what: string, { replicas, read, write }: QuorumSettings): boolean {
-  // Where every promise is needed, or one vote is enough, what one replica loses may be lost for good.
+  // If R = N or W = 1, the data that one replica loses may be gone for good.
   if (what.startsWith("corrupt") || what.startsWith("repair") || what.endsWith("for good")) return read === replicas;
   if (what.startsWith("create")) return replicas > 3 || read > 2;
   // With W = 1, a single vote makes a value chosen.

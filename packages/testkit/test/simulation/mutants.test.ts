@@ -4,7 +4,7 @@ import { buildMutant } from "./mutants/build-mutant.js";
 import { creationMutants, creationPlans } from "./mutants/creation-mutants.js";
 import { type Mutant, laidOutPlans, mutants } from "./mutants/mutants.js";
 
-// Seeds that are slow to find are played first. If such a seed no longer shows the fault, the test searches for another one.
+// Known failing seeds for mutants that take long to catch. If one no longer fails, the test searches for another.
 const knownSeeds: Readonly<Record<string, number>> = {
   "chosen value: is recognized by a hint of its own ballot, not of a higher one": 561,
   "floor: follows the promised ballot, not the accepted one": 1_000,

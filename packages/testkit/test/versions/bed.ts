@@ -1,6 +1,6 @@
 /**
- * The DataNode's code for versions, on registers in memory. Each round is one atomic step, and a test can hold a
- * coordinator before any of them, which makes races that the simulator rarely meets certain.
+ * The DataNode's code for versions, on registers in memory. Each round is one atomic step, and a test can pause a
+ * coordinator before any of them, to force races that the simulator rarely hits.
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import {
@@ -25,7 +25,10 @@ const signal = new CancelSource();
 const clock = { nowMs: () => 0, wallMs: () => 0 };
 const largeBytes = 2 ** 20;
 
-/** The registers of the bucket and its twin. As on a replica, each counts by itself, above all that was erased. */
+/**
+ * The registers of the bucket and its twin. As on a replica, each has its own counter, which stays above all erased
+ * ones.
+ */
 export class Registers {
   readonly #values = new Map();
   readonly #promised = new Map();
@@ -90,7 +93,7 @@ export class Registers {
   }
 }
 
-/** A coordinator of one file. Its versions are known by their contents; those named `large...` have a chunk. */
+/** A coordinator of one file. Versions are identified by their contents; those named `large...` have a chunk. */
 export class Node {
   /** Rounds of this kind fail. */
   failing: Round | undefined;
@@ -152,7 +155,7 @@ export class Node {
     return ranges.map(({ upload }) => textOf(upload));
   }
 
-  /** Runs `work` as far as it gets without its first round of this kind. @returns a function that lets it finish */
+  /** Runs `work` until just before its first round of this kind. @returns a function that lets it finish */
   async heldAt<Result>(round: Round, work: () => Promise<Result>): Promise<() => Promise<Result>> {
     let release;
     this.#hold = { round, until: new Promise((resolve) => (release = resolve)) };

@@ -1,4 +1,7 @@
-/** The rules of PROTOCOL.md, "Versions", that races show. `system/mutants` has those that need a whole cluster. */
+/**
+ * Mutation tests for the rules of PROTOCOL.md, "Versions", that prevent races. Those that need a whole cluster are in
+ * `system/mutants`.
+ */
 import { describe, expect, test } from "@jest/globals";
 import { mutantLoader, type SourcePatch } from "../patched-sources.js";
 import { play, type Race, raceNames } from "./races.js";

@@ -4,7 +4,7 @@ import { Node, Registers } from "./bed.js";
 
 interface Bed {
   readonly registers: Registers;
-  /** The coordinator that is held, or whose rounds fail. */
+  /** The coordinator that is paused, or whose rounds fail. */
   readonly slow: Node;
   readonly other: Node;
 }

@@ -28,7 +28,7 @@ export interface ChunkCheckOptions {
   /** Every file that may exist. */
   readonly files: readonly string[];
   readonly published: () => Cluster | undefined;
-  /** The chunks that the versions in a versioned bucket name. `explain` knows only those of current versions. */
+  /** The number of chunks that a versioned bucket's versions reference. `explain` covers only current versions. */
   readonly versionChunks: number | undefined;
   /** Leases last hours, so each check advances all wall clocks by a day. Nodes are also told to scrub once. */
   readonly skipsDays: boolean;
@@ -73,7 +73,7 @@ export async function untilOnlyNamedChunks(options: ChunkCheckOptions): Promise<
     }
     if (world.nowMs > endMs) throw new Error(`${withinMs} ms after all was level: ${fault}`);
     if (skipsDays) for (const machine of cluster.machines) machine.jump(dayMs);
-    // Anything that time has not fixed was missed by a node or is damaged, and the next scheduled scrub is weeks away.
+    // Anything still wrong by now is missed or damaged data. Start a scrub, since the next scheduled one is weeks away.
     if (!hasScrubbed && looks > 1) {
       await admin.scrub.start({ bytesPerSecond: scrubBytesPerSecond, restart: true });
       hasScrubbed = true;

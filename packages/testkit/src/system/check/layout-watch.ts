@@ -10,10 +10,10 @@ export class LayoutWatch {
   #number = 0;
   #partitions: readonly Partition[] = [];
   #published = 0;
-  /** The newest that was published. */
+  /** The newest published cluster view. */
   cluster: Cluster | undefined;
 
-  /** Layouts that differed from the one before. */
+  /** The number of distinct layouts published. */
   get published(): number {
     return this.#published;
   }

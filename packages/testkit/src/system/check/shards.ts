@@ -1,4 +1,4 @@
-/** What the disks must hold of buckets with a scheme, once the cluster has healed. */
+/** Checks what the disks hold of erasure-coded buckets, once the cluster has healed. */
 import { Buffer } from "node:buffer";
 import { schemeOfChunk, shardHolders, tableOf } from "@quorumfs/core";
 import type { Cluster } from "@quorumfs/proto";
@@ -18,7 +18,7 @@ interface Piece {
 }
 
 /**
- * @param chunks how many the versions name
+ * @param chunks the number of chunks that versions reference
  * @returns the first chunk that is not exactly N copies, or exactly the shards of its scheme on their holders
  */
 export function shardFaultOf(

@@ -39,7 +39,7 @@ export interface ProgramRun {
   readonly onLeft: () => void;
 }
 
-/** A machine with a disk, and on it one program, which is started, killed, paused and started again. */
+/** A machine with a disk and one server program, which can be started, killed, paused and restarted. */
 export class SimulatedServer<Running extends Service> {
   readonly machine: Machine;
   readonly volume: Volume;

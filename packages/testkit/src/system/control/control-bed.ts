@@ -52,7 +52,7 @@ export class ControlBed {
     };
   }
 
-  /** Was given only the first SuperNode's address, as the DataNodes were. */
+  /** A client that, like the DataNodes, was given only the first SuperNode's address. */
   get client(): QuorumFs {
     return this.#connected.client;
   }

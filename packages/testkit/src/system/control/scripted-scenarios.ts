@@ -4,7 +4,7 @@ import { AdminServiceService, ControlServiceService, type ControlVoteRequest } f
 import { superNodeAddress } from "../cluster/simulated-cluster.js";
 import type { ControlBed, Server } from "./control-bed.js";
 
-/** The SuperNode that is first in line has missed a change when the leader dies. */
+/** The follower that would take over first has missed a change when the leader dies. */
 export async function laggard(bed: ControlBed): Promise<void> {
   const [leader, behind, other] = await bed.startThree();
   bed.kill(behind);
@@ -29,7 +29,7 @@ export async function blackout(bed: ControlBed): Promise<void> {
   assert((await bed.readEvents()).join().includes(`${name} was created`), "the event of a change was lost");
 }
 
-/** A leader wakes up from a pause, and is asked before it hears of its successor. */
+/** A paused leader resumes, and gets a request before it learns of its successor. */
 export async function sleeper(bed: ControlBed): Promise<void> {
   const [leader, ...others] = await bed.startThree();
   leader.pause();
@@ -116,7 +116,7 @@ export async function split(bed: ControlBed): Promise<void> {
   await replacing;
 }
 
-/** The leader dies when a change has reached a follower, and the client repeats it. */
+/** The leader dies after a change has reached a follower, and the client retries the change. */
 export async function retry(bed: ControlBed): Promise<void> {
   const [leader] = await bed.startThree();
   bed.onMessage = (path, message) => {
@@ -138,7 +138,9 @@ export async function founder(bed: ControlBed): Promise<void> {
   await bed.client.superNodes.remove(superNodeAddress(first));
 }
 
-/** An operator reseeds too early, then correctly, and leaves the flags set. The old majority turns out to be alive. */
+/**
+ * An operator reseeds too early, then correctly, and leaves the flags set. Then the old majority turns out to be alive.
+ */
 export async function recovery(bed: ControlBed): Promise<void> {
   const { cluster, world } = bed;
   const [first, second, survivor] = await bed.startThree();

@@ -37,7 +37,7 @@ export interface CallEndOptions<Out, In> {
   readonly side: Side;
   readonly encode: (message: Out) => readonly Uint8Array[];
   readonly decode: (bytes: Uint8Array) => In;
-  /** The error that a lost connection means here. */
+  /** Creates the error that this end reports for a lost connection. */
   readonly lostError: (reason: string) => QuorumError;
 }
 
@@ -71,7 +71,7 @@ export class CallEnd<Out, In> implements ServedDuplex<Out, In>, AnyCallEnd {
     return this.#options.side === this.#options.connection.server;
   }
 
-  /** Lets the server know of the call; what is written later arrives later. */
+  /** Announces the call to the server, ahead of any frames that are written later. */
   announce(arrive: () => void): void {
     const { connection, side } = this.#options;
     connection.send(side, this.#order, arrive);

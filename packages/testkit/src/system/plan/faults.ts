@@ -41,7 +41,7 @@ export type Fault =
   | (OnServer & { readonly kind: "one-way"; readonly lost: "sent" | "received"; readonly peers: readonly number[] })
   /** Connections break, and what is on them is lost. */
   | (Timed & { readonly kind: "broken connections"; readonly count: number })
-  /** A client dies in the middle of what it does, and another one takes its place. */
+  /** A client dies in the middle of an operation, and a new one replaces it. */
   | (Timed & { readonly kind: "client dies"; readonly client: number })
   | Change;
 
@@ -132,8 +132,8 @@ const durationsMs: readonly (readonly [number, number])[] = [
 ];
 
 /**
- * Adds changes of N. They go down to 1 only if no fault destroys votes, and otherwise not below 3: with the majorities of
- * a smaller group, no copy could be spared.
+ * Adds changes of N. N drops as low as 1 only if no fault destroys votes. Otherwise it stays at 3 or more, since a
+ * smaller group cannot lose a copy.
  */
 export function withResizes(
   random: Prng,
@@ -149,7 +149,10 @@ export function withResizes(
   return [...faults, ...resizes].sort((a, b) => a.atMs - b.atMs);
 }
 
-/** Adds a scheme at the start, and changes of it. Each of them survives the one loss that a run may have. */
+/**
+ * Adds an initial erasure coding scheme, and later changes of it. Every scheme survives the one loss that a run may
+ * have.
+ */
 export function withSchemes(
   random: Prng,
   { faults, nodes, troubleMs }: Pick<FaultRanges, "nodes" | "troubleMs"> & { readonly faults: readonly Fault[] },
@@ -214,7 +217,7 @@ function drawFault(random: Prng, kind: DrawnKind, ranges: FaultRanges): Fault {
     case "full disk":
       return { kind, ...timed, server: dataNode };
     case "bit flips":
-      // Only ever on one node, since we do not know which others hold copies.
+      // Flip bits on one node only, since we do not know which other nodes hold copies.
       return {
         kind,
         ...timed,

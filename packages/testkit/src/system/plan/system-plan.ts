@@ -9,7 +9,7 @@ export interface PlannedBucket extends QuorumSettings {
   readonly durability: DurabilityClass;
 }
 
-/** The clients work on one more bucket instead, which is versioned and has the quorums of the first. */
+/** If set, the clients use an extra, versioned bucket instead, which has the same quorums as the first. */
 export interface PlannedVersions {
   readonly files: number;
   /** When versioning is enabled, suspended, enabled again, and so on. Empty: it is enabled from the start. */
@@ -27,13 +27,13 @@ export interface SystemPlan {
   /** Operations per client. */
   readonly operations: number;
   readonly filesPerBucket: number;
-  /** Share of puts that are too large to travel with votes. */
+  /** Share of puts that are too large to be inline, and so are stored as chunks. */
   readonly largeShare: number;
-  /** The least size of such a put, if it is more than needed for that. */
+  /** The minimum size of a large put. Default: just above the inline limit. */
   readonly largeBytes?: number;
   /** Longest pause of a client between two operations. */
   readonly thinkMs: number;
-  /** How long faults happen. */
+  /** The length of the fault phase. */
   readonly troubleMs: number;
   /** Shortens upload leases, chunk retirement and scrub periods from hours to seconds. */
   readonly hasty: boolean;
@@ -118,7 +118,7 @@ export function drawCodedPlan(seed: number): SystemPlan {
     ...plan,
     operations: Math.min(plan.operations, 25),
     largeShare: random.pick([0.4, 0.8]),
-    // Shards of the second size end at block boundaries under some schemes, and not under others.
+    // With the second size, shards end at block boundaries under some schemes but not under others.
     largeBytes: random.pick([256, 382]) * 1024,
     faults: random.chance(0.3) ? withResizes(random, { ...plan, faults }) : faults,
   };

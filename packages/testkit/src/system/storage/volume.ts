@@ -81,7 +81,7 @@ export class Volume {
     this.restore({ tables: new Map(), commits: 0, files: new Map(), published: 0 });
   }
 
-  /** The store is moved out of the way; files stay. */
+  /** Sets the store aside, as a DataNode does with a refused one. Content files stay. */
   setAside(): void {
     this.tables = new Map();
     this.commits = 0;

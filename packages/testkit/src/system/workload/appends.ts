@@ -14,10 +14,10 @@ export function nameOfEtag(contents: Contents, etag: string): string {
 
 const unread = "etag ";
 
-// The most consecutive appends with unknown outcomes and unread results that we search through. More are very rare.
+// The search covers up to this many consecutive appends with unknown outcomes and unread results. More are very rare.
 const unreadInARowMax = 3;
 
-/** @param operations where contents have the names that {@link nameOfEtag} gives them */
+/** @param operations with contents named by {@link nameOfEtag} */
 export function asWrites(history: {
   readonly operations: readonly Operation[];
   readonly appends: readonly Append[];

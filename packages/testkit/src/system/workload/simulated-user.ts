@@ -41,8 +41,8 @@ const kinds = {
 type Kind = keyof typeof kinds;
 
 /**
- * The file that receives the appends when other files may be large. Appending to a large file sets up its hasher
- * outside this thread's microtask queue, so the seed would not determine the timing.
+ * The file that receives the appends when other files may be large. It stays small, because appending to a large file
+ * initializes a hasher outside this thread's microtask queue, which would make the run nondeterministic.
  */
 const appendedFile = "file0";
 

@@ -18,7 +18,7 @@ const eventsPerTurn = 5000;
 // A hundred times the events of a normal run: more indicates an endless loop.
 const eventsMax = 1_000_000;
 
-/** Several times what the longest run takes with all its healing. */
+/** Several times the length of the longest run, including its healing phase. */
 const virtualMsMax = 30 * 60_000;
 
 export class World {

@@ -28,7 +28,7 @@ interface Typing {
   readonly input?: string;
 }
 
-/** What the stand-in for the editor (bin/editor) sets: `{ HOST: "a" }` is `QUORUMFS_HOST=a`. */
+/** Settings for the fake editor (bin/editor) to write: `{ HOST: "a" }` becomes `QUORUMFS_HOST=a`. */
 export function editing(settings: Readonly<Record<string, string>>): Typing {
   const edits = Object.entries(settings).map(([name, value]) => `QUORUMFS_${name}=${value}`);
   return { env: { EDITS: edits.join(" ") } };

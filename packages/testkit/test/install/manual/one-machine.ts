@@ -1,4 +1,4 @@
-/** The README on one machine: `npm start` in a clone, and what one does with that cluster. */
+/** Tests the README on one machine: `npm start` in a clone, and the commands that use that cluster. */
 import { expect, test } from "@jest/globals";
 import { isInstalled } from "../../../../../scripts/test-programs.mjs";
 import type { Installation } from "../installation.js";
@@ -13,7 +13,7 @@ export function describeOneMachine(installation: Installation): void {
 
     step("README.md", /^npm start/, "npm start", async (block) => {
       const [start, tests] = block.split(2);
-      expect(tests.text).toMatch(/^npm test /); // That is what CI runs.
+      expect(tests.text).toMatch(/^npm test /); // Not run here, since CI runs this very command.
       cluster = await host(11).serve(inClone(start.text));
     });
 

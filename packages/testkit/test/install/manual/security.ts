@@ -70,7 +70,7 @@ export function describeSecurity(installation: Installation): void {
       expect(await host(11).run(block)).toContain("nothing to accept");
     });
 
-    // These blocks show only the flags that they are about. The others are in the environment, as for a service.
+    // These blocks show only the relevant flags. The other settings come from the environment, as for a service.
     const fourthNode = () => ({ env: { QUORUMFS_JOIN: join, QUORUMFS_HOST: "10.0.0.13", QUORUMFS_PORT: "7002" } });
 
     step("docs/ENCRYPTION.md", "openssl rand", "turn on encryption", async (block) => {

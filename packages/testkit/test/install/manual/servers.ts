@@ -14,8 +14,8 @@ const s3 = (user: string, rest: string): string =>
   `curl -fsS --aws-sigv4 aws:amz:us-east-1:s3 --user '${user}' -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' ${rest}`;
 
 /**
- * On a busy machine, the SuperNodes may change their leader during a command. This repeats it as an operator would. If
- * the first attempt has taken effect after all, the repetition finds nothing to do, and later checks decide.
+ * On a busy machine, the SuperNodes may change their leader during a command. This wrapper retries it, as an operator
+ * would. If the first attempt did take effect, the retry finds nothing to do, and later checks verify the result.
  */
 const patiently = `quorumfs() {
   local code=0 repeated=""
@@ -41,7 +41,7 @@ export function describeServers(installation: Installation): void {
     const nodeAt = ({ address }: Host): Promise<string> =>
       admin(`quorumfs node list -o json | jq '.[] | select(.address == "${address}:7001").id'`);
     let startService: (machine: Host, peers: string) => Promise<unknown>;
-    /** The key `ci`, as curl takes it. */
+    /** The access key `ci`, in the format of curl's `--user`. */
     let s3User = "";
 
     const expectServing = async (gateway: Host): Promise<void> => {
@@ -107,7 +107,7 @@ export function describeServers(installation: Installation): void {
     });
 
     step(page, /^quorumfs layout apply --replicas 3$/, "grow to three machines", async (block) => {
-      // While the first is down, the two empty machines are a majority. They must not found a cluster.
+      // While the first machine is down, the two empty ones are a majority, but must not create a new cluster.
       await admin("systemctl stop quorumfs-server");
       await Promise.all([host(12), host(13)].map((machine) => startService(machine, three)));
       await host(12).until(`${readyz(host(12))} | grep '11:7000 does not answer at 10.0.0.11:7090"'`);

@@ -15,7 +15,7 @@ export function describeServices(installation: Installation): void {
       const [accessKey = "", secretKey = ""] = (await admin(query)).split("\n");
       return { QUORUMFS_ACCESS_KEY: accessKey, QUORUMFS_SECRET_KEY: secretKey };
     };
-    /** The key `ci`, as curl takes it. */
+    /** The access key `ci`, in the format of curl's `--user`. */
     let s3User = "";
 
     /**

@@ -57,7 +57,7 @@ export function describeSuperNodes(installation: Installation): void {
     });
 
     test(
-      "the login from before the others joined works without the first SuperNode",
+      "a login made before the other SuperNodes joined works while the first is down",
       async () => {
         await superNodes.get(11)?.stop("SIGKILL");
         await host(11).until("quorumfs supernode list | grep '10.0.0.11:7000.*down'");

@@ -11,7 +11,7 @@ function guessing(quorum: string, profile: PlanProfile): Mutant["plan"] {
   return (seed) => ({ ...plan(seed), guessesNew: true });
 }
 
-/** Attempts that arrive after the file that another attempt made has been deleted and collected. */
+/** Attempts that arrive after another attempt's file has been deleted and its tombstone collected. */
 const outlived: PlanProfile = {
   ...collecting,
   conditions: { none: 1, absent: 0, version: 0, etag: 0 },
@@ -25,7 +25,9 @@ const outlived: PlanProfile = {
   counterHints: { none: 0, "own replica": 1, "highest seen": 0 },
 };
 
-/** Clients that each try to be the first, on replicas that miss much and whose floors lead to ever higher ballots. */
+/**
+ * Clients that race to create the file, on replicas that miss many messages and whose floors keep raising the ballots.
+ */
 const racing: PlanProfile = {
   kinds: { put: 1, delete: 0, read: 0, stat: 0 },
   conditions: { none: 0, absent: 1, version: 0, etag: 0 },

@@ -32,10 +32,10 @@ export interface Patch {
 }
 
 export interface Mutant {
-  /** The rule that is taken out. */
+  /** The rule that is removed. */
   readonly rule: string;
   readonly patches?: readonly Patch[];
-  /** Rules of the simulated shell, for what is not in the core. */
+  /** Disables rules of the simulated shell, for those that are not implemented in core. */
   readonly options?: SimulationOptions;
   /** The plan for a seed: random, or hand-written for a rule whose failure needs many coincidences. */
   readonly plan: (seed: number) => HistoryPlan;

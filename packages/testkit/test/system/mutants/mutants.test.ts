@@ -5,7 +5,7 @@ import { mutantLoader, type SourcePatch } from "../../patched-sources.js";
 import { appends, blackouts, exchanges, replacements, rollbacks, uploads, versions } from "./plans.js";
 
 interface SystemMutant {
-  /** The rule that is taken out. */
+  /** The rule that is removed. */
   readonly rule: string;
   readonly patches: readonly SourcePatch[];
   readonly plan: (seed: number) => SystemPlan;

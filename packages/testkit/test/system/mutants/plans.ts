@@ -45,8 +45,8 @@ export function replacements(seed: number): SystemPlan {
 }
 
 /**
- * Several clients write one file, most of it large, and append to another. A client that dies leaves an upload behind that no
- * version names.
+ * Several clients write one file, mostly with large contents, and append to another. A client that dies leaves an
+ * unreferenced upload behind.
  */
 export function uploads(seed: number): SystemPlan {
   const random = new Prng(seed);

@@ -1,4 +1,7 @@
-/** The rules of PROTOCOL.md, "Recovery": without each of them, a story goes wrong. `feed-rules.test.ts` has rule 9. */
+/**
+ * Mutation tests for PROTOCOL.md, "Recovery": removing any one rule must fail a scenario. Rule 9 is tested in
+ * `feed-rules.test.ts`.
+ */
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { loadPatched, type SourcePatch } from "../../patched-sources.js";
 import type { stories } from "../recovery/stories.js";

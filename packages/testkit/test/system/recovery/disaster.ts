@@ -1,9 +1,9 @@
-/** A simulated cluster, with the steps that the stories about recoveries share. */
+/** A simulated cluster, with the steps that the recovery scenarios share. */
 import assert from "node:assert/strict";
 import { SimulatedCluster } from "../../../src/system/cluster/simulated-cluster.js";
 import { World } from "../../../src/system/world/world.js";
 
-/** Plays a story in virtual time. It fails by throwing. */
+/** Runs a scenario in virtual time. The scenario fails by throwing. */
 export function play({ seed = 1, nodes, replicas, partitions = 8, dataNode = {} }, story): Promise<void> {
   const world = new World({ seed });
   const superNode = { replicas, partitions, initialNodes: nodes };
@@ -43,7 +43,7 @@ class Disaster {
     ({ client: this.fs } = await this.cluster.connect());
   }
 
-  /** One after the other, so that the n-th node has the id n. */
+  /** Adds nodes one at a time, so that the n-th node gets the id n. */
   async add(nodes: number): Promise<void> {
     for (let added = 0; added < nodes; added += 1) await this.cluster.addDataNode().start();
   }
@@ -94,7 +94,7 @@ class Disaster {
     }
   }
 
-  /** The kinds by name. */
+  /** The recovery report: the kind of loss for each file name. */
   async report(): Promise<Record<string, string>> {
     const losses = await all(this.fs.recovery.report());
     return Object.fromEntries(

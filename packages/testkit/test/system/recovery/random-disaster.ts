@@ -1,6 +1,6 @@
 /**
- * Writes while nodes are down in turns, loses too many of them, perhaps amid a layout change, and recovers. Then it
- * compares what is served, and the report, with what was acknowledged and by whom.
+ * Writes while nodes go down in turn, loses more of them than the quorums tolerate (possibly during a layout change),
+ * and recovers. Then checks the served data and the loss report against which nodes acknowledged each write.
  */
 import assert from "node:assert/strict";
 import { Prng } from "../../../src/simulation/prng.js";
@@ -47,7 +47,7 @@ export function playRandomDisaster(seed: number): Promise<void> {
       for (let file = 0; file < 5; file += 1) names.push(`box${index}/${file}`);
     }
 
-    /** By name, in order. A write that failed may still have taken effect. */
+    /** The writes to each file, in order. A write that failed may still have taken effect. */
     const writes = new Map(names.map((name) => [name, []]));
     const writeSome = () =>
       Promise.all(

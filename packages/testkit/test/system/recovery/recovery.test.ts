@@ -7,4 +7,4 @@ test.each(Object.entries(stories))("%s", (_, story) => story());
 
 const seeds = Array.from({ length: isSoak ? 400 : 4 }, (_, index) => index + 1);
 
-test.each(seeds)("what survives is served, and the report has all else: seed %i", playRandomDisaster);
+test.each(seeds)("surviving data is served, and everything else is in the loss report: seed %i", playRandomDisaster);

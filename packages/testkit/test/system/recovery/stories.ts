@@ -1,4 +1,4 @@
-/** Losses beyond the quorums, written by hand (PROTOCOL.md, "Recovery"). */
+/** Hand-written scenarios that lose more nodes than the quorums tolerate (PROTOCOL.md, "Recovery"). */
 import assert from "node:assert/strict";
 import { partitionOf, twinBucketId, entryPath } from "@quorumfs/core";
 import { all, large, play } from "./disaster.js";
