@@ -36,7 +36,10 @@ export interface AccessRule {
 export interface AccessRequest {
   readonly right: Right;
   readonly bucket: string;
-  /** The path of a file, or the prefix that is listed. Undefined: the bucket itself, or all of it. */
+  /**
+   * The path of a file, or the prefix that is listed. Undefined if the request is about the bucket itself, or about all
+   * its files.
+   */
   readonly path?: string | undefined;
 }
 

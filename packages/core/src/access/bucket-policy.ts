@@ -7,7 +7,10 @@ import { invalidArgument } from "../errors/invalid-argument.js";
 import { anonymousName } from "./access-key.js";
 import type { Right } from "./access-rule.js";
 
-/** The actions that a policy can allow, each with the right that includes it. Actions of `list` apply to the bucket. */
+/**
+ * The actions that a policy can allow, each with the right that includes it. Those under `list` apply to the bucket,
+ * and the others to its files.
+ */
 export const policyActions = {
   GetObject: "read",
   GetObjectAcl: "read",

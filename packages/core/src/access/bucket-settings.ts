@@ -77,7 +77,10 @@ export function publicAccessBlock(isOn: boolean): PublicAccessBlock {
   return { blockPublicAcls: isOn, ignorePublicAcls: isOn, blockPublicPolicy: isOn, restrictPublicBuckets: isOn };
 }
 
-/** The SuperNodes replicate the settings of up to 1,000 buckets, and gateways keep them in memory. */
+/**
+ * The settings must stay small: the SuperNodes replicate them for up to 1,000 buckets, and gateways keep them in
+ * memory.
+ */
 const settingsLengthMax = 64 * 1024;
 const corsMethods = ["GET", "HEAD", "PUT", "POST", "DELETE"];
 
@@ -131,9 +134,9 @@ export function checkSettingsChange(change: unknown, bucket: string): BucketSett
 }
 
 /**
+ * Applies a change to a bucket's settings.
+ *
  * @param change has passed {@link checkSettingsChange}
- * @throws QuorumError `permission_denied` if the public access block forbids it; `invalid_argument` if they get too large;
- *   `precondition_failed` if versioning or Object Lock cannot change in this way
  */
 export function changeSettings(before: BucketSettings, change: BucketSettingsChange, bucket: string): BucketSettings {
   const kept = Object.entries({ ...before, ...change }).filter(([, document]) => document !== null);

@@ -8,9 +8,9 @@ import { inlineBytesMax } from "../register/value.js";
 
 /** The size of a chunk; the last chunk of an upload may be shorter. */
 export const chunkBytesMax = 4 * 1024 * 1024;
-/** The most content in one message of a chunk, over gRPC and on slow links. */
+/** The most chunk data in one message, over gRPC and on slow links. */
 export const pieceBytesMax = 256 * 1024;
-/** The most content in one message on a bulk connection. */
+/** The most chunk data in one message on a bulk connection. */
 export const bulkPieceBytesMax = 1024 * 1024;
 /** Checksums of a stored chunk are kept per block, so that a range read verifies only what it touches. */
 export const blockBytes = 64 * 1024;

@@ -14,11 +14,14 @@ import { conditionHolds } from "./condition.js";
 import type { ReplicaReply } from "./messages.js";
 import type { MutationRequest } from "./mutation.js";
 
-/** Whether any two promises of `ballot` that find no record, one of them the coordinator's, would lead to an ACCEPT. */
+/**
+ * Whether CREATE may be used: a PREPARE that found no record at the coordinator and at any one other replica would have
+ * to lead to an ACCEPT.
+ */
 export function mayCreate(request: MutationRequest, ballot: Ballot): boolean {
   const { voters, self, intent, condition, mayHaveRun, mayBeRepeated, seenVersion } = request;
   if (intent.kind !== "put" && intent.kind !== "update") return false;
-  // A replica that votes has erased nothing at or above the ballot.
+  // Judge the update by the worst case: a replica that votes may have erased anything below the ballot.
   if (intent.kind === "update" && intent.judge(undefined, ballot.counter - 1) !== "apply") return false;
   if (!conditionHolds(condition, undefined)) return false;
   // A vote proves only that nothing was erased at or above the ballot. Another attempt of this request may have run at

@@ -1,6 +1,7 @@
 /**
- * Each older version of a file is a register of its own in the twin bucket: an *entry* (PROTOCOL.md, "Versions"). Its path
- * is the file's, a NUL, and the inverted id, so that entries sort like their files, and newest first.
+ * Each older version of a file is a register of its own, an *entry*, in a hidden twin of its bucket (PROTOCOL.md,
+ * "Versions"). An entry's path is the file's path, a NUL, and the inverted version id, so entries sort by file, newest
+ * first.
  */
 import { invalidArgument } from "../errors/invalid-argument.js";
 import { checkPath } from "../file/path.js";
@@ -42,7 +43,7 @@ export function parseEntryPath(text: string): { readonly path: string; readonly 
  */
 export function visibleEntry(head: VersionBlock, entry: Value): Value | undefined {
   const block = blockOf(entry);
-  // A copy of the current version, or of a newer one that is being purged.
+  // Hide an entry that only duplicates the current version, or that belongs to a newer version which is being purged.
   if (block.id >= head.id) return undefined;
   // A node that did not yet know that versioning was enabled overwrote this null version after it was copied.
   if (block.isNull && block.id !== head.nullId) return undefined;

@@ -179,6 +179,6 @@ describe("layout", () => {
 });
 
 function anyPartition() {
-  // Partition ids come from a file's name only.
+  // There is no constructor for partition ids, so derive one from a file name.
   return partitionOf(bucketId(1), "a");
 }

@@ -38,7 +38,7 @@ describe("the history of a file's mutations beyond its request ring", () => {
     expect(withEarlier(marks(1, 8), undefined)).toEqual(middle(marks(1, 8)));
   });
 
-  test("is not used if mutations are missing between it and the ring, and then starts over", () => {
+  test("is ignored, and starts over, if there is a gap between it and the ring", () => {
     const history = new MarkHistory();
     noteRing(history, marks(1, 7));
     expect(withEarlier(marks(10, 17), history)).toEqual(middle(marks(10, 17)));

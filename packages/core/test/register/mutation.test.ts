@@ -80,7 +80,7 @@ describe("the previous value that an applied mutation reports", () => {
     }
   });
 
-  test("is nothing for an identity round, which replaces nothing", () => {
+  test("is undefined for an identity round, which replaces nothing", () => {
     const outcome = run(requestOf({ intent: { kind: "identity" } }), holding);
     expect(outcome).toMatchObject({ kind: "applied", value: { size: 700 }, replaced: undefined });
   });

@@ -14,7 +14,7 @@ const value = live({ version: ballot(3) });
 const newer = live({ version: ballot(9) });
 const bare = { ...value, content: { kind: "omitted" } };
 
-/** Promised 5, holds what was accepted at 4. */
+/** A replica that has promised ballot 5, and accepted a value at ballot 4. */
 const register: Register = { promised: ballot(5), accepted: ballot(4), value };
 const fresh: ReplicaView = { register: undefined, floor: 0, committed: zeroBallot };
 const used: ReplicaView = { register, floor: 0, committed: ballot(2) };

@@ -69,7 +69,7 @@ describe("request ring", () => {
     fc.assert(
       fc.property(anyMarks, fc.integer({ min: 1, max: 30 }), (marks, floor) => {
         const since = marks.map((mark) => (isRefusal(mark) ? mark : { ...mark, counter: mark.counter + floor }));
-        // A re-created file is above the floor.
+        // A re-created file gets a version above the floor.
         expect(mayBeForgotten({ value: valueAfter(since, floor + 1), erased: floor, lowest: floor })).toBe(true);
       }),
     );
