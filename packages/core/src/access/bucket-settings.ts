@@ -136,7 +136,7 @@ export function checkSettingsChange(change: unknown, bucket: string): BucketSett
 /**
  * Applies a change to a bucket's settings.
  *
- * @param change has passed {@link checkSettingsChange}
+ * @param change has passed {@link checkSettingsChange} XX
  */
 export function changeSettings(before: BucketSettings, change: BucketSettingsChange, bucket: string): BucketSettings {
   const kept = Object.entries({ ...before, ...change }).filter(([, document]) => document !== null);
