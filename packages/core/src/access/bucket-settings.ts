@@ -136,7 +136,9 @@ export function checkSettingsChange(change: unknown, bucket: string): BucketSett
 /**
  * Applies a change to a bucket's settings.
  *
- * @param change has passed {@link checkSettingsChange} XX
+ * @param change has passed {@link checkSettingsChange}
+ * @throws QuorumError `permission_denied` if the public access block forbids it; `invalid_argument` if the settings get
+ *   too large; `precondition_failed` if versioning or Object Lock cannot change in this way
  */
 export function changeSettings(before: BucketSettings, change: BucketSettingsChange, bucket: string): BucketSettings {
   const kept = Object.entries({ ...before, ...change }).filter(([, document]) => document !== null);
