@@ -1,3 +1,3 @@
 #!/usr/bin/env node
-// Where earlier releases had this command: links to this file still work.
+// The command also serves the console, so it is put together in the package that may depend on both.
 import "../../server/bin/quorumfs-supernode.js";

@@ -9,6 +9,8 @@ const directPaths: ReadonlySet<string> = new Set([
   // Large writes make these calls to several nodes when no lane (see `lane.ts`) carries them.
   ChunkServiceService.statChunks.path,
   ChunkServiceService.keepChunks.path,
+  // A read that has to assemble a chunk waits for this call.
+  ChunkServiceService.findPieces.path,
   // Leader elections wait for this call.
   ControlServiceService.controlVote.path,
 ]);
