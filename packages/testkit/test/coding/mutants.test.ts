@@ -3,7 +3,7 @@ import { describe, expect, test } from "@jest/globals";
 import { isSoak } from "../../../../scripts/test-suite.mjs";
 import { loadPatched } from "../patched-sources.js";
 import { playOneChunk } from "./one-chunk.js";
-import * as scripts from "./scripts.js";
+import { scripts } from "./scripts.js";
 
 const nextStep = "core/src/coding/next-step.ts";
 const survey = "datanode/src/maintain/coding/survey.ts";
@@ -81,7 +81,8 @@ test.each([
       "((look) => Promise.resolve(look({ keptAtMs: () => 1, rows: (table, range) => [...table.range(range)] })))((change) => ({",
   },
 ])("$script without this rule: $rule", async ({ script, given = [], file, find, replace }) => {
-  const load = (patches) => (patches.length > 0 ? loadPatched("testkit/test/coding/scripts.ts", patches) : scripts);
+  const load = async (patches) =>
+    patches.length > 0 ? (await loadPatched("testkit/test/coding/scripts.ts", patches)).scripts : scripts;
   expect(await (await load(given))[script]()).toBe(false);
   expect(await (await load([...given, { file, find, replace }]))[script]()).toBe(true);
 });

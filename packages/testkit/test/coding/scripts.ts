@@ -27,7 +27,7 @@ async function storeShard({ store }: TestStore): Promise<void> {
 }
 
 /** A node has missed that the file was replaced by upload 2. */
-export async function spreadsReplacedChunk(): Promise<boolean> {
+async function spreadsReplacedChunk(): Promise<boolean> {
   let isSent = false;
   const large = {
     needed: { read: async () => ({ value: { version }, ranges: [range(2, 0, 1)] }) },
@@ -49,7 +49,7 @@ export async function spreadsReplacedChunk(): Promise<boolean> {
 }
 
 /** Fails only if a mutant has broken the codec. */
-export async function buildsParity(): Promise<boolean> {
+async function buildsParity(): Promise<boolean> {
   try {
     return buildPieces(whole, [{ ...shard, number: 2 }]).length === 1;
   } catch {
@@ -58,7 +58,7 @@ export async function buildsParity(): Promise<boolean> {
 }
 
 /** The disk acknowledges a write, and returns zeros. */
-export async function confirmsUnreadableShard(): Promise<boolean> {
+async function confirmsUnreadableShard(): Promise<boolean> {
   const node = await TestStore.open({ hasStore: () => true });
   node.files.read = async (_place, _offset, target) => target.fill(0).length;
   await storeShard(node).catch(() => undefined);
@@ -68,7 +68,7 @@ export async function confirmsUnreadableShard(): Promise<boolean> {
 }
 
 /** A drop has passed its revision check but is not committed yet, and the node is queried under the next revision. */
-export async function confirmsDroppedShard(): Promise<boolean> {
+async function confirmsDroppedShard(): Promise<boolean> {
   const node = await TestStore.open({ hasStore: () => true });
   await storeShard(node);
   await node.store.keep(owner, version, [range(1, 0, 1)]);
@@ -84,3 +84,5 @@ export async function confirmsDroppedShard(): Promise<boolean> {
   await node.store.close();
   return pieces[0].length > 0;
 }
+
+export const scripts = { spreadsReplacedChunk, buildsParity, confirmsUnreadableShard, confirmsDroppedShard };
