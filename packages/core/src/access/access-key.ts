@@ -31,7 +31,10 @@ export function newKeyPair(random: Random): KeyPair {
   };
 }
 
-/** Draws two bytes per letter: one byte would favour the first letters unless the alphabet's size divides 256. */
+/**
+ * Uses two random bytes per letter. With one, the first letters would be favoured unless the alphabet's size divides
+ * 256.
+ */
 function randomText(random: Random, letters: string, length: number): string {
   const bytes = random.bytes(2 * length);
   const letter = (index: number): string =>

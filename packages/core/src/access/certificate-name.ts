@@ -18,7 +18,7 @@ export interface CertificateName {
   readonly id: string;
 }
 
-/** Certificates are backdated by this much, since the clocks of other machines may be behind. */
+/** Certificates are backdated by this much, because the clocks of other machines may be behind. */
 export const certificateLeewayMs = 60 * 60 * 1000;
 
 const part = /^[A-Za-z0-9][A-Za-z0-9._@-]{0,63}$/;

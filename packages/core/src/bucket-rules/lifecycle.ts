@@ -155,7 +155,7 @@ function matches({ prefix = "", tags, largerThan, smallerThan }: LifecycleRule, 
   return Object.entries(tags).every(([key, value]) => own.some((tag) => tag[0] === key && (tag[1] ?? "") === value));
 }
 
-/** Any client can write the attribute, so it may be malformed. */
+/** Decodes leniently: any client can write the tags attribute, so it may be malformed. */
 function formDecoded(text: string): string {
   try {
     return decodeURIComponent(text.replaceAll("+", " "));

@@ -4,7 +4,9 @@ import { firstPageIndex } from "../content/manifest.js";
 import { mix32 } from "../layout/hash.js";
 import { sameScheme, type Scheme, widthOf } from "./scheme.js";
 
-/** How a bucket stores the content of its large files. An absent scheme means N copies. */
+/**
+ * How a bucket stores the content of its large files (its erasure coding settings). An absent scheme means N copies.
+ */
 export interface BucketStore {
   readonly scheme?: Scheme | undefined;
   /** How long a new chunk is kept as N full copies before it is erasure-coded. */
@@ -13,12 +15,12 @@ export interface BucketStore {
   readonly classes: readonly { readonly name: string; readonly scheme?: Scheme | undefined }[];
 }
 
-/** The holders of one scheme's shards. */
+/** Which nodes hold the shards of one scheme. */
 export interface ShardTable<Node extends number = number> {
   readonly scheme?: Scheme | undefined;
   /** For each partition in turn, one node per shard. */
   readonly nodes: readonly Node[];
-  /** The shards would not survive the loss of one machine, while N copies would. */
+  /** True if the shards would not survive the loss of one machine, although N copies would. */
   readonly crowded: boolean;
 }
 

@@ -33,7 +33,7 @@ export interface ChunkSituation<Node extends number> {
   readonly hasAnswered: (node: Node) => boolean;
   /** Whether the node had the same cluster revision as this one when it answered, and so computes the same target. */
   readonly isInStep: (node: Node) => boolean;
-  /** Any number that all holders derive from the chunk's name. It spreads the work over them. */
+  /** A number that all holders derive from the chunk's name, used to spread the work among them. */
   readonly seed: number;
 }
 
@@ -67,7 +67,7 @@ export function nextCodingStep<Node extends number>(chunk: ChunkSituation<Node>)
   const missing = target.filter((wanted) => !includesPiece(held, wanted));
   const driver = driverOf(chunk);
   const isMine = ({ node, shard }: PiecePlace<Node>): boolean => {
-    // A shard that only has to move is sent by the node that has it.
+    // A shard that only has to move is sent by the node that has it, not computed again.
     const sources = shard ? held.filter((piece) => sameShard(piece.shard, shard)) : [];
     const isSender =
       sources.length > 0 ? sources.some((source) => source.node === self) : driver === self && protection.spare >= 0;

@@ -51,7 +51,7 @@ export function checkScheme({ data, parity }: Scheme): Scheme {
 
 /**
  * The size of each shard, except that the last data shard may be shorter. It is a multiple of the block size if that
- * wastes little, so that the holder of a data shard can serve its blocks without asking for a neighbour's bytes.
+ * wastes little, so that no block is split between two shards, and each holder can serve its blocks alone.
  */
 export function shardBytes({ data }: Scheme, chunkBytes: number): number {
   const least = Math.ceil(chunkBytes / data);

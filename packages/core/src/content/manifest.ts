@@ -1,6 +1,7 @@
 /**
- * A file above the inline limit consists of chunks, each written once by one upload. Extents keep the list short: an
- * upload of 2 GiB is one extent with 512 checksums. Appending adds extents; nothing is ever changed in place.
+ * A file above the inline limit consists of chunks, each written once by one upload. Its manifest lists them as
+ * extents, which keeps the list short: an upload of 2 GiB is one extent with 512 checksums. Appending adds extents;
+ * nothing is ever changed in place.
  */
 import type { QuorumError } from "../errors.js";
 import { invalidArgument } from "../errors/invalid-argument.js";
@@ -18,7 +19,7 @@ export const blockBytes = 64 * 1024;
 export const manifestBytesMax = 1024 * 1024;
 /** The largest file: 5 TiB. */
 export const fileBytesMax = 5 * 1024 ** 4;
-/** Pages are numbered from here, so that they can share the upload id of their file's chunks. */
+/** Manifest pages are numbered from here, so that they can share an upload id with their file's chunks. */
 export const firstPageIndex = 0x8000_0000;
 
 const uploadIdBytes = 16;

@@ -1,6 +1,6 @@
 /**
- * How long a DataNode keeps a chunk (PROTOCOL.md, "When a chunk may go"). Notices of chosen versions may arrive late,
- * twice, out of order or never; the rules hold regardless:
+ * Decides how long a DataNode keeps a chunk (PROTOCOL.md, "When a chunk may go"). Notices of chosen versions may arrive
+ * late, twice, out of order or never; the rules hold regardless:
  *
  * - Chunks that the newest known version references are kept.
  * - An upload belongs to a single mutation. Once a chosen version has referenced it, any of its chunks that a newer
@@ -18,8 +18,8 @@ export type UploadStanding =
       readonly kind: "leased";
       readonly untilMs: number;
       /**
-       * Set while only clients know of these copies: no coordinator has counted them, and no node has handed its copies
-       * over to this one.
+       * Set while the upload can still be aborted: no coordinator has counted these copies, and no node has handed its
+       * own over to this one.
        */
       readonly abortable?: true;
     }

@@ -17,12 +17,12 @@ import type { ReplicaState } from "../register/messages.js";
 export type Testimony =
   | {
       readonly kind: "state";
-      /** What it would reply to a read. */
+      /** What the replica would reply to a read. */
       readonly state: ReplicaState;
-      /** Its highest promise; zero if it has given none. */
+      /** The replica's highest promise; zero if it has made none. */
       readonly promised: Ballot;
     }
-  /** It is reachable, but its record of the file is damaged. */
+  /** The replica is reachable, but its record of the file is damaged. */
   | { readonly kind: "abstains"; readonly reason: string }
   | { readonly kind: "silent"; readonly reason: string };
 

@@ -81,7 +81,7 @@ export function writeNeeds(explained: Explained): string {
   return `${needs}; ${spare(voters, "write", counted)}. ${ballotSentence(explained)}`.trimEnd();
 }
 
-/** The votes for the last write also promised its coordinator the next ballot. */
+/** The votes for the last write also promised the next ballot to its coordinator. */
 function ballotSentence(explained: Explained): string {
   const { voters } = explained;
   const { promised, by } = highestPromise(explained);
@@ -232,7 +232,7 @@ function quorumWord(voters: Electorate, kind: QuorumKind): string {
   return voters.groups.every((group) => quorumSize(group, kind) === 1) ? "has" : "have";
 }
 
-/** How many more can fail: `3 replicas are available, so 1 more can fail`. */
+/** Says how many more replicas can fail: `3 replicas are available, so 1 more can fail`. */
 function spare(voters: Electorate, kind: QuorumKind, there: readonly NodeId[]): string {
   const spares = voters.groups.map((group) => {
     const answering = group.members.filter((node) => there.includes(node)).length;

@@ -3,7 +3,7 @@ import { invalidArgument } from "../errors/invalid-argument.js";
 import { utf8Length } from "./utf8.js";
 
 export const attributesMax = 128;
-/** Limits names and values together, because they are sent with every value and with every entry of a listing. */
+/** The limit covers names and values together, which are sent with every value and every entry of a listing. */
 export const attributesBytesMax = 16 * 1024;
 
 // Protobuf's overhead per map entry: the tags and lengths of the entry, its name and its value.
@@ -23,12 +23,12 @@ export function checkAttributes(attributes: ReadonlyMap<string, string>): void {
   }
 }
 
-/** Their encoded size, for filling the pages of a listing. */
+/** The encoded size of the attributes, used to fill the pages of a listing. */
 export function attributesMessageBytes(attributes: ReadonlyMap<string, string>): number {
   return attributes.size === 0 ? 0 : textBytes(attributes) + attributes.size * entryBytes;
 }
 
-/** A cheap upper bound on their encoded size, since it is computed for every request in a frame. */
+/** An upper bound on the encoded size. It must be cheap, since it is computed for every request in a frame. */
 export function attributesMessageBytesMax(attributes: ReadonlyMap<string, string>): number {
   let units = 0;
   for (const [name, value] of attributes) units += name.length + value.length;

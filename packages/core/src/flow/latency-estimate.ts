@@ -6,7 +6,7 @@
 const deviationGain = 1 / 4;
 // A slow answer raises the estimate by 19 % and a quick one lowers it by 1 %, which balances at the 95th percentile.
 const p95Step = 0.2;
-// Newer measurements are not decayed: that would not be worth the exponentiation.
+// Measurements younger than this are not decayed, since the effect is not worth an exponentiation.
 const freshMs = 100;
 
 export interface LatencyEstimateOptions {
@@ -62,7 +62,7 @@ export class LatencyEstimate {
     return this.#p95Ms;
   }
 
-  /** An answer that takes longer than this is unlikely to come at all. */
+  /** The outlier threshold: an answer that takes longer than this is unlikely to come at all. */
   get outlierMs(): number {
     return this.#meanMs + 8 * this.#deviationMs;
   }

@@ -35,7 +35,7 @@ export function hostsOf(nodes: readonly OnHost[]): readonly string[] {
  * single host changes nothing.
  */
 export function withHostsApart(nodes: readonly PlacementNode[], replicas: number): readonly PlacementNode[] {
-  // While a machine moves to another address its nodes disagree; the first one decides.
+  // While a machine moves to another address, its nodes report different hosts. The first node's report counts.
   const hosts = new Map(byMachine(nodes).flatMap((siblings) => siblings.map(({ id }) => [id, siblings[0].host])));
   const count = new Set(hosts.values()).size;
   if (count === 1) return nodes;

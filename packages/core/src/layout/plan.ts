@@ -54,7 +54,7 @@ export function planLayout(options: PlanOptions): Targets {
   return draft.ordered(rebalance);
 }
 
-/** The machines that hold nothing yet and replace another one, which may have had more or fewer nodes. */
+/** Finds the empty machines that replace another machine, which may have had more or fewer nodes. */
 function emptySuccessors({ current, nodes, replacements }: PlanOptions): readonly (readonly PlacementNode[])[] {
   const holders = new Set(current.flat());
   const successors = new Set(replacements?.values());
@@ -93,7 +93,8 @@ class Draft {
     const zones = [...spread.keys()];
     const machines = byMachine(this.#nodes);
     this.#machineOf = this.#nodes.map((node) => machines.findIndex((siblings) => siblings.includes(node)));
-    // While a machine restarts in another zone its nodes disagree; the first one decides, as it does for the shares.
+    // While a machine restarts in another zone, its nodes report different zones. The first node's counts, as for the
+    // shares.
     this.#zoneOf = this.#machineOf.map((machine) => zones.indexOf(machines[machine]?.[0].zone ?? ""));
     this.#spread = [...spread.values()];
     this.#draws = Float64Array.from({ length: current.length * nodes.length }, (_, index) => {
@@ -385,5 +386,5 @@ class FirstReplicas {
   }
 }
 
-/** Shares are found by bisection, so a whole number may come out slightly off. */
+/** A tolerance: shares are found by bisection, so a whole number may come out slightly off. */
 const rounding = 1e-6;

@@ -201,5 +201,5 @@ function draw(place: number, { id }: Holder): number {
   return mix32(mix32(place + 1) ^ id) / 2 ** 32;
 }
 
-/** Shares are found by bisection, so a whole number may come out slightly off. */
+/** A tolerance: shares are found by bisection, so a whole number may come out slightly off. */
 const rounding = 1e-6;

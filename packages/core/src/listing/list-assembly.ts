@@ -102,8 +102,8 @@ export class ListAssembly {
   }
 
   /**
-   * Ends the page early, because scanning further would take too long. Returns false if it cannot end here: the next
-   * page would take `upTo` for a common prefix, and skip what is under it.
+   * Ends the page early, because scanning further would take too long. Returns false if it cannot end here, because the
+   * next page would mistake `upTo` for a common prefix and skip the paths under it.
    */
   stopHere(upTo: string): boolean {
     if (this.done) return true;

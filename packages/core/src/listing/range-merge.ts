@@ -46,7 +46,7 @@ export interface RangePage {
 
 export type MergedEntry =
   | { readonly kind: "live"; readonly path: string; readonly value: Value }
-  /** Too few votes to tell: this path has to be read. */
+  /** There are too few votes to decide, so this path needs a read of its own. */
   | { readonly kind: "unknown"; readonly path: string }
   /** The rest of the common prefix after `path` must be requested, unless a live file is found under that prefix. */
   | { readonly kind: "skipped"; readonly path: string };
@@ -182,8 +182,8 @@ function decisiveAmong(nodes: ReadonlyMap<NodeId, unknown>): (voters: Electorate
 }
 
 /**
- * As in a read of one file, a replica that has no entry, and may have erased one, cannot confirm that a lower ballot is the
- * newest.
+ * Whether a replica confirms that `counter` is the newest. As in a read of one file, it cannot if it has no entry and
+ * may have erased a newer one.
  */
 function vouches({ entry, floor, skipped }: Cursor, path: string, counter: number): boolean {
   if (entry) return entry.kind === "record";

@@ -39,7 +39,9 @@ export function quorumsFor(first: QuorumSettings, replicas: number): QuorumSetti
   return { replicas, read: read < write ? smaller : larger, write: write < read ? smaller : larger };
 }
 
-/** The quorums that a published bucket was created with. @param replicas N, as published with it */
+/**
+ * The quorums that a bucket was created with, given its published form. @param replicas N, as published with the bucket
+ */
 export function firstQuorumsOf(
   bucket: {
     readonly readQuorum: number;

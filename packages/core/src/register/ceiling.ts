@@ -28,8 +28,8 @@
 import type { Ballot } from "./ballot.js";
 
 /**
- * A ceiling is a multiple of this. Each repair raises its file's counter above the ceiling, which users see in the next
- * version, and so raises the ceiling by a stride. The stride is small enough that millions of repairs fit within
+ * A ceiling is a multiple of this. Each repair raises its file's counter above the ceiling (users see a jump in the
+ * version), and so raises the ceiling by one stride. The stride is small enough that millions of repairs fit within
  * `counterJumpMax`, and large enough that even the busiest file rarely has to write a new ceiling.
  */
 export const ceilingStride = 64;

@@ -41,7 +41,7 @@ export class Collection implements RegisterOperation<CollectionOutcome> {
   readonly #request: CollectionRequest;
   readonly #identity: Mutation;
   #phase: Phase = "identity";
-  /** Continues the identity round's numbering, for the round that collects the missing votes. */
+  /** The number of the round that collects the missing votes. It continues the identity round's numbering. */
   #round = 0;
   #ballot: Ballot = zeroBallot;
   #voted = new Set<NodeId>();

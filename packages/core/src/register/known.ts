@@ -12,7 +12,7 @@ export interface Finding {
   readonly value: Value | undefined;
   /** The highest floor among the replies. */
   readonly floor: number;
-  /** No replica that replied has erased a version of this file with a higher counter. */
+  /** An upper bound on the counters of this file's versions that the replying replicas may have erased. */
   readonly erased: number;
 }
 

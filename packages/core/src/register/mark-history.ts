@@ -1,7 +1,7 @@
 /**
  * Remembers marks (the request ids of past mutations) that have dropped out of a file's ring; see `request-ring.ts`.
  * The ring holds eight, and when many clients write to one file, eight other writes can finish before a retry gets its
- * turn. A replica that sees every chosen value of a file can remember more marks than a value holds.
+ * turn. A replica that sees every chosen value can remember more marks than the ring holds.
  *
  * Only chosen values count. No two chosen versions of a file have the same counter, so a mark that appears in two of
  * them denotes the same version, with the same history. In a value that was never chosen, the mark may stem from

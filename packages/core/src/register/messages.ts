@@ -13,7 +13,7 @@ export type ReplicaRequest =
       readonly kind: "accept";
       readonly ballot: Ballot;
       readonly value: Value;
-      /** Promised along with the vote: lets this coordinator skip its next prepare. */
+      /** A ballot that is promised along with the vote, so that this coordinator can skip its next PREPARE. */
       readonly next?: Ballot | undefined;
       /**
        * The previous value is known to be chosen, so all marks in this value's ring except the newest are chosen too.

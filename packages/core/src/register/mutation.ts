@@ -77,7 +77,7 @@ export interface MutationRequest {
   readonly earlierMarks?: KnownMarks | undefined;
   /** The highest counter that this node knows for the file. It avoids a round with a ballot that would be refused. */
   readonly counterHint: number;
-  /** Kept from this coordinator's own last write to the file. */
+  /** The value and promise cached from this coordinator's own last write to the file. */
   readonly kept?: Kept | undefined;
   /** A guess that no replica has a record of the file. A right guess saves a round trip; a wrong one costs one. */
   readonly seemsNew?: boolean;
@@ -99,7 +99,10 @@ export type MutationOutcome =
       /** What the mutation found and replaced, without content; undefined if there was nothing, or if it is not known. */
       readonly replaced: Value | undefined;
       readonly acknowledged: readonly NodeId[];
-      /** For this coordinator's next write to the file, if enough nodes promised it. */
+      /**
+       * What to cache for this coordinator's next write to the file; undefined unless enough nodes promised the next
+       * ballot.
+       */
       readonly kept: Kept | undefined;
     }
   /** Final: the condition did not hold, and no attempt of this mutation has taken or will take effect. */
@@ -107,7 +110,9 @@ export type MutationOutcome =
       readonly kind: "condition_failed";
       /** The file's current value. Unless `before` is set, the condition failed against this value. */
       readonly current: Value | undefined;
-      /** An earlier attempt was refused; the file may have changed since, so the condition may hold for `current`. */
+      /**
+       * An earlier attempt already failed the condition. The file may have changed since, so it may hold for `current`.
+       */
       readonly before: boolean;
     }
   /**
@@ -160,7 +165,9 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
   #overtaken = false;
   /** The last value of ours that was sent. */
   #sent: Value | undefined;
-  /** Counter of the first ballot at which we sent our value. From then on, it may be chosen without our knowledge. */
+  /**
+   * The counter of the first ballot at which our value was sent. From then on, it may be chosen without our knowledge.
+   */
   #sentSince: number | undefined;
 
   constructor(request: MutationRequest) {
@@ -172,8 +179,8 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
   start(): Effects<MutationOutcome> {
     const { kept, mayHaveRun, seemsNew } = this.#request;
     if (seemsNew && !kept) return this.#prepareHere();
-    // A retry must see what its earlier attempt left behind, so it asks all replicas. And using a promise that is known
-    // to be superseded would only put the outcome in doubt.
+    // Skip the cached promise on a retry, which must ask all replicas what its earlier attempt left behind. Also skip
+    // one that is known to be superseded, since using it would only make the outcome unknown.
     if (!kept || mayHaveRun || this.#highestCounter > kept.next.counter) return this.#prepare();
     this.#ballot = kept.next;
     this.#highestCounter = kept.next.counter;
@@ -300,7 +307,7 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
 
   #newRound(quorum: QuorumKind): void {
     this.#round += 1;
-    // A timer of an earlier round must not fire into this one.
+    // Invalidate the timers of earlier rounds.
     this.#timer += 1;
     this.#patienceArmed = false;
     this.#overtaken = false;
@@ -391,7 +398,7 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
     }
     if (verdict === "apply") {
       if (!this.#isUnproven(current, finding.erased)) return this.#proposeOurs(current, known);
-      // From now on, any other attempt has to use a ballot above the one that a quorum has promised to this attempt.
+      // A quorum has promised our ballot, so any other attempt must use a higher one from now on.
       return this.#finish({ kind: "unproven", version: this.#ballot.counter - 1 });
     }
     if (known && !this.#mayTakeEffect) return this.#finish({ kind: "condition_failed", current, before: false });
@@ -402,7 +409,7 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
   #judge(current: Value | undefined, erased: number): ReturnType<Update["judge"]> {
     const { intent } = this.#request;
     if (intent.kind === "update") return intent.judge(current, erased);
-    // This coordinator has not heard that the bucket is versioned, and would cut the file off from its history.
+    // This coordinator does not know yet that the bucket is versioned; a plain write would discard the file's history.
     return hasBlock(current) ? "outdated" : "apply";
   }
 
@@ -457,9 +464,8 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
   }
 
   /**
-   * Whether this could be a delayed attempt that the client has abandoned for another one, whose mark has since dropped
-   * out of the ring. It would then apply the mutation twice. Only history that reaches back before both can rule that
-   * out.
+   * Whether this attempt might apply the mutation twice: the client may have abandoned it for another attempt, whose
+   * mark has since dropped out of the ring. Only history that reaches back before both attempts rules that out.
    */
   #isUnproven(current: Value | undefined, erased: number): boolean {
     const { mayBeRepeated, mayHaveRun, seenVersion } = this.#request;
@@ -496,9 +502,9 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
   }
 
   /**
-   * The current value, with a mark that this mutation was refused. Without the mark, another attempt could be delayed
-   * until the condition holds again, and take effect after the client was told that it failed. If there is no file, a
-   * tombstone carries the mark.
+   * The current value, plus a mark that records this mutation's refusal. Without the mark, another attempt could be
+   * delayed until the condition holds again, and take effect after the client was told that it failed. If there is no
+   * file, a tombstone carries the mark.
    */
   #refusing(current: Value | undefined): Value {
     const ring = withMark(current, refusalOf(this.#request.requestId));

@@ -142,7 +142,7 @@ export class Reading implements RegisterOperation<ReadingOutcome> {
     this.#phase = phase;
     this.#tally = tally;
     this.#round += 1;
-    // A timer of an earlier round must not fire into this one.
+    // Invalidate the timers of earlier rounds.
     this.#timer += 1;
     this.#patienceArmed = false;
   }
@@ -345,7 +345,7 @@ function readingOutcomeOf(outcome: MutationOutcome): ReadingOutcome {
     case "unknown":
     case "unproven":
     case "outdated":
-      // A read that could not be settled has had no visible effect.
+      // Report contention, not an unknown outcome: a read that could not be settled has had no visible effect.
       return { kind: "contended" };
     case "contended":
     case "quorum_unavailable":

@@ -103,8 +103,9 @@ function accept(view: ReplicaView, request: Extract<ReplicaRequest, { kind: "acc
   if (next && next.counter > ballot.counter + 1) return refuseJump(view, next);
   if (isBelowFloor(view, ballot)) return nack(view);
   if (request.creates && view.register) return nack(view);
-  // This ballot already has our vote, which stands despite later promises. A write-back needs nothing more. With
-  // `next`, the reply would also be a promise, and another coordinator may hold that by now.
+  // This replica has already voted for the ballot, and later promises do not revoke that vote, so a write-back
+  // succeeds. That does not hold with `next`: the reply would also be a promise, which another coordinator may hold by
+  // now.
   if (!next && sameBallot(ballot, accepted)) return { reply: ok };
   if (compareBallots(ballot, promised) < 0 || compareBallots(ballot, accepted) < 0) return nack(view);
   const promise = maxBallot(promised, next ? maxBallot(ballot, next) : ballot);

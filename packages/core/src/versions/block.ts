@@ -51,7 +51,7 @@ export interface VersionBlock {
    * view says suspended.
    */
   readonly wasNullLocked?: true | undefined;
-  /** Heads only: the revision that last removed a version which may have had chunks. */
+  /** Heads only: the last revision that removed a version which may have had chunks. */
   readonly chunksRemovedAt?: number | undefined;
   /** Heads only. */
   readonly pending?: PendingChange | undefined;

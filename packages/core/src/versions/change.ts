@@ -102,7 +102,7 @@ export function planChange(change: VersionChange, history: History): ChangePlan 
 /** Drops a head's pending change, once it is complete. The history stays the same, and so does the revision. */
 export function clearPending(head: Value): Update {
   const block = blockOf(head);
-  // The block is removed with the last version, so that the tombstone can be collected.
+  // Drop the block along with the last version, so that the tombstone can be collected.
   const attributes = block.id === 0 ? new Map() : withBlock(head.attributes, { ...block, pending: undefined });
   return updateOf(head, () => ({ ...versionOf(head), attributes }));
 }
@@ -163,7 +163,7 @@ function purge(history: History, target: Value, bypass: boolean): ChangePlan {
       nullId: before.nullId === id ? undefined : before.nullId,
       wasNullLocked: before.wasNullLocked,
       chunksRemovedAt: removesChunks ? revision : before.chunksRemovedAt,
-      // The current version may have an entry too.
+      // Remove its entry too, since even the current version may have one.
       pending: { kind: "remove", id } satisfies PendingChange,
     };
     if (id !== before.id)
@@ -215,7 +215,7 @@ function amend(history: History, target: Value, change: Amendment): ChangePlan {
       const pending: PendingChange = { kind: "amend", id, attributes: [...attributes], lock };
       return { ...versionOf(head), attributes: withBlock(head.attributes, { ...before, revision, pending }) };
     }
-    // Conditions and the feed count new attributes as a change, but not a new lock.
+    // New attributes get a new version number, so that conditions and the feed see a change. A new lock does not.
     const current = change.attributes ? versionOf(head, ballot) : versionOf(head);
     return { ...current, attributes: withBlock(attributes, { ...before, lock, revision, pending: undefined }) };
   });

@@ -33,8 +33,8 @@ interface Page {
 }
 
 /**
- * @param pages.heads with delete markers. They must have been read before the entries: a version that was replaced
- * after that read is then among the heads, and one that was replaced before it is among the entries.
+ * @param pages.heads includes delete markers. They must have been read before the entries: a version that was replaced
+ *   after that read is then among the heads, and one that was replaced before it is among the entries.
  * @param pages.entries from `after` on, rolled up like the heads
  */
 export function mergeVersions(
@@ -61,7 +61,7 @@ export function mergeVersions(
     const older = (entriesByPath.get(path) ?? []).flatMap((entry) => visibleEntry(block, entry) ?? []);
     for (const value of [head, ...older]) {
       const { id } = blockOf(value);
-      // A head has no version for a moment after its last one was purged.
+      // Id 0 means that the head holds no version, as happens briefly after the last one was purged.
       if (id === 0 || (path === after.path && id >= after.id)) continue;
       if (isFull()) return { versions, commonPrefixes, next: last };
       versions.push({ path, value, isLatest: value === head });
