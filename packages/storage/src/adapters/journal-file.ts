@@ -119,7 +119,10 @@ function openSegments(directory: string, flags: number): Segments {
   return [openSync(pathOf(directory, 0), flags, 0o644), openSync(pathOf(directory, 1), flags, 0o644)];
 }
 
-/** The file system has no direct I/O, or needs larger blocks. Unlike an I/O error, this casts no doubt on the disk. */
+/**
+ * Whether the file system has no direct I/O, or needs larger blocks. Unlike an I/O error, that is no sign of a bad
+ * disk.
+ */
 function refusesDirectIo(error: unknown): boolean {
   return systemCodeOf(error) === "EINVAL";
 }

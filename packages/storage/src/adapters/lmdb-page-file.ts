@@ -84,7 +84,10 @@ function flipBack(path: string, bit: number): void {
   }
 }
 
-/** The file at its present size. @param descriptor throws once the file is closed, since its number may be reused */
+/**
+ * Returns the file with its current size. @param descriptor throws once the file is closed, since the number may be
+ * reused
+ */
 export function pageFile(descriptor: () => number): PageFile {
   const { size } = fstatSync(descriptor());
   const head = Buffer.alloc(pageBytesOffset + 4);

@@ -6,7 +6,7 @@ import { syncDirectory } from "./sync-directory.js";
 /** Keeps enough stores to recover from a mistake, while bounding disk usage. */
 const keptMax = 3;
 
-/** Followed by a number. */
+/** The names of set-aside stores are this prefix and a number. */
 export const setAsidePrefix = "set-aside-";
 const namePattern = /^set-aside-(\d+)$/;
 

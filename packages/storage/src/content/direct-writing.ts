@@ -3,7 +3,9 @@ import { alignedBuffers, isAligned, pageBytes } from "@quorumfs/platform";
 import { type OpenFile, writeAll } from "./file-system.js";
 import { systemCodeOf } from "./system-error.js";
 
-/** Less than this is not worth a second descriptor and a separate write, so a small file is written in one call. */
+/**
+ * Fewer bytes are not worth a second descriptor and a separate write, so a small file is written in one ordinary call.
+ */
 const directBytesMin = 512 * 1024;
 
 export interface DirectWritingOptions {
@@ -57,7 +59,7 @@ export class DirectWriting implements OpenFile {
     this.#release();
   }
 
-  /** Covers the direct writes too, which may still be in the disk's own cache. */
+  /** This also covers the direct writes, which may still be in the disk's own cache. */
   sync(): Promise<void> {
     assert(this.#buffered === 0, "a file must be finished before it is synced");
     return this.#options.file.sync();

@@ -9,7 +9,7 @@ import type { FileSystem, OpenFile } from "./file-system.js";
 import type { Shelf, Shelves } from "./shelves.js";
 import { systemCodeOf } from "./system-error.js";
 
-/** Files linked per batch: far more than arrive during one fsync, but few enough to keep the wait short. */
+/** The most files linked per batch: far more than arrive during one fsync, but few enough to keep the wait short. */
 const batchMax = 256;
 
 interface Written {

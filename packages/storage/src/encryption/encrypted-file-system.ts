@@ -25,7 +25,7 @@ const headerBytes = 48;
 const blockBytes = 64 * 1024;
 const storedBlockBytes = blockBytes + tagBytes;
 
-/** Blocks per read or write: enough for one piece of a chunk, plus one for misalignment. */
+/** The most blocks per read or write: enough for one message of chunk data, plus one for misalignment. */
 const blocksMax = 5;
 
 const storedBytesMax = headerBytes + blocksMax * storedBlockBytes;

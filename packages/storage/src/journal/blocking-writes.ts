@@ -2,8 +2,8 @@
 const meanMaxMs = 2;
 // Weight of a new write in the moving average: one 64 ms stall exceeds the limit, as do ten writes to a hard disk.
 const gain = 1 / 32;
-// On a busy machine a write also waits for a CPU core, which the pool would only make worse. Occasional quick writes
-// distinguish that from a slow disk, so they get more weight.
+// Writes faster than this get more weight. They show that the disk is fast and that the slow writes were waiting for a
+// CPU core, which the thread pool would only make worse.
 const quickMs = 1;
 const quickGain = 1 / 4;
 // A blocking write is tried again after this multiple of the last stall, so stalls take 1 % of the time.

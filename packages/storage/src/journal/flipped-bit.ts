@@ -3,8 +3,8 @@
  * only on its distance from the end, and is unique for up to 2^32 bits. So a frame with one wrong bit can be corrected,
  * and a killed node with a flipped bit in its journal still recovers everything it acknowledged.
  *
- * A frame torn by a crash is mistaken for one with a flipped bit about once in 2^32 / bits cases. It was never
- * acknowledged, so either outcome is valid, and any garbage rows from it fail their own checksums.
+ * A frame torn by a crash is mistaken for one with a flipped bit with a probability of about (its length in bits) /
+ * 2^32. It was never acknowledged, so either outcome is valid, and any garbage rows from it fail their own checksums.
  */
 /** The reflected polynomial of zlib's CRC-32. */
 const polynomial = 0xedb88320;

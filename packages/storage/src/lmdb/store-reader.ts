@@ -146,7 +146,7 @@ export class StoreReader {
   }
 }
 
-/** A table with a flipped bit in its name would otherwise count as empty. */
+/** Detects a flipped bit in a table's name, which would otherwise make the table look empty. */
 function checkName(name: string, trees: ReadonlyMap<string, Tree>): void {
   if (trees.has(name)) return;
   const wanted = Buffer.from(name, "latin1");

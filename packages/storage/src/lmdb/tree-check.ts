@@ -39,7 +39,7 @@ const metaPages = 2;
 // Offsets in a meta page, after the page header.
 const at = { freeTree: 24, mainTree: 72, lastPage: 120, txn: 128 } as const;
 
-// Trailing pages may be free without ever having been written, but never this many.
+// The most trailing pages that can be free without ever having been written; more indicate damage.
 const unwrittenPagesMax = 2 ** 20;
 
 /** The contents of a meta page. */

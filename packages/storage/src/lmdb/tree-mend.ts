@@ -27,7 +27,7 @@ export interface FileBit {
   readonly bit: number;
 }
 
-/** Each candidate costs a check of all trees. */
+/** The limit is low because each candidate costs a check of all trees. */
 const candidatesMax = 8;
 
 /** @returns the bit to flip, if there is exactly one that repairs the trees */

@@ -74,7 +74,7 @@ export interface Tree {
 
 export const treeBytes = 48;
 
-// Trees of this depth would fill any disk.
+// A deeper tree must be damaged: one of this depth would fill any disk.
 const depthMax = 32;
 
 /**

@@ -27,7 +27,8 @@ import { type Bounds, compareBytes, type Tree, TreeDamage, TreePage } from "./tr
  */
 export type RowCheck = (key: Buffer, row: Buffer) => boolean;
 
-// Checked pages that are kept until the next commit. Every read passes through branches, but few return to the same leaf.
+// Limits on the checked pages that are cached until the next commit. Every read passes through branches, but few return
+// to the same leaf.
 const cachedBranchesMax = 1024;
 const cachedLeavesMax = 32;
 
@@ -147,7 +148,7 @@ export class TreeReader {
     return value.kind === "here" ? value.bytes : overflowValue(this.#snapshot.file, value);
   }
 
-  /** @param passed how many leaves the scan has read; the longer it lasts, the further it reads ahead */
+  /** @param passed how many leaves the scan has read so far; longer scans read further ahead */
   #nextLeaf({ parent, index, bounds }: CheckedPage, passed: number): CheckedPage | undefined {
     if (!parent || index + 1 === parent.page.count) return bounds.high && this.#leafOf(bounds.high);
     if (!parent.children?.has(index + 1)) this.#readAhead(parent.page, index + 1, Math.min(passed, runPagesMax));

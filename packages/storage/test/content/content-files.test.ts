@@ -232,7 +232,7 @@ describe("directory", () => {
   test.each([
     ["a content", "sync"],
     ["its directory", "syncDirectory"],
-  ] as const)("publish: a failed fsync of %s fails this and all later writes", async (_what, operation) => {
+  ] as const)("after a failed fsync of %s, this publish and all later writes fail", async (_what, operation) => {
     const { files, fileSystem } = await opened();
     const before = await publish(files, "aa", Buffer.from("before"));
     const open = files.create("bb");

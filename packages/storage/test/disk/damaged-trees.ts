@@ -213,7 +213,7 @@ function flippedBitTests({ randomFlips, bitsOfEachByte }: Sample): void {
     expect(await withBitFlipped(value.page * pageBytes + offset, 2)).toBe("put right");
   });
 
-  // A wrong pointer may have several solutions.
+  // Not always corrected, since more than one flip may make a wrong pointer look valid.
   test("loses nothing silently and is usually corrected if the bit is in a child pointer", async () => {
     const { node } = parentOf(leafPage());
     const outcomes = await withEachBitFlipped(node);

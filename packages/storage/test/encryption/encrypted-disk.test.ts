@@ -73,7 +73,7 @@ describe("encrypted store", () => {
     const twin = openLmdbDisk({ directory: twinDirectory.path });
     for (let round = 1; await disk.rewriteSome(); round += 1) {
       for (const one of [disk, twin]) {
-        // Rows that have moved, and rows that have not.
+        // Writes both to rows that have been migrated and to rows that have not.
         await one.commit([...write(one, round * 7, 1), ...write(one, 1500 - round * 7, 1)]);
         await one.commit(write(one, round * 11).map(({ table, key }) => ({ table, key, value: undefined })));
         await one.commit(write(one, 2000 + round));

@@ -60,7 +60,7 @@ describe("key ring", () => {
     expect(rotated).toMatchObject({ numbers: [1, 2], isComplete: false });
     expect(rotated.current.equals(current)).toBe(false);
     expect(() => ringWith(firstKey)).toThrow("another key");
-    // Leaving --old-key in place changes nothing more.
+    // Starting again with --old-key still set changes nothing.
     expect(ringWith(secondKey, { oldKey: firstKey })).toEqual(rotated);
     const ring = KeyRing.open({
       dataDirectory: directory.path,
