@@ -18,7 +18,7 @@ export class PackWriter {
   addedBytes = 0;
   readonly #run: BackupRun;
   readonly #stored: Map<string, number>;
-  /** One shared pack fills while another is written. */
+  /** Two at once, so that one shared pack fills while another is written. */
   readonly #sharing = new Semaphore({ unitsMax: 2 });
   #waiting: { readonly bytes: Buffer; readonly content: Extent[] }[] = [];
   #waitingBytes = 0;

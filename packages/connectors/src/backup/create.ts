@@ -97,15 +97,15 @@ export async function createSnapshot(run: BackupRun, cluster: QuorumFs, options:
     lock.check();
     const id = await repository.writeSnapshot(snapshot);
     const others = selection.length === 0 ? [] : unfinished.filter(({ name }) => !names.includes(name));
-    // A leftover checkpoint only costs time.
+    // Ignore failures: a leftover checkpoint only costs time.
     await repository.writeCheckpoint(others).catch(() => undefined);
     return { ...summaryOf(id, snapshot), copied, addedBytes: writer.addedBytes };
   });
 }
 
 /**
- * Refuses to back up the bucket that holds the backup, as is possible through this cluster's own gateway. Each snapshot
- * would contain all earlier ones.
+ * Refuses to back up a bucket into itself, which is possible through this cluster's own gateway. Each snapshot would
+ * contain all earlier ones.
  */
 async function refuseOwnBucket(
   { place, call }: BackupRun,

@@ -19,7 +19,7 @@ export interface Extent {
   readonly length: number;
 }
 
-/** In a snapshot's `requires`: pages can have several entries for one path. */
+/** Listed in a snapshot's `requires` if its pages can have several entries for one path. */
 export const versionsFeature = "versions";
 
 /** One line of a page. The versions of a file are all in one page, oldest first. */
@@ -35,7 +35,7 @@ export interface Entry {
   readonly content: readonly Extent[];
   /** Why the cluster could not deliver the file. The entry then has no content. */
   readonly error?: string;
-  /** In a versioned bucket. */
+  /** Set only in a versioned bucket. */
   readonly versionId?: string;
   readonly deleteMarker?: true;
   readonly retention?: { readonly mode: "governance" | "compliance"; readonly until: string };

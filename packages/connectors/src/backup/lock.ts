@@ -60,7 +60,7 @@ export async function withLock<Result>(
   } finally {
     done.abort();
     await renewing;
-    // A leftover lock expires.
+    // Ignore failures: a leftover lock expires.
     await place.remove(name).catch(() => undefined);
   }
 }

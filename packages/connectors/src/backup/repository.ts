@@ -18,7 +18,7 @@ const snapshotPattern = /^(snapshots\/[\dT.-]+Z-([\da-f]{12})\.json)(?:\.done)?$
 export const draftPattern = /^tmp\/[\da-f]{32}$/;
 
 export interface SnapshotName {
-  /** The first 12 digits of its SHA-256. */
+  /** The first 12 digits of the snapshot's SHA-256. */
   readonly id: string;
   readonly name: string;
 }

@@ -323,7 +323,7 @@ class BucketRestorer {
   ): Promise<void> {
     const { version } = file;
     const { run, cluster, bucket } = this.#parts;
-    // A delete cannot be conditional on the file being absent.
+    // A delete marker is written unconditionally, because a delete cannot be conditional on the file being absent.
     const condition = version === undefined ? { ifAbsent: !entry.deleteMarker } : { ifVersion: version };
     const lock = target.objectLock && lockOf(entry, run);
     const name = `${bucket}/${entry.path}`;

@@ -7,7 +7,7 @@ const readyMax = 500;
 export const backlogMax = 10_000;
 
 export interface PendingTask extends Task {
-  /** The target may lack changes to this path since this time, in ms since 1970. */
+  /** The time, in ms since 1970, since which the target may lack changes to this path. */
   sinceMs: number;
 }
 

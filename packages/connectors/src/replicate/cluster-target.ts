@@ -25,7 +25,7 @@ export async function clusterTarget(bucket: ClusterBucket, random: Random): Prom
         ...(task.upload && { requestId: task.upload.id, resume, mayHaveRun: false }),
         size: file.size,
         attributes({ etag }) {
-          // The commit comes next, and uses up the request id.
+          // The commit that follows uses up the request id, so the upload cannot be resumed after this point.
           task.upload = undefined;
           const attributes = attributesOfCopy(file, etag);
           if (attributes) return attributes;
@@ -36,7 +36,7 @@ export async function clusterTarget(bucket: ClusterBucket, random: Random): Prom
     async delete(path, { version }) {
       await client.delete(bucket.nameOf(path), { ...call, ifVersion: version });
     },
-    // The DataNodes delete its chunks when their lease ends.
+    // Nothing to do: the DataNodes delete the upload's chunks when their lease ends.
     abandon: async () => undefined,
     close: () => client.close(),
   };

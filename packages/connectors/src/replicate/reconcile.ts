@@ -41,7 +41,8 @@ async function findCopy({ source, target }: Sides, path: string): Promise<Target
   try {
     return await target.stat(path);
   } catch (thrown) {
-    // S3 gives the same answer to an expired token as to a bad name. In that case the listing fails too.
+    // S3 reports an expired token and a bad name with the same error. A listing tells them apart: it fails only for the
+    // token.
     if (QuorumError.from(thrown).code === "invalid_argument") await hasFiles(target);
     else if ((await source.stat(path)) || (await target.isListed(path))) throw thrown;
     return undefined;

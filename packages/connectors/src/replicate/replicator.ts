@@ -12,10 +12,10 @@ import { reconcile, type Sides } from "./reconcile.js";
 import { attemptsOnce, isOutage, type Retries } from "./retries.js";
 import { hasFiles } from "./target.js";
 
-// An idle feed answers every two seconds. Within this time, silence means that nothing has changed.
+// An idle feed answers every two seconds, so a silence shorter than this means that nothing has changed.
 const feedSilenceMs = 3000;
 const passCheckMs = 500;
-// Keeps the workers from running through the whole backlog against a side that is down.
+// A pause after each failure, which keeps the workers from racing through the whole backlog while one side is down.
 const outagePauseMs = 250;
 
 export interface ReplicationStatus {
@@ -166,7 +166,7 @@ export class Replicator {
       else await this.#add({ path, isListed, sinceMs: pass.sinceMs ?? clock.wallMs() });
       pass.after = path;
     }
-    // An expired cursor may have asked for a new pass in the meantime.
+    // Clear only our own pass: an expired cursor may have started a new one in the meantime.
     if (this.#position.pass === pass) this.#position.pass = undefined;
     this.#position.lastPassMs = clock.wallMs();
   }

@@ -7,8 +7,9 @@ import type { S3Head, S3Headers } from "../s3/s3-client.js";
 import type { TargetFile } from "./target.js";
 
 /**
- * The metadata entry that identifies an object's source file. An S3 ETag cannot, because it depends on parts and on
- * encryption. It holds the file's etag, a hash of its attributes and, since release 0.2.0, a hash of its path.
+ * The metadata entry that identifies an object's source file. It holds the file's etag, a hash of its attributes and,
+ * since release 0.2.0, a hash of its path. The S3 ETag cannot serve for this, because it depends on parts and
+ * encryption.
  */
 export const sourceEntry = "quorumfs-source";
 export const metaPrefix = "x-amz-meta-";
@@ -87,7 +88,7 @@ export function alteredHeaders(sent: S3Headers, { header }: S3Head): readonly st
     .map(([name]) => name);
 }
 
-/** Browsers read these headers, and do not decode RFC 2047. They have their own encoding for file names, in RFC 6266. */
+/** Encodes a standard header. Browsers read these and do not decode RFC 2047; for file names they use RFC 6266. */
 async function standardValue(name: string, text: string, keeps: KeepsHeader): Promise<string | undefined> {
   const fits = (value: string) => arrivesIntact("content-disposition", value, keeps);
   if (await fits(text)) return text;

@@ -62,7 +62,7 @@ export class S3Probe {
       await this.#s3.put(`${directory}ordinary`, Buffer.alloc(0));
       return false;
     } finally {
-      // The access key may lack the right to delete.
+      // Ignore failures: the access key may lack the right to delete.
       await this.#clear(directory, keys).catch(() => undefined);
     }
   }

@@ -19,7 +19,7 @@ export interface S3Head extends S3Object {
 
 export interface S3Listing {
   readonly prefix: string;
-  /** A key, with its prefix. */
+  /** Lists after this key, which includes the prefix. */
   readonly after?: string;
   readonly pageSize?: number;
 }

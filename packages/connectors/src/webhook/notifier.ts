@@ -35,7 +35,7 @@ const retryAfterMs = 10_000;
 
 export class Notifier {
   readonly #options: NotifierOptions;
-  /** Both by bucket id. */
+  /** This map and the next are keyed by bucket id. */
   readonly #settings = new Map<number, BucketSettingsInfo>();
   readonly #following = new Map<number, Promise<void>>();
   #progress: NotifierProgress;
@@ -46,7 +46,7 @@ export class Notifier {
     this.#saved = this.#progress = options.progress;
   }
 
-  /** Runs until the signal is aborted. @throws what `save` throws; abort the signal then */
+  /** Runs until the signal is aborted. @throws what `save` throws, after which the caller must abort the signal */
   async run(): Promise<void> {
     const { cluster, clock, signal } = this.#options;
     // Each bucket adds a listener to the signal.

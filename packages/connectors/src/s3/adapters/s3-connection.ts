@@ -8,7 +8,7 @@ import aws4 from "aws4";
 import { percentEncoded } from "../percent-encoded.js";
 import type { S3Credentials, S3Store } from "../s3-settings.js";
 
-// Fits a page of 1,000 keys of 1,024 bytes, each byte escaped, with room to spare.
+// The largest XML response. It fits a page of 1,000 keys of 1,024 bytes, each byte escaped, with room to spare.
 const documentBytesMax = 8 * 1024 * 1024;
 
 export interface S3ConnectionOptions extends S3Store {
