@@ -19,7 +19,7 @@ export interface BucketSyncOptions extends Session {
 
 interface Progress {
   readonly cursor: string | null;
-  /** Null unless a scan is under way or due. */
+  /** The path after which the scan continues; null unless a scan is in progress or due. */
   readonly scanAfter: string | null;
 }
 

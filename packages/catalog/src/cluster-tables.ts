@@ -60,7 +60,7 @@ export async function storeBuckets(query: Query, buckets: readonly BucketInfo[])
   await query("INSERT INTO progress (bucket_id) SELECT id FROM bucket ON CONFLICT DO NOTHING");
 }
 
-/** Only for buckets that are up to date: a missing hour is better than a wrong one. */
+/** Records usage only for buckets that are up to date: a missing hour is better than a wrong one. */
 export async function storeUsage(query: Query): Promise<void> {
   await query(
     `INSERT INTO usage_hour

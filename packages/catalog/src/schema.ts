@@ -79,7 +79,10 @@ const tables = `
     error        text
   )`;
 
-/** Added to a catalog that lacks them. Earlier releases can go on writing to it. */
+/**
+ * Columns that were added after the first release. They are added to older catalogs, to which older releases can still
+ * write.
+ */
 const laterColumns = `
   ALTER TABLE bucket ADD COLUMN scheme text NOT NULL DEFAULT 'default', ADD COLUMN cost double precision;
   ALTER TABLE node ADD COLUMN shard_bytes bigint`;

@@ -50,7 +50,7 @@ async function connect({ url, transports, connectTimeoutMs }: PostgresServer): P
       ssl,
       connectionTimeoutMillis: timeoutMs === Infinity ? 0 : timeoutMs,
     });
-    // An unhandled event would end the process. The statement that is running gets the same error.
+    // Without a listener, this event would end the process. The running statement gets the same error anyway.
     client.on("error", () => undefined);
     try {
       await client.connect();
