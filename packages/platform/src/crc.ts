@@ -1,9 +1,7 @@
 import * as portable from "@node-rs/crc32";
 import { loadFastCrc32c } from "./adapters/fast-crc32c.js";
 
-/**
- * Only inputs of this size load the faster native module, so processes that handle only small data never pay for it.
- */
+/** The faster native module is loaded at the first input of at least this size, which many processes never see. */
 const fastBytesMin = 16 * 1024;
 
 let fastest: typeof portable.crc32c | undefined;

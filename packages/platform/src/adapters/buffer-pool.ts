@@ -62,7 +62,7 @@ export const plainBuffers = new BufferPool((bytes) => Buffer.allocUnsafeSlow(byt
 /** For direct I/O. */
 export const alignedBuffers = new BufferPool((bytes) => alignedBuffer(bytes).buffer);
 
-/** V8 maps whole pages for a resizable buffer; other buffers come from malloc, at any address. */
+/** Uses a resizable buffer, for which V8 maps whole pages. Other buffers come from malloc, at any address. */
 export function alignedBuffer(bytes: number): Uint8Array {
   return new Uint8Array(new ArrayBuffer(bytes, { maxByteLength: bytes }), 0, bytes);
 }

@@ -26,7 +26,10 @@ export interface CertificateFromFiles extends TlsSource {
   close(): void;
 }
 
-/** Renewals arrive weeks before expiry. Polling also notices a changed symlink, which a file watcher may miss. */
+/**
+ * Polling is fast enough, since renewals arrive weeks before expiry. It also notices a changed symlink, which a file
+ * watcher may miss.
+ */
 const lookEveryMs = 10_000;
 
 /**

@@ -11,7 +11,7 @@ export const keyBytes = 32;
 /** Leaves time for a person to confirm the request on a phone. */
 const commandTimeoutMs = 60_000;
 
-/** A key is much shorter. */
+/** The limit on a command's output; a key is much shorter. */
 const outputBytesMax = 4096;
 
 const howToMake = "make one with: (umask 077; openssl rand -hex 32 > KEYFILE)";

@@ -62,7 +62,7 @@ async function syncDirectory(path: string): Promise<void> {
 async function writePrivately(path: string, text: string): Promise<void> {
   const file = await open(path, "w", 0o600);
   try {
-    // A file left over from a crash would keep its old mode.
+    // Set the mode explicitly: a file left over from a crash would keep its old one.
     await file.chmod(0o600);
     await file.writeFile(text);
     await file.sync();

@@ -1,7 +1,7 @@
 import { randomFillSync } from "node:crypto";
 import type { Random } from "@quorumfs/core";
 
-// A call to the generator costs more than the 16 bytes of a request id, so fetch enough for 256 ids at a time.
+// Each call to the generator has a high fixed cost, so fetch enough for 256 request ids at a time.
 const poolBytes = 4096;
 
 /** The operating system's randomness. */

@@ -70,7 +70,8 @@ export class TlsPort {
     this.#options = options;
     this.#contexts = new TlsContexts(source);
     const context = () => ({ ...this.#contexts.options, minVersion });
-    // A caller without a certificate may have an access key, and one with a bad certificate should be told why.
+    // Accept every handshake: a caller without a certificate may have an access key, and one with a bad certificate
+    // should be told why it is refused.
     const terms = { requestCert: asksForCertificates, rejectUnauthorized: false, handshakeTimeout: patienceMs };
     this.#server = createServer({ ...context(), ...terms, ALPNProtocols: [...protocols] }, (socket) => {
       Object.assign(socket, { [proved]: callerOf(socket, source.authority) });

@@ -17,12 +17,12 @@ const outputAt = firstFreeByte + inputsMax * sliceBytes;
 let workspace: Workspace | undefined;
 
 /**
- * Encodes or decodes: fills each buffer of `want` with the first bytes of the shard that has its number.
+ * Encodes or decodes: fills each buffer in `want`, which is keyed by shard number, with the start of that shard.
  *
  * Each byte depends only on the bytes at the same offset, so the buffers may also be the same range of every shard.
  *
- * @param have at least `scheme.data` shards by number, of which the lowest are used. An input that is shorter than an
- *   output counts as padded with zeros.
+ * @param have at least `scheme.data` shards, keyed by number; the lowest numbers are used. An input that is shorter
+ *   than an output counts as padded with zeros.
  */
 export function computeShards(
   scheme: Scheme,
