@@ -4,7 +4,7 @@ import { GrpcChannel } from "./channel.js";
 
 export interface GrpcNetworkOptions {
   readonly log: Log;
-  /** Without it everything is plaintext. */
+  /** Without a TLS source, everything is plaintext. */
   readonly tls?: TlsSource | undefined;
 }
 

@@ -61,7 +61,7 @@ export const connectTimeoutMs = 3_000;
 const messages = {
   "grpc.max_receive_message_length": messageBytesMax,
   "grpc.max_send_message_length": messageBytesMax,
-  // Bookkeeping for a debugging service that we do not offer.
+  // Channelz is bookkeeping for a debugging service that we do not offer.
   "grpc.enable_channelz": 0,
 };
 

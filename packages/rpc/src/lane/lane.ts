@@ -410,7 +410,7 @@ export class Lane<Request extends LaneMessage, Response extends LaneMessage, Req
 // costs nothing even if the peer never comes back.
 const reconnectBounds = { firstMs: 50, longestMs: 1000 };
 
-// A full queue drains in one or two of the peer's event loop turns.
+// The retry delay suggested when the queue is full. It drains in one or two of the peer's event loop turns.
 const backOffHintMs = 50;
 
 function refusal(

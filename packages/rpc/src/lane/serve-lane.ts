@@ -66,7 +66,7 @@ export interface ServedLane {
 // replies, at most inFlightMax, do not stay in memory forever.
 export const stallTimeoutMsDefault = 15_000;
 
-// Our own lanes never send more than their queue holds. A frame with a hundred thousand requests would block the
+// Larger frames are refused. Our own lanes never send that many, and a hundred thousand requests would block the
 // process for a second.
 const requestsPerFrameMax = 16_384;
 // Reading stops while this many reply bytes wait for a slow peer; otherwise a thousand large replies could pile up.

@@ -8,7 +8,7 @@ import { grpcNetwork } from "../../src/index.js";
 import { deferred } from "../support/deferred.js";
 import { recordingLog } from "../support/systems.js";
 
-// Large messages over duplex streams: content of chunks, in both directions, with readers that stop.
+// Tests large messages over duplex streams: chunk data in both directions, with readers that pause.
 
 const { readChunk, writeChunk } = ChunkServiceService;
 const network = grpcNetwork({ log: recordingLog() });

@@ -121,7 +121,7 @@ test("onSent is called only for messages that were actually sent", async () => {
   const arrived = deferred<ServedDuplex<Text, Text>>();
   const gone = deferred<undefined>();
   const listener = await serve(0, (stream, { signal }) => {
-    // Not onEnd: a client that cancels half-closes first.
+    // Watch the signal, not onEnd, because a client that cancels half-closes first.
     signal.addEventListener("abort", () => gone.resolve(undefined));
     for (const text of ["short", "x".repeat(100_000)]) {
       stream.write({ text }, () => {
@@ -187,7 +187,7 @@ test("pausing delays the remaining messages of a packet, and keeps their order",
   const ended = endOf(stream);
   stream.write({ text: "go" });
   await ten.promise;
-  // Once the server answers on another stream of this connection, its earlier messages must have arrived.
+  // The messages were sent before this answer on the same connection, so they have arrived by now.
   await new Promise((resolve) => setImmediate(resolve));
   expect(texts).toHaveLength(10);
   stream.resume();

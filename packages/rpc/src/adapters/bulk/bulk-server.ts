@@ -17,7 +17,9 @@ import { toStatus } from "../status.js";
 import { bulkPaths, BulkStream } from "./bulk-stream.js";
 import { FramedSocket, type FrameHandler, type FrameKind, frameKinds } from "./framed-socket.js";
 
-/** Much longer than a client keeps an idle connection, so that it never sends a call on one that is being closed. */
+/**
+ * Much longer than the client's idle timeout, so that a client never sends a call on a connection that is being closed.
+ */
 const idleMs = 6 * bulkIdleMs;
 
 /**
