@@ -5,7 +5,7 @@
  */
 import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
 
-/** Above this, V8's own choice leaves enough headroom. */
+/** Above this heap size, V8's default growth leaves enough headroom. */
 const smallHeapBytes = 64 * 1024 * 1024;
 
 /** The highest growth that V8 would choose by itself. */

@@ -100,8 +100,8 @@ async function serve(running: Running, signalWatch: SignalWatch): Promise<void> 
   let failure: { readonly thrown: unknown } | undefined;
   try {
     const hasEnded = await Promise.race([signalled.then(() => false), running.ended?.then(() => true) ?? signalled]);
-    // Tell the parent that the service ended by itself. It restarts a child that exits after a signal, and both cases
-    // have exit code 0.
+    // Print `ended`, so that the parent does not restart us. The exit code cannot tell it, since it is also 0 after a
+    // signal.
     if (hasEnded && running.ready !== undefined && hasParent()) print("ended");
   } catch (thrown) {
     failure = { thrown };

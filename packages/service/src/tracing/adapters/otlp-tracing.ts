@@ -29,7 +29,7 @@ import type { Tracing } from "./open-tracing.js";
 const queuedMax = 4096;
 const batchMax = 512;
 const sendEveryMs = 1000;
-// A nearby collector answers within milliseconds.
+// Generous, since a nearby collector answers within milliseconds.
 const exportTimeoutMs = 5000;
 // A process that was told to stop must not hang on account of a collector that does not answer.
 const closeTimeoutMs = 2000;
