@@ -74,7 +74,7 @@ export interface DataNodeConfig {
 
 const dayMs = 86_400_000;
 
-/** An upload that was interrupted in the evening can be resumed the next day. */
+/** A day, so that an upload that was interrupted in the evening can be resumed the next morning. */
 const uploadLeaseMsDefault = dayMs;
 /** Even a slow download pauses only seconds between two chunks that it reads from this node. */
 const retireAfterMsDefault = 600_000;

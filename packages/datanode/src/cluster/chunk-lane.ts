@@ -11,7 +11,9 @@ import {
 } from "@quorumfs/proto";
 import { errorFromDetail, Lane } from "@quorumfs/rpc";
 
-/** Covers 256 MiB of a file. For a larger upload, the cost of a separate call is negligible. */
+/**
+ * The most chunks per call on the lane: 256 MiB of a file. For a larger upload, a separate call's cost is negligible.
+ */
 const chunksMax = 64;
 
 // Approximate size of a call in a frame, excluding its path, and of each range.

@@ -15,7 +15,7 @@ import type { LocalNode } from "./local-node.js";
 import { Refusals, type RefusalsOptions } from "./refusals.js";
 import { superNodeRetry, type SuperNode } from "./super-node.js";
 
-// A live SuperNode answers within milliseconds, and a dead one must not delay serving for long.
+// Short, because a live SuperNode answers within milliseconds and a dead one must not delay serving for long.
 const firstReplyTimeoutMs = 1000;
 
 // A live SuperNode answers within milliseconds, and a dead one must not block shutdown.

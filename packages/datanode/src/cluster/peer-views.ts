@@ -3,10 +3,11 @@ import { type Cluster, MaintenanceServiceService } from "@quorumfs/proto";
 import type { Peers } from "./peers.js";
 import type { ClusterStore } from "./cluster-store.js";
 
-// A healthy SuperNode answers within milliseconds. A hung one must not delay votes when a peer has the view.
+// How long to wait for the SuperNode before asking peers. A healthy one answers within milliseconds, and a hung one
+// must not delay votes.
 const patienceMs = 100;
 
-// A vote that waits for a layout gives up after half a second.
+// Peers must answer within this time, because a vote that waits for a layout gives up after half a second.
 const answerMs = 300;
 
 export interface PeerViewsOptions {

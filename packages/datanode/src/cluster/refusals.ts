@@ -61,13 +61,13 @@ export class Refusals {
     const { disk, log, onRefused, onLeft } = this.#options;
     const { storeFault } = error.details;
     if (storeFault === "number_taken") {
-      // Ids are never reused, so this SuperNode has forgotten which node owns this one.
+      // Ids are never reused, so the SuperNode must have forgotten which node owns this id. Keep running.
       log.error("membership.forgetful-super-node", { reason: error.message });
       return false;
     }
     if (isFinalFault(storeFault)) {
       const wasTold = this.#wasToldToLeave();
-      // A disk failure stops this node anyway.
+      // Ignore a failed write: a disk failure stops this node anyway.
       await rememberFault(disk, storeFault).catch(noop);
       if (storeFault === "retired" && wasTold) onLeft();
       else onRefused(error);
@@ -82,13 +82,14 @@ export class Refusals {
     const { store, self } = this.#options;
     const { nodes = [], formerNodes = [] } = store.cluster ?? {};
     const own = nodes.find(({ id }) => id === self.member?.nodeId);
-    // The SuperNode publishes that a node has left before it tells the node.
+    // The SuperNode publishes a node's departure before it tells the node, so the view may already list it as a former
+    // node.
     return own ? own.role === NodeRole.NODE_ROLE_LEAVING : formerNodes.includes(self.id);
   }
 
   /** Like {@link whenDispensable}, but first records the refusal, so that it also applies to later runs. */
   async forGood(error: QuorumError, fault: FinalFault, signal: AbortSignal): Promise<QuorumError> {
-    // A later attempt might be accepted, because every start makes the store look newer.
+    // Record the refusal. Otherwise a later attempt might be accepted, because every start makes the store look newer.
     await rememberFault(this.#options.disk, fault);
     return this.whenDispensable(error, signal);
   }

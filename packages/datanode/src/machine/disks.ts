@@ -43,7 +43,10 @@ export interface Siblings {
 
 type InspectedDisk = RosterEntry & DiskFacts;
 
-/** The children start together, so one that reports this much later than the first probably hangs. */
+/**
+ * How long to wait for all reports. The children start together, so one that is this much later than the first is
+ * probably hung.
+ */
 const inspectionsWaitMs = 5000;
 
 /**

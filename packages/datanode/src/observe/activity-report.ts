@@ -12,7 +12,7 @@ import {
   type OperationMeter,
 } from "./operation-meter.js";
 
-/** Ten lines on screen, and a few hundred bytes per heartbeat. */
+/** Fills ten lines on screen, and costs a few hundred bytes per heartbeat. */
 const hotFilesMax = 10;
 
 /** A file with less than one operation in this many seconds is never hot. */

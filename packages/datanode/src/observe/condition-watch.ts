@@ -9,13 +9,13 @@ import { operationKinds, type OperationMeter } from "./operation-meter.js";
 
 const lookEveryMs = 1000;
 
-/** A few refusals are normal: they are how clients discover the limit. */
+/** The threshold for an event. A few refusals are normal: they are how clients discover the limit. */
 const refusedPerSecondMin = 10;
 
 /** The condition ends once nothing has been refused for this long. */
 const refusingOverMs = 30_000;
 
-/** Freed space is often consumed at once by waiting writes. */
+/** Free space must last this long before it is reported, because waiting writes often consume it at once. */
 const roomLastsMs = 10_000;
 
 export type DamagedKind = "record" | "chunk";

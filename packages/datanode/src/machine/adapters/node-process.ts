@@ -127,7 +127,7 @@ function send(message: Message): void {
 
 /** Runs a node for as long as the main process keeps the link open. Sends it the node's address, and later `left`. */
 export async function runAsChild(start: () => Promise<Running>): Promise<Running> {
-  // A node that waits for its SuperNode may never finish starting.
+  // Exit at once, since a node that waits for its SuperNode may never finish starting.
   const quit = () => process.exit(0);
   if (!process.connected) quit();
   process.once("disconnect", quit);

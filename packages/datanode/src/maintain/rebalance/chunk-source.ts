@@ -23,7 +23,7 @@ const messageChunksMax = 1024;
 /** Rows scanned before yielding to the event loop: a millisecond or two of work. */
 const rowsPerTurn = 1024;
 
-/** A message at least this often tells the receiver that the scan is still running. */
+/** A message is sent at least this often, to tell the receiver that the scan is still running. */
 const silentMsMax = 2000;
 
 export interface ChunkSourceOptions {

@@ -17,7 +17,7 @@ import type { PassResult } from "./record-takeover.js";
 /** Maximum chunks queued for fetching: about 4 MiB of memory for 64 GiB of content. The rest is listed again. */
 const notedMax = 16_384;
 
-/** Each fetch moves 4 MiB, using the network and two disks in turn. */
+/** Several fetches at once, because each moves 4 MiB and uses the network and two disks in turn. */
 const fetchesAtOnce = 4;
 
 export interface ChunkTakeoverOptions {
@@ -129,7 +129,10 @@ export class ChunkTakeover {
     }
   }
 
-  /** A durable chunk has W copies in the old group, so enough nodes must answer to include one of them. */
+  /**
+   * Blocks partitions for which too few nodes answered. A durable chunk has W copies in the old group, and the answers
+   * must include one of them.
+   */
   #blockUnheard(pass: Pass): void {
     const { view } = this.#options.store;
     for (const { partition } of [...pass.open.values()]) {

@@ -92,8 +92,8 @@ export class FileTakeover {
     const { takeover, own, stays } = file;
     if (takeover.kind === "unsettled") return this.#transfer(file);
     const order = own ? compareBallots(own, takeover.ballot) : -1;
-    // A node that started empty got its value from such a copy, or from a vote in this layout, whose promises from the
-    // old group already covered all lower ballots.
+    // On a node that started empty, a newer value is enough too. It came from such a copy, or from a vote in this
+    // layout, whose promises from the old group already covered all lower ballots.
     if (order === 0 || (order > 0 && !stays)) return held;
     const value = await this.#fetch(file, takeover);
     if (!value) return this.#transfer(file);

@@ -29,7 +29,7 @@ interface Entries {
 
 const entriesPerPage = 1000;
 
-/** Idempotent. @throws QuorumError as a listing or a write */
+/** Idempotent. @throws QuorumError the errors of a listing or a write */
 export async function reinstateVersions(
   options: ReinstateOptions,
   bucket: BucketView,

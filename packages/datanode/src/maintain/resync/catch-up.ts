@@ -24,7 +24,10 @@ export const compareEveryMsDefault = 60_000;
 /** Delay before comparing with a peer that has returned. It starts by comparing with all its peers itself. */
 const returnedMs = 10_000;
 
-/** A peer resumes sending votes once its new stream is answered, so only writes until then can be missing. */
+/**
+ * Delay before comparing with a peer that has connected. It resumes sending votes once its stream is answered, so only
+ * writes until then can be missing.
+ */
 const connectedMs = 1000;
 
 /** A comparison can make the peer read all its records, so a link that keeps breaking causes one at most this often. */

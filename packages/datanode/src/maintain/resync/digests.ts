@@ -53,7 +53,7 @@ import { RecentRecords } from "./recent-records.js";
 /** Records scanned before yielding to the event loop: about a millisecond of work. */
 const stepRecordsDefault = 512;
 
-// Damage comes in bursts, and counting a million records takes seconds of CPU time.
+// Delay before a recount. Damage comes in bursts, and counting a million records takes seconds of CPU time.
 const recountAfterMs = 60_000;
 
 /** With stored digests the count is not urgent, so it waits until startup is over. */

@@ -8,7 +8,7 @@ import type { OwnerWalks } from "../../serve/large-files/retention/owner-walks.j
  */
 const filesMax = 65_536;
 
-/** Often long enough for a quorum to return. */
+/** A retry delay that is often long enough for a quorum to return. */
 const retryMs = 5000;
 
 export interface LargeFilesOptions {

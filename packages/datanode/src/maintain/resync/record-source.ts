@@ -46,7 +46,7 @@ const messageBytesMax = 512 * 1024;
 /** Approximate size of a record in a message, excluding its path. */
 const recordBytes = 64;
 
-/** A message at least this often tells the receiver that the scan is still running. */
+/** A message is sent at least this often, to tell the receiver that the scan is still running. */
 const silentMsMax = 2000;
 
 export interface RecordSourceOptions {

@@ -1,7 +1,7 @@
 import type { CancelSignal, Clock } from "@quorumfs/core";
 import { ProgressWatch } from "../../serve/chunks/progress-watch.js";
 
-/** The sender of a scan sends a message every two seconds. */
+/** Ten times the interval at which the sender of a scan sends a message. */
 const silentMsMax = 20_000;
 
 /**

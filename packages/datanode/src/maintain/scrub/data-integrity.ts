@@ -45,7 +45,8 @@ export interface DataIntegrityOptions {
   readonly onScrubbed: () => void;
 }
 
-// A record costs one voting round. A chunk costs 4 MiB of network and two disk passes, so two overlap their waits.
+// Concurrent repairs. A record costs one voting round. A chunk costs 4 MiB of network traffic and two disk passes, so
+// two run at once to overlap their waits.
 const recordRepairsAtOnce = 4;
 const chunkRepairsAtOnce = 2;
 

@@ -29,7 +29,8 @@ const stalledMs = 60_000;
 // Peers return either within seconds or after a long time. An attempt costs a few messages.
 const retryBounds = { firstMs: 1000, longestMs: 5 * 60_000 };
 
-// Ten times what a chunk takes over a slow network. A hung repair must not block the others.
+// The timeout of one attempt, so that a hung repair cannot block the others: ten times what a chunk takes on a slow
+// network.
 const attemptMaxMs = 120_000;
 
 export interface RepairQueueOptions<Item> {

@@ -23,7 +23,7 @@ export const bytesPerSecondMin = 1024;
 // After a crash, at most five seconds of scrubbing are repeated.
 const saveEveryMs = 5000;
 
-// Timers are limited to 24 days, and the wall clock may jump.
+// The longest timer, because timers are limited to 24 days and the wall clock may jump.
 const lookEveryMs = 3_600_000;
 
 // The pause after the store could not be read; the code that hit the error has already reported it.
@@ -95,7 +95,7 @@ export class Scrub {
     const { isPaused, isUnderWay, bytesTotal, bytes } = this.#progress;
     return {
       state: isPaused ? "paused" : isUnderWay ? "running" : "idle",
-      // More may have been written since it was counted.
+      // The total is only an estimate, and more may have been written since it was made.
       progress: { ...this.#progress, bytesTotal: Math.max(bytesTotal, bytes) },
       bytesPerSecond: this.#bytesPerSecond(),
     };

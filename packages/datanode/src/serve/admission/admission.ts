@@ -76,7 +76,7 @@ export class Admission {
     this.#classes = {
       read: classOf(fileTargetMs, 512, 16),
       write: classOf(fileTargetMs, 256, 16),
-      // Listings that wait for an unreachable node cost only time, and must not block all other listings.
+      // A high minimum: listings that wait for an unreachable node cost only time, and must not block all others.
       list: classOf(listTargetMs, 32, 16),
     };
   }

@@ -8,7 +8,7 @@ export interface LatencyLimitOptions {
 
 // Spans several event loop turns at full load, yet is short enough to react to overload before deadlines expire.
 const windowMs = 50;
-// A GC pause or a lost time slice delays one window; an overload delays the next one too.
+// One slow window is ignored: a GC pause or a lost time slice delays only one, but an overload delays the next one too.
 const slowWindowsMin = 2;
 // Limits each cut, because operations that are already admitted drain only gradually.
 const cutMax = 0.7;

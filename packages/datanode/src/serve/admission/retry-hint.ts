@@ -1,4 +1,4 @@
-// At full load, most operations in flight finish within this time.
+// The first retry delay. At full load, most operations in flight finish within this time.
 const firstMs = 25;
 // With a longer delay, a node would sit idle after an overload while its clients still wait.
 const longestMs = 1000;

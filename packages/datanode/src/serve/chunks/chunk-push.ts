@@ -12,7 +12,7 @@ import type { ChunkKey } from "../../store/chunks/chunk-key.js";
 import type { ChunkContent, StoredPiece } from "../../store/chunks/chunk.js";
 import { ProgressWatch } from "./progress-watch.js";
 
-// A healthy node accepts a chunk within 100 ms, but one that is out of buffer space makes callers wait.
+// Generous: a healthy node accepts a chunk within 100 ms, but one that is out of buffer space makes callers wait.
 const stallMs = 20_000;
 
 type Bytes = Pick<StoredPiece, "data">;

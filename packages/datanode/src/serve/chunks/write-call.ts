@@ -15,10 +15,16 @@ import type { ChunkKey } from "../../store/chunks/chunk-key.js";
 import type { ChunkContent, ChunkWrite } from "../../store/chunks/chunk.js";
 import { ProgressWatch } from "./progress-watch.js";
 
-/** A sender that delivers no block within this time is holding buffer space that others are waiting for. */
+/**
+ * A sender that delivers no block within this time is disconnected, since it holds buffer space that others are waiting
+ * for.
+ */
 export const stallMs = 30_000;
 
-/** A sender's socket can buffer a whole chunk, so on a slow link only the receiver sees the progress. */
+/**
+ * How often the receiver reports progress. The sender cannot see it on a slow link, since its socket can buffer a whole
+ * chunk.
+ */
 const reportEveryMs = 10_000;
 
 export interface WriteCallOptions {

@@ -28,10 +28,10 @@ import { shardPlacesOf } from "./chunk-targets.js";
 import type { PiecePeers, ReportedPiece } from "./piece-peers.js";
 import { isReadable, searchPieces } from "./piece-search.js";
 
-/** Each takes up to 8 MiB. */
+/** The most chunks assembled at once. Each takes up to 8 MiB. */
 const assembliesMax = 8;
 
-/** Pieces may move or turn out to be damaged between the search and the read. */
+/** The search is repeated, because pieces may move or turn out to be damaged before they are read. */
 const searchesMax = 3;
 
 /** A chunk in memory, verified. */

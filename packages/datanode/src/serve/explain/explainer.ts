@@ -42,7 +42,7 @@ import { censusSentences, placeOf, verdictToWire, versionOf, voteOf } from "./ex
 import type { Inspector } from "./inspector.js";
 import { type InspectedFile, ReplicaInspection, type ReplicaInspectionOptions } from "./replica-inspection.js";
 
-// Explain is meant for people; more calls at once come from a program that should read the file instead.
+// A low limit, because explain is meant for people. A program should read the file instead.
 const explainsMax = 16;
 const retryAfterMs = 200;
 

@@ -7,7 +7,7 @@ import type { VoteLinks } from "../../vote/coordinator/vote-links.js";
 import type { Inspector } from "./inspector.js";
 import { stateFromWire } from "./wire.js";
 
-// The time limit of a vote: a slower replica would not be counted there either.
+// The same timeout as for a vote, in which a slower replica would not count either.
 const inspectTimeoutMs = 1000;
 // Only one move changes a partition at a time, so a few attempts are enough.
 const layoutsMax = 3;

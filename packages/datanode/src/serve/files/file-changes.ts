@@ -67,7 +67,7 @@ export interface FileChangesOptions {
   readonly chunks: Pick<ChunkStore, "isFull">;
 }
 
-// Freeing space takes seconds at best.
+// The retry delay suggested to clients. Freeing space takes seconds at best.
 const retryAfterMs = 1000;
 
 function nearlyFull(): QuorumError {

@@ -287,7 +287,8 @@ function sizeOfFile(file: FileInfo | undefined): number {
   return envelopeBytes + (file ? attributesMessageBytesMax(file.attributes) : 0);
 }
 
-// Floors rise constantly during tombstone collection. A stale floor costs a client one round trip at most.
+// The minimum interval between floor updates. Floors rise constantly during tombstone collection, and a stale one costs
+// a client at most one round trip.
 const pauseMs = 250;
 
 /** The floors of the partitions on this node. */

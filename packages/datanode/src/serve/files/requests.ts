@@ -80,7 +80,8 @@ function largePutTerms(request: PutRequest, random: Random): PutTerms {
   if (!request.mutation || request.mutation.requestId.byteLength === 0) {
     throw invalidArgument("a manifest requires a request id, which names its upload");
   }
-  // Chunk deletion relies on a mutation being applied only once, so ignore what the caller claims.
+  // Always assume that the put may be repeated, whatever the caller claims: chunk deletion relies on it being applied
+  // only once.
   const terms = { ...mutationTerms(request.mutation, random), mayBeRepeated: true };
   const manifest = manifestOf(request.manifest, size);
   checkUploads(manifest, terms);

@@ -25,7 +25,9 @@ import { StoredRecord } from "./record.js";
 const lengthBytes = 2;
 const damagedFlag = 1;
 const restSkippedFlag = 2;
-/** Room for about fifty rows. A page that has more is usually full, so it then grows to that size at once. */
+/**
+ * Room for about fifty rows. A page that needs more usually fills up, so the buffer then grows straight to full size.
+ */
 const bytesAtFirst = 8 * 1024;
 const headroom = 1.25;
 /** Limits each growth step, since a page of large rows ends long before its row limit. */

@@ -15,7 +15,7 @@ import {
   versionIdText,
 } from "@quorumfs/core";
 
-// Competing writers have usually finished by then.
+// The retry delay suggested after contention. Competing writers have usually finished by then.
 const contendedRetryAfterMs = 20;
 // Freeing space takes seconds at best, and free space is checked about this often.
 const noRoomRetryAfterMs = 1000;

@@ -3,11 +3,12 @@ import type { Random } from "@quorumfs/core";
 // Timers are inexact below the minimum. Above the maximum, waiting costs more than the round that it may save.
 const patienceMinMs = 5;
 const patienceMaxMs = 50;
-// Any sooner, and timer jitter would cause needless requests.
+// The shortest hedge delay. With less, timer jitter would cause needless requests.
 const hedgeMinMs = 5;
 // The longest that a paused or dead node can delay a read, until it is known to be slow.
 const hedgeMaxMs = 100;
-// A round takes a few milliseconds, and two colliding coordinators separate after one or two doublings of that.
+// The first back-off. A round takes a few milliseconds, and two colliding coordinators separate after one or two
+// doublings.
 const backOffFirstMs = 3;
 const backOffMaxMs = 200;
 // Weight of a new sample in the running mean.

@@ -57,6 +57,6 @@ test.each([
   for (let batch = 0; batch < 20; batch += 1) {
     await Promise.all(Array.from({ length: 100 }, (_, index) => push(batch * 100 + index)));
   }
-  // One for gRPC, and the most bulk connections that a channel opens.
+  // One gRPC connection, plus a channel's maximum of bulk connections.
   expect(connections.size).toBeLessThanOrEqual(1 + 64);
 });

@@ -8,7 +8,8 @@ import { uploadName } from "../upload-name.js";
 const underWayMax = 2;
 // 16 GiB of chunks. Any beyond that are reported again at the next owner check.
 const waitingMax = 4096;
-// A write needs only W replicas, so the others often hear of a chunk while the client is still sending it to them.
+// Delay before a fetch. A write needs only W replicas, so the others often hear of a chunk while the client is still
+// sending it to them.
 const arrivalMs = 500;
 // Clients have priority: a busy node pauses this long before checking again.
 const busyPauseMs = 50;

@@ -16,7 +16,7 @@ import type { Audience, OwnerWalks, WalkResult } from "./owner-walks.js";
 export const ownersPerSecondDefault = 20;
 /** How often to sweep for uploads with expired leases, unless the lease itself is shorter. */
 export const sweepEveryMsDefault = 60_000;
-// Other nodes usually start at the same time, and the first walk needs them.
+// Delay the first walk, because it needs other nodes, which usually start at the same time.
 const startDelayMs = 5_000;
 // A sweep reads all versions of its file, so it is delayed in order to cover several removals at once.
 const sweepDelayMs = 1_000;

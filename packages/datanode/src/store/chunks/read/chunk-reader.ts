@@ -78,7 +78,10 @@ export class ChunkReader {
     }
   }
 
-  /** Damage that a reader found may exist only in the page cache, and only a new file clears that. */
+  /**
+   * If a reader has reported damage, also checks through the page cache: the damage may exist only there, and only a
+   * new file clears it.
+   */
   async #isIntact(chunk: { readonly keyBytes: Buffer; readonly row: ChunkRow }): Promise<boolean> {
     const { reader, damage } = this.#options;
     if (!(await reader.isIntact(chunk))) return false;

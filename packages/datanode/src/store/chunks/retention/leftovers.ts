@@ -4,7 +4,7 @@ import type { ChunkIndex } from "../chunk-index.js";
 import type { ChunkFileReader } from "../read/chunk-file-reader.js";
 import { placeKey } from "../chunk-rows.js";
 
-// Serve the clients that were waiting for this node first.
+// Delay the scan, so that clients that were waiting for this node are served first.
 const startDelayMs = 10_000;
 
 /** At this step size and pace, 10 TiB of chunks are scanned within an hour. */

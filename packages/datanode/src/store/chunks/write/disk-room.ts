@@ -1,6 +1,6 @@
 import { blockBytes, chunkBytesMax, type Clock, type ContentFiles, type Disk, QuorumError } from "@quorumfs/core";
 
-/** Querying the file system takes a few microseconds, and every client write checks for space. */
+/** Free space is cached for this long, because every client write checks it and a query takes a few microseconds. */
 const sampleMs = 100;
 
 /** With more free space than this, the bytes written since the last sample are subtracted instead of sampling again. */
