@@ -26,7 +26,7 @@ export class Network {
 
   /**
    * @param options.lost called when the sender gives up on the message or its reply. It may never be called, and the
-   * message may still have arrived
+   *   message may still have arrived
    */
   send(options: { from: number; to: number; deliver: () => void; lost: () => void }): void {
     const { from, to, deliver, lost } = options;

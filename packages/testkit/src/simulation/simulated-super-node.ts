@@ -37,7 +37,7 @@ export interface SimulatedSuperNodeOptions {
   readonly queue: EventQueue;
   readonly coverage: Coverage;
   readonly tickMs: number;
-  /** All DataNodes, including those that can only coordinate. */
+  /** The DataNodes that can hold the file. The `others` only coordinate. */
   readonly nodes: readonly NodeId[];
   readonly others: readonly NodeId[];
   /** Sends the layout to a node, and brings its report back, if both arrive. */

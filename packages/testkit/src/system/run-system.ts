@@ -143,7 +143,7 @@ class SystemRun {
     await Promise.all([trouble, Promise.race([work, this.#world.sleep(troubleMs)])]);
     this.#world.say(() => "everything is put right");
     runner.heal();
-    // Add spare machines if the plan removes any, since a cluster of three cannot do without them.
+    // Add a spare machine if the plan removes one, since a cluster of three cannot shrink.
     if (faults.some(({ kind }) => kind === "remove" || kind === "lost disk" || kind === "old disk")) {
       void cluster.addDataNode().supervise();
     }
