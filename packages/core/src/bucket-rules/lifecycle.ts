@@ -103,7 +103,7 @@ export class LifecyclePolicy {
     this.#dayMs = dayLengthMs;
   }
 
-  /** When a current version expires, or a delete marker that has no older versions. */
+  /** The expiry of a current version, or of a delete marker that has no older versions. */
   current(file: LifecycleSubject, createdAtMs: number): Expiry | undefined {
     return this.#earliest(file, ({ expireDays, expireAtMs, expireMarkers }) => {
       if (expireMarkers) return file.isDeleteMarker ? 0 : undefined;
@@ -112,7 +112,7 @@ export class LifecyclePolicy {
   }
 
   /**
-   * When a noncurrent version expires.
+   * The expiry of a noncurrent version.
    *
    * @param older.newer the number of noncurrent versions of the file that are newer than this one
    */

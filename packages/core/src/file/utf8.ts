@@ -1,6 +1,6 @@
 /**
- * TextEncoder is a host API that the core may not use, and these two functions are all it needs. They run for every
- * operation and most paths are ASCII, so ASCII has a fast path.
+ * Core may not use host APIs such as TextEncoder, and needs only these two functions. They run for every operation and
+ * most paths are ASCII, so ASCII has a fast path.
  */
 
 /** The length of `text` in UTF-8 bytes. */

@@ -72,7 +72,7 @@ export type ChangeRefusal =
 
 export interface ChangePlan {
   readonly update: Update;
-  /** The current version is replaced: its entry must be chosen before the update is sent. */
+  /** Whether the current version is being replaced. If so, it must be copied to its entry before the update is sent. */
   readonly copiesHead: boolean;
   /**
    * Set if the change is refused. The refusal still goes through a vote, so that every attempt gets the same answer.

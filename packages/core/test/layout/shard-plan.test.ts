@@ -33,7 +33,7 @@ function most({ scheme, nodes }, keyOf = (id) => id) {
 
 const moved = (before, after) => before.nodes.filter((node, slot) => after.nodes[slot] !== node);
 
-test("three machines with two disks each hold two shards of 4+2 each, and all serve data shards", () => {
+test("4+2 on three two-disk machines: each holds two shards, and all serve data shards", () => {
   const table = plan("4+2", cluster([2, 2, 2]));
   expect([most(table), most(table, machineOf), table.crowded]).toEqual([1, 2, false]);
   const dataShards = tally(table.nodes.filter((_, slot) => slot % 6 < 4));
