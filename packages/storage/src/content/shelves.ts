@@ -75,7 +75,8 @@ export class Shelves {
   async tidy(numbers: Iterable<number>): Promise<void> {
     for (const number of new Set(numbers)) {
       if (number >= this.#number) continue;
-      // Usually the shelf is not empty or already gone. Any other problem will surface in an operation that matters.
+      // Ignore failures. Usually the shelf is not empty or is already gone, and a real problem will surface in another
+      // operation.
       await this.#fileSystem.removeDirectory(this.#pathOf(number)).catch(() => undefined);
     }
   }
@@ -99,7 +100,7 @@ export class Shelves {
     } finally {
       await parent.close().catch(() => undefined);
     }
-    // Stays open, because the kernel reports a failed write-back only to handles that were open before it.
+    // Keep the handle open: the kernel reports a failed write-back only to handles that were open when it failed.
     const handle = await this.#fileSystem.openDirectory(path);
     return { name: shelfNameOf(this.#number), path, files: this.#files, handle };
   }

@@ -47,7 +47,7 @@ function copy(): { directory: string; path: string } {
   return { directory, path: join(directory, "data.mdb") };
 }
 
-/** Sparse: the pages beyond the last one in use take no room. */
+/** Grows the file past the limit of the startup check. It is sparse, so the added pages take no space. */
 const enlarge = (path: string): void => truncateSync(path, checkedAtStartBytesMax + pageBytes);
 
 /** @param level 1 is the leaf */

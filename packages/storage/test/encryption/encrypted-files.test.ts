@@ -95,7 +95,7 @@ describe("encrypted content files", () => {
     await directory.remove();
   });
 
-  test("a temporarily full disk skips no file, and a damaged file keeps its intact blocks", async () => {
+  test("rewriting skips no file after a full disk, and keeps a damaged file's intact blocks", async () => {
     const directory = await temporaryDirectory();
     const first = openContentFiles({ directory: directory.path, keys: testKeys(1) });
     const places = [await publish(first, "aa", contentAt(7)), await publish(first, "bb", contentAt(8))];
