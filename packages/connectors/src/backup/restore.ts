@@ -155,8 +155,8 @@ class BucketRestorer {
   /**
    * Creates the bucket. An existing bucket keeps its settings.
    *
-   * @param isRebuild everything is being restored into another cluster. That cluster already has a bucket `files`, so
-   *   settings that are still unset there are applied.
+   * @param isRebuild true for a full restore into another cluster. A new cluster already has a bucket `files`, so an
+   *   existing bucket then gets the settings that it lacks.
    * @returns what the bucket can hold from now on
    */
   async restoreSettings(

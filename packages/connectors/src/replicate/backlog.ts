@@ -7,7 +7,7 @@ const readyMax = 500;
 export const backlogMax = 10_000;
 
 export interface PendingTask extends Task {
-  /** The time, in ms since 1970, since which the target may lack changes to this path. */
+  /** The target may lack changes to this path that were made after this time (ms since 1970). */
   sinceMs: number;
 }
 

@@ -68,7 +68,8 @@ export class Replication {
   }
 
   /**
-   * Runs until the signal, an error that retries cannot fix or, with `once`, until it has caught up.
+   * Runs until the signal is aborted or an error occurs that retries cannot fix. With `once`, it also ends when it has
+   * caught up.
    *
    * @returns an error for each file that could not be replicated
    */

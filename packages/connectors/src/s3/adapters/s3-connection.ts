@@ -81,7 +81,8 @@ export class S3Connection {
       const options = {
         method,
         path: signed.path,
-        // Not signed, because a CDN may rewrite it. It is needed because a compressed response has no content length.
+        // Turn off compression, since a compressed response has no content length. This header is not signed, because a
+        // CDN may rewrite it.
         headers: { ...asBytes(signed.headers), "accept-encoding": "identity" },
         agent: this.#agent,
         timeout: timeoutMs,
