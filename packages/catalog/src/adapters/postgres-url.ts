@@ -53,7 +53,7 @@ export function serversOf(url: string, environment: Environment): readonly Postg
   const others = [...given].filter(([name]) => !/^(host|port|ssl|ssl(mode|rootcert|cert|key))$/.test(name));
   return hosts.map((named, index) => {
     const [host, port] = [named || "localhost", (ports[index] ?? ports[0]) || "5432"];
-    // Encode carefully, because `pg` escapes the whole URL again if the password has a space or a bare percent sign.
+    // Leave `/` and `:` unescaped: `pg` escapes the whole URL again if the password has a space or a bare percent sign.
     const search = new URLSearchParams([...others, ["host", host], ["port", port]])
       .toString()
       .replace(/%2F|%3A/g, decodeURIComponent);
