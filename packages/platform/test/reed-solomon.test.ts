@@ -43,7 +43,7 @@ test.each([
   expect(parity.map((shard) => shard.toString("hex")).join(" ")).toBe(golden);
 });
 
-test.each(["3x", "2+1", "4+2", "3+5", "8+3", "16+2"])("%s survives losing as many shards as it has parity", (name) => {
+test.each(["3x", "2+1", "4+2", "3+5", "8+3", "16+2"])("%s survives any losses up to its parity count", (name) => {
   const scheme = parseScheme(name);
   const shards = encode(
     scheme,

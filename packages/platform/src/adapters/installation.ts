@@ -33,9 +33,9 @@ export function commandScript(command: CommandName): string {
  * server's script in `bin/` repeat them. A variable that the user has set takes precedence.
  */
 export const serverRuntime = {
-  // V8 counts I/O buffers as heap growth, and would mark a 20 MiB heap once per 15 MiB received. This raises the
-  // threshold, and allocates nothing up front. The young generation keeps its default size: at half of that, requests
-  // outlive it when 256 are in flight, which costs a DataNode 15 % more CPU time.
+  // V8 counts I/O buffers as heap growth, and would run a full collection of a 20 MiB heap for every 15 MiB received.
+  // This option raises that threshold without allocating anything up front. The young generation keeps its default
+  // size: at half of that, requests outlive it when 256 are in flight, which costs a DataNode 15 % more CPU time.
   nodeOptions: ["--initial-old-space-size=64"],
   environment: {
     // fsync runs on the libuv thread pool, and a DataNode has many in flight.
