@@ -237,7 +237,7 @@ describe("resources", () => {
       stream.end(frame(Buffer.from('{"text":"x"}')));
       return stream;
     });
-    // Calls on other connections are not blocked. Each also gives the server time to read what this one has sent.
+    // Calls on other connections still succeed. They also give the server time to read everything on this connection.
     while (waiting < concurrentStreamsMax) await expectAlive();
     await expectAlive();
     expect(waiting).toBe(concurrentStreamsMax);

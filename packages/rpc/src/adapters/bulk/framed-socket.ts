@@ -51,7 +51,7 @@ export class FramedSocket implements Reader {
   #unsent: Uint8Array[] = [];
   #onSent: (() => void)[] = [];
 
-  /** Frames may be sent at once; they wait for {@link start}. */
+  /** Frames may be sent right away, but are queued until {@link start}. */
   constructor(socket: Socket, buffers: BufferPool, handler: FrameHandler) {
     this.#socket = socket;
     this.#buffers = buffers;
