@@ -47,7 +47,7 @@ export class CachedAccessKeys {
   #installed: Pick<AccessKeySet, "clusterId" | "revision"> | undefined;
   /** The last logged reason why the keys may be stale; undefined while they are up to date. */
   #problem: string | undefined;
-  /** Undefined while the watch is live, so that any change would arrive at once. */
+  /** Since when changes may have been missed; undefined while the watch is live. */
   #unconfirmedSinceMs: number | undefined;
 
   constructor(options: CachedAccessKeysOptions) {
