@@ -63,7 +63,7 @@ export class LossReport {
       before = owner;
       const bucket = store.view.buckets.get(owner.bucket);
       if (!bucket || !store.view.isAtRisk(bucket, owner.path)) continue;
-      // Look this up before the read, so that a read that finds an older version proves a loss.
+      // Look this version up before the read. If the read then finds an older one, this version has been lost.
       const named = chunks.namedVersion(owner);
       const read = (deadlineMs: number) =>
         history.read({ bucket, path: owner.path, deadlineMs }, { withContent: false, signal });

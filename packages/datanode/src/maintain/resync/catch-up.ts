@@ -178,8 +178,8 @@ export class CatchUp {
       this.#compareAllAtOnce();
       return;
     }
-    // Moved partitions were already copied from all their holders. A comparison under an older layout fails and is
-    // repeated.
+    // A new layout needs no immediate comparison, since moved partitions were copied from all their holders. A
+    // comparison under an older layout fails and is repeated.
     if (view.layoutNumber !== before.layoutNumber) this.#meet({ atOnce: before.layoutNumber === 0 });
     for (const replica of this.#replicas.values()) if (isBack(replica.node)) this.#welcome(replica);
     this.#arrange();

@@ -106,7 +106,7 @@ export class DigestLog {
       this.#isWholeDue = true;
       if (before) wrong += 1;
     }
-    // Otherwise the upcoming commit writes them.
+    // If changes are pending, the upcoming commit writes the checkpoint instead.
     if (this.#isWholeDue && this.#decided.size === 0) this.#send(this.#commit([]));
     return wrong;
   }

@@ -47,15 +47,16 @@ export type PulledPage =
 /**
  * Lists another DataNode's records of some partitions, ordered by bucket and path bytes. Unless it throws, the last
  * page holds the floors. Every record is durable there and no older than the call. Pages are fetched on demand, and
- * leaving the loop ends the call. With sub-ranges, recent changes come first, and again in order.
+ * leaving the loop ends the call. With sub-ranges, recently changed records are sent first, and then again at their
+ * place in the order.
  *
  * @param options.channel for bulk data
  * @param options.after resumes after this file
  * @param options.isEnough called after the recent changes, or when the node is briefly silent; true ends the call
- * without the floors
+ *   without the floors
  * @throws QuorumError `unavailable`: the node cannot be reached, does not hold a partition, or does not know the layout
- * yet; `precondition_failed`: it follows a newer layout; `corrupt`: one of its floors is damaged; `resource_exhausted`:
- * too many concurrent scans; `cancelled` by `signal`
+ *   yet; `precondition_failed`: it follows a newer layout; `corrupt`: one of its floors is damaged;
+ *   `resource_exhausted`: too many concurrent scans; `cancelled` by `signal`
  */
 export async function* pullRecords(options: {
   readonly channel: Channel;
