@@ -1,9 +1,9 @@
 /** The client of `bench large`: a process of its own, so that its CPU time and memory are those of the SDK. */
 import { connect, type QuorumFs } from "@quorumfs/client";
-import { drive, machineClock } from "@quorumfs/workload-generator";
 import type { TaskReply } from "../task-process.js";
 import { content, prepareContent } from "./content.js";
 import type { Task, TaskDone } from "./tasks.js";
+import { timed } from "./timed.js";
 
 let client: QuorumFs | undefined;
 
@@ -77,36 +77,4 @@ async function firstBytes(connected: QuorumFs, task: Extract<Task, { kind: "firs
     await reader.cancel();
   }
   return { elapsedMs: performance.now() - startedAt, bytes: got, latenciesMs };
-}
-
-/** Transfers every file once, with bounded concurrency. Stops at the first failure. */
-async function timed(
-  names: readonly string[],
-  bytes: number,
-  inFlight: number,
-  perform: (name: string) => Promise<void>,
-): Promise<TaskDone> {
-  const latenciesMs: number[] = [];
-  const waiting = names[Symbol.iterator]();
-  let failure: Error | undefined;
-  const startedAt = performance.now();
-  const running = drive({
-    next: () => (failure === undefined ? waiting.next().value : undefined),
-    perform: async (name) => {
-      const begunAt = performance.now();
-      try {
-        await perform(name);
-        latenciesMs.push(performance.now() - begunAt);
-      } catch (thrown) {
-        failure ??= thrown instanceof Error ? thrown : new Error(String(thrown));
-      }
-    },
-    concurrency: inFlight,
-    ratePerSecond: undefined,
-    durationMs: undefined,
-    clock: machineClock(),
-  });
-  await running.ended;
-  if (failure !== undefined) throw failure;
-  return { elapsedMs: performance.now() - startedAt, bytes: bytes * names.length, latenciesMs };
 }

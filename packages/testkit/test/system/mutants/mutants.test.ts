@@ -133,7 +133,7 @@ const mutants: readonly SystemMutant[] = [
 
 describe("some run fails without this rule", () => {
   const load = mutantLoader(
-    "testkit/src/system/system.ts",
+    "testkit/src/system/run-system.ts",
     mutants.map(({ patches }) => patches),
   );
   const caughtBy: string[] = [];
