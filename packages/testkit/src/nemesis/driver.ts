@@ -46,7 +46,7 @@ export class Driver {
   readonly #active = new Set<Active>();
   readonly #done = new Set<string>();
   readonly #mayEndUntilMs = new Map<Party, number>();
-  /** The lane whose fault is to run alone. */
+  /** The lane whose next fault must run alone. */
   #solo: object | undefined;
   /**
    * Set if lost copies are not being restored. One more lost disk could then destroy data through no fault of the
@@ -60,7 +60,7 @@ export class Driver {
     this.#options = options;
   }
 
-  /** Resolves when all faults are healed; after `forMs`, or later if some kind has not had its turn by then. */
+  /** Resolves when all faults are healed: after `forMs`, or later if some kind of fault has not run by then. */
   async run(forMs: number): Promise<void> {
     const { clock, kinds } = this.#options;
     this.#untilMs = clock.nowMs() + forMs;
@@ -75,7 +75,7 @@ export class Driver {
     );
   }
 
-  /** The kinds of fault that have not had their turn. */
+  /** The kinds of fault that have not run yet. */
   get missing(): readonly string[] {
     return this.#options.kinds.map(({ name }) => name).filter((name) => !this.#done.has(name));
   }
@@ -102,7 +102,7 @@ export class Driver {
     while (!this.#isOver) {
       const kind = bag.draw();
       const isWanted = !this.#isTimeUp || !this.#done.has(kind.name);
-      // Leaders should also be killed during joins and drains, so these faults do not wait for them.
+      // Leaders should also be killed during joins and drains, so leader faults do not wait for those to finish.
       if (isWanted && tools.leaderKills === 0 && tools.dice.chance(soloShare)) await this.#getStage(lane);
       const planned = isWanted && (this.#solo === undefined || this.#solo === lane) ? this.#plan(kind) : undefined;
       if (!planned) {

@@ -32,7 +32,7 @@ export interface NemesisConfig {
   readonly tls: boolean;
   /** Encryption at rest. */
   readonly encrypt: boolean;
-  /** Instead of `minutes`; 0: not given. */
+  /** If not 0, the run lasts for this many leader kills instead of `minutes`. */
   readonly leaderKills: number;
   /** N. */
   readonly replicas: number;
@@ -128,7 +128,7 @@ export function nemesisConfig(values: SettingValues, randomSeed: number): Nemesi
     throw invalidArgument("--timeout-minutes must be above 0 and at most 10080, a week");
   }
   const gateways = whole("--gateways", values.gateways, { min: 0, max: 8 });
-  // One swap-disk takes minutes, in which no other fault may change data or membership.
+  // One swap-disk takes minutes, during which no other fault may change data or membership.
   const possible = faultNames.filter((name) => name !== "swap-disk" && (name !== "gateway" || gateways > 0));
   const faults = values.faults === undefined ? possible : faultsOf(values.faults);
   if (gateways === 0 && faults.includes("gateway")) throw invalidArgument("the fault gateway needs --gateways");

@@ -1,7 +1,7 @@
 /**
- * Tracks which phase a run is in and what it waits for. Each wait has a limit of its own, but a cluster that stays broken
- * exhausts them one after the other, which takes a quarter of an hour. So long waits are reported while they last, and
- * the run as a whole can be given up.
+ * Tracks which phase a run is in and what it waits for. Each wait has its own timeout, but with a cluster that stays
+ * broken they expire one after another, which takes a quarter of an hour. So long waits are reported as they happen,
+ * and the whole run can be aborted.
  */
 import { type Clock, noop, QuorumError } from "@quorumfs/core";
 

@@ -42,7 +42,7 @@ export interface RunResult {
 const bucket = "files";
 /** R = 1, W = N: reads that need one replica, writes that need all. */
 const narrowBucket = "narrow";
-/** Keeps N copies, whatever the fault `scheme` does to the other bucket. */
+/** A bucket that keeps N copies, whatever the fault `scheme` does to the other bucket. */
 const copiesBucket = "copies";
 const operationTimeoutMs = 10_000;
 /** Runs shorter than this scale their fault durations by `hurry`. */
@@ -51,7 +51,7 @@ const hurry = 0.4;
 /** Long enough for upload leases to expire and for the next sweep to find them. */
 const chunksTimeoutMs = 150_000;
 const briefMinutes = 1;
-/** After a failure, whatever has not stopped by then is left to the watchdog. */
+/** After a failure, anything that has not stopped within this time is left to the watchdog. */
 const closeTimeoutMs = 20_000;
 /**
  * The pause between bucket changes in runs that test leaders. Other runs make fewer changes, since each sends the whole
@@ -70,7 +70,7 @@ const filesOf = (replicas: number): FileSet => {
     small: [...wide, ...narrow],
     big: names(`${bucket}/nemesis/big/`, 8),
     narrowBucket,
-    // Two chunks and a half.
+    // Two and a half chunks.
     bigBytesMax: 10 * 2 ** 20 + replicas,
     directories: [
       { name: `${bucket}/nemesis/small/`, files: wide },
@@ -307,7 +307,7 @@ class Run {
       await this.#must("leaked", () =>
         noChunksLeft({ client: admin, health, versionChunks, timeoutMs: chunksTimeoutMs }),
       );
-      // Shows that the chunks which are left are the right ones.
+      // Audit again, to show that the remaining chunks are the right ones.
       await this.#auditVersions();
     }
     this.#wasSettled = !stopped.aborted;

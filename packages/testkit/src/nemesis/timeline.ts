@@ -6,7 +6,7 @@ export interface FaultRecord {
   readonly what: string;
   readonly count: number;
   readonly injectedAt: number;
-  /** When its cause was gone; undefined: it could not be injected, or the run ended before. */
+  /** When its cause was removed; undefined if it could not be injected, or the run ended first. */
   readonly healedAt: number | undefined;
   /** When clients were served everywhere again. */
   readonly servedAt: number | undefined;

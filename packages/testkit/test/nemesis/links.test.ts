@@ -98,7 +98,7 @@ describe("ConnectingProcesses", () => {
   beforeEach(() => {
     proc = mkdtempSync(join(tmpdir(), "quorumfs-proc-"));
     mkdirSync(join(proc, "net"));
-    // What Linux shows: 127.0.0.1:4369 <- 127.0.0.1:39321, and both ends have an inode.
+    // A connection as /proc shows it: 127.0.0.1:4369 <- 127.0.0.1:39321, with an inode for each end.
     const columns = "00000000:00000000 00:00000000 00000000     0        0";
     const lines = [
       "  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode",

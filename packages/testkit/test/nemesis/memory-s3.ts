@@ -30,8 +30,8 @@ const md5 = (bytes: Buffer) => createHash("md5").update(bytes).digest();
 const error = (status: number, code: string): Answer => ({ status, body: `<Error><Code>${code}</Code></Error>` });
 
 /**
- * As much of S3 as the load uses, for uploads of one part. It loses the answer to every tenth mutation, and is correct unless it
- * is given a defect.
+ * The subset of S3 that the load uses, with single-part uploads only. It drops the response to every tenth mutation,
+ * and is otherwise correct unless it is given a defect.
  */
 export class MemoryS3 implements AsyncDisposable {
   readonly #server = createServer((request, response) => void this.#serve(request, response));

@@ -4,12 +4,12 @@ import { allOptions, build, faultsIn, reportIn, run, seed } from "./program.js";
 
 beforeAll(build, 180_000);
 
-// The faults that move partitions take too long for this run: run.soak.test.ts has them.
+// Faults that move partitions take too long for this run; run.soak.test.ts covers them.
 const faults = ["kill", "pause", "partition", "disk-full", "bit-flip", "scheme", "supernode", "gateway"];
 
 test(`with TLS, encryption, three SuperNodes and S3, faults break no guarantee (seed ${seed})`, async () => {
   const size = ["--nodes", "3", "--clients", "1", "--ops-rate", "30", "--minutes", "0.2"];
-  // Before Jest's own timeout, which would discard the output.
+  // Time out before Jest does, which would discard the output.
   const limit = ["--timeout-minutes", "6"];
   const ended = await run([...allOptions, ...size, ...limit, "--faults", faults.join(","), "--seed", seed, "--json"]);
   const report = reportIn(ended);

@@ -61,7 +61,7 @@ test.each<[Defect, string]>([
   ["drops a completed upload", "not-linearizable"],
   ["refuses the repetition of a write that took effect", "not-linearizable"],
 ])("a store that %s is reported: %s", async (defect, kind) => {
-  // The exact check takes long to explain a violation, so the rules decide alone where they can.
+  // The linearizability check is slow to explain a violation, so use the simpler rules where they suffice.
   const isFound = ({ operations }: History) =>
     kind === "not-linearizable"
       ? !checkLinearizable(operations).ok

@@ -2,6 +2,6 @@ import { describe } from "@jest/globals";
 import { drawCodedPlan } from "../../src/system/plan/system-plan.js";
 import { playSeeds } from "./play-seeds.js";
 
-describe("a cluster loses and damages no file while schemes and N change amid faults", () => {
+describe("a cluster keeps every file intact while schemes and N change amid faults", () => {
   playSeeds({ from: 2001, count: 100 }, drawCodedPlan);
 });

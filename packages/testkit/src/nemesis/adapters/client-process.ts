@@ -16,7 +16,7 @@ process.on("message", (message: ToClient) => {
   else run(message.task).catch((thrown: unknown) => fail(QuorumError.from(thrown)));
 });
 process.on("disconnect", () => process.exit(0));
-// Ctrl-C on a terminal reaches every process; the one that forked us says when to stop.
+// Ctrl-C on a terminal reaches every process. Ignore it, since the parent says when to stop.
 process.on("SIGINT", () => undefined);
 
 async function run(task: ClientTask): Promise<void> {
@@ -34,7 +34,7 @@ async function open({ target, seed }: ClientTask): Promise<FileApi> {
     const { endpoints, login } = target;
     return new SdkApi(await connect({ endpoints, login, timeoutMs: connectTimeoutMs }));
   }
-  // Loading the AWS SDK takes a while, and clients are killed and started all the time.
+  // Loaded lazily: the AWS SDK takes a while to load, and clients are killed and restarted all the time.
   const { S3Api } = await import("./s3-api.js");
   return new S3Api(target, seededDraw(seed));
 }

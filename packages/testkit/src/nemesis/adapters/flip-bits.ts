@@ -22,7 +22,7 @@ export const disks: Disks = {
     return flipped;
   },
   flipInStore: async (directory, dice) => {
-    // An encrypted store keeps its pages in a folder, and only a notice in their usual place.
+    // An encrypted store keeps its pages in a subdirectory, and only a notice at the usual path.
     const encrypted = join(directory, "records", "encrypted");
     let flipped = await flip(join(existsSync(encrypted) ? encrypted : join(directory, "records"), "data.mdb"), dice);
     const journal = dice.pick(["journal-0", "journal-1"]);
@@ -38,7 +38,7 @@ async function filesBelow(directory: string): Promise<readonly string[]> {
     .map((entry) => join(entry.parentPath, entry.name));
 }
 
-/** Flips a bit anywhere in a file; 0 if it is empty or has gone. */
+/** Flips a random bit of a file. Returns the number of flips: 0 if the file is empty or gone. */
 async function flip(path: string, dice: Dice): Promise<number> {
   try {
     const { size } = await stat(path);

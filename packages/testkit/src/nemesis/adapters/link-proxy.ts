@@ -10,7 +10,7 @@ import type { Connection } from "./connecting-process.js";
 export interface LinkProxyOptions {
   readonly host: string;
   readonly port: number;
-  /** Where the process listens itself. */
+  /** The port on which the process itself listens. */
   readonly targetPort: number;
   readonly to: Party;
   readonly links: Links;

@@ -22,13 +22,13 @@ export async function emptyDirectory(directory: string): Promise<void> {
   for (const name of await readdir(directory)) await removeDirectory(join(directory, name));
 }
 
-/** Makes a directory that `--disks` takes for a new disk. @param token for a cluster with TLS */
+/** Creates a directory that `--disks` accepts as a new disk. @param token for a cluster with TLS */
 export async function insertDisk(path: string, token = ""): Promise<void> {
   await mkdir(path, { recursive: true });
   await writeFile(join(path, "join"), token, { mode: 0o600 });
 }
 
-/** Takes a disk of `--disks` away at once, and then destroys what was on it. */
+/** Simulates pulling a disk of `--disks`: removes its path atomically, and then deletes its data. */
 export async function pullDisk(path: string): Promise<void> {
   await rename(path, `${path}.pulled`);
   await removeDirectory(`${path}.pulled`);

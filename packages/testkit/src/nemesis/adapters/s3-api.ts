@@ -64,9 +64,10 @@ export class S3Api implements FileApi {
       credentials: { accessKeyId: key.accessKey, secretAccessKey: key.secretKey },
       // Pass an agent, not its options: the SDK would otherwise send large bodies through another agent without them.
       requestHandler: { httpsAgent: new Agent({ ca: authority, keepAlive: true }) },
-      // Spelled out, so that the user's own settings for AWS do not change the load.
+      // Set explicitly, so that the user's own AWS settings do not change the load.
       ...{ defaultsMode: "legacy", retryMode: "standard", maxAttempts: 4 },
-      // The SDK would turn wrong bytes into an error. They must reach the history, where they are a violation.
+      // Checksum validation would turn wrong bytes into an error. They must reach the history instead, to be reported
+      // as a violation.
       responseChecksumValidation: "WHEN_REQUIRED",
     });
   }
@@ -203,7 +204,7 @@ export class S3Api implements FileApi {
   }
 }
 
-/** What all commands have, whatever their input and output. */
+/** The part that all commands share, whatever their input and output. */
 interface Sendable {
   readonly middlewareStack: {
     add(
@@ -244,7 +245,7 @@ function unquoted(etag = ""): string {
   return etag.replaceAll('"', "");
 }
 
-/** The system's code of a network error, or else S3's code. */
+/** The system error code of a network error, or else the S3 error code. */
 function codeOf(thrown: unknown): string {
   const { code, name } = Object(thrown) as { readonly code?: unknown; readonly name?: unknown };
   return String(typeof code === "string" ? code : name);

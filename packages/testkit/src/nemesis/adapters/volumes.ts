@@ -10,7 +10,7 @@ import { QuorumError } from "@quorumfs/core";
 import { volumeSpace } from "@quorumfs/platform";
 
 const ballastFile = ".ballast";
-/** Each block waits for a turn of the event loop, which the proxies keep busy. */
+/** Large blocks, because each write waits for a turn of the event loop, which the proxies keep busy. */
 const blockBytes = 64 * 2 ** 20;
 
 /** @returns a readable reason why mounting is impossible, or undefined if it works */

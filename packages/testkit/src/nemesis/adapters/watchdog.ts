@@ -8,7 +8,7 @@ import { rmSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 
-/** The code that starts and stops processes and mounts keeps it up to date. */
+/** A handle to the watchdog. The code that starts and stops processes and mounts must keep it up to date. */
 export interface Watchdog {
   readonly add: (kind: Kind, what: string | number) => void;
   readonly remove: (kind: Kind, what: string | number) => void;

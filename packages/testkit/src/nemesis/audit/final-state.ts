@@ -37,7 +37,7 @@ export interface Copies {
   /** Files, and their records on all replicas. */
   readonly files: number;
   readonly records: number;
-  /** Copies and shards of chunks, and the shards among them. */
+  /** The number of chunk copies and shards, and how many of those are shards. */
   readonly chunks: number;
   readonly shards: number;
 }
@@ -68,7 +68,7 @@ async function countCopies(client: QuorumFs): Promise<Copies> {
     }
     copies.files += 1;
     copies.records += holders.length;
-    // Versions share chunks, so those are counted from the listing of versions.
+    // Versions share chunks, so their chunks are counted from the version listing instead.
     if (size <= inlineBytesMax || name.startsWith(`${versionedBucket}/`)) continue;
     for (const { node, wanted, held, shardsHeld = 0 } of (await client.explain(name)).chunkHolders) {
       if (held < wanted) throw lacks(`DataNode ${node} holds ${held} of its ${wanted} chunks of ${name}`);

@@ -83,11 +83,11 @@ function outdated(file: string, operations: readonly Operation[], finalFrom: num
     .sort((a, b) => a.atMs - b.atMs);
   const latestChange = prefixMaxima(changes, ({ fromMs }) => fromMs);
 
-  /** What a read should have shown, if it shows something older. */
+  /** The state that a read should have returned, if it returned an older one. */
   function missedBy({ outcome, startedAt, endedAt }: ReadOperation): Known | undefined {
     const at = lastBefore(known, startedAt);
     if (outcome.kind === "absent") {
-      // A delete that is under way, or of unknown outcome, may have come first.
+      // An absent file is no violation if a delete that is in progress, or has an unknown outcome, may have come first.
       const isMissed = (state: Known) => !state.isDelete && !deletes.some((one) => mayHaveDeleted(one, state, endedAt));
       return [highest[at], latest[at]].find((state) => state && isMissed(state));
     }
@@ -149,7 +149,7 @@ function mayHaveDeleted({ outcome, startedAt, endedAt }: DeleteOperation, before
   return outcome.version > before.version;
 }
 
-/** Two writers that were both told that they had replaced the same version or content. */
+/** Finds two writers that were both told that they had replaced the same version or content. */
 function doubleWinners(file: string, operations: readonly Operation[]): readonly Violation[] {
   const writes = soleWrites(operations);
   const winners = new Map<string, string>();

@@ -3,7 +3,7 @@ import { connect, type Login } from "@quorumfs/client";
 import type { KeyPair } from "@quorumfs/core";
 
 export interface Access {
-  /** For the load, through the SDK and through S3. It can use the buckets of the run and nothing else. */
+  /** The access key for the load, through the SDK and S3. It can use only the buckets of the run. */
   readonly loadKey: KeyPair;
   /** Undefined: the cluster has no TLS. */
   readonly tls: TlsAccess | undefined;
@@ -16,7 +16,7 @@ interface TlsAccess {
   readonly nodeJoin: string;
 }
 
-/** DataNodes join until the end of a run, which lasts a day at most. */
+/** Join tokens must stay valid until the end of a run, which lasts a day at most. */
 const tokenValidMs = 48 * 3_600_000;
 const timeoutMs = 20_000;
 

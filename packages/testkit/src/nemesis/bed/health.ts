@@ -7,7 +7,10 @@ const lookEveryMs = 250;
 const callTimeoutMs = 5_000;
 /** A cluster that has not healed after this time counts as not recovered. */
 const patienceMs = 120_000;
-/** A layout change takes several steps, and each competes with the clients for files that they write constantly. */
+/**
+ * Longer, because a layout change takes several steps, and each competes with clients for files that they write
+ * constantly.
+ */
 const layoutPatienceMs = 300_000;
 /** Well below what a test machine's disk can deliver. */
 const scrubBytesPerSecond = 256 * 2 ** 20;
@@ -71,7 +74,7 @@ export class ClusterHealth {
 
   /** Resolves once probe files spread across the cluster have been written. */
   async served(): Promise<void> {
-    // Callers that overlap get different files. Competing for the same ones, they would hold each other up.
+    // Concurrent callers use different probe files, so that they do not contend with each other.
     let set = 0;
     while (this.#probing.has(set)) set += 1;
     this.#probing.add(set);
@@ -116,7 +119,7 @@ export class ClusterHealth {
     return id;
   }
 
-  /** Resolves when a node that came back with another disk is a member under a new id, and its old ids are gone. */
+  /** Resolves when a node that returned with a new disk is a member under a new id, and its old ids are gone. */
   async replaced(address: string, before: readonly number[]): Promise<void> {
     let fresh = 0;
     await this.until(`the DataNode at ${address} has a new id`, async () => {

@@ -42,7 +42,9 @@ const volumeBytes = 512 * 2 ** 20;
 /** A process that exits unexpectedly is restarted after this delay, as a service manager would do. */
 const restartDelayMs = 500;
 
-/** More failed starts in a row than fit into the longest fault, such as a full disk, that prevents a start. */
+/**
+ * Gives up after this many failed starts in a row, more than even the longest fault (such as a full disk) can cause.
+ */
 const failedStartsMax = 20;
 
 /** One process of the cluster under test, and its proxy. */
@@ -55,7 +57,7 @@ interface BedNode {
   readonly hasVolume: boolean;
 }
 
-/** A service that runs with `--disks`. It has no proxies, so only the fault that added it hits it. */
+/** A service that runs with `--disks`. It has no proxies, so it is affected only by the fault that added it. */
 export interface DisksMachine {
   readonly member: ProcessMember;
   readonly disks: readonly [BedDisk, BedDisk];
@@ -89,7 +91,7 @@ export interface TestBedOptions {
   readonly random: Random;
   readonly watchdog: Watchdog;
   readonly progress: Progress;
-  /** Processes of clients, whose connections count as those of "client". */
+  /** The process ids of the clients, whose connections belong to the party "client". */
   readonly clientPids: () => readonly number[];
   /** Called when a process exits unexpectedly. */
   readonly onExit: (party: Party, how: string) => void;
@@ -102,7 +104,7 @@ export class TestBed {
   readonly #processes = new ConnectingProcesses(() => [...this.#parties.keys()]);
   readonly #gateways: ProcessMember[] = [];
   readonly #disksMachines = new Set<ProcessMember>();
-  /** Since each member was last ready. */
+  /** Failed starts of each member since it was last ready. */
   readonly #failedStarts = new Map<ProcessMember, number>();
   /** Cancels the pending restart of each member. */
   readonly #restarts = new Map<ProcessMember, () => void>();
@@ -141,7 +143,7 @@ export class TestBed {
     return Array.from({ length: this.#options.superNodes }, (_, index) => superNodeParty(index));
   }
 
-  /** DataNodes, by the numbers that we gave them. */
+  /** The DataNodes' numbers in the test bed. */
   get dataNodes(): readonly number[] {
     return [...this.#nodes.keys()].filter((party) => typeof party === "number");
   }
@@ -190,7 +192,7 @@ export class TestBed {
     });
     const disks = [diskAt(0), diskAt(1)] as const;
     for (const { path } of disks) await insertDisk(path);
-    // The two divide it, so the machine gets the share of one of the others.
+    // The two disks share this capacity, so the machine gets as large a share as any other node.
     const capacity = this.#options.volumes ? ["--capacity", String(volumeBytes)] : [];
     const args = [
       "--disks",
@@ -219,7 +221,7 @@ export class TestBed {
     return [
       ...["--supernode", this.endpoints.join(","), ...this.#joinArgs],
       ...(zone === undefined ? [] : ["--zone", zone]),
-      // Each one stands for a machine that fails by itself, although they share a host.
+      // Each DataNode stands for a machine that fails independently, although they share a host.
       ...["--machine", `machine-${id}`],
       ...(encrypt ? ["--encrypt-with", keyFile] : []),
       // Short, so that unused chunks are deleted before the end of the run.
@@ -315,7 +317,7 @@ export class TestBed {
 
   async #end(member: ProcessMember, how: () => Promise<void>): Promise<void> {
     const { pid } = member;
-    // Otherwise the member could start while a fault is replacing its data.
+    // Cancel a pending restart, or the member could start while a fault is replacing its data.
     this.#restarts.get(member)?.();
     await this.#options.progress.waitUntil(`${partyName(member.party)} has exited`, how);
     if (pid !== undefined) this.#options.watchdog.remove("process", pid);

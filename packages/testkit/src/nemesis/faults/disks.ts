@@ -122,7 +122,7 @@ export const swapDisk: FaultKind = {
   weight: 1,
   plan: (tools, targets) => {
     const { dice, bed, admin, health, pace } = tools;
-    // The disk needs a place among the nodes that may be impaired at once, so one of them is kept out of other faults.
+    // The disk counts toward the limit on impaired nodes, so reserve a healthy node and keep other faults away from it.
     const reserved = pickSound(tools, targets);
     if (reserved === undefined) return undefined;
     let machine: DisksMachine | undefined;

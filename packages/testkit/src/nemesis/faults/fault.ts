@@ -18,7 +18,7 @@ export interface Fault {
   readonly impairs: readonly number[];
   /** Processes that are allowed to exit because of this fault. */
   readonly mayEnd: readonly Party[];
-  /** For how long after the fault they may still end because of it. Default 0. */
+  /** How long after the fault they may still exit because of it. Default 0. */
   readonly mayEndLateMs?: number;
   readonly holdMs: number;
   /** The number of individual faults, such as flipped bits. Default 1. */
@@ -38,7 +38,7 @@ export interface FaultTools {
   /** The run continues until this many leaders have been killed. */
   readonly leaderKills: number;
   readonly clients: number;
-  /** Administration, and questions about the cluster. */
+  /** A client for administration and status queries. */
   readonly admin: QuorumFs;
   /** The bucket that has the large files. */
   readonly bucket: string;
@@ -54,7 +54,7 @@ export interface FaultTools {
 
 /** Which nodes a new fault may hit right now. */
 export interface FaultTargets {
-  /** DataNodes that no fault impairs now. */
+  /** The DataNodes that no fault currently impairs. */
   readonly sound: readonly number[];
   /** How many more of them may be impaired. */
   readonly most: number;
@@ -67,7 +67,7 @@ export interface FaultKind {
    * `lasting`: changes data or membership, so these run one at a time, each repaired before the next.
    */
   readonly lane: "passing" | "lasting";
-  /** How often, relative to the others of its lane. */
+  /** How often it is picked, relative to the other kinds in its lane. */
   readonly weight: number;
   /** Returns undefined if the fault is not possible right now. */
   plan(tools: FaultTools, targets: FaultTargets): Fault | undefined;

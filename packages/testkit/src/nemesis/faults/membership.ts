@@ -4,7 +4,7 @@ import type { FaultKind, FaultTools } from "./fault.js";
 /** How far the number of DataNodes may deviate from the initial one. */
 const drift = 2;
 
-/** Drains leave one more DataNode than N, so that another one may fail meanwhile. */
+/** Drains leave at least N + 1 DataNodes, so that one may fail meanwhile. */
 export function fewestNodes({ nodesAtFirst, replicas }: FaultTools): number {
   return Math.max(nodesAtFirst - drift, replicas + 1);
 }
@@ -58,7 +58,7 @@ export const drain: FaultKind = {
   },
 };
 
-/** Never below the first N, on which the other faults base how many nodes they may impair. */
+/** Changes N, but never below its initial value, from which the other faults derive how many nodes they may impair. */
 export const resize: FaultKind = {
   name: "resize",
   lane: "lasting",

@@ -1,4 +1,4 @@
-/** Changes of the scheme in which large files are stored. */
+/** Changes of the erasure coding scheme of large files. */
 import { parseScheme, widthOf } from "@quorumfs/core";
 import type { FaultKind } from "./fault.js";
 import { fewestNodes } from "./membership.js";
@@ -7,8 +7,8 @@ import { fewestNodes } from "./membership.js";
 const schemes = ["2x", "2+1", "2+2", "4+2"];
 
 /**
- * Changes the scheme twice, so that the second conversion overtakes the first. It runs in a passing lane and does not
- * wait for either, so that conversions meet lost disks and layout changes.
+ * Changes the scheme twice, so that the second conversion starts before the first has finished. It runs in a `passing`
+ * lane and waits for neither, so that conversions overlap with lost disks and layout changes.
  */
 export const scheme: FaultKind = {
   name: "scheme",
@@ -16,7 +16,7 @@ export const scheme: FaultKind = {
   weight: 2,
   plan: (tools) => {
     const { admin, bucket, dice, health, pace, nodesAtFirst } = tools;
-    // A scheme needs a DataNode for each shard, also after all drains.
+    // A scheme needs one DataNode per shard, even after all drains.
     const nodes = Math.min(nodesAtFirst, fewestNodes(tools));
     const [first, second] = dice.shuffled(schemes.filter((name) => widthOf(parseScheme(name)) <= nodes));
     const interim = dice.chance(0.4) ? "default" : first;

@@ -8,7 +8,7 @@ import { type Clock, inlineBytesMax } from "@quorumfs/core";
 import { type Operation, seededDraw, UniqueContent } from "@quorumfs/workload-generator";
 import { valueOf } from "./file-api.js";
 
-/** Inline in the record; a chunk whose shards would be whole blocks; and one whose shards would not. */
+/** Three cases: inline in the record, a chunk whose shards are whole blocks, and one whose shards are not. */
 const sizesBytes = [4_000, 2 * inlineBytesMax, 300_001] as const;
 const timeoutMs = 60_000;
 

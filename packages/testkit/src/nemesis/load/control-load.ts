@@ -10,13 +10,13 @@ const reconnectMs = 100;
 const bucketsKept = 50;
 
 export interface ControlReport {
-  /** For each fault of a leader: the time from the fault until a bucket had been created. In ascending order. */
+  /** For each leader fault, the time until the next bucket was created; in ascending order. */
   readonly takeoversMs: readonly number[];
   /** Creations and deletions of buckets. */
   readonly acknowledged: number;
   /** By operation and error code. A deletion is refused while any DataNode is not up. */
   readonly failed: Readonly<Record<string, number>>;
-  /** Different layout numbers that were published. */
+  /** The number of distinct layouts that were published. */
   readonly layouts: number;
 }
 
@@ -30,7 +30,10 @@ export interface ControlLoadOptions {
   readonly clock: Clock;
 }
 
-/** The load on several SuperNodes: it creates and deletes buckets, and watches what each of them publishes. */
+/**
+ * The load for a cluster with several SuperNodes: creates and deletes buckets, and watches what each SuperNode
+ * publishes.
+ */
 export class ControlLoad {
   readonly ledger = new ControlLedger();
   /** Whether a leader fault is active. Allowing only one at a time preserves a majority. */
@@ -57,7 +60,7 @@ export class ControlLoad {
     return { takeoversMs: this.#takeoversMs.toSorted((a, b) => a - b), acknowledged, failed: this.#failed, layouts };
   }
 
-  /** Injects a fault of the leader, and resolves when the next one has made a change. */
+  /** Injects a leader fault, and resolves when the next leader has made a change. */
   async timeTakeover(inject: () => unknown): Promise<void> {
     const { clock } = this.#options;
     const startedAtMs = clock.nowMs();
@@ -100,7 +103,7 @@ export class ControlLoad {
           if (update?.$case === "cluster") this.ledger.see(update.value);
         }
       } catch {
-        // It is down, or does not lead.
+        // The SuperNode is down, or is not the leader.
       }
       await pause(this.#options.clock, reconnectMs, signal);
     }

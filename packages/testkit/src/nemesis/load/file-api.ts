@@ -19,7 +19,7 @@ export type OperationKind =
 export interface Seen {
   /** See {@link valueOf}. An S3 listing has only the ETag, which the history then translates. */
   readonly value: string;
-  /** The name of this content in S3. */
+  /** The S3 ETag of this content. */
   readonly etag: string;
   /** S3 does not show versions. */
   readonly version?: number | undefined;
@@ -74,7 +74,7 @@ export interface FileApi {
   put(write: Write): Promise<Change>;
   /** Never rejects. */
   delete(removal: Delete): Promise<Change>;
-  /** The ETag that S3 must show for a content that was written through this API. */
+  /** The ETag that S3 must return for content that was written through this API. */
   s3EtagOf(write: Pick<Write, "content" | "inParts"> & { readonly value: string }): string;
   failureOf(thrown: unknown): Failure;
   close(): Promise<void>;
@@ -88,7 +88,7 @@ export function valueOf(content: Uint8Array): string {
   return createHash("sha256").update(content).digest("hex");
 }
 
-/** The ETag that S3 shows for a content that was not written through S3. */
+/** The ETag that S3 returns for content that was not written through S3. */
 export function nativeEtagOf(value: string): string {
   return `${value.slice(-32)}-1`;
 }

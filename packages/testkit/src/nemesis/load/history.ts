@@ -8,7 +8,7 @@ export const operationsMax = 3_000_000;
 export class History {
   readonly #ended: Operation[] = [];
   readonly #open = new Map<string, MutationOperation>();
-  /** An S3 listing names contents only by their ETags. */
+  /** An S3 listing identifies contents only by their ETags. */
   readonly #valueOfEtag = new Map<string, string>();
 
   get size(): number {

@@ -19,7 +19,8 @@ import type { BegunMutation, ClientTask, FromClient } from "./messages.js";
 const concurrency = 12;
 const bigConcurrency = 2;
 /**
- * With W = N, operations wait for an unavailable replica. If they took every slot, the others would seem to stall too.
+ * A separate limit for the bucket with W = N. Its operations wait for any unavailable replica, and if they took every
+ * slot, the others would seem to stall too.
  */
 const narrowConcurrency = 3;
 const smallBytes = { least: 100, most: 6_000 } as const;
@@ -48,7 +49,7 @@ interface LoadClientOptions {
   readonly tell: (message: FromClient) => Promise<void>;
 }
 
-/** What an operation adds to the history, and why it got no answer. */
+/** What an operation adds to the history and, if it got no answer, why. */
 type Ending = Pick<Extract<FromClient, { kind: "ended" }>, "attempts" | "reads"> & {
   readonly failure?: Failure | undefined;
 };
@@ -93,7 +94,7 @@ export class LoadClient {
     return { kind, file, isBig, sizeBytes: this.#drawSize(isBig), timeoutMs: timeoutMs * (isBig ? 3 : 1) };
   }
 
-  /** A read that finds replicas in different states writes back, which needs W of them. */
+  /** Whether the file's operations need every replica. Even reads may, since a write-back needs W of them. */
   #needsAll(file: string): boolean {
     return file.startsWith(`${this.#options.task.files.narrowBucket}/`);
   }

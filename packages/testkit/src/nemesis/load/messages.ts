@@ -57,7 +57,7 @@ export type BegunMutation = { readonly id: number; readonly file: string; readon
   | Pick<DeleteOperation, "kind" | "condition" | "missingOk">
 );
 
-/** How one operation went, for measuring. */
+/** The result and timing of one operation, for statistics. */
 export interface ClientSample {
   readonly api: Target["api"];
   readonly kind: OperationKind;

@@ -22,7 +22,7 @@ export interface Failures {
   readonly example: string;
 }
 
-/** How the operations of all clients went, by time. */
+/** The results and timings of all clients' operations. */
 export class Samples {
   readonly #samples: ClientSample[] = [];
 

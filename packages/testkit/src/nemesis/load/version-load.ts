@@ -15,7 +15,7 @@ const largeShare = 0.5;
 const versionsKept = 8;
 const timeoutsMs = [10_000];
 const auditTimeoutMs = 30_000;
-/** The users together make about this share of `--ops-rate` on top of it. */
+/** The users add about this share of `--ops-rate` on top of the main load. */
 const rateShare = 0.2;
 
 export interface VersionsReport extends Inventory {

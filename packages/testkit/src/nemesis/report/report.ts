@@ -15,11 +15,11 @@ export interface FaultRow {
   readonly violations: Readonly<Record<ViolationKind, number>>;
   /** What clients experienced while this was the only fault and all files kept their quorums; undefined if never. */
   readonly alone: ClientImpact | undefined;
-  /** The same, regardless of other faults. */
+  /** What clients experienced during this fault, whether or not others were active. */
   readonly together: ClientImpact;
   /** The longest time from healing until every file was served, when this was the only fault. */
   readonly serveMs: number | undefined;
-  /** Until every file was on all its replicas again. */
+  /** The longest time until every file was on all its replicas again. */
   readonly syncMs: number | undefined;
 }
 

@@ -19,7 +19,8 @@ interface Piece {
 
 /**
  * @param chunks the number of chunks that versions reference
- * @returns the first chunk that is not exactly N copies, or exactly the shards of its scheme on their holders
+ * @returns the first chunk that is stored neither as exactly N copies nor as exactly its scheme's shards on their
+ *   holders
  */
 export function shardFaultOf(
   cluster: Cluster,

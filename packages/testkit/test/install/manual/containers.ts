@@ -1,4 +1,7 @@
-/** What can be checked without a Docker engine. The Dockerfile's build step is the shared installation's pack. */
+/**
+ * Checks the container files as far as possible without a Docker engine. The shared installation's pack stands in for
+ * the Dockerfile's build step.
+ */
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "@jest/globals";

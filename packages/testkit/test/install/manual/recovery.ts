@@ -1,4 +1,7 @@
-/** docs/RECOVERY.md, on the cluster that supernodes.ts leaves: the administrator is on host 11, and the SuperNode on 13. */
+/**
+ * Tests docs/RECOVERY.md on the cluster that supernodes.ts leaves behind: the administrator is on host 11, and the
+ * SuperNode on 13.
+ */
 import { expect } from "@jest/globals";
 
 const page = "docs/RECOVERY.md";

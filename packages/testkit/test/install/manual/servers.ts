@@ -77,7 +77,7 @@ export function describeServers(installation: Installation): void {
     step(page, "systemd-sysusers", "install", async (block) => {
       await admin("quorumfs secret > secret");
       await copySecret();
-      // The hosts use the shared installation, which was made by the same line in the README.
+      // Skip the install: the hosts use the shared installation, which the same README line has made.
       const rest = block.fill({ "npm install --global ./quorumfs-[0-9]*.tgz": "" });
       await Promise.all([host(11), host(12), host(13), host(14)].map((machine) => machine.run(rest)));
     });

@@ -29,7 +29,7 @@ export function describeServices(installation: Installation): void {
     };
 
     step(page, "systemd-sysusers", "install, and start the services", async (block) => {
-      // The hosts use the shared installation, which was made by the same line in the README.
+      // Skip the install: the hosts use the shared installation, which the same README line has made.
       const install = block.fill({ "npm install --global ./quorumfs-[0-9]*.tgz": "" });
       await Promise.all(machines().map((machine) => machine.run(install)));
       const start = (machine: Host, name: string, unit: string, settings: Readonly<Record<string, string>>) =>
