@@ -243,7 +243,10 @@ export function drawMovingPlan(seed: number, quorum: QuorumSettings): HistoryPla
   return withGuesses(drawPlan(seed, { ...usualRanges, ...profile, quorum }));
 }
 
-/** As {@link drawMovingPlan}, but each move may change N. No data is lost or damaged, which N = 1 cannot survive. */
+/**
+ * As {@link drawMovingPlan}, but each move may change N. It has no faults that lose or damage data, since N = 1 could
+ * not survive them.
+ */
 export function drawResizingPlan(seed: number, quorum: QuorumSettings): HistoryPlan {
   const plan = drawMovingPlan(seed, quorum);
   const prng = new Prng(seed ^ 0x7f4a7c15);

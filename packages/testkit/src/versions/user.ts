@@ -69,7 +69,8 @@ export class VersionUser {
     else if (kind === "delete") await this.#delete(file);
     else if (kind === "list" || !target || (kind === "purge" && known.length <= versionsKept)) await this.#list();
     else if (kind === "purge") await this.#purge(file, target);
-    // Skip null versions, since the id `null` may refer to another version by now, and markers, which have no content.
+    // Read the current version instead of a null version, whose id may have been reused, or a marker, which has no
+    // content.
     else if (target.isNull || target.value === markerValue) await this.#read(file, "current");
     else if (kind === "restore") await this.#restore(file, target);
     else if (kind === "amend") await this.#amend(file, target.id);

@@ -24,7 +24,7 @@ export class Installation {
 
   async make(): Promise<void> {
     if (!existsSync(this.package)) await this.#packAndInstall();
-    // A kept installation is used to run a few tests at a time, which may not need these installs.
+    // Skip the extra installs for a kept installation, which is used to run a few tests that may not need them.
     if (kept === undefined) this.#installing = this.#installFurther();
   }
 

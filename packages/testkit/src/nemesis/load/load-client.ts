@@ -177,7 +177,10 @@ export class LoadClient {
     });
   }
 
-  /** Each entry and each absence held at some instant during the call, so a listing counts as one read per file. */
+  /**
+   * A listing counts as one read per file, since each file's presence or absence was true at some instant during the
+   * call.
+   */
   #list({ file: directory, timeoutMs }: Planned): Promise<Ending> {
     const { api, task } = this.#options;
     const files = task.files.directories.find(({ name }) => name === directory)?.files ?? [];

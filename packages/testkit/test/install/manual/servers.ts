@@ -169,7 +169,7 @@ export function describeServers(installation: Installation): void {
     } else notRun(page, "nft add table", "nft is not installed");
 
     test(
-      "a setting that one of its processes rejects ends the server with code 2",
+      "the server exits with code 2 if one of its processes rejects a setting",
       async () => {
         expect(await host(13).attempt("quorumfs-server --data-dir other --capacity much")).toMatchObject({
           code: 2,

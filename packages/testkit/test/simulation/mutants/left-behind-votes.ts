@@ -42,7 +42,7 @@ export function voteThatIsReplayed(seed: number): HistoryPlan {
 
 /**
  * All replicas move. Node 3 has taken over, and reads while the layout is joint. It waits for two nodes that do not
- * answer. By the time it gives up, it is the only node without the vote that its write-back can reach.
+ * answer. When it gives up, its write-back can reach only one node that lacks the vote: node 3 itself.
  */
 export function voteThatIsWrittenBack(seed: number): HistoryPlan {
   const random = new Prng(seed);
