@@ -38,6 +38,16 @@ export const supernode: Dashboard = {
       ],
     },
     {
+      title: "Erasure coding",
+      panels: [
+        plain("Shards", "shard_bytes", "bytes", "shards"),
+        plain("Not yet stored as asked", "coding_backlog_bytes", "bytes", "{{state}}"),
+        plain("Chunks that lack shards", "degraded_chunks", "short", "spare: {{spare}}"),
+        plain("Bytes that lack shards", "degraded_bytes", "bytes", "spare: {{spare}}"),
+        plain("Crowded schemes", "schemes_crowded", "short", "schemes"),
+      ],
+    },
+    {
       title: "Layout",
       panels: [
         plain("Partitions", "partitions", "short", "{{state}}"),
