@@ -179,7 +179,7 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
   start(): Effects<MutationOutcome> {
     const { kept, mayHaveRun, seemsNew } = this.#request;
     if (seemsNew && !kept) return this.#prepareHere();
-    // Skip the cached promise on a retry, which must ask all replicas what its earlier attempt left behind. Also skip
+    // Skip the kept promise on a retry, which must ask all replicas what its earlier attempt left behind. Also skip
     // one that is known to be superseded, since using it would only make the outcome unknown.
     if (!kept || mayHaveRun || this.#highestCounter > kept.next.counter) return this.#prepare();
     this.#ballot = kept.next;

@@ -23,7 +23,7 @@ describe("cluster store", () => {
     expect(open(disk.crash()).view).toMatchObject({ revision: 4, layoutNumber: 2 });
   });
 
-  it("permanently marks the store once a bucket is versioned, and refuses a newer format", async () => {
+  it("permanently marks the store once a bucket is versioned or coded, and refuses a newer format", async () => {
     const disk = new MemoryDisk();
     const holdings = new SealedTable(disk.table("holdings"));
     const bucket = Bucket.fromPartial({ id: 1, name: "docs", readQuorum: 2, writeQuorum: 2 });
@@ -33,8 +33,11 @@ describe("cluster store", () => {
     await open(disk).install(cluster(6));
     const [{ key, value }] = holdings.entries();
     expect([...value]).toEqual([2]);
+    await open(disk).install({ ...cluster(7), buckets: [{ ...bucket, store: { afterMs: 0, classes: [] } }] });
+    await open(disk).install({ ...cluster(8), buckets: [{ ...bucket, versioning: Versioning.VERSIONING_ENABLED }] });
+    expect([...holdings.get(key)]).toEqual([3]);
     checkStoreFormat(disk);
-    await disk.commit([holdings.write(key, Uint8Array.of(3))]);
+    await disk.commit([holdings.write(key, Uint8Array.of(4))]);
     expect(() => checkStoreFormat(disk)).toThrow("start a newer release");
   });
 

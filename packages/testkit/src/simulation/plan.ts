@@ -179,7 +179,7 @@ function within(prng: Prng, [low, high]: readonly [low: number, high: number]): 
 }
 
 function drawClient(prng: Prng, ranges: PlanRanges, coordinators: number): PlannedClient {
-  // Most clients stay with one coordinator, as with real routing. Cached promises are only used then.
+  // Most clients stay with one coordinator, as with real routing. Kept promises are only used then.
   const favourite = prng.below(coordinators);
   const loyalty = prng.pick([0, 0.5, 0.9]);
   const operations = Array.from({ length: within(prng, ranges.operationsPerClient) }, (): PlannedOperation => {

@@ -29,7 +29,7 @@ import type { VoteLedger } from "./vote-ledger.js";
 /** The rules that the coordinator applies around the state machines. A mutation test disables one. */
 export interface CoordinatorRules {
   readonly countsIncarnations: boolean;
-  /** Cached promises are dropped when the layout changes. */
+  /** Kept promises are dropped when the layout changes. */
   readonly keepsWithinLayout: boolean;
   /** An unknown outcome under an older layout stays unknown, even if a later attempt under a newer one fails. */
   readonly doubtsOutlastLayouts: boolean;
