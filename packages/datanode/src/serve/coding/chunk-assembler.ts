@@ -2,7 +2,6 @@
  * Reads the chunks of erasure-coded buckets, wherever their copies and shards are. A node that has the wanted blocks
  * serves them from its disk. Any other node fetches them, and decodes those of a missing shard.
  */
-import { Buffer } from "node:buffer";
 import {
   assert,
   blockBytes,
@@ -13,13 +12,14 @@ import {
   invalidArgument,
   type NodeId,
   QuorumError,
+  sameScheme,
   type Scheme,
   Semaphore,
   shardBytes,
   shardsByScheme,
   sizeOfShard,
 } from "@quorumfs/core";
-import { computeShards, crc32c } from "@quorumfs/platform";
+import { computeShards, crc32c, plainBuffers } from "@quorumfs/platform";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { ChunkContent, ChunkDigest, StoredPiece } from "../../store/chunks/chunk.js";
 import type { ChunkKey } from "../../store/chunks/chunk-key.js";
@@ -57,7 +57,7 @@ interface Range {
 
 interface AssemblyTerms {
   readonly expected?: ChunkContent | undefined;
-  /** Recently reported pieces, which make a search unnecessary. */
+  /** Pieces that are probably there, which make a search unnecessary. */
   readonly known?: readonly ReportedPiece[];
   readonly signal: CancelSignal;
 }
@@ -107,13 +107,18 @@ export class ChunkAssembler {
       if (QuorumError.from(thrown).code === "invalid_argument") throw thrown;
     }
     const rest = { offset, length: range.length && range.offset + range.length - offset };
-    const { offset: start, data, digest } = await this.#assemble(chunk, rest, { signal });
+    const { offset: start, data, digest } = await this.#assemble(chunk, rest, { known: this.#guess(chunk), signal });
     const chunkChecksums = Uint32Array.from(digest.blocks);
+    let unsent = Math.ceil(data.length / pieceBytes);
+    const release = (): void => {
+      unsent -= 1;
+      if (unsent === 0) plainBuffers.giveBack(data);
+    };
     for (let at = 0; at < data.length; at += pieceBytes) {
       const piece = data.subarray(at, at + pieceBytes);
       const first = (start + at) / blockBytes;
       const checksums = digest.blocks.slice(first, first + Math.ceil(piece.length / blockBytes));
-      yield { offset: start + at, data: piece, checksums, chunkChecksums };
+      yield { offset: start + at, data: piece, checksums, chunkChecksums, release };
     }
   }
 
@@ -153,6 +158,21 @@ export class ChunkAssembler {
     return undefined;
   }
 
+  /** If this node has its shard, the other holders that are up most likely have theirs, and need not be asked first. */
+  #guess(chunk: ChunkKey): readonly ReportedPiece[] {
+    const { chunks, store, isLocal } = this.#options;
+    const places = shardPlacesOf(store.view, chunk);
+    for (const own of places.filter(({ node }) => isLocal(node))) {
+      const whole = chunks.pieces.readable({ ...chunk, shard: own.shard })?.whole;
+      if (!whole) continue;
+      const common = { chunk: 0, size: whole.size, crc32c: checksumOfBlocks(whole), blockCrc32c: [...whole.blocks] };
+      return places
+        .filter(({ node, shard }) => sameScheme(shard, own.shard) && store.view.nodes.get(node)?.state === "up")
+        .map(({ node, shard }) => ({ ...common, node, shard, kept: true }));
+    }
+    return [];
+  }
+
   #assemble(chunk: ChunkKey, range: Range, terms: AssemblyTerms): Promise<Blocks> {
     const { store } = this.#options;
     const { expected, signal } = terms;
@@ -180,8 +200,9 @@ export class ChunkAssembler {
         try {
           return await this.#assembleFrom(tried, range, read);
         } catch (thrown) {
-          const isOver = signal.aborted || usable === tried || (searches >= searchesMax && !isReadable(usable));
-          if (isOver) throw thrown;
+          // Every piece was delivered, so the request or the result is at fault.
+          if (usable === tried) usable = [];
+          if (signal.aborted || (searches >= searchesMax && !isReadable(usable))) throw thrown;
         }
       }
     }, signal);
@@ -196,7 +217,7 @@ export class ChunkAssembler {
     assert(source !== undefined, "the pieces must suffice to read their chunk");
     const { size } = source;
     const { start, end } = blocksOf(range, size);
-    const attempt = { offset: start, data: Buffer.allocUnsafeSlow(end - start), size, read };
+    const attempt = { offset: start, data: plainBuffers.take(end - start), size, read };
     if (!copy && group) await fillFromShards(attempt, group.scheme, group.shards);
     const digest = { size, blocks: copy ? await read(copy, start, attempt.data) : source.blockCrc32c };
     const blocks = { offset: start, data: attempt.data, digest };
@@ -237,6 +258,7 @@ async function fillFromShards(
   const to = Math.max(...lost.map((part) => part.from + part.target.length));
   const lengthIn = (number: number) => Math.max(0, Math.min(to, sizeOfShard({ ...scheme, number }, size)) - from);
   const inputs = new Map<number, Uint8Array>();
+  const borrowed: Uint8Array[] = [];
   const reads: Promise<unknown>[] = [];
   const fetch = (number: number, start: number, target: Uint8Array): void => {
     const piece = shards.get(number);
@@ -249,7 +271,8 @@ async function fillFromShards(
   }
   for (const number of lost.length > 0 ? shards.keys() : []) {
     if (inputs.size >= scheme.data || inputs.has(number)) continue;
-    const input = Buffer.allocUnsafeSlow(lengthIn(number));
+    const input = plainBuffers.take(lengthIn(number));
+    borrowed.push(input);
     inputs.set(number, input);
     fetch(number, from, input);
   }
@@ -260,6 +283,7 @@ async function fillFromShards(
     const aligned = [...inputs].map(([number, input]) => [number, input.subarray(part.from - from)] as const);
     computeShards(scheme, new Map(aligned), new Map([[part.number, part.target]]));
   }
+  for (const input of borrowed) plainBuffers.giveBack(input);
 }
 
 function isIntact({ offset, data, digest }: Blocks): boolean {
