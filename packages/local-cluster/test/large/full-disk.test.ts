@@ -42,7 +42,7 @@ describe("disk full", () => {
       expect([index, same((await client.get(`files/${index}`)).content, content)]).toEqual([index, "same"]);
     }
     // A chunk that it refused while others were arriving may still fit, and is fetched later.
-    await cluster.waitUntil("it tells that it is full", async () =>
+    await cluster.waitUntil("node 1 reports that it is full", async () =>
       (await client.nodes()).some(({ id, load }) => id === 1 && load?.full === true),
     );
     expect(cluster.nodes.every(({ running }) => running)).toBe(true);
@@ -53,13 +53,14 @@ describe("disk full", () => {
   test("on all nodes fails the upload and keeps the old version; deletes free space without a restart", async () => {
     const dataDir = await directoryWith(["."], 192 * mebibyte);
     if (dataDir === undefined) return;
-    // The three nodes share a volume and cannot see each other's reservations, so leave headroom.
+    // The three nodes share a volume and cannot see each other's reservations, so together they may write far into
+    // the reserve of 58 MiB. Deleting files/b frees 84 MiB, which makes room for files/c however far they went.
     const cluster = await startCluster({ nodes: 3, dataDir, dataNode: { retireAfterMs: 1000, fullBelow: 0.3 } });
     cleanUp.push(() => cluster.close());
     const client = await cluster.client();
     const old = sample(5 * mebibyte, 1);
     await client.put("files/a", old);
-    await client.put("files/b", sample(12 * mebibyte, 5));
+    await client.put("files/b", sample(28 * mebibyte, 5));
     const huge = sample(96 * mebibyte, 2);
     const refused = { code: "resource_exhausted" };
     const unfinished = async () => (await client.uploads.list("files")).uploads;
