@@ -43,7 +43,7 @@ export interface AccessRequest {
   readonly path?: string | undefined;
 }
 
-/** Stands for all buckets in a rule. */
+/** The wildcard that matches every bucket in a rule. */
 export const everyBucket = "*";
 
 export function isAllowed(rules: readonly AccessRule[], { right, bucket, path = "" }: AccessRequest): boolean {

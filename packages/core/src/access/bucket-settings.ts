@@ -19,15 +19,15 @@ import { checkTags, demand, hasOnly, isListOf } from "./document-checks.js";
 export const publicAcls = ["public-read", "public-read-write", "authenticated-read"] as const;
 export type PublicAcl = (typeof publicAcls)[number];
 
-/** Limits what ACLs and the policy can open. It does not limit the rules of the key `anonymous`. */
+/** Limits the access that ACLs and the policy can grant. It does not limit the rules of the key `anonymous`. */
 export interface PublicAccessBlock {
   /** Requests that set a public ACL are refused. */
   readonly blockPublicAcls: boolean;
-  /** The ACLs of the bucket and its objects open nothing. */
+  /** The ACLs of the bucket and its objects are ignored. */
   readonly ignorePublicAcls: boolean;
   /** A new policy with a statement for everybody is refused. */
   readonly blockPublicPolicy: boolean;
-  /** The policy's statements for everybody open nothing. */
+  /** The policy's statements for everybody are ignored. */
   readonly restrictPublicBuckets: boolean;
 }
 

@@ -92,7 +92,7 @@ export interface Expiry {
   readonly atMs: number;
 }
 
-/** Tells when the enabled rules remove something. Where several apply, the earliest wins. */
+/** Computes when the enabled rules remove a file, a version or an upload. Where several apply, the earliest wins. */
 export class LifecyclePolicy {
   readonly rules: readonly LifecycleRule[];
   readonly #dayMs: number;

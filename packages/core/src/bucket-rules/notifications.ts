@@ -19,7 +19,7 @@ export interface NotificationRule {
   readonly events: readonly NotificationEvent[];
   readonly prefix?: string;
   readonly suffix?: string;
-  /** The region in the ARN that an S3 client gave. It has no effect, but reads back. */
+  /** The region in the ARN that an S3 client gave. It has no effect, and is only stored to be returned. */
   readonly region?: string;
 }
 

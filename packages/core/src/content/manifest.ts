@@ -82,7 +82,7 @@ export function* chunksOf(
     const { upload, first, chunkBytes, lastBytes, checksums } = extent;
     const bytes = extentBytes(extent);
     if (start >= end) return;
-    // Skips what lies before the range without walking through it.
+    // Skip the chunks before the range without iterating over them.
     const skipped = Math.min(checksums.length, Math.max(0, Math.floor((range.offset - start) / chunkBytes)));
     for (let at = skipped; at < checksums.length; at += 1) {
       const fileOffset = start + at * chunkBytes;

@@ -150,7 +150,9 @@ function proofSentence({
   }
 }
 
-/** Describes replicas that have promised a ballot above all accepted ones, which means that a round was started there. */
+/**
+ * Describes replicas that have promised a ballot above all accepted ones, which means that a round was started there.
+ */
 function promiseSentences(explained: Explained): readonly string[] {
   const { finding } = explained.judgement;
   const { promised, by } = highestPromise(explained);

@@ -6,7 +6,7 @@
 
 /** The nodes, by index, and the moves that are possible between them. */
 export interface Exchange {
-  /** How many each node holds now; `give` keeps this up to date. */
+  /** How many replicas each node holds now; `give` keeps this up to date. */
   readonly counts: readonly number[];
   /** The ideal share of each node; the node furthest from it goes first. */
   readonly ideals: readonly number[];

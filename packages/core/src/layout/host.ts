@@ -1,5 +1,5 @@
 /**
- * DataNodes on one host, such as one for each disk, fail together even if nobody gave them a machine name.
+ * DataNodes on one host, such as one for each disk, fail together even if they were given no machine name.
  *
  * A host is identified by the address that its DataNodes advertise. Every release reports that, it survives a reboot, and
  * it differs between cloned virtual machines, which share their host name and machine id. `--machine` overrides it.

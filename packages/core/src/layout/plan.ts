@@ -93,8 +93,8 @@ class Draft {
     const zones = [...spread.keys()];
     const machines = byMachine(this.#nodes);
     this.#machineOf = this.#nodes.map((node) => machines.findIndex((siblings) => siblings.includes(node)));
-    // While a machine restarts in another zone, its nodes report different zones. The first node's counts, as for the
-    // shares.
+    // While a machine restarts in another zone, its nodes report different zones. Use the first node's zone, as the
+    // shares do.
     this.#zoneOf = this.#machineOf.map((machine) => zones.indexOf(machines[machine]?.[0].zone ?? ""));
     this.#spread = [...spread.values()];
     this.#draws = Float64Array.from({ length: current.length * nodes.length }, (_, index) => {
@@ -328,7 +328,9 @@ class FirstReplicas {
     for (const [partition, [first]] of this.members.entries()) if (first !== undefined) this.#add(first, partition);
   }
 
-  /** Replaces a departed first replica with the one that coordinates least. */
+  /**
+   * Replaces a departed first replica with the member that is first for the fewest partitions, relative to its share.
+   */
   choose(partition: number): void {
     const [first, ...others] = this.members[partition] ?? [];
     if (first === undefined) return;

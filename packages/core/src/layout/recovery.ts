@@ -7,7 +7,7 @@ import { type QuorumSettings, quorumsFor } from "../quorum/quorum.js";
 export interface Recovery {
   /** The layout that began the last recovery. */
   readonly layout: number;
-  /** Ballot counters are above this from that layout on, and were below it before. */
+  /** Ballot counters are above this value from that layout on, and were below it before. */
   readonly counterBase: number;
   /** The nodes that were declared lost, in this and all earlier recoveries. */
   readonly lostNodes: readonly number[];

@@ -19,7 +19,7 @@ import { type Domain, shardShares, shardSpread } from "./shard-spread.js";
 export interface ShardPlanOptions extends Omit<PlanOptions, "current"> {
   readonly scheme: Scheme;
   readonly partitions: number;
-  /** The nodes of the scheme's present table, if it has one. */
+  /** The nodes of the scheme's current table, if it has one. */
   readonly current?: readonly number[] | undefined;
 }
 

@@ -66,7 +66,7 @@ interface Cursor {
   next: number;
   /** The entry at the path that is being decided, if the page has one. */
   entry: RangeEntry | undefined;
-  /** The common prefix whose rest this page has skipped, once the cursor has reached one. */
+  /** The common prefix whose remaining paths this page skipped, once the cursor has reached it. */
   skipped: string | undefined;
 }
 

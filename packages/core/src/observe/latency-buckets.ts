@@ -24,7 +24,7 @@ export function latencyBoundMs(bucket: number): number {
 /**
  * @param counts by bucket; those missing at the end are 0
  * @param share from 0 to 1: 0.99 for the 99th percentile
- * @returns ms; undefined if nothing was counted. Interpolates linearly within a bucket.
+ * @returns the latency in ms, interpolated linearly within its bucket; undefined if nothing was counted
  */
 export function latencyPercentile(counts: readonly number[], share: number): number | undefined {
   const total = counts.reduce((sum, count) => sum + count, 0);

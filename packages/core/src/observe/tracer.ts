@@ -24,7 +24,7 @@ export interface Span {
   /** W3C Trace Context, to pass to calls made on behalf of this span. */
   readonly traceparent: string;
   child(name: string, options?: SpanOptions): Span;
-  /** Something that happened at an instant. */
+  /** Records a point-in-time event. */
   event(name: string, attributes?: SpanAttributes): void;
   set(attributes: SpanAttributes): void;
   /** Call once. @param error why it failed */

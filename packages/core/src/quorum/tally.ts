@@ -9,7 +9,8 @@ export type TallyResult = "pending" | "won" | "lost";
 export class Tally {
   readonly #voters: Electorate;
   readonly #kind: QuorumKind;
-  // Arrays: with at most replicasMax entries they are quicker than sets, and each round of each operation has a tally.
+  // Arrays, not sets: they are faster for at most `replicasMax` entries, and every round of every operation has a
+  // tally.
   readonly #ayes: NodeId[] = [];
   readonly #noes: { readonly node: NodeId; readonly reason: string }[] = [];
 

@@ -22,8 +22,8 @@
  * brings it a copy. A lost promise beside an intact record is replaced by the highest that the ceiling allows, and a
  * lost floor by the ceiling itself. Both only make the replica refuse more than it must.
  *
- * Rejected alternative: two identity rounds, so far apart that no forgotten promise can span the gap. That needs no
- * ceiling, but it assumes what "cannot have happened", and each repair would use up the margin.
+ * Rejected alternative: two identity rounds whose ballots are so far apart that no forgotten promise could lie beyond
+ * the gap. That needs no ceiling, but it relies on an assumed bound, and each repair would use up the margin.
  */
 import type { Ballot } from "./ballot.js";
 

@@ -48,7 +48,7 @@ export type CommonOutcome =
       readonly got: number;
       readonly nodes: readonly NodeFailure[];
     }
-  /** Other coordinators kept overtaking this one; nothing was changed by this attempt. */
+  /** Other coordinators kept preempting this one with higher ballots; this attempt changed nothing. */
   | { readonly kind: "contended" }
   /** A replica follows a newer layout; nothing is known to have been changed unless `mayHaveRun`. */
   | { readonly kind: "stale_layout"; readonly layout: number; readonly mayHaveRun: boolean }

@@ -4,7 +4,7 @@ import { type Ballot, compareBallots, isZeroBallot, sameBallot, zeroBallot } fro
 import type { ReplicaState } from "./messages.js";
 import { type Value, hasContent } from "./value.js";
 
-/** What a set of replies says about a file. */
+/** The combined result of several replicas' replies about a file. */
 export interface Finding {
   /** The highest ballot at which any of the replicas accepted a value; zero if none did. */
   readonly accepted: Ballot;

@@ -121,8 +121,8 @@ export type MutationOutcome =
    */
   | { readonly kind: "unproven"; readonly version: number }
   /**
-   * The file is not what the update was planned for, or it is versioned and needs an update. Every later write to it has a
-   * counter above `counter`. Unless `mayHaveRun`, nothing has changed.
+   * The file is not in the state that the update was planned for, or it is versioned and accepts only updates. Every
+   * later write to it has a counter above `counter`. Unless `mayHaveRun`, nothing has changed.
    */
   | { readonly kind: "outdated"; readonly counter: number; readonly mayHaveRun: boolean }
   | CommonOutcome;
@@ -163,7 +163,7 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
   #proposal: Proposal | undefined;
   /** Whether a replica has reported a higher promise than ours in this round. */
   #overtaken = false;
-  /** The last value of ours that was sent. */
+  /** The last value that this mutation proposed. */
   #sent: Value | undefined;
   /**
    * The counter of the first ballot at which our value was sent. From then on, it may be chosen without our knowledge.
@@ -340,7 +340,8 @@ export class Mutation implements RegisterOperation<MutationOutcome> {
   }
 
   #onLost(): Effects<MutationOutcome> {
-    // No coordinator overtook us, so the nodes are unavailable. We have sent no value, so it is safe to fail at once.
+    // No other coordinator preempted us, so the nodes are unavailable. We have sent no value, so it is safe to fail at
+    // once.
     if (!this.#overtaken && this.#phase === "prepare" && !this.#inDoubt) return this.#giveUp("too few nodes answered");
     return this.#retry();
   }

@@ -5,8 +5,8 @@
  *    └─R replies, not known, stragglers given a chance─▶ write back ─W votes─▶ done
  *                                                            └─too many NACKs─▶ identity round (a Mutation) ─▶ done
  *
- * Not drawn: replies from both sides of a tombstone's collection lead to the identity round as well; so does any value
- * that is not known to be chosen while the partition moves.
+ * Not drawn: a mix of replies from before and after a tombstone's collection also leads to the identity round, as does
+ * any value that is not known to be chosen while the partition moves.
  *
  * Returning a value that is not yet chosen is the classic mistake here: the next read might not see it any more. So
  * what is not known to be chosen is written back first (Attiya, Bar-Noy, Dolev 1995), at its own ballot, without asking

@@ -11,10 +11,7 @@ export interface RequestMark {
 /** How many of its last mutations a value remembers. */
 export const ringSizeMax = 8;
 
-/**
- * Where a value's bytes are. Replies carry version numbers rather than content: replicas answer `omitted` unless they
- * were asked for the content.
- */
+/** A value's content. Replicas answer `omitted` unless they were asked for it, so that replies stay small. */
 export type Content =
   | { readonly kind: "inline"; readonly bytes: Uint8Array }
   | { readonly kind: "manifest"; readonly bytes: Uint8Array }

@@ -189,7 +189,7 @@ function reinstate({ head }: History, { entry, nullId, isHeadCopied }: Reinstate
   return { update, copiesHead: before.id !== 0 && newest !== head && !isHeadCopied };
 }
 
-/** The head that makes an existing version current. It keeps its id. */
+/** Builds the head that makes an existing version current. The version keeps its id. */
 function promoted(version: Value, ballot: Ballot, changed: Partial<VersionBlock>): Omit<Value, "ring"> {
   const block = { ...blockOf(version), ...changed };
   const body = block.isMarker ? tombstoneAt(ballot, version.modifiedAtMs) : versionOf(version, ballot);

@@ -81,7 +81,7 @@ describe("explaining a verdict in sentences", () => {
     expect(writeNeeds(none)).toMatch(/so 1 more can fail\.$/);
   });
 
-  test("content that is damaged everywhere cannot be read, whatever the vote says", () => {
+  test("says that a file cannot be read if its content is damaged on every replica", () => {
     const all = explained([holds(ballot(5)), holds(ballot(5)), silent]);
     expect(readNeeds({ ...all, contentDamaged: [n1, n2] })).toContain("cannot be read until one is repaired");
     expect(readNeeds({ ...all, contentDamaged: [n1] })).toContain("the content comes from node 2");

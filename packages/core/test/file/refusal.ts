@@ -1,7 +1,7 @@
 import { expect } from "@jest/globals";
 import { QuorumError } from "../../src/index.js";
 
-/** The message with which `check` refuses what a user gave. */
+/** Returns the message of the error that `check` throws for invalid input. */
 export function refusal(check: () => unknown): string {
   try {
     check();

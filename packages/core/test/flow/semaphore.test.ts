@@ -19,7 +19,7 @@ describe("semaphore", () => {
     const large = enter("large", 8);
     const small = enter("small", 1);
     await settle();
-    // There would be room for the small one.
+    // The small request would fit, but must not overtake.
     expect(entered).toEqual(["first"]);
     first();
     first();

@@ -91,7 +91,7 @@ describe("shares", () => {
     expect([...shares.values()].map(Math.round)).toEqual([1024, 341, 341, 341]);
   });
 
-  test("three zones and three replicas: each zone holds one of each partition, however small it is", () => {
+  test("with three zones and three replicas, each zone holds every partition, however small it is", () => {
     const zones = ["a", "a", "a", "b", "b", "c"];
     const shares = sharesOf(
       nodes(6, (id) => ({ zone: zones[id - 1] ?? "" })),
@@ -100,7 +100,7 @@ describe("shares", () => {
     expect([...shares.values()].map(Math.round)).toEqual([341, 341, 341, 512, 512, 1024]);
   });
 
-  test("two zones and three replicas: the larger one holds two of most", () => {
+  test("with two zones and three replicas, the larger zone holds two replicas of most partitions", () => {
     const among = nodes(6, (id) => ({ zone: id <= 4 ? "a" : "b" }));
     expect([...zoneSpread(among, 3)]).toEqual([
       ["a", { min: 1, max: 2 }],
@@ -263,7 +263,7 @@ describe("machines with several nodes", () => {
     expect(Object.fromEntries(heldBy(after))).toEqual({ 1: 512, 2: 1024, 3: 1024, 4: 512 });
   });
 
-  test("replicas wait for a node that is down rather than share a machine", () => {
+  test("a node that is down still gets replicas if they would otherwise share a machine", () => {
     const left = on("aabbcc").slice(0, 5);
     const noMore = new Set([nodeId(5)]);
     expectSpread(planLayout({ current: first(on("aabbcc")), nodes: left, replicas: 3, noMore }), left, 3);

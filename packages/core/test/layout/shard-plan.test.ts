@@ -78,14 +78,14 @@ test("a node that is down gets no new slots while others can take them", () => {
   expect(tally(after.nodes).get(20)).toBeLessThanOrEqual(tally(before.nodes).get(20));
 });
 
-test("shards spread over zones, but never at the cost of too many on one machine", () => {
+test("shards spread over zones, unless that would put too many on one machine", () => {
   const zones = ["a", "a", "b", "b", "c", "c", "c", "c"];
   const zoneOf = (id) => zones[machineOf(id) - 1];
   expect(most(plan("4+2", cluster([1, 1, 1, 1, 1, 1, 1, 1], { zones })), zoneOf)).toBe(2);
   expect(most(plan("4+2", cluster([4, 1, 1, 1, 1, 1], { zones: ["a"] })), machineOf)).toBe(1);
 });
 
-test("a table is crowded only if a machine failure would destroy its shards but not N copies", () => {
+test("a table is crowded only if a machine failure would lose a coded chunk, but not one with N copies", () => {
   expect(plan("4+2", cluster([3, 3]), { replicas: 2 }).crowded).toBe(true);
   expect(plan("4+2", cluster([3, 3]), { replicas: 1 }).crowded).toBe(false);
   expect(plan("4+2", cluster([6]), { replicas: 1 }).crowded).toBe(false);

@@ -31,7 +31,7 @@ function listPage(paths: readonly string[], query: ListQuery, rangeLimit: number
 describe("list assembly", () => {
   const paths = ["a", "b/1", "b/2", "b/3", "c", "d/1", "e"];
 
-  it("a page that holds everything is the last one", () => {
+  it("a page that holds all files is the last one", () => {
     expect(listPage(paths, everything, 100)).toMatchObject({ files: paths, nextAfter: "" });
   });
 

@@ -62,12 +62,12 @@ describe("range merge (N=3 R=2 W=2)", () => {
     ]);
   });
 
-  it("a damaged record abstains: two of three still decide", () => {
+  it("two intact replicas settle a file whose third record is damaged", () => {
     const damaged: RangeEntry = { kind: "corrupt", path: "a" };
     expect(summary(pages(page([damaged]), page([record("a", 4)]), page([record("a", 4)])))).toEqual(["a:live"]);
   });
 
-  it("a damaged record abstains: one of two does not decide", () => {
+  it("one intact and one damaged record do not settle a file", () => {
     const damaged: RangeEntry = { kind: "corrupt", path: "a" };
     expect(summary(pages(page([damaged]), page([record("a", 4, { committed: 4 })])))).toEqual(["a:unknown"]);
   });
@@ -81,7 +81,7 @@ describe("range merge (N=3 R=2 W=2)", () => {
     expect(summary(held)).toEqual([]);
   });
 
-  it("a node that may have erased something newer cannot confirm a version: the file has to be read", () => {
+  it("a file needs a read if one of the nodes may have erased a newer version", () => {
     const told = record("a", 4, { committed: 4 });
     expect(summary(pages(page([told]), page([], Infinity, 3)))).toEqual(["a:live"]);
     expect(summary(pages(page([told]), page([], Infinity, 4)))).toEqual(["a:unknown"]);

@@ -48,9 +48,9 @@ describe("range merge of pages that skip the rest of a common prefix (N=3 R=2 W=
 
 describe("listing directories when replicas skip common prefixes", () => {
   interface Cell {
-    /** What W nodes voted for. */
+    /** The chosen value. */
     readonly chosen: "live" | "tombstone" | "nothing";
-    /** What the node that missed the write holds instead. */
+    /** The stale value on the node that missed the write. */
     readonly missed: "live" | "tombstone" | "nothing";
     /** The node that missed the write; 4 if none did. */
     readonly missedBy: number;

@@ -65,7 +65,7 @@ describe("request ring", () => {
     );
   });
 
-  test("never claims that a mutation did not run if a tombstone's collection erased its trace", () => {
+  test("never rules out a mutation whose mark was erased with a collected tombstone", () => {
     fc.assert(
       fc.property(anyMarks, fc.integer({ min: 1, max: 30 }), (marks, floor) => {
         const since = marks.map((mark) => (isRefusal(mark) ? mark : { ...mark, counter: mark.counter + floor }));

@@ -79,7 +79,7 @@ test("any R members detect a chosen value, and never copy an older or unchosen o
       const sound = [...answers.values()].filter(({ kind }) => kind !== "corrupt").length;
       expect(takeover.kind === "short").toBe(sound < read);
       if (takeover.kind === "short") return;
-      // The dumb oracle: no two values have W votes here, since each member has its last vote only.
+      // A naive oracle: no two values have W votes here, since each member has only its last vote.
       const chosen = [3, 2, 1].find((vote) => votes.filter((one) => one >= vote).length >= write);
       if (chosen !== undefined) expect(takeover.kind).not.toBe("nothing");
       if (takeover.kind !== "chosen") return;

@@ -103,7 +103,7 @@ test("files spread evenly over the sub-ranges", () => {
     const subRange = subRangeOf(fileHashOf(keyOf(1, `dir-${index % 10}/file-${index}`)));
     counts[subRange] = (counts[subRange] ?? 0) + 1;
   }
-  // 64 on average; six standard deviations off would be 48.
+  // The mean is 64, and six standard deviations are 48.
   expect(Math.min(...counts)).toBeGreaterThan(64 - 48);
   expect(Math.max(...counts)).toBeLessThan(64 + 48);
 });
