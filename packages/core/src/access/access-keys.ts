@@ -33,7 +33,7 @@ export class AccessKeys {
    */
   find(accessKey: string, wallMs: number): AccessCredential | undefined {
     const credential = this.#credentials.get(accessKey);
-    return credential && this.#isGood(credential, wallMs) ? credential : undefined;
+    return credential && this.#isValid(credential, wallMs) ? credential : undefined;
   }
 
   /**
@@ -43,7 +43,7 @@ export class AccessKeys {
    */
   named(name: string, issuedAtMs: number, wallMs: number): AccessCredential | undefined {
     for (const credential of this.#credentials.values()) {
-      if (credential.name !== name || !this.#isGood(credential, wallMs)) continue;
+      if (credential.name !== name || !this.#isValid(credential, wallMs)) continue;
       if (issuedAtMs > this.#revokedAtMs(credential)) return credential;
     }
     return undefined;
@@ -54,7 +54,7 @@ export class AccessKeys {
     return this.#anonymousRules;
   }
 
-  #isGood(credential: AccessCredential, wallMs: number): boolean {
+  #isValid(credential: AccessCredential, wallMs: number): boolean {
     const { isEnabled, createdAtMs, expiresAtMs } = credential;
     if (!isEnabled || (expiresAtMs !== undefined && wallMs >= expiresAtMs)) return false;
     const revokedAtMs = this.#revokedAtMs(credential);

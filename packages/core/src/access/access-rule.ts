@@ -47,7 +47,9 @@ export interface AccessRequest {
 export const everyBucket = "*";
 
 export function isAllowed(rules: readonly AccessRule[], { right, bucket, path = "" }: AccessRequest): boolean {
-  return rules.some((rule) => rule.rights.includes(right) && isAbout(rule, bucket) && path.startsWith(rule.prefix));
+  return rules.some(
+    (rule) => rule.rights.includes(right) && coversBucket(rule, bucket) && path.startsWith(rule.prefix),
+  );
 }
 
 export function isAllowedInCluster(rules: readonly AccessRule[], right: ClusterRight): boolean {
@@ -56,10 +58,10 @@ export function isAllowedInCluster(rules: readonly AccessRule[], right: ClusterR
 
 /** Whether any rule applies to the bucket; if so, the key may know that it exists. */
 export function isBucketVisible(rules: readonly AccessRule[], bucket: string): boolean {
-  return rules.some((rule) => isAbout(rule, bucket) && bucketRights.some((right) => rule.rights.includes(right)));
+  return rules.some((rule) => coversBucket(rule, bucket) && bucketRights.some((right) => rule.rights.includes(right)));
 }
 
-function isAbout(rule: AccessRule, bucket: string): boolean {
+function coversBucket(rule: AccessRule, bucket: string): boolean {
   if (rule.bucket !== everyBucket) return rule.bucket === bucket;
   // Internal buckets need `operate`. That grants nothing extra: such a key could create a key for them anyway.
   return !isInternalBucket(bucket) || rule.rights.includes("operate");

@@ -105,8 +105,8 @@ function proofOf(finding: Finding, replies: ReadonlyMap<NodeId, ReplicaState>, v
     return reply !== undefined && votedFor(finding, reply);
   };
   if (hasQuorum(voters, "write", hasVoted)) return { kind: "votes" };
-  const told = [...replies].filter(([, { committed }]) => sameBallot(committed, finding.accepted));
-  return { kind: "told", nodes: told.map(([node]) => node) };
+  const hinted = [...replies].filter(([, { committed }]) => sameBallot(committed, finding.accepted));
+  return { kind: "told", nodes: hinted.map(([node]) => node) };
 }
 
 /** What a read returns in one round if its quorum contains no holder of the newest value. */

@@ -243,12 +243,12 @@ function spare(voters: Electorate, kind: QuorumKind, there: readonly NodeId[]): 
     return answering - needed;
   });
   const count = Math.max(0, Math.min(...spares));
-  const now = replicasThere(there.length);
+  const now = availableReplicas(there.length);
   if (count === 0) return `${now}, and all of them are needed`;
   return `${now}, so ${count} more can fail`;
 }
 
-function replicasThere(count: number): string {
+function availableReplicas(count: number): string {
   return `${count} ${count === 1 ? "replica is" : "replicas are"} available`;
 }
 

@@ -15,7 +15,7 @@ export type Turn = () => boolean;
 export class KeyedQueue {
   readonly #waitingMax: number;
   /** The waiting turns of each key. An empty list means that one turn is running and none is waiting. */
-  readonly #lines = new TransientMap<string, Turn[]>();
+  readonly #queues = new TransientMap<string, Turn[]>();
 
   /** @param waitingMax how many turns may wait per key; unlimited by default, for callers that are bounded elsewhere */
   constructor(waitingMax = Infinity) {
@@ -24,7 +24,7 @@ export class KeyedQueue {
 
   /** Whether a turn is running for this key, so that the next one would have to wait. */
   isTaken(key: string): boolean {
-    return this.#lines.has(key);
+    return this.#queues.has(key);
   }
 
   /**
@@ -33,21 +33,21 @@ export class KeyedQueue {
    * @returns false, without queueing, if the key's queue is full
    */
   enter(key: string, turn: Turn): boolean {
-    const line = this.#lines.get(key);
-    if (line) {
-      if (line.length >= this.#waitingMax) return false;
-      line.push(turn);
+    const queue = this.#queues.get(key);
+    if (queue) {
+      if (queue.length >= this.#waitingMax) return false;
+      queue.push(turn);
       return true;
     }
-    this.#lines.set(key, []);
+    this.#queues.set(key, []);
     if (!turn()) this.leave(key);
     return true;
   }
 
   leave(key: string): void {
-    const line = this.#lines.get(key);
-    for (let next = line?.shift(); next; next = line?.shift()) if (next()) return;
-    this.#lines.delete(key);
+    const queue = this.#queues.get(key);
+    for (let next = queue?.shift(); next; next = queue?.shift()) if (next()) return;
+    this.#queues.delete(key);
   }
 
   /**
@@ -61,7 +61,7 @@ export class KeyedQueue {
         resolve();
         return true;
       };
-      if (!this.enter(key, begin)) reject(this.#overfull());
+      if (!this.enter(key, begin)) reject(this.#queueFullError());
     });
     try {
       return await task();
@@ -70,7 +70,7 @@ export class KeyedQueue {
     }
   }
 
-  #overfull(): QuorumError {
+  #queueFullError(): QuorumError {
     const message = `${this.#waitingMax} requests for the same file are already waiting; try again later`;
     return new QuorumError({ code: "resource_exhausted", message });
   }

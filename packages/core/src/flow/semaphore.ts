@@ -13,7 +13,7 @@ export interface SemaphoreOptions {
   readonly refusal?: Pick<QuorumErrorOptions, "message" | "details">;
 }
 
-interface Waiting {
+interface Waiter {
   readonly units: number;
   readonly enter: () => void;
   readonly refuse: (error: QuorumError) => void;
@@ -27,7 +27,7 @@ export class Semaphore {
   readonly #unitsMax: number;
   readonly #waitingMax: number;
   readonly #refusal: Pick<QuorumErrorOptions, "message" | "details"> | undefined;
-  readonly #waiting = new Set<Waiting>();
+  readonly #waiting = new Set<Waiter>();
   #taken = 0;
   #closed: QuorumError | undefined;
 
@@ -60,7 +60,7 @@ export class Semaphore {
     return () => {
       if (!isTaken) return;
       isTaken = false;
-      this.#giveBack(units);
+      this.#release(units);
     };
   }
 
@@ -70,7 +70,7 @@ export class Semaphore {
     try {
       return await task();
     } finally {
-      this.#giveBack(1);
+      this.#release(1);
     }
   }
 
@@ -78,7 +78,7 @@ export class Semaphore {
   async settled(): Promise<void> {
     if (this.#taken === 0) return;
     await this.#wait(this.#unitsMax, undefined);
-    this.#giveBack(this.#unitsMax);
+    this.#release(this.#unitsMax);
   }
 
   /** Rejects all current and future waiters. Idempotent. */
@@ -95,7 +95,7 @@ export class Semaphore {
       this.#taken += units;
       return;
     }
-    if (this.#waiting.size >= this.#waitingMax) throw this.#overfull();
+    if (this.#waiting.size >= this.#waitingMax) throw this.#queueFullError();
     await this.#wait(units, signal);
   }
 
@@ -105,7 +105,7 @@ export class Semaphore {
         this.#waiting.delete(waiting);
         signal?.removeEventListener("abort", abandon);
       };
-      const waiting: Waiting = {
+      const waiting: Waiter = {
         units,
         enter: () => {
           leaveQueue();
@@ -127,7 +127,7 @@ export class Semaphore {
     });
   }
 
-  #giveBack(units: number): void {
+  #release(units: number): void {
     this.#taken -= units;
     this.#admit();
   }
@@ -139,7 +139,7 @@ export class Semaphore {
     }
   }
 
-  #overfull(): QuorumError {
+  #queueFullError(): QuorumError {
     const message = `${this.#waitingMax} requests are already waiting; try again later`;
     return new QuorumError({ code: "resource_exhausted", message, ...this.#refusal });
   }

@@ -232,11 +232,11 @@ class Draft {
   /** Of the nodes that can take the partition, the one furthest below its share. Ties are broken by hash. */
   #furthestBelowShare(partition: number, zones?: ReadonlySet<number>): number | undefined {
     let best: number | undefined;
-    let bestWant = -Infinity;
+    let bestScore = -Infinity;
     for (const [node, zone] of this.#zoneOf.entries()) {
       if (!this.#canTake(node, partition) || (zones && !zones.has(zone))) continue;
-      const want = Math.ceil((this.#ideals[node] ?? 0) - (this.#counts[node] ?? 0)) + this.#draw(partition, node);
-      if (want > bestWant) [best, bestWant] = [node, want];
+      const score = Math.ceil((this.#ideals[node] ?? 0) - (this.#counts[node] ?? 0)) + this.#draw(partition, node);
+      if (score > bestScore) [best, bestScore] = [node, score];
     }
     return best;
   }

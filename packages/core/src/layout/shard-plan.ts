@@ -126,12 +126,12 @@ class Draft {
   /** A node that should get no new slots is still better than a missing shard. */
   #furthestBelowShare(partition: number): Holder {
     let best: Holder | undefined;
-    let bestWant = -Infinity;
+    let bestScore = -Infinity;
     for (const holder of this.#holders) {
       if (!fits(holder, partition)) continue;
       const { ideal, slots, mayGain } = holder;
-      const want = Math.ceil(ideal - slots.size) + draw(partition, holder) - (mayGain ? 0 : 2 * this.#slots.length);
-      if (want > bestWant) [best, bestWant] = [holder, want];
+      const score = Math.ceil(ideal - slots.size) + draw(partition, holder) - (mayGain ? 0 : 2 * this.#slots.length);
+      if (score > bestScore) [best, bestScore] = [holder, score];
     }
     assert(best !== undefined, "the bounds leave no node for a slot");
     return best;

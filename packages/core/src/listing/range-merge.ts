@@ -209,6 +209,6 @@ function isKnown(accepted: Ballot, cursors: readonly Cursor[], voters: Electorat
     return entry?.kind === "record" ? entry : undefined;
   };
   const isVote = (node: NodeId) => sameBallot(entryOf(node)?.accepted ?? zeroBallot, accepted);
-  const isTold = (node: NodeId) => sameBallot(entryOf(node)?.committed ?? zeroBallot, accepted);
-  return hasQuorum(voters, "write", isVote) || voters.members.some(isTold);
+  const hasCommitHint = (node: NodeId) => sameBallot(entryOf(node)?.committed ?? zeroBallot, accepted);
+  return hasQuorum(voters, "write", isVote) || voters.members.some(hasCommitHint);
 }

@@ -130,12 +130,12 @@ export class Reading implements RegisterOperation<ReadingOutcome> {
     this.#newRound("ask", tally);
     if (!withContent) return [this.#send(voters.members, false)];
     // One replica sends the content with its reply: preferably this node, which costs nothing.
-    const bringer = voters.members.includes(self.node) ? self.node : voters.members[0];
-    const others = voters.members.filter((node) => node !== bringer);
-    assert(bringer !== undefined, "a file has voters");
+    const contentSource = voters.members.includes(self.node) ? self.node : voters.members[0];
+    const others = voters.members.filter((node) => node !== contentSource);
+    assert(contentSource !== undefined, "a file has voters");
     return others.length === 0
-      ? [this.#send([bringer], true)]
-      : [this.#send([bringer], true), this.#send(others, false)];
+      ? [this.#send([contentSource], true)]
+      : [this.#send([contentSource], true), this.#send(others, false)];
   }
 
   #newRound(phase: Phase, tally: Tally): void {

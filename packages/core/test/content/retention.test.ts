@@ -19,12 +19,12 @@ describe("retention rules", () => {
   const kept: UploadStanding = { kind: "kept" };
 
   test.each<[string, boolean, UploadStanding, boolean, number, string]>([
-    ["referenced for the first time", true, leased, false, 0, "keep"],
-    ["referenced, lease expired", true, leased, true, 99, "keep"],
-    ["no longer referenced", false, kept, false, 0, "retire"],
-    ["never referenced, lease running", false, leased, true, 49, "leave"],
-    ["never referenced, lease expired, no identity round", false, leased, false, 99, "leave"],
-    ["never referenced, lease expired, after an identity round", false, leased, true, 50, "retire"],
+    ["a chunk that is referenced for the first time is kept", true, leased, false, 0, "keep"],
+    ["a referenced chunk is kept even if its lease has expired", true, leased, true, 99, "keep"],
+    ["a chunk that is no longer referenced is retired", false, kept, false, 0, "retire"],
+    ["a chunk that was never referenced stays while its lease runs", false, leased, true, 49, "leave"],
+    ["a chunk with an expired lease stays until an identity round", false, leased, false, 99, "leave"],
+    ["a chunk with an expired lease is retired after an identity round", false, leased, true, 50, "retire"],
   ])("%s", (_, named, upload, afterIdentityRound, nowMs, fate) => {
     expect(fateOf({ named, upload, afterIdentityRound, nowMs })).toBe(fate);
   });

@@ -42,19 +42,47 @@ function judged(...testimonies: readonly Testimony[]): Judgement {
 describe("the predicted outcome of a read (N=3 R=2 W=2)", () => {
   const rows: readonly (readonly [string, readonly Testimony[], Partial<Judgement>])[] = [
     [
-      "all have it",
+      "is found if all replicas have the value",
       [holds(ballot(5)), holds(ballot(5)), holds(ballot(5))],
       { verdict: "found", counted: [n1, n2, n3] },
     ],
-    ["one is away", [holds(ballot(5)), silent, holds(ballot(5))], { verdict: "found", counted: [n1, n3] }],
-    ["one abstains", [holds(ballot(5)), abstains, holds(ballot(5))], { verdict: "found", counted: [n1, n3] }],
-    ["one is behind", [holds(ballot(5)), holds(ballot(4)), holds(ballot(5))], { verdict: "found", holders: [n1, n3] }],
-    ["two are away", [holds(ballot(5)), silent, silent], { verdict: "no_quorum", shortfall: { needed: 2, got: 1 } }],
-    ["one away, one damaged", [abstains, silent, holds(ballot(5))], { verdict: "no_quorum" }],
-    ["nobody has anything", [hasNothing, hasNothing, hasNothing], { verdict: "absent", proof: { kind: "nothing" } }],
-    ["one vote of two", [holds(ballot(5)), hasNothing, hasNothing], { verdict: "unsettled", proof: undefined }],
     [
-      "one vote, and it was told",
+      "is found if one replica does not answer",
+      [holds(ballot(5)), silent, holds(ballot(5))],
+      { verdict: "found", counted: [n1, n3] },
+    ],
+    [
+      "is found if one replica abstains",
+      [holds(ballot(5)), abstains, holds(ballot(5))],
+      { verdict: "found", counted: [n1, n3] },
+    ],
+    [
+      "is found if one replica has an older value",
+      [holds(ballot(5)), holds(ballot(4)), holds(ballot(5))],
+      { verdict: "found", holders: [n1, n3] },
+    ],
+    [
+      "is no quorum if two replicas do not answer",
+      [holds(ballot(5)), silent, silent],
+      { verdict: "no_quorum", shortfall: { needed: 2, got: 1 } },
+    ],
+    [
+      "is no quorum if one replica does not answer and another is damaged",
+      [abstains, silent, holds(ballot(5))],
+      { verdict: "no_quorum" },
+    ],
+    [
+      "is absent if no replica has a record",
+      [hasNothing, hasNothing, hasNothing],
+      { verdict: "absent", proof: { kind: "nothing" } },
+    ],
+    [
+      "is unsettled if the value has one of the two votes that it needs",
+      [holds(ballot(5)), hasNothing, hasNothing],
+      { verdict: "unsettled", proof: undefined },
+    ],
+    [
+      "is found if the value has one vote and a commit hint",
       [holds(ballot(5), { committed: ballot(5) }), hasNothing, silent],
       { verdict: "found", proof: { kind: "told", nodes: [n1] } },
     ],

@@ -29,10 +29,10 @@ describe("evaluating replies", () => {
     ["nothing at all", [state(), state()], true],
     ["one vote", [fresh, old], false],
     ["W votes", [fresh, fresh], true],
-    ["one vote and a hint of it", [{ ...fresh, committed: ballot(5) }, old], true],
-    ["one vote, and a hint of it from a node that did not vote", [fresh, { ...old, committed: ballot(5) }], true],
-    ["one vote and a hint of a lower ballot", [{ ...fresh, committed: ballot(3) }, old], false],
-    ["one vote and a hint of a higher ballot", [fresh, { ...old, committed: ballot(6) }], false],
+    ["one vote and its commit hint", [{ ...fresh, committed: ballot(5) }, old], true],
+    ["one vote and its commit hint from a node that did not vote", [fresh, { ...old, committed: ballot(5) }], true],
+    ["one vote and a commit hint for a lower ballot", [{ ...fresh, committed: ballot(3) }, old], false],
+    ["one vote and a commit hint for a higher ballot", [fresh, { ...old, committed: ballot(6) }], false],
     ["a tombstone and a floor that another file may have raised", [deleted, state({ floor: 9 })], false],
   ];
   test.each(rows)("whether the value is known to be chosen, given %s", (_, states, expected) => {

@@ -45,37 +45,37 @@ interface Row {
 
 const rows: readonly Row[] = [
   {
-    name: "READ: nothing",
+    name: "READ of an unknown file returns an empty state",
     view: fresh,
     request: { kind: "read", withContent: true },
     step: { reply: stateOf({}) },
   },
   {
-    name: "READ: without content",
+    name: "READ leaves the content out unless it is requested",
     view: used,
     request: { kind: "read", withContent: false },
     step: { reply: stateOf({ accepted: ballot(4), value: bare, committed: ballot(2) }) },
   },
   {
-    name: "READ: with content, shows nothing of the promise",
+    name: "READ returns the content on request, but never the promise",
     view: used,
     request: { kind: "read", withContent: true },
     step: { reply: stateOf({ accepted: ballot(4), value, committed: ballot(2) }) },
   },
   {
-    name: "READ: an erased file shows the floor",
+    name: "READ of an erased file returns the floor",
     view: collected,
     request: { kind: "read", withContent: true },
     step: { reply: stateOf({ floor: 10 }) },
   },
   {
-    name: "PREPARE: the first of a file",
+    name: "PREPARE of a new file is promised",
     view: fresh,
     request: { kind: "prepare", ballot: ballot(1) },
     step: { reply: stateOf({}), store: { promised: ballot(1), accepted: zeroBallot, value: undefined } },
   },
   {
-    name: "PREPARE: higher",
+    name: "PREPARE above the promise is promised",
     view: used,
     request: { kind: "prepare", ballot: ballot(6) },
     step: {
@@ -84,19 +84,19 @@ const rows: readonly Row[] = [
     },
   },
   {
-    name: "PREPARE: equal is refused",
+    name: "PREPARE equal to the promise is refused",
     view: used,
     request: { kind: "prepare", ballot: ballot(5) },
     step: { reply: nackUsed },
   },
   {
-    name: "PREPARE: lower by node",
+    name: "PREPARE with the same counter and a lower node is refused",
     view: { ...used, register: { ...register, promised: ballot(5, 2) } },
     request: { kind: "prepare", ballot: ballot(5, 1) },
     step: { reply: { kind: "nack", promised: ballot(5, 2), floor: 0 } },
   },
   {
-    name: "PREPARE: higher by incarnation",
+    name: "PREPARE that is higher only by its incarnation is promised",
     view: used,
     request: { kind: "prepare", ballot: ballot(5, 1, 2) },
     step: {
@@ -105,13 +105,13 @@ const rows: readonly Row[] = [
     },
   },
   {
-    name: "PREPARE: at the floor, without a record",
+    name: "PREPARE at the floor is refused if there is no record",
     view: collected,
     request: { kind: "prepare", ballot: ballot(10, 9, 9) },
     step: { reply: nackFloor },
   },
   {
-    name: "PREPARE: above the floor, without a record",
+    name: "PREPARE above the floor is promised if there is no record",
     view: collected,
     request: { kind: "prepare", ballot: ballot(11) },
     step: {
@@ -120,7 +120,7 @@ const rows: readonly Row[] = [
     },
   },
   {
-    name: "PREPARE: below the floor, with a record",
+    name: "PREPARE below the floor is promised if there is a record",
     view: underFloor,
     request: { kind: "prepare", ballot: ballot(6) },
     step: {
@@ -129,133 +129,133 @@ const rows: readonly Row[] = [
     },
   },
   {
-    name: "ACCEPT: at the promise",
+    name: "ACCEPT at the promised ballot stores the value",
     view: used,
     request: { kind: "accept", ballot: ballot(5), value: newer },
     step: { reply: ok, store: { promised: ballot(5), accepted: ballot(5), value: newer } },
   },
   {
-    name: "ACCEPT: at the promise, with the next one",
+    name: "ACCEPT with a next ballot also promises that ballot",
     view: used,
     request: { kind: "accept", ballot: ballot(5), value: newer, next: ballot(6) },
     step: { reply: ok, store: { promised: ballot(6), accepted: ballot(5), value: newer } },
   },
   {
-    name: "ACCEPT: above the promise, as by a reader who writes back",
+    name: "ACCEPT above the promise, as in a write-back, stores the value",
     view: used,
     request: { kind: "accept", ballot: ballot(8), value: newer },
     step: { reply: ok, store: { promised: ballot(8), accepted: ballot(8), value: newer } },
   },
   {
-    name: "ACCEPT: a next ballot below the own one promises nothing less",
+    name: "ACCEPT with a lower next ballot still promises its own ballot",
     view: used,
     request: { kind: "accept", ballot: ballot(8), value: newer, next: ballot(2) },
     step: { reply: ok, store: { promised: ballot(8), accepted: ballot(8), value: newer } },
   },
   {
-    name: "ACCEPT: below the promise",
+    name: "ACCEPT below the promise is refused",
     view: used,
     request: { kind: "accept", ballot: ballot(4, 9), value: newer },
     step: { reply: nackUsed },
   },
   {
-    name: "ACCEPT: once more, by a reader",
+    name: "a repeated ACCEPT without a next ballot succeeds and stores nothing",
     view: used,
     request: { kind: "accept", ballot: ballot(4), value },
     step: { reply: ok },
   },
   {
-    name: "ACCEPT: once more, by its coordinator: the promise that would go with it may be somebody else's",
+    name: "a repeated ACCEPT with a next ballot is refused, since another coordinator may hold that promise",
     view: used,
     request: { kind: "accept", ballot: ballot(4), value, next: ballot(5) },
     step: { reply: nackUsed },
   },
   {
-    name: "ACCEPT: without a record, at the floor",
+    name: "ACCEPT at the floor is refused if there is no record",
     view: collected,
     request: { kind: "accept", ballot: ballot(10), value: newer },
     step: { reply: nackFloor },
   },
   {
-    name: "ACCEPT: without a record, above the floor",
+    name: "ACCEPT above the floor stores the value if there is no record",
     view: collected,
     request: { kind: "accept", ballot: ballot(11), value: newer },
     step: { reply: ok, store: { promised: ballot(11), accepted: ballot(11), value: newer } },
   },
   {
-    name: "COMMIT: higher",
+    name: "COMMIT of a higher ballot raises the hint",
     view: used,
     request: { kind: "commit", ballot: ballot(4) },
     step: { reply: ok, committed: ballot(4) },
   },
   {
-    name: "COMMIT: lower changes nothing",
+    name: "COMMIT of a lower ballot changes nothing",
     view: used,
     request: { kind: "commit", ballot: ballot(1) },
     step: { reply: ok, committed: ballot(2) },
   },
   {
-    name: "ERASE: takes the floor from the promise",
+    name: "ERASE raises the floor to the promised counter",
     view: { ...used, register: { ...register, value: tombstone() } },
     request: { kind: "erase", ballot: ballot(4) },
     step: { reply: ok, erase: { floor: 5 } },
   },
   {
-    name: "ERASE: never lowers the floor",
+    name: "ERASE never lowers the floor",
     view: { ...underFloor, register: { ...register, value: tombstone() } },
     request: { kind: "erase", ballot: ballot(4) },
     step: { reply: ok, erase: { floor: 10 } },
   },
   {
-    name: "ERASE: not what was written since",
+    name: "ERASE leaves a newer value alone",
     view: used,
     request: { kind: "erase", ballot: ballot(3) },
     step: { reply: ok },
   },
   {
-    name: "ERASE: twice",
+    name: "a repeated ERASE changes nothing",
     view: collected,
     request: { kind: "erase", ballot: ballot(4) },
     step: { reply: ok },
   },
   {
-    name: "forgotten: READ",
+    name: "a damaged replica abstains from READ",
     view: forgetful,
     request: { kind: "read", withContent: false },
     step: { reply: corrupt },
   },
   {
-    name: "forgotten: PREPARE above the ceiling, for what was accepted cannot be shown",
+    name: "a damaged replica abstains from PREPARE even above the ceiling, since it cannot report its vote",
     view: forgetful,
     request: { kind: "prepare", ballot: ballot(13) },
     step: { reply: corrupt },
   },
   {
-    name: "forgotten: ACCEPT at the ceiling",
+    name: "a damaged replica abstains from ACCEPT at the ceiling",
     view: forgetful,
     request: { kind: "accept", ballot: ballot(12), value },
     step: { reply: corrupt },
   },
   {
-    name: "forgotten: ACCEPT above the ceiling",
+    name: "a damaged replica votes for ACCEPT above the ceiling",
     view: forgetful,
     request: { kind: "accept", ballot: ballot(13), value, next: ballot(14) },
     step: { reply: ok, store: { promised: ballot(14), accepted: ballot(13), value } },
   },
   {
-    name: "forgotten: ACCEPT far above a ceiling that is lost, too",
+    name: "a damaged replica that has also lost its ceiling abstains from any ACCEPT",
     view: lost,
     request: { kind: "accept", ballot: ballot(2 ** 31), value },
     step: { reply: corrupt },
   },
   {
-    name: "forgotten: ERASE, for what was voted on may be newer",
+    name: "a damaged replica abstains from ERASE, since its lost vote may be newer",
     view: forgetful,
     request: { kind: "erase", ballot: ballot(4) },
     step: { reply: corrupt },
   },
   {
-    name: "forgotten: COMMIT is a fact all the same",
+    name: "a damaged replica still records a COMMIT",
     view: forgetful,
     request: { kind: "commit", ballot: ballot(4) },
     step: { reply: ok, committed: ballot(4) },
@@ -300,11 +300,14 @@ describe("replica", () => {
     ["PREPARE of NaN", { kind: "prepare", ballot: ballot(NaN) }, true],
     ["ACCEPT too far", { kind: "accept", ballot: ballot(6 + jump), value }, true],
     ["ACCEPT with a next ballot too far", { kind: "accept", ballot: ballot(6), value, next: ballot(8) }, true],
-  ] satisfies [string, ReplicaRequest, boolean][])("counter jump: %s", (_, request, isRefused) => {
-    const step: ReplicaStep = answer(used, request);
-    expect(step.reply.kind === "refused").toBe(isRefused);
-    expect(step.store === undefined).toBe(isRefused);
-  });
+  ] satisfies [string, ReplicaRequest, boolean][])(
+    "limits how far a ballot may raise the counter: %s",
+    (_, request, isRefused) => {
+      const step: ReplicaStep = answer(used, request);
+      expect(step.reply.kind === "refused").toBe(isRefused);
+      expect(step.store === undefined).toBe(isRefused);
+    },
+  );
 });
 
 describe("CREATE", () => {

@@ -78,16 +78,40 @@ describe("request ring", () => {
   const refusals = Array.from({ length: ringSizeMax }, (_, index) => refusalOf(id(index)));
   const counters = (...list: number[]) => valueAfter(list.map((counter) => ({ requestId: id(counter), counter })));
   test.each([
-    ["an absent file without a floor", undefined, 0, 1, false],
-    ["an absent file, collected before", undefined, 4, 5, false],
-    ["an absent file, collected since", undefined, 5, 5, true],
-    ["a short ring without a floor", counters(6, 7), 0, 5, false],
-    ["a short ring, collected since", counters(6, 7), 5, 5, true],
-    ["a short ring that reaches back, collected since", counters(3, 7), 100, 5, false],
-    ["a full ring that does not reach back", counters(6, 7, 8, 9, 10, 11, 12, 13), 0, 5, true],
-    ["a ring full of refusals, no new version since", valueAfter(refusals, 4), 0, 5, false],
-    ["a ring full of refusals, a new version since", valueAfter(refusals, 5), 0, 5, true],
-    ["a full ring that does", counters(5, 7, 8, 9, 10, 11, 12, 13), 0, 5, false],
+    ["an absent file with no erasures rules an earlier attempt out", undefined, 0, 1, false],
+    ["an absent file erased before the first attempt rules it out", undefined, 4, 5, false],
+    ["an absent file erased since the first attempt leaves it in doubt", undefined, 5, 5, true],
+    ["a short ring with no erasures rules an earlier attempt out", counters(6, 7), 0, 5, false],
+    ["a short ring leaves an attempt in doubt if the file was erased since", counters(6, 7), 5, 5, true],
+    [
+      "a short ring that reaches back to the first attempt rules it out, despite erasures",
+      counters(3, 7),
+      100,
+      5,
+      false,
+    ],
+    [
+      "a full ring that does not reach back to the first attempt leaves it in doubt",
+      counters(6, 7, 8, 9, 10, 11, 12, 13),
+      0,
+      5,
+      true,
+    ],
+    ["a ring full of refusals rules an attempt out if there is no new version", valueAfter(refusals, 4), 0, 5, false],
+    [
+      "a ring full of refusals leaves an attempt in doubt if there is a new version",
+      valueAfter(refusals, 5),
+      0,
+      5,
+      true,
+    ],
+    [
+      "a full ring that reaches back to the first attempt rules it out",
+      counters(5, 7, 8, 9, 10, 11, 12, 13),
+      0,
+      5,
+      false,
+    ],
   ])("%s", (_, value, erased, lowest, expected) => {
     expect(mayBeForgotten({ value, erased, lowest })).toBe(expected);
   });

@@ -19,15 +19,19 @@ function decide(states: readonly (HeldState | undefined)[], from = majorities) {
 
 describe("taking a file over", () => {
   const rows: readonly (readonly [string, readonly (HeldState | undefined)[], object])[] = [
-    ["nothing anywhere", [none, none], { kind: "nothing" }],
-    ["one answer of two", [holds(3, 3)], { kind: "short", needed: 2, got: 1 }],
-    ["a damaged record is no answer", [holds(3), corrupt], { kind: "short", needed: 2, got: 1 }],
-    ["W votes", [holds(3), holds(3)], { kind: "chosen", ballot: ballot(3), holders: [n1, n2] }],
-    ["one vote", [holds(3), none], { kind: "unsettled" }],
-    ["one vote, and a hint of it", [holds(3), holds(2, 3), none], chosenBy(3, n1)],
-    ["one vote, and a hint of another ballot", [holds(3), holds(2, 4)], { kind: "unsettled" }],
-    ["a newer vote above a chosen value", [holds(4), holds(3, 3), holds(3, 3)], { kind: "unsettled" }],
-    ["what a stranger says does not count", [holds(3), none, none, holds(3, 3)], { kind: "unsettled" }],
+    ["does nothing if no member has a value", [none, none], { kind: "nothing" }],
+    ["cannot decide with one of the two answers that it needs", [holds(3, 3)], { kind: "short", needed: 2, got: 1 }],
+    ["does not count a damaged record as an answer", [holds(3), corrupt], { kind: "short", needed: 2, got: 1 }],
+    ["copies a value with W votes", [holds(3), holds(3)], { kind: "chosen", ballot: ballot(3), holders: [n1, n2] }],
+    ["needs a transfer round for a value with one vote", [holds(3), none], { kind: "unsettled" }],
+    ["copies a value with one vote and a commit hint", [holds(3), holds(2, 3), none], chosenBy(3, n1)],
+    ["needs a transfer round if the commit hint is for another ballot", [holds(3), holds(2, 4)], { kind: "unsettled" }],
+    [
+      "needs a transfer round for a newer vote above a chosen value",
+      [holds(4), holds(3, 3), holds(3, 3)],
+      { kind: "unsettled" },
+    ],
+    ["ignores the answer of a node outside the old group", [holds(3), none, none, holds(3, 3)], { kind: "unsettled" }],
   ];
   test.each(rows)("%s", (_, states, expected) => {
     expect(decide(states)).toEqual(expected);
