@@ -35,11 +35,11 @@ export class SealedTable {
    */
   entries(): readonly SealedEntry[] {
     return this.#rows().flatMap(({ key, row }): readonly SealedEntry[] => {
-      if (isRight(key, row)) return [{ key, value: valueOf(row) }];
-      const home = keysNear(key).find((near) => isRight(near, row));
-      if (!home) return [{ key, value: this.#unseal(key, row) }];
+      if (isIntact(key, row)) return [{ key, value: valueOf(row) }];
+      const originalKey = keysNear(key).find((near) => isIntact(near, row));
+      if (!originalKey) return [{ key, value: this.#unseal(key, row) }];
       // If the row has since been rewritten under its correct key, this copy is stale.
-      return this.#table.get(home) ? [] : [{ key: home, value: valueOf(row) }];
+      return this.#table.get(originalKey) ? [] : [{ key: originalKey, value: valueOf(row) }];
     });
   }
 
@@ -54,7 +54,7 @@ export class SealedTable {
 
   /** Finds a row that belongs to this key but is stored under a key with one flipped bit. */
   #misplaced(key: Uint8Array): Uint8Array | undefined {
-    const found = this.#rows().find(({ key: strange, row }) => differByOneBit(strange, key) && isRight(key, row));
+    const found = this.#rows().find(({ key: storedKey, row }) => differByOneBit(storedKey, key) && isIntact(key, row));
     return found && valueOf(found.row);
   }
 
@@ -94,7 +94,7 @@ function checksumOf(key: Uint8Array, value: Uint8Array): number {
   return value.length === 0 ? start : crc32(value, start);
 }
 
-function isRight(key: Uint8Array, row: Uint8Array): boolean {
+function isIntact(key: Uint8Array, row: Uint8Array): boolean {
   return row.length >= checksumBytes && checksumOf(key, valueOf(row)) === checksumIn(row);
 }
 

@@ -127,7 +127,7 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
   readonly #unlock: () => void;
   readonly #drafts = new Set<FileDraft>();
   #draftsMade = 0;
-  /** Calls in progress. */
+  /** The calls in progress, which `close` waits for. */
   readonly #running = new Set<Promise<unknown>>();
   #closing: Promise<void> | undefined;
 
@@ -228,7 +228,7 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
       for (const place of places) {
         const path = this.#pathOf(place);
         if (path === undefined) continue;
-        await this.#leave(path, () =>
+        await this.#whileRemoving(path, () =>
           this.#fileSystem.unlink(path).catch((error: unknown) => {
             if (!isMissing(error)) throw QuorumError.from(error);
           }),
@@ -236,7 +236,7 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
         await this.#forget(path);
         shelves.add(shelfOf(place));
       }
-      await this.#shelves.tidy(shelves);
+      await this.#shelves.removeEmpty(shelves);
     });
   }
 
@@ -245,12 +245,12 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
     if (path === undefined) return;
     await this.#run(async () => {
       try {
-        await this.#leave(path, () => this.#quarantine.take(path, place.replace("/", "-")));
+        await this.#whileRemoving(path, () => this.#quarantine.take(path, place.replace("/", "-")));
       } catch (error) {
         throw exhaustionOf(error) ?? QuorumError.from(error);
       }
       await this.#forget(path);
-      await this.#shelves.tidy([shelfOf(place)]);
+      await this.#shelves.removeEmpty([shelfOf(place)]);
     });
   }
 
@@ -298,8 +298,8 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
     await Promise.all([this.#openFiles.forget(path), this.#uncachedFiles.forget(path)]);
   }
 
-  async #leave(path: string, action: () => Promise<void>): Promise<void> {
-    await (this.#rewriter ? this.#rewriter.leave(path, action) : action());
+  async #whileRemoving(path: string, action: () => Promise<void>): Promise<void> {
+    await (this.#rewriter ? this.#rewriter.whileRemoving(path, action) : action());
   }
 
   async #shelfNames(): Promise<readonly string[]> {

@@ -32,7 +32,7 @@ const keyBytes = 6;
 /** Undefined bytes mean that the row is deleted. */
 type Row = readonly [number: number, bytes: Uint8Array | undefined];
 
-interface OwnTable {
+interface TableState {
   /** The first byte of its keys in the tree. */
   readonly number: number;
   count: number;
@@ -43,7 +43,7 @@ export class EncryptedTables implements Tables {
   readonly #rows: Table;
   readonly #cipher: RowCipher;
   readonly #tree: OrderedTree;
-  readonly #states = new Map<string, OwnTable>();
+  readonly #states = new Map<string, TableState>();
   readonly #tables = new Map<string, EncryptedTable>();
   /** Tree rows that are not durable yet. If a write fails, the next one includes them again. */
   readonly #unwritten = new Map<number, Uint8Array | undefined>();
@@ -76,7 +76,7 @@ export class EncryptedTables implements Tables {
   }
 
   apply(writes: readonly LmdbWrite[]): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#serialize(async () => {
       const changes = this.#changesOf(writes);
       for (let start = 0; start < changes.length; start += perTurn) {
         if (start > 0) await endOfTurn();
@@ -89,18 +89,18 @@ export class EncryptedTables implements Tables {
         encrypted.push(...this.#encrypted(rows.slice(start, start + perTurn)));
       }
       await this.#lmdb.apply(encrypted);
-      this.#settled();
+      this.#markDurable();
     });
   }
 
   applySync(writes: readonly LmdbWrite[]): void {
     this.#change(this.#changesOf(writes));
     this.#lmdb.applySync(this.#encrypted(this.#rowsToWrite()));
-    this.#settled();
+    this.#markDurable();
   }
 
   async rewriteSome(): Promise<RewriteStep | undefined> {
-    return this.#isRewritten ? undefined : this.#inTurn(() => this.#rewrite());
+    return this.#isRewritten ? undefined : this.#serialize(() => this.#rewrite());
   }
 
   async close(): Promise<void> {
@@ -118,7 +118,7 @@ export class EncryptedTables implements Tables {
       seen += 1;
       const id = Buffer.from(key);
       last = id.readUIntBE(0, keyBytes);
-      // For a damaged row, this keeps whatever is still readable.
+      // A damaged row is re-encrypted with whatever is still readable.
       const text = this.#cipher.isOutdated(value) ? this.#cipher.decrypt(id, value) : undefined;
       if (!text) continue;
       bytes += value.length;
@@ -130,7 +130,7 @@ export class EncryptedTables implements Tables {
     return { bytes, share: this.#isRewritten ? 1 : this.#rewrittenTo / this.#tree.place.nextRow };
   }
 
-  #inTurn<T>(action: () => Promise<T>): Promise<T> {
+  #serialize<T>(action: () => Promise<T>): Promise<T> {
     const done = this.#queue.then(action);
     this.#queue = done.catch(() => undefined);
     return done;
@@ -143,7 +143,7 @@ export class EncryptedTables implements Tables {
     return [...newest].map(([key, value]) => ({ key, value })).sort((a, b) => (a.key < b.key ? -1 : 1));
   }
 
-  #settled(): void {
+  #markDurable(): void {
     this.#unwritten.clear();
     this.#tree.settled();
   }
@@ -187,7 +187,7 @@ export class EncryptedTables implements Tables {
     throw new QuorumError({ code: "corrupt", message });
   }
 
-  #stateOf(name: string): OwnTable {
+  #stateOf(name: string): TableState {
     let state = this.#states.get(name);
     if (!state) {
       if (this.#states.size >= tablesMax) throw new RangeError("too many tables");
@@ -200,11 +200,11 @@ export class EncryptedTables implements Tables {
 
 class EncryptedTable implements Table {
   readonly name: string;
-  readonly #state: OwnTable;
+  readonly #state: TableState;
   readonly #prefix: string;
   readonly #tree: OrderedTree;
 
-  constructor(options: { readonly name: string; readonly state: OwnTable; readonly tree: OrderedTree }) {
+  constructor(options: { readonly name: string; readonly state: TableState; readonly tree: OrderedTree }) {
     this.name = options.name;
     this.#state = options.state;
     this.#prefix = prefixOf(options.state);
@@ -216,8 +216,8 @@ class EncryptedTable implements Table {
   }
 
   *range({ start, end, reverse }: TableRange): Generator<{ readonly key: Uint8Array; readonly value: Uint8Array }> {
-    const behind = end ? this.#prefix + latin1(end) : String.fromCharCode(this.#state.number + 1);
-    for (const { key, value } of this.#tree.range(this.#prefix + latin1(start), behind, reverse))
+    const upperBound = end ? this.#prefix + latin1(end) : String.fromCharCode(this.#state.number + 1);
+    for (const { key, value } of this.#tree.range(this.#prefix + latin1(start), upperBound, reverse))
       yield { key: Buffer.from(key.slice(1), "latin1"), value };
   }
 
@@ -226,7 +226,7 @@ class EncryptedTable implements Table {
   }
 }
 
-function prefixOf({ number }: OwnTable): string {
+function prefixOf({ number }: TableState): string {
   return String.fromCharCode(number);
 }
 

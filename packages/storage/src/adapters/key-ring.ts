@@ -46,10 +46,11 @@ export class KeyRing {
   static open(options: KeyRingOptions): KeyRing {
     const unlock = lockDirectory(options.dataDirectory);
     try {
-      const texts = fileNames.map((name) => readIfThere(join(options.dataDirectory, name)));
+      const texts = fileNames.map((name) => readIfExists(join(options.dataDirectory, name)));
       const stored = keysFrom(texts, options);
       const ring = new KeyRing(options, stored, unlock);
-      // A crash between the two writes leaves the second file stale, and either file may be damaged.
+      // Rewrite both files if they differ: a crash between the two writes leaves the second stale, and either may be
+      // damaged.
       if (texts[0] !== texts[1] || stored.isNew) ring.#write();
       return ring;
     } catch (error) {
@@ -122,7 +123,7 @@ function keysFrom(
 
 /** Whether there are data keys in a data directory. */
 export function hasDataKeys(dataDirectory: string): boolean {
-  return fileNames.some((name) => readIfThere(join(dataDirectory, name)) !== undefined);
+  return fileNames.some((name) => readIfExists(join(dataDirectory, name)) !== undefined);
 }
 
 /** Uses the first intact file. */
@@ -138,7 +139,7 @@ function nextKey(before?: StoredKeys): { readonly number: number; readonly bytes
   return { number: (before?.dataKeys.at(-1)?.number ?? 0) + 1, bytes: randomBytes(dataKeyBytes) };
 }
 
-function readIfThere(path: string): string | undefined {
+function readIfExists(path: string): string | undefined {
   try {
     return readFileSync(path, "utf8");
   } catch (error) {

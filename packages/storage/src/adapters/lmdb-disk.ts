@@ -113,7 +113,7 @@ export function openLmdbDisk(options: LmdbDiskOptions): Disk & Rewritable {
   }
 }
 
-interface Start {
+interface Replayed {
   /** The salt for new frames. */
   readonly salt: Uint8Array;
   /** Number of the last frame that is in the tables. */
@@ -126,7 +126,7 @@ interface Start {
  * Applies the journal frames that the tables lack, then picks a new salt. That invalidates all frames of earlier runs,
  * including a killed process's last write that reaches the disk late.
  */
-function replay(tables: Tables, directory: string, keys: DataKeys | undefined): Start {
+function replay(tables: Tables, directory: string, keys: DataKeys | undefined): Replayed {
   const meta = new SealedTable(tables.table(journalTable));
   const stored = meta.get(appliedKey);
   const applied = stored ? Buffer.from(stored).readUIntLE(0, 6) : 0;
@@ -197,16 +197,16 @@ class JournaledDisk implements Disk, Rewritable {
   #layers: readonly Layer[] = [];
   #number: number;
   #isAppending = false;
-  #isSettleDue = false;
-  #settleTimer: NodeJS.Timeout | undefined;
-  #settling: Promise<void> | undefined;
+  #isCheckpointDue = false;
+  #checkpointTimer: NodeJS.Timeout | undefined;
+  #checkpointing: Promise<void> | undefined;
   #closing: Promise<void> | undefined;
 
   constructor(options: {
     directory: string;
     tables: Tables;
     journal: JournalFile;
-    start: Start;
+    start: Replayed;
     settleMs: number;
     unlock: () => void;
     onCommit: ((group: CommittedGroup) => void) | undefined;
@@ -271,11 +271,11 @@ class JournaledDisk implements Disk, Rewritable {
   async #close(): Promise<void> {
     this.#group.refuse(new QuorumError({ code: "unavailable", message: "the store is closed" }));
     await this.#group.idle();
-    clearTimeout(this.#settleTimer);
+    clearTimeout(this.#checkpointTimer);
     try {
-      await this.#settling;
-      this.#settle();
-      await this.#settling;
+      await this.#checkpointing;
+      this.#checkpoint();
+      await this.#checkpointing;
     } catch {
       // Anything not applied is still in the journal, and is replayed at the next start.
     }
@@ -287,9 +287,9 @@ class JournaledDisk implements Disk, Rewritable {
   async #apply(writes: readonly TableWrite[]): Promise<void> {
     const bytes = frameBytes(writes);
     if (this.#journal.wouldFill(bytes)) {
-      // Back-pressure: the other segment is still being emptied.
-      await this.#settling;
-      this.#settle();
+      // Back-pressure: wait until the other segment has been applied to the tables.
+      await this.#checkpointing;
+      this.#checkpoint();
     }
     // The upper layer owns the frame's memory, so the layers must not be switched before the frame is added.
     this.#isAppending = true;
@@ -302,43 +302,43 @@ class JournaledDisk implements Disk, Rewritable {
     this.#number += 1;
     this.#upper.addFrame(frame);
     this.#updateLayers();
-    if (this.#isSettleDue) this.#settle();
-    else this.#settleTimer ??= setTimeout(() => this.#settleWhenDue(), this.#settleMs).unref();
+    if (this.#isCheckpointDue) this.#checkpoint();
+    else this.#checkpointTimer ??= setTimeout(() => this.#checkpointWhenDue(), this.#settleMs).unref();
   }
 
   /** Defers to an append in progress: its frame belongs to this segment and must be applied with this layer. */
-  #settleWhenDue(): void {
-    this.#settleTimer = undefined;
-    if (this.#isAppending) this.#isSettleDue = true;
-    else this.#settle();
+  #checkpointWhenDue(): void {
+    this.#checkpointTimer = undefined;
+    if (this.#isAppending) this.#isCheckpointDue = true;
+    else this.#checkpoint();
   }
 
-  /** Switches segments and applies the writes so far to the tables. */
-  #settle(): void {
-    this.#isSettleDue = false;
-    clearTimeout(this.#settleTimer);
-    this.#settleTimer = undefined;
+  /** Starts a checkpoint: switches segments and applies the writes so far to the tables. */
+  #checkpoint(): void {
+    this.#isCheckpointDue = false;
+    clearTimeout(this.#checkpointTimer);
+    this.#checkpointTimer = undefined;
     if (this.#upper.isEmpty) return;
-    if (this.#settling) {
-      // The other segment is not free yet. The next frame or this timer retries.
-      this.#settleTimer = setTimeout(() => this.#settleWhenDue(), this.#settleMs).unref();
+    if (this.#checkpointing) {
+      // The other segment is not free yet. Try again after the next frame, or when this timer fires.
+      this.#checkpointTimer = setTimeout(() => this.#checkpointWhenDue(), this.#settleMs).unref();
       return;
     }
     const layer = this.#upper;
-    layer.isSettling = true;
+    layer.isCheckpointing = true;
     this.#lower = layer;
     this.#upper = new Layer();
     this.#updateLayers();
     this.#journal.turn();
-    this.#settling = this.#putIntoTables(layer, this.#number);
-    this.#settling.then(
-      () => (this.#settling = undefined),
+    this.#checkpointing = this.#applyToTables(layer, this.#number);
+    this.#checkpointing.then(
+      () => (this.#checkpointing = undefined),
       // The promise stays rejected, so every commit that needs the segment fails.
       (error: unknown) => this.#group.refuse(refusalOf(error)),
     );
   }
 
-  async #putIntoTables(layer: Layer, number: number): Promise<void> {
+  async #applyToTables(layer: Layer, number: number): Promise<void> {
     let batch: LmdbWrite[] = [];
     for (const write of writesOf(layer)) {
       batch.push(write);

@@ -18,7 +18,7 @@ const headBytes = 64;
  * @throws QuorumError `corrupt`
  */
 export function checkLmdbHeader(path: string): void {
-  const file = openIfThere(path);
+  const file = openIfExists(path);
   if (file === undefined) return;
   try {
     const { size } = fstatSync(file);
@@ -52,7 +52,7 @@ function read(file: number, position: number): Buffer {
   return head;
 }
 
-function openIfThere(path: string): number | undefined {
+function openIfExists(path: string): number | undefined {
   try {
     return openSync(path, "r");
   } catch (error) {

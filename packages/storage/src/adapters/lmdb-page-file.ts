@@ -19,7 +19,7 @@ export const checkedAtStartBytesMax = 2 ** 30;
 // Offset of the page size in a meta page; see lmdb-header.ts.
 const pageBytesOffset = 48;
 const slabBytes = 32 * 1024;
-const sweepBytes = 1024 * 1024;
+const warmBytes = 1024 * 1024;
 
 const markerOf = (path: string): string => `${path}.damaged`;
 
@@ -30,12 +30,12 @@ const markerOf = (path: string): string => `${path}.damaged`;
  * @throws QuorumError `corrupt`
  */
 export function checkLmdbTrees(path: string, log?: Log): void {
-  const descriptor = openIfThere(path);
+  const descriptor = openIfExists(path);
   if (descriptor === undefined) return;
   try {
     const { size } = fstatSync(descriptor);
     if (size === 0 || (size > checkedAtStartBytesMax && !existsSync(markerOf(path)))) return;
-    if (size <= checkedAtStartBytesMax) sweep(descriptor, size);
+    if (size <= checkedAtStartBytesMax) warmCache(descriptor, size);
     const file = pageFile(() => descriptor);
     const damage = damageOfTrees(file);
     if (damage) {
@@ -85,8 +85,8 @@ function flipBack(path: string, bit: number): void {
 }
 
 /**
- * Returns the file with its current size. @param descriptor throws once the file is closed, since the number may be
- * reused
+ * Opens a view of the file at its current size. @param descriptor throws once the file is closed, since the number may
+ * be reused
  */
 export function pageFile(descriptor: () => number): PageFile {
   const { size } = fstatSync(descriptor());
@@ -119,14 +119,14 @@ function allocate(length: number): Buffer {
 }
 
 /** Reads the file sequentially to warm the page cache, so that the check does not wait for each page. */
-function sweep(descriptor: number, size: number): void {
-  const bytes = Buffer.alloc(Math.min(size, sweepBytes));
+function warmCache(descriptor: number, size: number): void {
+  const bytes = Buffer.alloc(Math.min(size, warmBytes));
   for (let position = 0; position < size; position += bytes.length) {
     if (readSync(descriptor, bytes, 0, bytes.length, position) === 0) return;
   }
 }
 
-function openIfThere(path: string): number | undefined {
+function openIfExists(path: string): number | undefined {
   try {
     return openSync(path, "r");
   } catch (error) {

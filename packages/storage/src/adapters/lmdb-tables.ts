@@ -146,7 +146,7 @@ export class LmdbTables implements Tables {
       const misplaced = this.#reader.checkForWrite(table, key, { isRemoval: !value });
       return misplaced ? [{ table, key: misplaced, value: undefined }] : [];
     });
-    // Creating a table is a commit of its own.
+    // Creating a table commits a transaction, so the reader must be refreshed afterwards.
     const unopened = new Set(writes.map(({ table }) => table).filter((name) => !this.#databases.has(name)));
     for (const name of unopened) {
       this.#databases.set(name, this.#root.openDB({ name, encoding: "binary", keyEncoding: "binary" }));
@@ -176,12 +176,12 @@ export function isDamage(error: unknown): boolean {
 
 /** lmdb-js reports the cause in a second promise, `commitError`, which it rejects a moment after the first. */
 async function reasonOf(error: unknown): Promise<Error> {
-  const said = error instanceof Error ? error : new Error(String(error));
-  if (!("commitError" in said)) return said;
-  const reason = Promise.resolve(said.commitError).then(
-    () => said,
-    (cause: unknown) => (cause instanceof Error ? cause : said),
+  const reported = error instanceof Error ? error : new Error(String(error));
+  if (!("commitError" in reported)) return reported;
+  const reason = Promise.resolve(reported.commitError).then(
+    () => reported,
+    (cause: unknown) => (cause instanceof Error ? cause : reported),
   );
-  const soon = new Promise<Error>((resolve) => void setTimeout(() => resolve(said), reasonTimeoutMs));
-  return Promise.race([reason, soon]);
+  const timeout = new Promise<Error>((resolve) => void setTimeout(() => resolve(reported), reasonTimeoutMs));
+  return Promise.race([reason, timeout]);
 }

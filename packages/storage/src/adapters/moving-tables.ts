@@ -56,7 +56,7 @@ export class MovingTables implements Tables {
   }
 
   apply(writes: readonly LmdbWrite[]): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#serialize(async () => {
       await this.#encrypted.apply(writes);
       if (!this.#isMoved) await this.#plain.apply(writes);
     });
@@ -68,7 +68,7 @@ export class MovingTables implements Tables {
   }
 
   async rewriteSome(): Promise<RewriteStep | undefined> {
-    return this.#isMoved ? this.#encrypted.rewriteSome() : this.#inTurn(() => this.#move());
+    return this.#isMoved ? this.#encrypted.rewriteSome() : this.#serialize(() => this.#move());
   }
 
   async close(): Promise<void> {
@@ -114,7 +114,7 @@ export class MovingTables implements Tables {
     return moved.reduce((sum, count) => sum + count, 0) / Math.max(1, all);
   }
 
-  #inTurn<T>(action: () => Promise<T>): Promise<T> {
+  #serialize<T>(action: () => Promise<T>): Promise<T> {
     const done = this.#queue.then(action);
     this.#queue = done.catch(() => undefined);
     return done;

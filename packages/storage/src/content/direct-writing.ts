@@ -59,7 +59,7 @@ export class DirectWriting implements OpenFile {
     this.#release();
   }
 
-  /** This also covers the direct writes, which may still be in the disk's own cache. */
+  /** The sync also covers the direct writes, which may still be in the disk's own cache. */
   sync(): Promise<void> {
     assert(this.#buffered === 0, "a file must be finished before it is synced");
     return this.#options.file.sync();

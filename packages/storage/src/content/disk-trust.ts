@@ -24,7 +24,7 @@ export class DiskTrust {
     try {
       await action();
     } catch (cause) {
-      throw this.#end(cause);
+      throw this.#fail(cause);
     }
     // If a concurrent sync failed, this one's success cannot be trusted either.
     this.check();
@@ -32,10 +32,10 @@ export class DiskTrust {
 
   /** Returns the error to report for an operation that failed before its sync. */
   refusalOf(error: unknown): QuorumError {
-    return exhaustionOf(error) ?? this.#end(error);
+    return exhaustionOf(error) ?? this.#fail(error);
   }
 
-  #end(cause: unknown): QuorumError {
+  #fail(cause: unknown): QuorumError {
     const reason = cause instanceof Error ? cause.message : String(cause);
     this.#failure ??= new QuorumError({
       code: "internal",

@@ -88,30 +88,30 @@ export class Publisher {
   async #publishBatch(batch: readonly Written[]): Promise<void> {
     this.#trust.check();
     const shelf = await this.#shelves.current();
-    const named: Written[] = [];
-    const taken: Written[] = [];
+    const linked: Written[] = [];
+    const collided: Written[] = [];
     await Promise.all(
       batch.map(async (written) => {
         try {
           await this.#fileSystem.link(written.path, placeIn(shelf, written).path);
-          named.push(written);
+          linked.push(written);
         } catch (error) {
           // The name exists, perhaps left by a crash. Files are never replaced, so this one goes to the next shelf.
-          if (systemCodeOf(error) === "EEXIST") taken.push(written);
+          if (systemCodeOf(error) === "EEXIST") collided.push(written);
           else written.reject(this.#trust.refusalOf(error));
         }
       }),
     );
-    shelf.files += named.length;
-    if (named.length > 0) {
+    shelf.files += linked.length;
+    if (linked.length > 0) {
       // A leftover temporary name is removed at the next start.
-      const unlinked = named.map(({ path }) => this.#fileSystem.unlink(path).catch(() => undefined));
+      const unlinked = linked.map(({ path }) => this.#fileSystem.unlink(path).catch(() => undefined));
       await Promise.all([this.#trust.sync(() => shelf.handle.sync()), ...unlinked]);
     }
-    for (const written of named) written.resolve(placeIn(shelf, written).place);
-    if (taken.length === 0) return;
-    this.#ready.unshift(...taken);
-    await this.#shelves.turn();
+    for (const written of linked) written.resolve(placeIn(shelf, written).place);
+    if (collided.length === 0) return;
+    this.#ready.unshift(...collided);
+    await this.#shelves.rotate();
   }
 }
 

@@ -32,20 +32,20 @@ export class Rewriter implements Rewritable {
   /** The file being rewritten. */
   #current: { readonly path: string; isGone: boolean } | undefined;
   /** Files that are being removed. */
-  readonly #leaving = new Set<string>();
+  readonly #removing = new Set<string>();
 
   constructor(options: RewriterOptions) {
     this.#options = options;
   }
 
   /** Runs an action that removes or moves a file, and keeps a concurrent rewrite from recreating the file. */
-  async leave(path: string, action: () => Promise<void>): Promise<void> {
+  async whileRemoving(path: string, action: () => Promise<void>): Promise<void> {
     if (this.#current?.path === path) this.#current.isGone = true;
-    this.#leaving.add(path);
+    this.#removing.add(path);
     try {
       await action();
     } finally {
-      this.#leaving.delete(path);
+      this.#removing.delete(path);
     }
   }
 
@@ -93,14 +93,14 @@ export class Rewriter implements Rewritable {
 
   async #rewrite(path: string): Promise<number> {
     const { fileSystem, draft, onReplaced } = this.#options;
-    if (this.#leaving.has(path)) return 0;
+    if (this.#removing.has(path)) return 0;
     const current = { path, isGone: false };
     this.#current = current;
     try {
       if (!(await fileSystem.isOutdated(path))) return 0;
       const bytes = await this.#copy(path, draft);
       if (!current.isGone) await fileSystem.rename(draft, path);
-      // It was removed while it was being replaced.
+      // The file was removed during the rename, which may have recreated it.
       if (current.isGone) await fileSystem.unlink(path).catch(unlessMissing);
       await onReplaced(path);
       return bytes;

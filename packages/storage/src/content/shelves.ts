@@ -57,22 +57,22 @@ export class Shelves {
 
   /** Returns the shelf for new files, once its directory is durable. Calls must not overlap. */
   async current(): Promise<Shelf> {
-    if ((this.#shelf?.files ?? this.#files) >= this.#filesMax) await this.turn();
+    if ((this.#shelf?.files ?? this.#files) >= this.#filesMax) await this.rotate();
     this.#shelf ??= await this.#open();
     return this.#shelf;
   }
 
   /** Starts a new shelf, even if the current one is not full. Must not overlap with `current`. */
-  async turn(): Promise<void> {
+  async rotate(): Promise<void> {
     const before = this.#number;
     await this.close();
     this.#number += 1;
     this.#files = 0;
-    await this.tidy([before]);
+    await this.removeEmpty([before]);
   }
 
   /** Removes those of the given shelves that are now empty, except the newest. */
-  async tidy(numbers: Iterable<number>): Promise<void> {
+  async removeEmpty(numbers: Iterable<number>): Promise<void> {
     for (const number of new Set(numbers)) {
       if (number >= this.#number) continue;
       // Ignore failures. Usually the shelf is not empty or is already gone, and a real problem will surface in another

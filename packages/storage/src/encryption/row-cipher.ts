@@ -6,8 +6,8 @@
  *
  * Tag and checksum also cover the row's id, so one row cannot be substituted for another.
  *
- * A disk that flips a bit of a row flips the same bit of its plain text (GCM encrypts as CTR does), and the CRC-32
- * inside tells which. So a single wrong bit is corrected here, as everywhere else in a store.
+ * A flipped bit in a stored row flips the same bit of its plaintext (GCM encrypts as CTR does), and the CRC-32 inside
+ * locates it. So a single wrong bit is corrected here, as everywhere else in a store.
  */
 import { Buffer } from "node:buffer";
 import { createCipheriv, createDecipheriv } from "node:crypto";
@@ -67,8 +67,8 @@ export class RowCipher {
     if (row.length < rowOverheadBytes) return undefined;
     const bytes = Buffer.from(row.buffer, row.byteOffset, row.length);
     const found = this.#decrypt(id, bytes);
-    if (found?.isProved) return found.text.subarray(0, -checksumBytes);
-    return this.#mended(id, bytes, found?.text);
+    if (found?.isAuthentic) return found.text.subarray(0, -checksumBytes);
+    return this.#corrected(id, bytes, found?.text);
   }
 
   /** Whether a row was written with an earlier data key. */
@@ -76,7 +76,7 @@ export class RowCipher {
     return (row[at.key] ?? 0) + (row[at.key + 1] ?? 0) * 256 !== this.#keys.current.number;
   }
 
-  #decrypt(id: Uint8Array, row: Buffer): { readonly text: Buffer; readonly isProved: boolean } | undefined {
+  #decrypt(id: Uint8Array, row: Buffer): { readonly text: Buffer; readonly isAuthentic: boolean } | undefined {
     if (row.length < rowOverheadBytes) return undefined;
     const key = this.#keyOf(row);
     if (!key) return undefined;
@@ -85,24 +85,24 @@ export class RowCipher {
     const text = decipher.update(row.subarray(at.text, row.length - tagBytes));
     try {
       decipher.final();
-      return { text, isProved: true };
+      return { text, isAuthentic: true };
     } catch {
-      return { text, isProved: false };
+      return { text, isAuthentic: false };
     }
   }
 
-  /** @param text the decrypted text, including any damage */
-  #mended(id: Uint8Array, row: Buffer, text: Buffer | undefined): Buffer | undefined {
+  /** Tries to correct a single flipped bit. @param text the decrypted text, including any damage */
+  #corrected(id: Uint8Array, row: Buffer, text: Buffer | undefined): Buffer | undefined {
     for (let bit = 0; bit < at.text * 8; bit += 1) {
       const near = Buffer.from(row);
       flip(near, bit);
       const found = this.#decrypt(id, near);
-      if (found?.isProved) return found.text.subarray(0, -checksumBytes);
+      if (found?.isAuthentic) return found.text.subarray(0, -checksumBytes);
     }
     // LMDB stores the row's length. If a bit of it was wrongly set, the real row ends earlier.
     for (let bytes = 1; bytes < row.length; bytes *= 2) {
       const found = (row.length & bytes) === 0 ? undefined : this.#decrypt(id, row.subarray(0, row.length - bytes));
-      if (found?.isProved) return found.text.subarray(0, -checksumBytes);
+      if (found?.isAuthentic) return found.text.subarray(0, -checksumBytes);
     }
     if (!text) return undefined;
     const bytes = text.subarray(0, -checksumBytes);

@@ -172,15 +172,15 @@ export function decodeMendedFrame(
     const frame = Buffer.from(bytes.subarray(offset, offset + length));
     frame.set(salt);
     frame.writeUInt32LE(length, lengthOffset);
-    if (saltDifferences === 0 && length === head.readUInt32LE(lengthOffset)) mendChecked(frame);
-    const decoded = decodeUnsure(frame, salt, cipher);
+    if (saltDifferences === 0 && length === head.readUInt32LE(lengthOffset)) correctByChecksum(frame);
+    const decoded = tryDecode(frame, salt, cipher);
     if (decoded) return { frame: decoded, end: offset + Math.ceil(length / frameAlign) * frameAlign };
   }
   return undefined;
 }
 
 /** Corrects a single flipped bit in the checksum or in the bytes that it covers. */
-function mendChecked(frame: Buffer): void {
+function correctByChecksum(frame: Buffer): void {
   const checked = frame.subarray(lengthOffset);
   const difference = crc32(checked) ^ frame.readUInt32LE(crcOffset);
   if (isSingleBit(difference)) {
@@ -192,7 +192,7 @@ function mendChecked(frame: Buffer): void {
 }
 
 /** Decodes a frame whose checksum may match only by chance. */
-function decodeUnsure(frame: Buffer, salt: Uint8Array, cipher: FrameCipher | undefined): Frame | undefined {
+function tryDecode(frame: Buffer, salt: Uint8Array, cipher: FrameCipher | undefined): Frame | undefined {
   try {
     return decodeFrame(frame, 0, salt, cipher)?.frame;
   } catch (error) {

@@ -16,7 +16,7 @@ export interface LayerEntry {
   /** Undefined: removed. */
   readonly value: FramedValue | undefined;
   /** Whether the key exists in the older layers or the table. Cached on the first lookup. */
-  wasThere?: boolean;
+  existsBelow?: boolean;
 }
 
 /**
@@ -33,7 +33,7 @@ export class Layer {
   #unindexed: Buffer[] = [];
   #unindexedWrites = 0;
   /** Set while the layer is being applied in batches, during which the tables below it change. */
-  isSettling = false;
+  isCheckpointing = false;
   readonly #taken: Buffer[] = [];
   /** The unused end of the last slab. */
   #free: Buffer = Buffer.alloc(0);

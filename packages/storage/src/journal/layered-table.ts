@@ -44,22 +44,22 @@ export class LayeredTable implements Table {
     const read = ({ key: text, value: framed }: LayerEntry): Entry | undefined => {
       if (!framed) return undefined;
       const key = Buffer.from(text, "latin1");
-      // A scan that pauses may outlast a layer, whose memory then holds other frames.
+      // A paused scan may outlive a layer, whose memory is then reused for other frames.
       const value = layers.some((layer) => layer.isReleased) ? this.get(key) : bytesOf(framed);
       return value && { key, value };
     };
     return merged({ base, first, above, reverse, read });
   }
 
-  /** Looks up each layered key once, or on every call while its layer is being applied: a few thousand at most. */
+  /** Costs one lookup per key in the layers, a few thousand at most. Results are cached, except during a checkpoint. */
   count(): number {
     let count = this.#base.count();
     this.#layers().forEach((layer, index, layers) => {
       const below = layers[index + 1];
       for (const entry of layer.entries(this.name)) {
-        const wasThere = (layer.isSettling ? undefined : entry.wasThere) ?? this.#isIn(entry.key, below);
-        entry.wasThere = wasThere;
-        count += Number(entry.value !== undefined) - Number(wasThere);
+        const existsBelow = (layer.isCheckpointing ? undefined : entry.existsBelow) ?? this.#isIn(entry.key, below);
+        entry.existsBelow = existsBelow;
+        count += Number(entry.value !== undefined) - Number(existsBelow);
       }
     });
     return count;
@@ -88,7 +88,7 @@ function* merged(options: {
   for (const entry of base) {
     const key = latin1(entry.key);
     let isReplaced = false;
-    for (; next.done !== true && isDue(next.value.key, key, reverse); next = above.next()) {
+    for (; next.done !== true && hasReached(next.value.key, key, reverse); next = above.next()) {
       isReplaced ||= next.value.key === key;
       const layered = read(next.value);
       if (layered) yield layered;
@@ -109,7 +109,7 @@ function* newest(
 ): Generator<LayerEntry, undefined> {
   let below = older.next();
   for (const entry of newer) {
-    for (; below.done !== true && isDue(below.value.key, entry.key, reverse); below = older.next()) {
+    for (; below.done !== true && hasReached(below.value.key, entry.key, reverse); below = older.next()) {
       if (below.value.key !== entry.key) yield below.value;
     }
     yield entry;
@@ -118,7 +118,7 @@ function* newest(
 }
 
 /** Whether a scan at `position` has reached or passed `key`. */
-function isDue(key: string, position: string, reverse: boolean): boolean {
+function hasReached(key: string, position: string, reverse: boolean): boolean {
   return key === position || key < position !== reverse;
 }
 

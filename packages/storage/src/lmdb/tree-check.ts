@@ -2,7 +2,7 @@
  * Checks all trees of a store. LMDB keeps no checksums of its pages: a flipped bit in a page's structure makes it lose
  * keys silently, or end the process with a signal. Rows have checksums of their own; this checks the path to them:
  *
- * - each page is what it should be, its nodes fill it, its keys are in order and within the range set by its parents
+ * - each page has the right number and kind, its nodes fill it, and its keys are in order and within its parent's range
  * - the header of a large value's overflow pages agrees with its leaf
  * - each tree has as many entries as its header records
  * - no page is in use twice, or in use and free: the next write would corrupt it
@@ -46,7 +46,7 @@ const unwrittenPagesMax = 2 ** 20;
 export interface Commit {
   readonly txn: number;
   readonly lastPage: number;
-  /** The table of tables. */
+  /** The main tree, which lists the tables. */
   readonly main: Tree;
   readonly free: Tree;
 }
@@ -164,7 +164,7 @@ class TreeCheck {
       const value = page.value(index);
       // LMDB stores names as C does, with a zero at the end.
       if (value.kind !== "tree" || key.at(-1) !== 0) throw new TreeDamage("an entry that is not a table");
-      // A damaged name keeps its bytes, so that it can be recognized.
+      // Decode a name that is not valid UTF-8 as Latin-1, so that its bytes survive and the damage can be recognized.
       tables.set(key.toString(isUtf8(key) ? "utf8" : "latin1", 0, key.length - 1), value.tree);
     });
     return tables;
@@ -175,7 +175,12 @@ class TreeCheck {
   }
 
   freeList(free: Tree): void {
-    this.#check("the list of free pages", free, (_key, page, index) => this.#takeFree(page, index), compareNumbers);
+    this.#check(
+      "the list of free pages",
+      free,
+      (_key, page, index) => this.#markFreePages(page, index),
+      compareNumbers,
+    );
   }
 
   #check(name: string, tree: Tree, onEntry: OnEntry, compare: CompareKeys = compareBytes): void {
@@ -199,7 +204,7 @@ class TreeCheck {
     const isLeaf = visit.levels === 1;
     const at = { page: number, isLeaf, bounds, compare, txn: this.#txn };
     try {
-      this.#take(number, 1);
+      this.#markSeen(number, 1);
       const page = new TreePage(this.#file.read(visit.page, 1), at);
       page.checkOrder(at);
       return isLeaf ? this.#visitLeaf(page, visit) : this.#visitBranch(page, visit);
@@ -212,7 +217,7 @@ class TreeCheck {
 
   #visitLeaf(page: TreePage, { onEntry }: Visit): number {
     for (let index = 0; index < page.count; index += 1) {
-      this.#takeOverflow(page, index);
+      this.#markOverflowPages(page, index);
       onEntry(page.key(index), page, index);
     }
     return page.count;
@@ -232,17 +237,17 @@ class TreeCheck {
     return entries;
   }
 
-  #takeOverflow(page: TreePage, index: number): void {
+  #markOverflowPages(page: TreePage, index: number): void {
     const value = page.value(index);
     if (value.kind !== "overflow") return;
     if (value.pages * this.#file.pageBytes < pageHeaderBytes + value.bytes)
       throw new TreeDamage("a value that does not fit");
-    this.#take(value.page, value.pages);
+    this.#markSeen(value.page, value.pages);
     checkOverflowHeader(this.#file, value, this.#txn);
   }
 
   /** Reads a list of page numbers. A negative entry is the length of a run that starts at the next entry. */
-  #takeFree(page: TreePage, index: number): void {
+  #markFreePages(page: TreePage, index: number): void {
     const value = page.value(index);
     const list =
       value.kind === "here" ? value.bytes : value.kind === "overflow" ? overflowValue(this.#file, value) : undefined;
@@ -251,15 +256,15 @@ class TreeCheck {
     for (let entry = 1; entry <= count; entry += 1) {
       const number = signedAt(list, entry * 8);
       if (number === 0) continue;
-      if (number > 0) this.#take(number, 1);
+      if (number > 0) this.#markSeen(number, 1);
       else {
         entry += 1;
-        this.#take(signedAt(list, entry * 8), -number);
+        this.#markSeen(signedAt(list, entry * 8), -number);
       }
     }
   }
 
-  #take(page: number, count: number): void {
+  #markSeen(page: number, count: number): void {
     if (page < metaPages || count < 1 || page + count > this.#lastPage + 1) {
       throw new TreeDamage(`a page beyond the file, ${page}`);
     }

@@ -34,15 +34,15 @@ const candidatesMax = 8;
 export function wrongBit(file: PageFile, damage: TreeDamage): FileBit | undefined {
   const [lowest, above] = damage.path;
   if (!lowest) return undefined;
-  if (damage.overflow) return bitsThatMend(file, bitsOfOverflowHeader(file, damage.overflow, lowest.txn))[0];
-  const [mended, ...more] = bitsThatMend(file, bitsOfPage(file, lowest));
+  if (damage.overflow) return repairingBits(file, bitsOfOverflowHeader(file, damage.overflow, lowest.txn))[0];
+  const [mended, ...more] = repairingBits(file, bitsOfPage(file, lowest));
   if (mended && more.length === 0) return mended;
   if (!above) return undefined;
-  // A branch's separator keys only need to be consistent, so any bit that makes them so will do.
-  return bitsThatMend(file, bitsOfParent(file, { child: lowest, parent: above }))[0];
+  // A branch's separator keys only need to be consistent, so any flip that makes them consistent will do.
+  return repairingBits(file, bitsOfParent(file, { child: lowest, parent: above }))[0];
 }
 
-function bitsThatMend(file: PageFile, candidates: readonly FileBit[]): readonly FileBit[] {
+function repairingBits(file: PageFile, candidates: readonly FileBit[]): readonly FileBit[] {
   if (candidates.length > candidatesMax) return [];
   return candidates.filter((bit) => damageOfTrees(withFlipped(file, bit)) === undefined);
 }
@@ -66,14 +66,14 @@ function bitsOfPage(file: PageFile, at: DamagedPage): readonly FileBit[] {
   if (at.page >= file.pages) return [];
   const bytes = file.read(at.page, 1);
   // If the page already passes its checks, flipping any bit of a value would look like a repair.
-  if (fits(bytes, at)) return [];
+  if (isValidPage(bytes, at)) return [];
   const bits: FileBit[] = [];
   // Nearly all of the 32,768 attempts throw, and recording their stacks would take most of the time.
   const { stackTraceLimit } = Error;
   Error.stackTraceLimit = 0;
   for (let bit = 0; bit < bytes.length * 8; bit += 1) {
     flip(bytes, bit);
-    if (fits(bytes, at)) bits.push({ page: at.page, bit });
+    if (isValidPage(bytes, at)) bits.push({ page: at.page, bit });
     flip(bytes, bit);
   }
   Error.stackTraceLimit = stackTraceLimit;
@@ -91,10 +91,10 @@ function bitsOfParent(
   const index = indexOfChild(bytes, parent, child.page);
   if (index === undefined) return [];
   const bits: FileBit[] = [];
-  for (const byte of bytesAbout(bytes, parent, index)) {
+  for (const byte of childByteOffsets(bytes, parent, index)) {
     for (let bit = byte * 8; bit < byte * 8 + 8; bit += 1) {
       flip(bytes, bit);
-      if (fits(bytes, parent) && fitsBelow(file, { bytes, parent, index, child }))
+      if (isValidPage(bytes, parent) && isValidChild(file, { bytes, parent, index, child }))
         bits.push({ page: parent.page, bit });
       flip(bytes, bit);
     }
@@ -109,7 +109,7 @@ function indexOfChild(bytes: Buffer, parent: DamagedPage, child: number): number
 }
 
 /** The offsets of the bytes that hold a child's page number and the keys at both ends of its range. */
-function bytesAbout(bytes: Buffer, parent: DamagedPage, index: number): readonly number[] {
+function childByteOffsets(bytes: Buffer, parent: DamagedPage, index: number): readonly number[] {
   const page = new TreePage(bytes, parent);
   const about = bytesFrom(page.offset(index), 6);
   for (const end of [index, index + 1]) {
@@ -122,7 +122,7 @@ function bytesFrom(start: number, length: number): number[] {
   return Array.from({ length }, (_, byte) => start + byte);
 }
 
-function fitsBelow(
+function isValidChild(
   file: PageFile,
   options: {
     readonly bytes: Buffer;
@@ -135,10 +135,14 @@ function fitsBelow(
   const page = new TreePage(bytes, parent);
   const number = page.child(index);
   if (number >= file.pages) return false;
-  return fits(file.read(number, 1), { ...child, page: number, bounds: page.boundsOfChild(index, parent.bounds) });
+  return isValidPage(file.read(number, 1), {
+    ...child,
+    page: number,
+    bounds: page.boundsOfChild(index, parent.bounds),
+  });
 }
 
-function fits(bytes: Buffer, at: DamagedPage): boolean {
+function isValidPage(bytes: Buffer, at: DamagedPage): boolean {
   try {
     const page = new TreePage(bytes, at);
     page.checkOrder(at);

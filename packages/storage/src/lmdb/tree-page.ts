@@ -161,7 +161,7 @@ export class TreePage {
     this.#checkTiling(isLeaf);
   }
 
-  /** Nodes are contiguous, so a single wrong length or offset always shows. */
+  /** Checks that the nodes are contiguous, which exposes any single wrong length or offset. */
   #checkTiling(isLeaf: boolean): void {
     const bytes = this.#bytes;
     nodeStarts.fill(0, 0, bytes.length / 2);
@@ -195,7 +195,7 @@ export class TreePage {
     return index < this.count && this.#compareWith(index, key, 0, key.length) === 0;
   }
 
-  /** The row's key must have the same length as `key`. */
+  /** Whether the key at `index` differs from `key` by one bit. Both must have the same length. */
   differsByOneBit(index: number, key: Buffer): boolean {
     return differsByOneBitAt(key, this.#bytes, this.#nodeAt(index) + nodeHeaderBytes);
   }
@@ -280,8 +280,8 @@ export class TreePage {
   }
 
   #valueBytes(offset: number): number {
-    const isAway = this.#u16(offset + 4) === onOverflowPages;
-    return isAway ? overflowBytes : this.#u32(offset);
+    const isOverflow = this.#u16(offset + 4) === onOverflowPages;
+    return isOverflow ? overflowBytes : this.#u32(offset);
   }
 
   #nodeAt(index: number): number {

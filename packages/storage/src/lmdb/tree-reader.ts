@@ -255,8 +255,8 @@ export class TreeReader {
   }
 
   /**
-   * Finds the row whose checksum says that it belongs to `key`. It is next to `gap`, where the key would be, unless rows were
-   * inserted since the damage.
+   * Finds a row with a damaged key whose checksum matches `key`. It is next to `gap`, where the key would be, unless
+   * rows were inserted since the damage.
    */
   #misplaced(leaf: TreePage, key: Buffer, gap: number): number | undefined {
     if (!this.#isIntact) return undefined;

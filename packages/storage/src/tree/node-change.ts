@@ -10,14 +10,18 @@ export interface TreeChange {
 /** Callbacks that store values too large for a leaf, and that count keys. */
 export interface LeafChanges {
   /** Releases a value that is no longer needed. */
-  readonly leave: (value: Buffer | OutsideValue) => void;
-  readonly take: (value: Uint8Array) => Buffer | OutsideValue;
+  readonly releaseValue: (value: Buffer | OutsideValue) => void;
+  readonly storeValue: (value: Uint8Array) => Buffer | OutsideValue;
   /** Called when a key is added (1) or removed (-1). */
   readonly onCount: (key: string, difference: 1 | -1) => void;
 }
 
 /** Applies changes, sorted by key, to a leaf. */
-export function mergedLeaf(leaf: Leaf, changes: readonly TreeChange[], { leave, take, onCount }: LeafChanges): Leaf {
+export function mergedLeaf(
+  leaf: Leaf,
+  changes: readonly TreeChange[],
+  { releaseValue, storeValue, onCount }: LeafChanges,
+): Leaf {
   const keys: string[] = [];
   const values: (Buffer | OutsideValue)[] = [];
   let index = 0;
@@ -34,12 +38,12 @@ export function mergedLeaf(leaf: Leaf, changes: readonly TreeChange[], { leave, 
     keepBelow(key);
     const before = leaf.keys[index] === key ? leaf.values[index] : undefined;
     if (before) {
-      leave(before);
+      releaseValue(before);
       index += 1;
     }
     if (value) {
       keys.push(key);
-      values.push(take(value));
+      values.push(storeValue(value));
     }
     if (Boolean(before) !== Boolean(value)) onCount(key, value ? 1 : -1);
   }
@@ -48,7 +52,7 @@ export function mergedLeaf(leaf: Leaf, changes: readonly TreeChange[], { leave, 
 }
 
 /** Splits a node into parts of similar size, none much larger than `bytesMax`. An empty node yields no parts. */
-export function cutNode(node: TreeNode, bytesMax: number): readonly TreeNode[] {
+export function splitNode(node: TreeNode, bytesMax: number): readonly TreeNode[] {
   const bytes = nodeBytes(node);
   if (node.keys.length === 0) return [];
   if (bytes <= bytesMax) return [node];
@@ -78,7 +82,7 @@ function sliceOf(node: TreeNode, start: number, end: number): TreeNode {
  *
  * @param options.bKey the lower bound of `b`, which a branch does not necessarily store
  */
-export function joinedNode(options: {
+export function mergeSiblings(options: {
   readonly a: TreeNode;
   readonly b: TreeNode;
   readonly bKey: string;

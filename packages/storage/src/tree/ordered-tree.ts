@@ -43,8 +43,8 @@ export class OrderedTree {
   readonly #rows: TreeRows;
   #place: TreePlace;
   /** Nodes that are not durable yet. */
-  readonly #fresh = new Map<number, TreeNode>();
-  readonly #freshValues = new Map<number, Buffer>();
+  readonly #dirtyNodes = new Map<number, TreeNode>();
+  readonly #dirtyValues = new Map<number, Buffer>();
   #young = new Map<number, TreeNode>();
   #old = new Map<number, TreeNode>();
 
@@ -57,7 +57,7 @@ export class OrderedTree {
     return this.#place;
   }
 
-  /** @returns a copy. @throws QuorumError `corrupt` */
+  /** @returns a copy of the value. @throws QuorumError `corrupt` */
   get(key: string): Buffer | undefined {
     const { leaf } = this.#leafAt(key);
     const index = lowerBound(leaf.keys, key);
@@ -112,29 +112,29 @@ export class OrderedTree {
     for (const [id, node] of update.nodes) {
       const bytes = node && encodeNode(node);
       rows.set(id, bytes);
-      this.#forget(id);
-      // Decode again, because the memory that the values came from will be reused.
+      this.#evict(id);
+      // Decode the encoded node, because the caller will reuse the memory that the original values point to.
       const kept = bytes && decodeNode(bytes);
-      if (kept) this.#fresh.set(id, kept);
+      if (kept) this.#dirtyNodes.set(id, kept);
     }
     this.#place = { root: newRoot, nextRow: update.nextRow };
-    for (const [id, value] of update.values) if (value) this.#freshValues.set(id, Buffer.from(value));
+    for (const [id, value] of update.values) if (value) this.#dirtyValues.set(id, Buffer.from(value));
     return rows;
   }
 
   /** Call once all changes so far are durable. */
   settled(): void {
-    for (const [id, node] of this.#fresh) this.#remember(id, node);
-    this.#fresh.clear();
-    this.#freshValues.clear();
+    for (const [id, node] of this.#dirtyNodes) this.#cache(id, node);
+    this.#dirtyNodes.clear();
+    this.#dirtyValues.clear();
   }
 
-  /** Where `key` is, or would be. */
+  /** The leaf that holds `key`, or would hold it. */
   #leafAt(key: string): FoundLeaf {
     return this.#leafBy((keys) => lowerBound(keys, `${key}\0`) - 1);
   }
 
-  /** Where the highest key below `key` is, or would be. */
+  /** The leaf that holds the highest key below `key`, or would hold it. */
   #leafBelow(key: string): FoundLeaf {
     return this.#leafBy((keys) => lowerBound(keys, key) - 1);
   }
@@ -154,20 +154,20 @@ export class OrderedTree {
 
   /** A damaged value is returned as it is: the caller's own checksum detects the damage. */
   #bytesOf(value: Buffer | OutsideValue): Buffer | undefined {
-    return "row" in value ? (this.#freshValues.get(value.row) ?? this.#rows.read(value.row)) : value;
+    return "row" in value ? (this.#dirtyValues.get(value.row) ?? this.#rows.read(value.row)) : value;
   }
 
   #node(id: number): TreeNode {
-    const known = this.#fresh.get(id) ?? this.#young.get(id);
+    const known = this.#dirtyNodes.get(id) ?? this.#young.get(id);
     if (known) return known;
     const row = this.#old.has(id) ? undefined : this.#rows.read(id);
     const node = this.#old.get(id) ?? (row && decodeNode(row));
     if (!node) throw damaged(id);
-    this.#remember(id, node);
+    this.#cache(id, node);
     return node;
   }
 
-  #remember(id: number, node: TreeNode): void {
+  #cache(id: number, node: TreeNode): void {
     if (this.#young.size >= cachedMax) {
       this.#old = this.#young;
       this.#young = new Map();
@@ -175,8 +175,8 @@ export class OrderedTree {
     this.#young.set(id, node);
   }
 
-  #forget(id: number): void {
-    this.#fresh.delete(id);
+  #evict(id: number): void {
+    this.#dirtyNodes.delete(id);
     this.#young.delete(id);
     this.#old.delete(id);
   }

@@ -1,5 +1,5 @@
 import { Buffer } from "node:buffer";
-import { cutNode, joinedNode, type LeafChanges, mergedLeaf, type TreeChange } from "./node-change.js";
+import { splitNode, mergeSiblings, type LeafChanges, mergedLeaf, type TreeChange } from "./node-change.js";
 import type { Branch, Leaf, OutsideValue, TreeNode } from "./tree-node.js";
 
 /**
@@ -35,8 +35,8 @@ export class TreeUpdate {
     this.#stored = options.stored;
     this.#nextRow = options.nextRow;
     this.#leafChanges = {
-      leave: (value) => void ("row" in value && this.values.set(value.row, undefined)),
-      take: (value) => this.#take(value),
+      releaseValue: (value) => void ("row" in value && this.values.set(value.row, undefined)),
+      storeValue: (value) => this.#storeValue(value),
       onCount: options.onCount,
     };
   }
@@ -86,17 +86,17 @@ export class TreeUpdate {
       else children.push(...this.#update(child, changes.slice(from, to)));
       from = to;
     }
-    return this.#store(at, branchOf(this.#joined(children)));
+    return this.#store(at, branchOf(this.#mergeSmall(children)));
   }
 
   /** Merges small nodes with a sibling. Only considers nodes that are being written anyway. */
-  #joined(children: readonly Child[]): readonly Child[] {
+  #mergeSmall(children: readonly Child[]): readonly Child[] {
     const joined: Child[] = [];
     for (const child of children) {
       const before = joined.at(-1);
       const isWritten = this.nodes.has(child.id) || (before && this.nodes.has(before.id));
       const [a, b] = before && isWritten ? [this.#node(before.id), this.#node(child.id)] : [];
-      const together = a && b && joinedNode({ a, b, bKey: child.key, bytesMax: nodeBytesMax });
+      const together = a && b && mergeSiblings({ a, b, bKey: child.key, bytesMax: nodeBytesMax });
       if (before && together) {
         this.nodes.set(before.id, together);
         this.nodes.set(child.id, undefined);
@@ -106,7 +106,7 @@ export class TreeUpdate {
   }
 
   #store(at: Child, node: TreeNode): readonly Child[] {
-    const parts = cutNode(node, nodeBytesMax);
+    const parts = splitNode(node, nodeBytesMax);
     if (parts.length === 0) this.nodes.set(at.id, undefined);
     return parts.map((part, index) => {
       const child = index === 0 ? at : { key: part.keys[0] ?? "", id: this.#newRow() };
@@ -115,7 +115,7 @@ export class TreeUpdate {
     });
   }
 
-  #take(value: Uint8Array): Buffer | OutsideValue {
+  #storeValue(value: Uint8Array): Buffer | OutsideValue {
     const bytes = Buffer.from(value.buffer, value.byteOffset, value.length);
     if (bytes.length <= insideBytesMax) return bytes;
     const row = this.#newRow();

@@ -97,7 +97,7 @@ export function contentContract(name: string, makePlace: () => Promise<ContentPl
       await expect(draft.publish()).rejects.toThrow("used again");
     });
 
-    test("discard: does nothing after publish", async () => {
+    test("discard does nothing after publish", async () => {
       const draft = files.create("af");
       await draft.write(Buffer.from("x"));
       const at = await draft.publish();

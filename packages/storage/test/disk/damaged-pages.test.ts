@@ -57,7 +57,7 @@ function stepTo(bytes: Buffer, { table = "records", at = key, level = 1 } = {}):
   return step;
 }
 
-test("no flipped bit on the path to a key hides a key from a get or a scan", () => {
+test("no flipped bit on the path to a key hides that key from a get or a scan", () => {
   expect(pathTo(inMemory(original), "records", key)).toHaveLength(3);
   const { silent, reported } = sweep(original, 19);
   expect(silent).toEqual([]);
@@ -104,7 +104,7 @@ describe("damage that leaves every page well-formed", () => {
     expect(() => recordsIn(bytes)).toThrow(`table records is stored as "${name}"`);
   });
 
-  test("a row whose key has changed is still found, and a write leaves no trace of the wrong key", async () => {
+  test("a row with a damaged key is still found, and the next write removes the damaged key", async () => {
     const { directory, path } = copy();
     flipInFile(path, (stepTo(original).node + 8 + 100) * 8);
     const tables = new LmdbTables(directory, { rowChecks });
@@ -117,7 +117,7 @@ describe("damage that leaves every page well-formed", () => {
 });
 
 describe.each([
-  ["in a store above the limit of the check at the start", false],
+  ["in a store that is too large for the startup check", false],
   ["while the store is open", true],
 ])("a leaf that loses rows %s", (_when, isOpen) => {
   test("is reported once, stops all commits, and is corrected at the next start", async () => {

@@ -161,7 +161,7 @@ function flippedBitTests({ randomFlips, bitsOfEachByte }: Sample): void {
 
   test.each([
     [
-      "in the heads and offsets of pages",
+      "in a page's header or node offsets",
       (random: number) => {
         const place = Math.floor(random * (file.length / pageBytes) * 64);
         return Math.floor(place / 64) * pageBytes + (place % 64);
@@ -188,12 +188,12 @@ function flippedBitTests({ randomFlips, bitsOfEachByte }: Sample): void {
   });
 
   test.each([
-    ["its number", 3],
-    ["its transaction", 11],
+    ["its page number", 3],
+    ["its transaction number", 11],
     ["its kind", 18],
-    ["how many rows there are", 20],
-    ["where the rows begin", 22],
-    ["where one of them is", 24],
+    ["its row count", 20],
+    ["the start of its rows", 22],
+    ["the offset of a row", 24],
   ])("is corrected if the bit is in a leaf: %s", async (_what, offset) => {
     expect(await withBitFlipped(leafPage() * pageBytes + offset, 1)).toBe("put right");
   });
@@ -203,8 +203,8 @@ function flippedBitTests({ randomFlips, bitsOfEachByte }: Sample): void {
   });
 
   test.each([
-    ["its number", 0],
-    ["its transaction", 15],
+    ["its page number", 0],
+    ["its transaction number", 15],
     ["its length", 20],
   ])("is corrected if the bit is in the header of an overflow page: %s", async (_what, offset) => {
     const leaf = pathTo(inMemory(file), "records", keyOf(17)).at(-1)?.page;
@@ -214,7 +214,7 @@ function flippedBitTests({ randomFlips, bitsOfEachByte }: Sample): void {
   });
 
   // Not always corrected, since more than one flip may make a wrong pointer look valid.
-  test("loses nothing silently and is usually corrected if the bit is in a child pointer", async () => {
+  test("is usually corrected, and never loses a key silently, if the bit is in a child pointer", async () => {
     const { node } = parentOf(leafPage());
     const outcomes = await withEachBitFlipped(node);
     expect(outcomes.filter((outcome) => outcome !== "put right" && outcome !== "refused")).toEqual([]);

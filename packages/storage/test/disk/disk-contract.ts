@@ -144,7 +144,7 @@ export function diskContract(name: string, makePlace: () => Promise<DiskPlace>):
       expect(first).toEqual(keys.slice(0, 1000));
     });
 
-    test("with a reused buffer, a range value stays valid for its step despite other reads", async () => {
+    test("with reuseBuffer, a scanned value stays valid until the next step, despite other reads", async () => {
       const keys = ["a", "b".repeat(500), "c", "d".repeat(1500)];
       await put(disk.table("a"), ...keys);
       await disk.close();
@@ -190,7 +190,7 @@ export function diskContract(name: string, makePlace: () => Promise<DiskPlace>):
       expect(totalBytes).toBeGreaterThanOrEqual(freeBytes);
     });
 
-    test("any sequence of commits and reopenings reads like a sorted map", async () => {
+    test("behaves like a sorted map after any sequence of commits and reopenings", async () => {
       const keyBytes = fc.uint8Array({ minLength: 1, maxLength: 3, max: 4 });
       const write = fc.record({
         key: keyBytes,

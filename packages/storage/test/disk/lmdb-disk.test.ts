@@ -57,7 +57,7 @@ describe("LMDB", () => {
     await directory.remove();
   });
 
-  test("open: an empty file becomes a store", async () => {
+  test("open turns an empty file into a store", async () => {
     const directory = await temporaryDirectory();
     await writeFile(join(directory.path, "data.mdb"), "");
     await openLmdbDisk({ directory: directory.path }).close();

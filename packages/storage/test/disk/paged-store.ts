@@ -1,4 +1,4 @@
-/** A store with trees of three levels, and the means to find and damage its pages. */
+/** A store with trees of three levels, and helpers that find and damage its pages. */
 import { closeSync, openSync, readFileSync, readSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";

@@ -54,7 +54,7 @@ describe("encrypted store", () => {
     await directory.remove();
   });
 
-  test("is refused with a hint without keys, and also by releases without encryption", async () => {
+  test("cannot be opened without keys, or by a release without encryption", async () => {
     const directory = await temporaryDirectory();
     await openLmdbDisk({ directory: directory.path, keys: testKeys() }).close();
     expect(() => openLmdbDisk({ directory: directory.path })).toThrow(

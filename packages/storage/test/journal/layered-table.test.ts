@@ -36,7 +36,7 @@ function hex(bytes: Uint8Array): string {
 }
 
 describe("layered table", () => {
-  test("an on-disk table with in-memory layers on top reads like one sorted map", async () => {
+  test("an on-disk table with in-memory layers on top behaves like one sorted map", async () => {
     const range = fc.record({ start: key, end: fc.option(key, { nil: undefined }), reverse: fc.boolean() });
     await fc.assert(
       fc.asyncProperty(changes, groups, groups, range, async (base, older, newer, bounds) => {
