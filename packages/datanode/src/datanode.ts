@@ -3,7 +3,7 @@ import { type Listener, type NodeId, noop, noTracer, partitionCountOf } from "@q
 import { Cluster } from "./cluster/cluster.js";
 import { openLocalState } from "./cluster/local-state.js";
 import type { DataNodeOptions } from "./datanode-options.js";
-import { TombstoneWatch } from "./maintain/gc/tombstone-watch.js";
+import { TombstoneWatch } from "./maintain/gc/tombstone-collector.js";
 import { Maintenance } from "./maintain/maintain.js";
 import { Digests } from "./maintain/resync/digests.js";
 import { checkupRoutes } from "./maintain/checkup-routes.js";

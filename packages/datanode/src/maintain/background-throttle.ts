@@ -1,8 +1,8 @@
-import { type CancelSignal, type Clock, pause } from "@quorumfs/core";
+import { type CancelSignal, type Clock, pause, RateLimiter } from "@quorumfs/core";
 
-/** Shorter stretches of work are not worth checking the client load. */
-const pieceMsMin = 10;
-const lookEveryMs = 10;
+/** After less work than this, checking the client load is not worthwhile. */
+const workMsMin = 10;
+const pollEveryMs = 10;
 
 /** Clients take priority, but background work still gets a fifth of the time on a node that is never idle. */
 const slowdownMax = 4;
@@ -11,35 +11,44 @@ const slowdownMax = 4;
 export class BackgroundThrottle {
   readonly #clock: Clock;
   readonly #isBusy: () => boolean;
+  readonly #limiter: RateLimiter;
   #workedSinceMs: number;
-  #statedMs = 0;
+  /** How long the bytes spent since the last check of the client load take at their rate. */
+  #spentMs = 0;
 
   constructor(options: { readonly clock: Clock; readonly isBusy: () => boolean }) {
     this.#clock = options.clock;
     this.#isBusy = options.isBusy;
+    this.#limiter = new RateLimiter(options.clock);
     this.#workedSinceMs = options.clock.nowMs();
   }
 
   /** Call this regularly during work. Waits while the node is busy, up to four times as long as the work took. */
   async yieldToClients(signal: CancelSignal): Promise<void> {
     const workedMs = this.#clock.nowMs() - this.#workedSinceMs;
-    if (workedMs < pieceMsMin) return;
+    if (workedMs < workMsMin) return;
     await this.#waitWhileBusy(workedMs, signal);
     this.#workedSinceMs = this.#clock.nowMs();
   }
 
-  /** Like {@link yieldToClients}, but the caller states how long its work took. */
-  async yieldAfter(workedMs: number, signal: CancelSignal): Promise<void> {
-    this.#statedMs += workedMs;
-    if (this.#statedMs < pieceMsMin) return;
-    await this.#waitWhileBusy(this.#statedMs, signal);
-    this.#statedMs = 0;
+  /**
+   * Limits work to a rate of bytes, and to a fifth of that while the node is busy. Call it after each step, instead of
+   * {@link yieldToClients}. Resolves when the next step may start, or when `signal` is aborted.
+   */
+  async spendBytes(bytes: number, bytesPerSecond: number, signal: CancelSignal): Promise<void> {
+    await this.#limiter.spend(bytes, { recordsPerSecond: Infinity, bytesPerSecond }, signal);
+    // Yield to the event loop even if no wait is due.
+    await new Promise<void>((resolve) => this.#clock.endOfTurn(resolve));
+    this.#spentMs += (bytes / bytesPerSecond) * 1000;
+    if (this.#spentMs < workMsMin) return;
+    await this.#waitWhileBusy(this.#spentMs, signal);
+    this.#spentMs = 0;
   }
 
   async #waitWhileBusy(workedMs: number, signal: CancelSignal): Promise<void> {
     const untilMs = this.#clock.nowMs() + workedMs * slowdownMax;
     while (this.#isBusy() && this.#clock.nowMs() < untilMs && !signal.aborted) {
-      await pause(this.#clock, lookEveryMs, signal);
+      await pause(this.#clock, pollEveryMs, signal);
     }
   }
 }

@@ -12,7 +12,7 @@ export interface Checkup {
 const filesDefault = 20;
 const filesMax = 100;
 
-/** MaintenanceService: DescribeProcess, ProbeDisk. Answered also while the cluster is forming. */
+/** MaintenanceService: DescribeProcess, ProbeDisk. Both also work while the cluster is forming. */
 export function checkupRoutes(checkup: Checkup | undefined, clock: Clock): readonly Route[] {
   return [
     unaryRoute(MaintenanceServiceService.describeProcess, async () => ({

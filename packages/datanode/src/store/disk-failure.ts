@@ -17,11 +17,11 @@ export function endOnDiskFailure(options: {
   readonly onFatal: (error: QuorumError) => void;
 }): FailingDisk {
   const { events, onFatal } = options;
-  let isTold = false;
-  // From here on this is a fatal error of the process, not an error of one request.
+  let isReported = false;
+  // A disk failure is fatal for the process, not just for one request.
   const onDiskFailure = ({ message, cause }: QuorumError): void => {
-    if (!isTold) events.notice("node.disk-failed", `the disk failed: ${message}`);
-    isTold = true;
+    if (!isReported) events.notice("node.disk-failed", `the disk failed: ${message}`);
+    isReported = true;
     onFatal(new QuorumError({ code: "internal", message, cause }));
   };
   return { disk: watchedDisk(options.disk, onDiskFailure), onDiskFailure };

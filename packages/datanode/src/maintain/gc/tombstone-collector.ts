@@ -27,6 +27,9 @@ import type { Coordinator } from "../../vote/coordinator/coordinator.js";
 import type { Collected } from "../../vote/coordinator/operations.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
 import type { SurveyedRecord } from "../../store/records/messages.js";
+import type { FileState } from "../../store/records/file-state.js";
+import type { RecordChanges } from "../../store/records/record-changes.js";
+import type { StoredRecord } from "../../store/records/record.js";
 import { TransferPace } from "../resync/transfer-pace.js";
 
 /** Default minimum age of a tombstone before it is collected. By then the delete has reached every replica. */
@@ -96,7 +99,7 @@ export class TombstoneCollector {
     const dueMs = modifiedAtMs + this.#options.graceMs;
     if (dueMs >= this.#dueMs) return;
     this.#dueMs = dueMs;
-    this.#arrange();
+    this.#schedule();
   }
 
   /** Idempotent. */
@@ -106,7 +109,7 @@ export class TombstoneCollector {
     await this.#pass;
   }
 
-  #arrange(): void {
+  #schedule(): void {
     this.#timer?.();
     this.#timer = undefined;
     if (!this.#isStarted || this.#pass || this.#stop.signal.aborted || this.#dueMs === Infinity) return;
@@ -124,12 +127,12 @@ export class TombstoneCollector {
   #begin(): void {
     this.#timer = undefined;
     if (this.#leftMs > 0) {
-      this.#arrange();
+      this.#schedule();
       return;
     }
     this.#pass = this.#run().finally(() => {
       this.#pass = undefined;
-      this.#arrange();
+      this.#schedule();
     });
   }
 
@@ -155,27 +158,27 @@ export class TombstoneCollector {
 
   async #collectAll(signal: AbortSignal): Promise<void> {
     const { replica, clock, graceMs } = this.#options;
-    const underWay = new Semaphore({ unitsMax: collectionsAtOnce });
-    let lookingMs = 0;
-    let lookedSinceMs = clock.nowMs();
+    const inFlight = new Semaphore({ unitsMax: collectionsAtOnce });
+    let scanMs = 0;
+    let scanSinceMs = clock.nowMs();
     for await (const records of replica.scans.survey({ wants: () => true })) {
-      lookingMs += clock.nowMs() - lookedSinceMs;
+      scanMs += clock.nowMs() - scanSinceMs;
       for (const record of records) {
         if (record.kind !== "record" || !record.isTombstone || record.isVersioned || !this.#isDue(record)) continue;
-        const leave = await underWay.acquire();
+        const release = await inFlight.acquire();
         await this.#pace.spend(0, signal);
         if (signal.aborted) {
-          leave();
+          release();
           break;
         }
-        void this.#collect(record, signal).finally(leave);
+        void this.#collect(record, signal).finally(release);
       }
       await this.#pace.yieldToClients(signal);
       if (signal.aborted) break;
-      lookedSinceMs = clock.nowMs();
+      scanSinceMs = clock.nowMs();
     }
-    await underWay.settled();
-    this.#notBeforeMs = clock.nowMs() + Math.max(graceMs / 2, lookingMs / timeShareMax);
+    await inFlight.settled();
+    this.#notBeforeMs = clock.nowMs() + Math.max(graceMs / 2, scanMs / timeShareMax);
   }
 
   /** Whether it is this node's turn to collect the tombstone. If not, schedules another check. */
@@ -187,17 +190,17 @@ export class TombstoneCollector {
     // Skip buckets that are being deleted, which take no votes, and partitions that have moved away.
     if (rank < 0 || buckets.get(bucket)?.deleting !== false) return false;
     const turnMs = modifiedAtMs + rank * graceMs;
-    const isDue = turnMs + graceMs <= clock.wallMs() && this.#isComplete(partition);
+    const isDue = turnMs + graceMs <= clock.wallMs() && this.#canCollectIn(partition);
     if (!isDue) this.noticed(Math.max(turnMs, clock.wallMs() - graceMs));
     return isDue;
   }
 
   get #couldCollect(): boolean {
-    return assignmentsOf(this.#options.store.view.layout).some((_, partition) => this.#isComplete(partition));
+    return assignmentsOf(this.#options.store.view.layout).some((_, partition) => this.#canCollectIn(partition));
   }
 
   /** Whether this node votes on the partition, the partition is not moving, and all its voters are up. */
-  #isComplete(partition: number): boolean {
+  #canCollectIn(partition: number): boolean {
     const { store, isLocal } = this.#options;
     const { layout, nodes } = store.view;
     const assignment = assignmentAt(layout, partition);
@@ -224,5 +227,29 @@ export class TombstoneCollector {
     }
     this.#postponed += 1;
     this.noticed(clock.wallMs() - this.#options.graceMs);
+  }
+}
+
+/** Reports stored tombstones to the collector, and forwards all changes. */
+export class TombstoneWatch implements RecordChanges {
+  readonly #next: RecordChanges;
+  readonly #onTombstone: (modifiedAtMs: number) => void;
+
+  constructor(options: { readonly next: RecordChanges; readonly onTombstone: (modifiedAtMs: number) => void }) {
+    this.#next = options.next;
+    this.#onTombstone = options.onTombstone;
+  }
+
+  changed(file: FileState, before: StoredRecord | undefined): void {
+    this.#next.changed(file, before);
+    if (file.record?.isTombstone === true && !file.record.isVersioned) this.#onTombstone(file.record.modifiedAtMs);
+  }
+
+  unsettled(): void {
+    this.#next.unsettled();
+  }
+
+  emptied(partitions: ReadonlySet<number>): void {
+    this.#next.emptied(partitions);
   }
 }

@@ -15,7 +15,7 @@ import { type PulledChunk, pullChunks } from "./pull-chunks.js";
 import type { PassResult } from "./record-takeover.js";
 
 /** Maximum chunks queued for fetching: about 4 MiB of memory for 64 GiB of content. The rest is listed again. */
-const notedMax = 16_384;
+const missingMax = 16_384;
 
 /** Several fetches at once, because each moves 4 MiB and uses the network and two disks in turn. */
 const fetchesAtOnce = 4;
@@ -31,7 +31,7 @@ export interface ChunkTakeoverOptions {
   readonly onFetched: (bytes: number) => void;
 }
 
-interface Noted extends PulledChunk {
+interface MissingChunk extends PulledChunk {
   readonly from: NodeId;
   readonly partition: PartitionId;
 }
@@ -41,11 +41,11 @@ class Pass {
   readonly open: Map<PartitionId, PartitionVersion>;
   readonly blocked = new Map<PartitionId, string>();
   /** The nodes that have listed all chunks of a partition. */
-  readonly told = new Map<PartitionId, NodeId[]>();
+  readonly listedBy = new Map<PartitionId, NodeId[]>();
   readonly failures = new Map<NodeId, string>();
-  readonly noted = new Map<string, Noted>();
+  readonly missing = new Map<string, MissingChunk>();
   /** More chunks are missing than fit in `noted`. */
-  isCrowded = false;
+  isTruncated = false;
 
   constructor(partitions: readonly PartitionVersion[]) {
     this.open = new Map(partitions.map((version) => [version.partition, version]));
@@ -67,17 +67,17 @@ export class ChunkTakeover {
   async run(partitions: readonly PartitionVersion[], signal: AbortSignal): Promise<PassResult> {
     const pass = new Pass(partitions);
     do {
-      pass.told.clear();
-      pass.noted.clear();
-      pass.isCrowded = false;
-      await this.#hear(pass, signal);
-      this.#blockUnheard(pass);
+      pass.listedBy.clear();
+      pass.missing.clear();
+      pass.isTruncated = false;
+      await this.#listMissing(pass, signal);
+      this.#blockWithoutQuorum(pass);
       await this.#fetchAll(pass, signal);
-    } while (pass.isCrowded && pass.open.size > 0 && !signal.aborted);
+    } while (pass.isTruncated && pass.open.size > 0 && !signal.aborted);
     return { done: signal.aborted ? [] : [...pass.open.values()], blocked: pass.blocked };
   }
 
-  async #hear(pass: Pass, signal: AbortSignal): Promise<void> {
+  async #listMissing(pass: Pass, signal: AbortSignal): Promise<void> {
     const { self } = this.#options;
     const bySource = new Map<NodeId, PartitionVersion[]>();
     for (const version of pass.open.values()) {
@@ -91,21 +91,21 @@ export class ChunkTakeover {
       [...bySource].map(async ([node, wanted]) => {
         try {
           // One signal per request, because many listeners on one signal look like a leak.
-          if (node !== self) await this.#hearFrom(node, wanted, pass, AbortSignal.any([signal]));
+          if (node !== self) await this.#listMissingFrom(node, wanted, pass, AbortSignal.any([signal]));
         } catch (thrown) {
           pass.failures.set(node, QuorumError.from(thrown).message);
           return;
         }
         for (const { partition } of wanted) {
-          const others = pass.told.get(partition);
+          const others = pass.listedBy.get(partition);
           if (others) others.push(node);
-          else pass.told.set(partition, [node]);
+          else pass.listedBy.set(partition, [node]);
         }
       }),
     );
   }
 
-  async #hearFrom(
+  async #listMissingFrom(
     node: NodeId,
     partitions: readonly PartitionVersion[],
     pass: Pass,
@@ -118,13 +118,13 @@ export class ChunkTakeover {
       for (const { key, content } of page) {
         if (chunks.has(key)) continue;
         const name = Buffer.from(chunkKeyBytes(key)).toString("latin1");
-        if (pass.noted.has(name)) continue;
-        if (pass.noted.size >= notedMax) {
-          pass.isCrowded = true;
+        if (pass.missing.has(name)) continue;
+        if (pass.missing.size >= missingMax) {
+          pass.isTruncated = true;
           return;
         }
         const partition = chunkPartition(store.view.layout, key.upload, key.index);
-        pass.noted.set(name, { key, content, from: node, partition });
+        pass.missing.set(name, { key, content, from: node, partition });
       }
     }
   }
@@ -133,13 +133,13 @@ export class ChunkTakeover {
    * Blocks partitions for which too few nodes answered. A durable chunk has W copies in the old group, and the answers
    * must include one of them.
    */
-  #blockUnheard(pass: Pass): void {
+  #blockWithoutQuorum(pass: Pass): void {
     const { view } = this.#options.store;
     for (const { partition } of [...pass.open.values()]) {
       const sources = this.#sourcesOf(partition);
       const leastWrite = Math.min(sources.length, ...view.quorumsAt(sources.length).map(({ write }) => write));
       const needed = sources.length - leastWrite + 1;
-      const got = pass.told.get(partition)?.length ?? 0;
+      const got = pass.listedBy.get(partition)?.length ?? 0;
       if (got >= needed) continue;
       const silent = sources.flatMap((node) => {
         const why = pass.failures.get(node);
@@ -151,11 +151,11 @@ export class ChunkTakeover {
 
   async #fetchAll(pass: Pass, signal: AbortSignal): Promise<void> {
     const { pace } = this.#options;
-    const noted = [...pass.noted.values()];
+    const missing = [...pass.missing.values()];
     let next = 0;
     const work = async (): Promise<void> => {
       const stop = AbortSignal.any([signal]);
-      for (let chunk = noted[next++]; chunk && !signal.aborted; chunk = noted[next++]) {
+      for (let chunk = missing[next++]; chunk && !signal.aborted; chunk = missing[next++]) {
         if (!pass.open.has(chunk.partition)) continue;
         await this.#fetchOne(pass, chunk, stop);
         await pace.spend(chunk.content.size, stop);
@@ -164,7 +164,7 @@ export class ChunkTakeover {
     await Promise.all(Array.from({ length: fetchesAtOnce }, work));
   }
 
-  async #fetchOne(pass: Pass, { key, content, from, partition }: Noted, signal: AbortSignal): Promise<void> {
+  async #fetchOne(pass: Pass, { key, content, from, partition }: MissingChunk, signal: AbortSignal): Promise<void> {
     const { chunks, fetch, onFetched } = this.#options;
     try {
       await fetch.fetch(key, {

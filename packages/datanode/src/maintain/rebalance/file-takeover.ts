@@ -32,7 +32,7 @@ const roundsMax = 5;
 
 const noRequestId = new Uint8Array(0);
 
-/** A file that is to be taken over. */
+/** A file to take over. */
 export interface FileToTake {
   readonly bucket: BucketView;
   readonly path: string;
@@ -41,7 +41,7 @@ export interface FileToTake {
   readonly takeover: Extract<Takeover, { kind: "chosen" | "unsettled" }>;
   /** What this node's replica has accepted; undefined: nothing. */
   readonly own: Ballot | undefined;
-  /** This node is in the old group, too. */
+  /** Whether this node is also in the old group. */
   readonly stays: boolean;
 }
 

@@ -34,7 +34,7 @@ export interface RecordTakeoverOptions {
   readonly pace: Pick<MovePace, "spend">;
   /** Asks the SuperNode for the newest view. */
   readonly refresh: () => Promise<void>;
-  /** A file was copied or settled. */
+  /** Called when a file has been copied or settled. */
   readonly onTaken: (bytes: number) => void;
 }
 
@@ -84,7 +84,7 @@ export class RecordTakeover {
       this.#blockMoved(pass);
       if (pass.open.size === 0 || signal.aborted) break;
       const window = await windows.read([...pass.open.values()], after, signal);
-      this.#blockShort(pass, window);
+      this.#blockWithoutQuorum(pass, window);
       await this.#takeAll(pass, window.files, window, signal);
       for (const [partition, floor] of window.floors) pass.floors.set(partition, floor);
       after = window.reach;
@@ -104,7 +104,7 @@ export class RecordTakeover {
   }
 
   /** Blocks the partitions for which fewer than a read quorum of the old group answered. */
-  #blockShort(pass: Pass, { told, failures }: RecordWindow): void {
+  #blockWithoutQuorum(pass: Pass, { told, failures }: RecordWindow): void {
     const { view } = this.#options.store;
     for (const { partition, sources } of [...pass.open.values()]) {
       const reads = view.quorumsAt(sources.length).map(({ read }) => read);

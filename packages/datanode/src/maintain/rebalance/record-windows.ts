@@ -36,7 +36,7 @@ export interface WindowFile extends FileName {
 }
 
 export interface RecordWindow {
-  /** In no order. */
+  /** Unordered. */
   readonly files: readonly WindowFile[];
   /** The nodes that have reported the whole window. */
   readonly told: ReadonlySet<NodeId>;
@@ -62,7 +62,7 @@ export interface RecordWindowsOptions {
 }
 
 /** One node's listing of a window. */
-interface Told {
+interface Listing {
   readonly records: readonly PulledRecord[];
   /** Undefined if the node has more records. */
   readonly floors: ReadonlyMap<number, number> | undefined;
@@ -91,13 +91,13 @@ export class RecordWindows {
         else bySource.set(node, [partition]);
       }
     }
-    const tales = new Map<NodeId, Told>();
+    const listings = new Map<NodeId, Listing>();
     const failures = new Map<NodeId, QuorumError>();
     await Promise.all(
       [...bySource].map(async ([node, wanted]) => {
         // One signal per request, because many listeners on one signal look like a leak.
         try {
-          tales.set(
+          listings.set(
             node,
             await (node === self
               ? this.#own(wanted, after)
@@ -108,10 +108,10 @@ export class RecordWindows {
         }
       }),
     );
-    return this.#joined(tales, failures);
+    return this.#merge(listings, failures);
   }
 
-  async #own(partitions: readonly WindowPartition[], after: FileName | undefined): Promise<Told> {
+  async #own(partitions: readonly WindowPartition[], after: FileName | undefined): Promise<Listing> {
     const { replica } = this.#options;
     const wanted = new Set<number>(partitions.map(({ partition }) => partition));
     const wants = ({ bucket, path }: FileName): boolean => wanted.has(this.#partitionOf(bucket, path));
@@ -129,7 +129,7 @@ export class RecordWindows {
     partitions: readonly WindowPartition[],
     after: FileName | undefined,
     signal: AbortSignal,
-  ): Promise<Told> {
+  ): Promise<Listing> {
     const { peers, clock } = this.#options;
     const peer = peers.find(node);
     if (!peer) throw new QuorumError({ code: "unavailable", message: `the address of DataNode ${node} is unknown` });
@@ -142,11 +142,11 @@ export class RecordWindows {
     return { records, floors: undefined };
   }
 
-  #joined(tales: ReadonlyMap<NodeId, Told>, failures: ReadonlyMap<NodeId, QuorumError>): RecordWindow {
-    const reach = reachOf([...tales.values()]);
+  #merge(listings: ReadonlyMap<NodeId, Listing>, failures: ReadonlyMap<NodeId, QuorumError>): RecordWindow {
+    const reach = reachOf([...listings.values()]);
     const files = new Map<string, WindowFile & { readonly held: Map<NodeId, HeldState> }>();
     const floors = new Map<PartitionId, number>();
-    for (const [node, { records, floors: told }] of tales) {
+    for (const [node, { records, floors: told }] of listings) {
       for (const record of records) {
         const { bucket, path } = record;
         if (reach && compareNames(record, reach) > 0) break;
@@ -162,7 +162,7 @@ export class RecordWindows {
         floors.set(partition, Math.max(floor, floors.get(partition) ?? 0));
       }
     }
-    return { files: [...files.values()], told: new Set(tales.keys()), failures, reach, floors };
+    return { files: [...files.values()], told: new Set(listings.keys()), failures, reach, floors };
   }
 
   #partitionOf(bucket: BucketId, path: string): PartitionId {
@@ -171,9 +171,9 @@ export class RecordWindows {
 }
 
 /** The earliest end among the incomplete listings. */
-function reachOf(tales: readonly Told[]): FileName | undefined {
+function reachOf(listings: readonly Listing[]): FileName | undefined {
   let reach: FileName | undefined;
-  for (const { records, floors } of tales) {
+  for (const { records, floors } of listings) {
     const last = records.at(-1);
     if (!floors && last && (!reach || compareNames(last, reach) < 0)) reach = last;
   }

@@ -38,7 +38,7 @@ export class Takeover {
   readonly #recordsDone = new Map<PartitionId, number>();
   #obstacle = "";
   /** Start time and progress of the current takeover. */
-  #effort: { readonly sinceMs: number; done: number } | undefined;
+  #progress: { readonly sinceMs: number; done: number } | undefined;
 
   constructor(options: TakeoverOptions) {
     const { store, localPartitions, clock, log } = options;
@@ -76,9 +76,9 @@ export class Takeover {
   /** Estimated time to finish copying; 0 if unknown or idle. */
   get remainingMs(): number {
     const { lacking } = this;
-    if (!this.#effort || this.#effort.done === 0 || lacking === 0) return 0;
-    const elapsedMs = this.#options.clock.nowMs() - this.#effort.sinceMs;
-    return Math.round((elapsedMs / this.#effort.done) * lacking);
+    if (!this.#progress || this.#progress.done === 0 || lacking === 0) return 0;
+    const elapsedMs = this.#options.clock.nowMs() - this.#progress.sinceMs;
+    return Math.round((elapsedMs / this.#progress.done) * lacking);
   }
 
   /** Explains to the user what blocks a partition; empty if nothing does. */
@@ -103,17 +103,17 @@ export class Takeover {
     const due = this.#joint().filter((version) => !localPartitions.isSynced(version));
     this.#forgetOthers(due);
     if (due.length === 0) {
-      this.#effort = undefined;
+      this.#progress = undefined;
       this.#obstacle = "";
       return true;
     }
-    this.#effort ??= { sinceMs: clock.nowMs(), done: 0 };
+    this.#progress ??= { sinceMs: clock.nowMs(), done: 0 };
     // The other partitions must first be cleared of old data, which wakes the worker again.
     const held = due.filter(({ partition }) => localPartitions.holds(partition));
     const blocked = new Map<PartitionId, string>();
     await this.#takeRecords(held, blocked, signal);
     await this.#takeChunks(held, blocked, signal);
-    this.#tell(blocked);
+    this.#reportObstacle(blocked);
     return blocked.size === 0;
   }
 
@@ -150,7 +150,7 @@ export class Takeover {
       const done = result.done.filter(isCurrent);
       if (done.length === 0) continue;
       await localPartitions.markSynced(done);
-      if (this.#effort) this.#effort.done += done.length;
+      if (this.#progress) this.#progress.done += done.length;
       log.info("takeover.synced", { partitions: done.length });
       onSynced();
     }
@@ -161,7 +161,7 @@ export class Takeover {
     for (const partition of this.#recordsDone.keys()) if (!wanted.has(partition)) this.#recordsDone.delete(partition);
   }
 
-  #tell(blocked: ReadonlyMap<PartitionId, string>): void {
+  #reportObstacle(blocked: ReadonlyMap<PartitionId, string>): void {
     const [first] = blocked;
     const others = blocked.size > 1 ? ` (one of ${blocked.size} blocked partitions)` : "";
     const obstacle = first ? `partition ${first[0]}: ${first[1]}${others}` : "";

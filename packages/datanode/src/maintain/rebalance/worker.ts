@@ -1,6 +1,6 @@
 import { type CancelTimer, type Clock, type Log, QuorumError } from "@quorumfs/core";
 
-// An unreachable node usually returns within seconds; the back-off keeps one that never does cheap.
+// An unreachable node usually returns within seconds; the back-off limits the cost of one that never does.
 const retryFirstMs = 500;
 const retryLongestMs = 5_000;
 
@@ -18,7 +18,7 @@ export class Worker {
   readonly #options: WorkerOptions;
   readonly #stop = new AbortController();
   #started = false;
-  /** Something has changed since the pass under way began. */
+  /** Whether something has changed since the current pass began. */
   #isDue = false;
   #running: Promise<void> | undefined;
   #retryMs = retryFirstMs;
@@ -50,13 +50,13 @@ export class Worker {
     this.#isDue = true;
     if (!this.#started || this.#running || this.#stop.signal.aborted) return;
     this.#cancelRetry?.();
-    this.#running = this.#runOn().finally(() => {
+    this.#running = this.#runWhileDue().finally(() => {
       this.#running = undefined;
       if (this.#isDue) this.#run();
     });
   }
 
-  async #runOn(): Promise<void> {
+  async #runWhileDue(): Promise<void> {
     const { signal } = this.#stop;
     let isDone = true;
     while (this.#isDue && !signal.aborted) {

@@ -31,7 +31,7 @@ import type { LargeContent } from "../../serve/large-files/large-content.js";
 import type { VersionHistory, VersionQuery } from "../../serve/versions/history.js";
 import type { FileOwner } from "../../store/chunks/chunk-key.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
-import { patiently } from "./patience.js";
+import { withRetries } from "./patience.js";
 
 export interface LossReportOptions {
   readonly store: Pick<ClusterStore, "view">;
@@ -63,11 +63,12 @@ export class LossReport {
       before = owner;
       const bucket = store.view.buckets.get(owner.bucket);
       if (!bucket || !store.view.isAtRisk(bucket, owner.path)) continue;
-      // Look this version up before the read. If the read then finds an older one, this version has been lost.
+      // Look up the known version before the read. If the read then finds an older one, the known version has been
+      // lost.
       const named = chunks.namedVersion(owner);
       const read = (deadlineMs: number) =>
         history.read({ bucket, path: owner.path, deadlineMs }, { withContent: false, signal });
-      const value = (await patiently(clock, signal, read))?.value;
+      const value = (await withRetries(clock, signal, read))?.value;
       if (value && revisionOf(value) >= named) continue;
       const live = value?.kind === "live" ? value : undefined;
       yield lossOf(live ? LossKind.LOSS_KIND_OLD : LossKind.LOSS_KIND_MISSING, {
@@ -81,13 +82,15 @@ export class LossReport {
   /** Yields, in pages, a bucket's files that may have been rolled back and the versions that lack chunks. */
   async *checkFiles(bucket: BucketView, signal: CancelSignal): AsyncGenerator<FileLoss[]> {
     const { history, clock } = this.#options;
-    const turns = new Semaphore({ unitsMax: filesAtOnce });
+    const semaphore = new Semaphore({ unitsMax: filesAtOnce });
     let query: VersionQuery = { prefix: "", delimiter: "", after: "", afterVersion: undefined, limit: versionsPerPage };
     for (;;) {
-      const { versions, next } = await patiently(clock, signal, (deadlineMs) =>
+      const { versions, next } = await withRetries(clock, signal, (deadlineMs) =>
         history.list({ bucket, query, deadlineMs }, signal),
       );
-      const found = await Promise.all(versions.map((version) => turns.run(() => this.#check(bucket, version, signal))));
+      const found = await Promise.all(
+        versions.map((version) => semaphore.run(() => this.#check(bucket, version, signal))),
+      );
       yield found.filter((loss) => loss !== undefined);
       if (!next) return;
       query = { ...query, after: next.path, afterVersion: next.id === 0 ? undefined : next.id };
@@ -110,7 +113,7 @@ export class LossReport {
 
   async #lostBytes(bucket: BucketView, { path, value }: ListedVersion, signal: CancelSignal): Promise<number> {
     const { history, large, clock } = this.#options;
-    const found = await patiently(clock, signal, (deadlineMs) =>
+    const found = await withRetries(clock, signal, (deadlineMs) =>
       history.version({ bucket, path, deadlineMs }, blockOf(value).id, { withContent: true, signal }),
     );
     // It has been replaced since it was listed.
@@ -125,7 +128,7 @@ export class LossReport {
   async #lostBytesOf(owner: FileOwner, extents: readonly Extent[], signal: CancelSignal): Promise<number> {
     let bytes = 0;
     for (const chunk of chunksOf(extents, { offset: 0, length: extentsBytes(extents) })) {
-      const isReadable = await patiently(this.#options.clock, signal, () => this.#isReadable(owner, chunk, signal));
+      const isReadable = await withRetries(this.#options.clock, signal, () => this.#isReadable(owner, chunk, signal));
       if (!isReadable) bytes += chunk.bytes;
     }
     return bytes;
@@ -150,17 +153,17 @@ export class LossReport {
     const { store, large } = this.#options;
     const { layout, nodes } = store.view;
     const others = large.places.elsewhere(chunk).filter((node) => nodes.get(node)?.state !== "down");
-    let silence: QuorumError | undefined;
+    let lastError: QuorumError | undefined;
     for (const node of [...large.places.nearestFirst(chunk), ...others]) {
       if (wasGivenUp(layout, node)) continue;
       try {
         for await (const _ of large.peers.read(node, { owner, ...chunk }, { offset: 0, length: 1 }, signal));
         return true;
       } catch (thrown) {
-        if (!isGone(thrown)) silence = QuorumError.from(thrown);
+        if (!isGone(thrown)) lastError = QuorumError.from(thrown);
       }
     }
-    if (silence) throw silence;
+    if (lastError) throw lastError;
     return false;
   }
 }

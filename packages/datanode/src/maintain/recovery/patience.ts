@@ -8,7 +8,7 @@ const pauseMs = 200;
  * Retries one step of a long scan after temporary errors. They are common after a recovery: partitions keep moving, and
  * some are unavailable until a node has cleared their old data.
  */
-export async function patiently<Result>(
+export async function withRetries<Result>(
   clock: Clock,
   signal: CancelSignal,
   step: (deadlineMs: number) => Promise<Result>,

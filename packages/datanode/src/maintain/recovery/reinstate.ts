@@ -11,7 +11,7 @@ import type { LargeContent } from "../../serve/large-files/large-content.js";
 import type { Lister, ListPage } from "../../serve/listing/lister.js";
 import type { VersionHistory } from "../../serve/versions/history.js";
 import { type FileRequest, noRequestId } from "../../vote/coordinator/operations.js";
-import { patiently } from "./patience.js";
+import { withRetries } from "./patience.js";
 
 export interface ReinstateOptions {
   readonly store: Pick<ClusterStore, "view">;
@@ -39,7 +39,7 @@ export async function reinstateVersions(
   if (!bucket.versioning) return;
   for await (const { path, blocks } of entriesOf(options, bucket, signal)) {
     if (!store.view.isAtRisk(bucket, path)) continue;
-    await patiently(clock, signal, (deadlineMs) => reinstate(options, { bucket, path, deadlineMs, blocks }, signal));
+    await withRetries(clock, signal, (deadlineMs) => reinstate(options, { bucket, path, deadlineMs, blocks }, signal));
   }
 }
 
@@ -69,7 +69,7 @@ async function* entriesOf(
   let after = "";
   do {
     const query = { prefix: "", delimiter: "", after, limit: entriesPerPage };
-    const page = await patiently(clock, signal, (deadlineMs) =>
+    const page = await withRetries(clock, signal, (deadlineMs) =>
       finished<ListPage>((done) => lister.list({ bucket: twinOf(bucket), query, deadlineMs }, done), signal),
     );
     for (const listed of page.files) {

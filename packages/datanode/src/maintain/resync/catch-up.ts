@@ -1,6 +1,6 @@
 /**
- * Keeps this node up to date with the other replicas of what it holds: compares digests with each of them, pulls what differs,
- * and fetches what it lacks. Peers take turns; one that fails is retried later.
+ * Keeps this node up to date with the other replicas of its partitions: compares digests with each of them, lists the
+ * records that differ, and fetches those that it lacks. It handles one peer at a time, and retries a failed one later.
  *
  * At the start, and after this node was considered down, differences are pulled at once. All other comparisons pull a
  * sub-range only if it differs twice, some seconds apart, because writes in flight also show as differences. They run:
@@ -30,7 +30,7 @@ const returnedMs = 10_000;
  */
 const connectedMs = 1000;
 
-/** A comparison can make the peer read all its records, so a link that keeps breaking causes one at most this often. */
+/** A comparison can make the peer read all its records, so a flapping link triggers one at most this often. */
 const connectedEveryMs = 10_000;
 
 const retryBounds = { firstMs: 1000, longestMs: 60_000 };
@@ -72,8 +72,8 @@ export class CatchUp {
   readonly #replicas = new Map<NodeId, Replica>();
   readonly #comparison: ReplicaComparison;
   readonly #unsubscribe: readonly (() => void)[];
-  /** The comparison that is under way. */
-  #visiting: Promise<void> | undefined;
+  /** The comparison in progress. */
+  #comparing: Promise<void> | undefined;
   #timer: CancelTimer | undefined;
   #isStarted = false;
   #inSyncAtMs = 0;
@@ -86,8 +86,8 @@ export class CatchUp {
     setMaxListeners(0, this.#stop.signal);
     this.#comparison = new ReplicaComparison(options);
     this.#unsubscribe = [
-      store.onInstalled((view, before) => this.#follow(view, before)),
-      digests.onCounted(() => this.#arrange()),
+      store.onInstalled((view, before) => this.#onViewChange(view, before)),
+      digests.onCounted(() => this.#schedule()),
       onPeerConnected((node) => this.#onConnected(node)),
     ];
   }
@@ -118,7 +118,7 @@ export class CatchUp {
     this.#stop.abort();
     for (const unsubscribe of this.#unsubscribe) unsubscribe();
     this.#timer?.();
-    await this.#visiting;
+    await this.#comparing;
   }
 
   get #state(): SyncState {
@@ -142,12 +142,12 @@ export class CatchUp {
   #compareAllAtOnce(): void {
     this.#hasCaughtUp = false;
     this.#replicas.clear();
-    this.#meet({ atOnce: true });
-    this.#arrange();
+    this.#updatePeers({ atOnce: true });
+    this.#schedule();
   }
 
   /** Adds new replicas and removes former ones. */
-  #meet(options: { readonly atOnce: boolean }): void {
+  #updatePeers(options: { readonly atOnce: boolean }): void {
     const { store, isLocal, clock } = this.#options;
     const others = othersOf(store.view, isLocal);
     for (const node of this.#replicas.keys()) if (!others.has(node)) this.#replicas.delete(node);
@@ -167,7 +167,7 @@ export class CatchUp {
     }
   }
 
-  #follow(view: ClusterView, before: ClusterView): void {
+  #onViewChange(view: ClusterView, before: ClusterView): void {
     if (!this.#isStarted) return;
     const { isLocal } = this.#options;
     const isBack = (node: NodeId) => {
@@ -180,12 +180,12 @@ export class CatchUp {
     }
     // A new layout needs no immediate comparison, since moved partitions were copied from all their holders. A
     // comparison under an older layout fails and is repeated.
-    if (view.layoutNumber !== before.layoutNumber) this.#meet({ atOnce: before.layoutNumber === 0 });
-    for (const replica of this.#replicas.values()) if (isBack(replica.node)) this.#welcome(replica);
-    this.#arrange();
+    if (view.layoutNumber !== before.layoutNumber) this.#updatePeers({ atOnce: before.layoutNumber === 0 });
+    for (const replica of this.#replicas.values()) if (isBack(replica.node)) this.#onReturned(replica);
+    this.#schedule();
   }
 
-  #welcome(replica: Replica): void {
+  #onReturned(replica: Replica): void {
     const nowMs = this.#options.clock.nowMs();
     replica.seen.forget();
     replica.failures = 0;
@@ -199,28 +199,28 @@ export class CatchUp {
     if (replica?.extraMs !== Infinity) return;
     replica.extraMs = Math.max(this.#options.clock.nowMs() + connectedMs, replica.extraFromMs);
     replica.extraFromMs = replica.extraMs + connectedEveryMs;
-    this.#arrange();
+    this.#schedule();
   }
 
   /** Starts the next comparison, or schedules it. */
-  #arrange(): void {
+  #schedule(): void {
     const { clock, digests, log } = this.#options;
     this.#timer?.();
     this.#timer = undefined;
-    if (this.#visiting || this.#stop.signal.aborted || !this.#isStarted || !digests.isReady) return;
+    if (this.#comparing || this.#stop.signal.aborted || !this.#isStarted || !digests.isReady) return;
     const next = this.#next();
     if (!next) return;
     const delayMs = dueMsOf(next) - clock.nowMs();
     if (delayMs > 0) {
-      this.#timer = clock.after(delayMs, () => this.#arrange());
+      this.#timer = clock.after(delayMs, () => this.#schedule());
       return;
     }
-    this.#visiting = this.#visit(next, this.#stop.signal)
+    this.#comparing = this.#compareWith(next, this.#stop.signal)
       .catch((error: unknown) => log.error("catch-up.stopped", { error }))
       .finally(() => {
-        this.#visiting = undefined;
+        this.#comparing = undefined;
         this.#comparison.progress.end();
-        this.#arrange();
+        this.#schedule();
       });
   }
 
@@ -234,7 +234,7 @@ export class CatchUp {
     return next;
   }
 
-  async #visit(replica: Replica, signal: AbortSignal): Promise<void> {
+  async #compareWith(replica: Replica, signal: AbortSignal): Promise<void> {
     const { clock, log, refresh } = this.#options;
     const { node } = replica;
     if (replica.extraMs <= clock.nowMs()) replica.extraMs = Infinity;
@@ -270,7 +270,7 @@ function dueMsOf({ dueMs, extraMs }: Replica): number {
   return Math.min(dueMs, extraMs);
 }
 
-/** The other replicas of what this node holds. */
+/** The other replicas of this node's partitions. */
 function othersOf(view: ClusterView, isLocal: (node: NodeId) => boolean): ReadonlySet<NodeId> {
   const own = assignmentsOf(view.layout).filter(({ nodes }) => nodes.some(isLocal));
   return new Set(own.flatMap(({ nodes }) => nodes).filter((node) => !isLocal(node)));

@@ -9,7 +9,7 @@ import type { LargeFiles } from "./large-files.js";
 export interface ChunkCatchUpOptions {
   readonly chunks: Pick<ChunkStore, "has">;
   readonly large: Pick<LargeContent, "missingChunks">;
-  readonly files: Pick<LargeFiles, "lookAfter" | "isBusy">;
+  readonly files: Pick<LargeFiles, "scheduleChecks" | "isBusy">;
   readonly clock: Clock;
 }
 
@@ -46,7 +46,7 @@ export class ChunkCatchUp {
         lacking += 1;
         owners.push(key.owner);
       }
-      files.lookAfter(owners);
+      files.scheduleChecks(owners);
     }
     return lacking;
   }

@@ -1,4 +1,4 @@
-/** How two replicas find out in which sub-ranges of their common partitions they differ. */
+/** The digest comparison, by which two replicas find the sub-ranges of their shared partitions in which they differ. */
 import { Buffer } from "node:buffer";
 import {
   type CancelSignal,

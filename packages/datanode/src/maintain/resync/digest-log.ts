@@ -50,12 +50,12 @@ export class DigestLog {
    * Digest changes whose record writes have not been submitted to the disk yet, keyed by the identity of the write's
    * key.
    */
-  #decided = new Map<Uint8Array, DigestChange>();
+  #pending = new Map<Uint8Array, DigestChange>();
   /** 1 for each partition that has changed in this era. */
   readonly #stale = new Uint8Array(partitionCount);
   /** Partitions with a row. */
   readonly #stored = new Set<number>();
-  #isWholeDue = false;
+  #isCheckpointDue = false;
   /** Whether the state row still names the previous run. */
   #isStateDue = false;
   #era = 0;
@@ -103,11 +103,11 @@ export class DigestLog {
     for (let partition = 0; partition < digests.partitions; partition += 1) {
       if (before && sameBytes(before.subRangesOf(partition), digests.subRangesOf(partition))) continue;
       this.#stale[partition] = 1;
-      this.#isWholeDue = true;
+      this.#isCheckpointDue = true;
       if (before) wrong += 1;
     }
     // If changes are pending, the upcoming commit writes the checkpoint instead.
-    if (this.#isWholeDue && this.#decided.size === 0) this.#send(this.#commit([]));
+    if (this.#isCheckpointDue && this.#pending.size === 0) this.#send(this.#commit([]));
     return wrong;
   }
 
@@ -115,45 +115,45 @@ export class DigestLog {
   forget(): void {
     if (!this.#digests) return;
     this.#digests = undefined;
-    this.#isWholeDue = false;
+    this.#isCheckpointDue = false;
     this.#isStateDue = false;
     this.#send(this.#options.disk.commit([this.#table.write(keyOf(keyKinds.state, 0), undefined)]));
   }
 
   /** @param key the record's key; must be the same object that its write uses */
   changed(key: Uint8Array, change: DigestChange): void {
-    const before = this.#decided.get(key);
+    const before = this.#pending.get(key);
     const { low, high } = change;
-    this.#decided.set(key, before ? { ...change, low: before.low ^ low, high: before.high ^ high } : change);
+    this.#pending.set(key, before ? { ...change, low: before.low ^ low, high: before.high ^ high } : change);
   }
 
   #commit(writes: readonly TableWrite[]): Promise<void> {
     const added: TableWrite[] = [];
-    if (this.#decided.size > 0) this.#note(writes, added);
+    if (this.#pending.size > 0) this.#logChanges(writes, added);
     // Wait until no changes are pending: in mid-turn, the digests are ahead of the writes submitted to the disk.
-    if (this.#isWholeDue && this.#decided.size === 0) this.#writeWhole(added);
+    if (this.#isCheckpointDue && this.#pending.size === 0) this.#writeCheckpoint(added);
     if (this.#isStateDue) added.push(this.#stateWrite());
     return this.#options.disk.commit(added.length === 0 ? writes : [...writes, ...added]);
   }
 
-  #note(writes: readonly TableWrite[], added: TableWrite[]): void {
-    let isNoted = false;
+  #logChanges(writes: readonly TableWrite[], added: TableWrite[]): void {
+    let isRowDirty = false;
     for (const { table, key } of writes) {
-      const change = table === this.#records ? this.#decided.get(key) : undefined;
+      const change = table === this.#records ? this.#pending.get(key) : undefined;
       if (!change) continue;
-      this.#decided.delete(key);
+      this.#pending.delete(key);
       if (!this.#digests) continue;
       this.#append(change);
-      isNoted = true;
+      isRowDirty = true;
       if (this.#end < this.#changes.length) continue;
       added.push(this.#changesWrite());
       this.#beginRow(this.#row + 1);
-      isNoted = false;
+      isRowDirty = false;
     }
-    if (isNoted) added.push(this.#changesWrite());
+    if (isRowDirty) added.push(this.#changesWrite());
     // Replace the Map: once in V8's old generation, it keeps deleted entries alive until the next full collection.
-    if (this.#decided.size === 0) this.#decided = new Map();
-    if (this.#row >= (this.#options.rowsMax ?? rowsMaxDefault)) this.#isWholeDue = true;
+    if (this.#pending.size === 0) this.#pending = new Map();
+    if (this.#row >= (this.#options.rowsMax ?? rowsMaxDefault)) this.#isCheckpointDue = true;
   }
 
   #append({ partition, subRange, low, high }: DigestChange): void {
@@ -175,9 +175,9 @@ export class DigestLog {
     this.#end = eraBytes;
   }
 
-  #writeWhole(added: TableWrite[]): void {
+  #writeCheckpoint(added: TableWrite[]): void {
     const digests = this.#digests;
-    this.#isWholeDue = false;
+    this.#isCheckpointDue = false;
     if (!digests) return;
     for (const [partition, isStale] of this.#stale.entries()) {
       if (!isStale) continue;

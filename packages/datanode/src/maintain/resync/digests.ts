@@ -75,7 +75,7 @@ export interface DigestsOptions {
   readonly rowsMax?: number;
 }
 
-/** A count that is under way. */
+/** A count in progress. */
 interface Count {
   readonly digests: DigestTable;
   readonly totals: BucketTotals;
@@ -87,7 +87,7 @@ export class Digests implements RecordChanges {
   /** Recently changed records, for replicas that have missed them. */
   readonly recent: RecentRecords;
   readonly #options: DigestsOptions;
-  readonly #kept: DigestLog;
+  readonly #digestLog: DigestLog;
   readonly #records: Table;
   readonly #stop = new AbortController();
   readonly #listeners = new Set<() => void>();
@@ -103,13 +103,13 @@ export class Digests implements RecordChanges {
     this.#options = options;
     this.#records = options.disk.table("records");
     this.recent = new RecentRecords(this.#records);
-    this.#kept = new DigestLog(options);
-    this.#digests = this.#kept.resume();
+    this.#digestLog = new DigestLog(options);
+    this.#digests = this.#digestLog.resume();
   }
 
   /** The disk to write records through, so that each commit also updates the stored digests. */
   get disk(): Disk {
-    return this.#kept.disk;
+    return this.#digestLog.disk;
   }
 
   /** Whether the digests are known. */
@@ -145,7 +145,7 @@ export class Digests implements RecordChanges {
    */
   start(unsyncedFiles: () => ReadonlySet<FileState>): void {
     this.#unsyncedFiles = unsyncedFiles;
-    this.#kept.settle();
+    this.#digestLog.settle();
     if (this.isReady) this.#countLater(countAfterStartMs);
     else this.#begin();
   }
@@ -169,13 +169,13 @@ export class Digests implements RecordChanges {
     counted?.digests.apply(change);
     counted?.totals.count(place, recordBefore, -1);
     counted?.totals.count(place, record, 1);
-    this.#kept.changed(key.bytes, change);
+    this.#digestLog.changed(key.bytes, change);
     this.recent.changed(file, change);
   }
 
   unsettled(): void {
     this.#isUnsettled = true;
-    this.#kept.forget();
+    this.#digestLog.forget();
     this.#recountLater();
   }
 
@@ -186,8 +186,8 @@ export class Digests implements RecordChanges {
       }
     }
     // Use two commits, so that the old digests are invalidated whatever else this turn writes.
-    this.#kept.forget();
-    if (this.#digests && !this.#isUnsettled) this.#kept.keep(this.#digests);
+    this.#digestLog.forget();
+    if (this.#digests && !this.#isUnsettled) this.#digestLog.keep(this.#digests);
   }
 
   /** Idempotent. */
@@ -245,7 +245,7 @@ export class Digests implements RecordChanges {
     this.#count = undefined;
     this.#digests = count.digests;
     this.#totals = count.totals;
-    const corrected = this.#isUnsettled ? 0 : this.#kept.keep(count.digests);
+    const corrected = this.#isUnsettled ? 0 : this.#digestLog.keep(count.digests);
     log.debug("digests.counted", { records, corrected, elapsedMs: Math.round(clock.nowMs() - startedAtMs) });
     for (const listener of this.#listeners) listener();
   }
@@ -254,16 +254,17 @@ export class Digests implements RecordChanges {
   #step(count: Count): number {
     const { position: after } = count;
     const { partitions, stepRecords = stepRecordsDefault } = this.#options;
-    const inAll = partitions();
+    const layoutPartitions = partitions();
     const unsynced = this.#unsyncedFiles?.() ?? new Set();
     const names = new Set([...unsynced].map(({ key }) => key.bytes.toString("latin1")));
-    let looked = 0;
+    let scanned = 0;
     let last: Buffer | undefined;
     for (const { key, value } of this.#records.range(rangeBehind(after))) {
       const keyBuffer = asBuffer(key);
-      if (!names.has(keyBuffer.toString("latin1"))) countRow(count, { key: keyBuffer, value: asBuffer(value) }, inAll);
-      looked += 1;
-      if (looked === stepRecords) {
+      if (!names.has(keyBuffer.toString("latin1")))
+        countRow(count, { key: keyBuffer, value: asBuffer(value) }, layoutPartitions);
+      scanned += 1;
+      if (scanned === stepRecords) {
         last = Buffer.from(key);
         break;
       }
@@ -274,7 +275,7 @@ export class Digests implements RecordChanges {
       add(count, { bucket, partition, hash: fileHashOf(key.bytes) }, record);
     }
     count.position = position;
-    return looked;
+    return scanned;
   }
 }
 

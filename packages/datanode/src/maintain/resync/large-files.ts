@@ -3,12 +3,12 @@ import type { FileOwner } from "../../store/chunks/chunk-key.js";
 import type { OwnerWalks } from "../../serve/large-files/retention/owner-walks.js";
 
 /**
- * About 20 MiB of names. Files that do not fit are not lost: their other replicas report them to a node that has
- * returned.
+ * About 20 MiB of names. Files beyond the limit are not missed, since their other replicas report them to a node that
+ * has returned.
  */
 const filesMax = 65_536;
 
-/** A retry delay that is often long enough for a quorum to return. */
+/** The delay before a retry; often long enough for a quorum to be back. */
 const retryMs = 5000;
 
 export interface LargeFilesOptions {
@@ -36,7 +36,7 @@ export class LargeFiles {
     return this.#working !== undefined;
   }
 
-  lookAfter(owners: readonly FileOwner[]): void {
+  scheduleChecks(owners: readonly FileOwner[]): void {
     for (const owner of owners) {
       if (this.#waiting.size < filesMax) this.#waiting.set(`${owner.bucket}/${owner.path}`, owner);
     }

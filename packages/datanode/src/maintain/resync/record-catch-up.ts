@@ -99,15 +99,15 @@ export class RecordCatchUp {
     const { signal, onDone } = options;
     const counts: Record<FetchOutcome, number> = { held: 0, unneeded: 0, full: 0, failed: 0 };
     const large: FileOwner[] = [];
-    const underWay = new Semaphore({ unitsMax: bytesMax });
+    const inFlight = new Semaphore({ unitsMax: bytesMax });
     for (const record of records) {
       const { bucket, path, size } = record;
       // For a large file, only the manifest is fetched here.
       const bytes = Math.min(size, inlineBytesMax);
-      const leave = await underWay.acquire(Math.max(bytes, bytesMin));
+      const release = await inFlight.acquire(Math.max(bytes, bytesMin));
       await pace.spend(bytes, signal);
       if (signal.aborted) {
-        leave();
+        release();
         break;
       }
       const fetched = async (): Promise<void> => {
@@ -117,9 +117,9 @@ export class RecordCatchUp {
         if (outcome === "held" && size > inlineBytesMax) large.push(ownerOfRecord(bucket, path));
         onDone(record);
       };
-      void fetched().finally(leave);
+      void fetched().finally(release);
     }
-    await underWay.settled();
+    await inFlight.settled();
     return { held: counts.held, failed: counts.failed, leftOut: counts.full, large };
   }
 
@@ -143,7 +143,7 @@ export class RecordCatchUp {
     return own !== undefined && compareBallots(own, accepted) >= 0;
   }
 
-  /** @returns undefined if an identity round is needed. @throws QuorumError if it cannot be copied right now */
+  /** @returns undefined if an identity round is needed. @throws QuorumError if the record cannot be copied right now */
   async #copy(source: NodeId, { bucket, path, layout }: LackingRecord): Promise<FetchOutcome | undefined> {
     const target = { bucket, path, layout };
     const found = await this.#ask(source, {

@@ -90,7 +90,7 @@ export class RecordSource {
     if (!after) yield* this.#recent(selection);
     const turn = this.#walks.acquire(1, signal);
     try {
-      while (!(await this.#comesSoon(turn))) yield { records: [], floors: [], last: false };
+      while (!(await this.#startsInTime(turn))) yield { records: [], floors: [], last: false };
       yield* this.#records({ wants: this.#wantsOf(selection), ...(after && { after }) }, signal);
       // Read the floors last, so that they cover any record that was erased during the scan.
       const floors = await this.#floors(selection.keys());
@@ -99,7 +99,7 @@ export class RecordSource {
       yield { records: [], floors, last: true };
     } finally {
       turn.then(
-        (leave) => leave(),
+        (release) => release(),
         () => undefined,
       );
     }
@@ -165,7 +165,7 @@ export class RecordSource {
   }
 
   /** @returns false if the scan is still queued when the caller needs a keep-alive message */
-  #comesSoon(turn: Promise<unknown>): Promise<boolean> {
+  #startsInTime(turn: Promise<unknown>): Promise<boolean> {
     return new Promise((resolve, reject) => {
       const cancel = this.#options.clock.after(silentMsMax, () => resolve(false));
       turn.then(() => resolve(true), reject).finally(cancel);

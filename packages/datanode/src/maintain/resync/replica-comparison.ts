@@ -84,7 +84,7 @@ export class ReplicaComparison {
     const channel = peers.find(node)?.bulk;
     if (partitions.length === 0) {
       replica.state = "level";
-      return this.#soon;
+      return this.#intervalMs;
     }
     if (!channel) throw new QuorumError({ code: "unavailable", message: `the address of DataNode ${node} is unknown` });
     const differences = await compareDigests({ channel, partitions, digests, signal });
@@ -106,7 +106,7 @@ export class ReplicaComparison {
     if (isFirstLook) return secondLookMs;
     if (!(await this.#hasChunks(replica, { channel, partitions }, signal))) return secondLookMs;
     replica.state = "level";
-    return this.#soon;
+    return this.#intervalMs;
   }
 
   /** Whether this node has every needed chunk that the other one has. */
@@ -179,7 +179,7 @@ export class ReplicaComparison {
   }
 
   /** The regular interval, with jitter so that nodes do not all compare at once. */
-  get #soon(): number {
+  get #intervalMs(): number {
     const { random, compareEveryMs } = this.#options;
     return compareEveryMs * (0.75 + random.fraction() / 2);
   }

@@ -86,7 +86,7 @@ export class Resync {
       chunks: new ChunkCatchUp({ ...options, files: largeFiles }),
       holds: (partition) => context.holds(partition),
       refresh: () => refresh().catch(() => undefined),
-      onLarge: (owners) => largeFiles.lookAfter(owners),
+      onLarge: (owners) => largeFiles.scheduleChecks(owners),
     });
   }
 

@@ -1,7 +1,7 @@
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { ScrubWalk, WalkStep } from "./scrub-walk.js";
 
-// A full-size chunk is one step; small chunks share a step.
+// A full-size chunk takes a step of its own; small chunks share one.
 const stepBytesMax = 1024 * 1024;
 const stepChunksMax = 32;
 
@@ -17,7 +17,7 @@ export class ChunkWalk implements ScrubWalk {
     return this.#store.usage().bytes;
   }
 
-  /** At least one chunk, of up to 4 MiB, which is read a piece at a time. */
+  /** Verifies at least one chunk, of up to 4 MiB, reading it a piece at a time. */
   async step(after: Uint8Array, signal: AbortSignal): Promise<WalkStep> {
     let chunks = 0;
     let bytes = 0;

@@ -5,7 +5,7 @@
 import { type Clock, type Log, pause, QuorumError } from "@quorumfs/core";
 import type { KeyRing, Rewritable } from "@quorumfs/storage";
 import type { StoreMeter } from "../../observe/store-meter.js";
-import { BytePace } from "./byte-pace.js";
+import { BackgroundThrottle } from "../background-throttle.js";
 
 /** Encrypts a TiB in nine hours, using a twentieth of a core and of the disk's time. */
 const bytesPerSecond = 32 * 1024 * 1024;
@@ -27,14 +27,14 @@ export interface OlderDataOptions {
 export class OlderData {
   readonly #options: OlderDataOptions;
   readonly #closing = new AbortController();
-  readonly #pace: BytePace;
+  readonly #throttle: BackgroundThrottle;
   #bytes = 0;
   #reportedAtMs: number;
   #running: Promise<void> = Promise.resolve();
 
   constructor(options: OlderDataOptions) {
     this.#options = options;
-    this.#pace = new BytePace({ clock: options.clock, isBusy: () => false });
+    this.#throttle = new BackgroundThrottle({ clock: options.clock, isBusy: () => false });
     this.#reportedAtMs = options.clock.nowMs();
   }
 
@@ -44,7 +44,7 @@ export class OlderData {
     if (!keyRing.isComplete) this.#running = this.#run();
   }
 
-  /** Ends after the step that is under way. Idempotent. */
+  /** Waits for the current step to end. Idempotent. */
   async close(): Promise<void> {
     this.#closing.abort();
     await this.#running;
@@ -83,7 +83,7 @@ export class OlderData {
         this.#reportedAtMs = clock.nowMs();
         log.info("encryption.progress", { what, percent: Math.floor(step.share * 100), bytes: this.#bytes });
       }
-      await this.#pace.spend(step.bytes, bytesPerSecond, signal);
+      await this.#throttle.spendBytes(step.bytes, bytesPerSecond, signal);
     }
     return false;
   }

@@ -10,7 +10,7 @@ import type { ScrubWalk, WalkStep } from "./scrub-walk.js";
 const stepRowsMax = 512;
 
 // A typical path plus the ballot.
-const rowBytesAbout = 64;
+const typicalRowBytes = 64;
 
 export interface PromiseWalkOptions {
   readonly disk: Disk;
@@ -28,7 +28,7 @@ export class PromiseWalk implements ScrubWalk {
   }
 
   bytes(): number {
-    return this.#promises.count() * rowBytesAbout;
+    return this.#promises.count() * typicalRowBytes;
   }
 
   async step(after: Uint8Array): Promise<WalkStep> {
@@ -39,7 +39,7 @@ export class PromiseWalk implements ScrubWalk {
     for (const { key, value } of this.#promises.range(range)) {
       rows += 1;
       bytes += key.length + value.length;
-      const file = isSound(asBuffer(key), asBuffer(value)) ? undefined : fileOfKey(asBuffer(key));
+      const file = isIntact(asBuffer(key), asBuffer(value)) ? undefined : fileOfKey(asBuffer(key));
       if (file) this.#options.onDamage(file);
       if (rows === stepRowsMax) {
         last = Buffer.from(key);
@@ -50,6 +50,6 @@ export class PromiseWalk implements ScrubWalk {
   }
 }
 
-function isSound(key: Buffer, row: Buffer): boolean {
+function isIntact(key: Buffer, row: Buffer): boolean {
   return openPromise({ bytes: key, seed: keySeed(key) }, row) !== undefined;
 }

@@ -60,7 +60,7 @@ export class RecordWalk implements ScrubWalk {
       const checked = this.#check(asBuffer(key), asBuffer(value));
       records += 1;
       bytes += checked.bytes;
-      if (!checked.isSound) suspects.push(Buffer.from(key));
+      if (!checked.isIntact) suspects.push(Buffer.from(key));
       if (records === stepRecordsMax || bytes >= stepBytesMax) {
         last = Buffer.from(key);
         break;
@@ -75,20 +75,20 @@ export class RecordWalk implements ScrubWalk {
     await new Promise<void>((resolve) => this.#options.clock.endOfTurn(resolve));
     for (const key of suspects) {
       const row = this.#records.get(key);
-      if (!row || this.#check(key, asBuffer(row)).isSound) continue;
+      if (!row || this.#check(key, asBuffer(row)).isIntact) continue;
       const file = fileOfKey(key);
       if (file) this.#options.onDamage(file);
     }
   }
 
-  #check(key: Buffer, row: Buffer): { readonly isSound: boolean; readonly bytes: number } {
+  #check(key: Buffer, row: Buffer): { readonly isIntact: boolean; readonly bytes: number } {
     const seed = keySeed(key);
     const record = openRecord({ seed }, row);
     const bytes = key.length + row.length;
-    if (!record) return { isSound: false, bytes };
+    if (!record) return { isIntact: false, bytes };
     const inTable = record.contentInTable;
     const content = inTable ? this.#contents.get(key) : record.contentInRecord;
-    const isSound = content !== undefined && record.checkedContent({ bytes: key, seed }, content) !== undefined;
-    return { isSound, bytes: bytes + (inTable ? (content?.length ?? 0) : 0) };
+    const isIntact = content !== undefined && record.checkedContent({ bytes: key, seed }, content) !== undefined;
+    return { isIntact, bytes: bytes + (inTable ? (content?.length ?? 0) : 0) };
   }
 }

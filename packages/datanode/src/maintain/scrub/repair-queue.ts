@@ -23,7 +23,8 @@ const entriesMaxDefault = 4096;
 // The scrub waits unless this many queue slots are free: more than one step can fill (128 records, or 32 chunks).
 const roomMin = 256;
 
-// A chunk's repair takes a second. If none succeeds for this long, no good copy exists, and the scrub stops waiting.
+// Repairing a chunk takes a second. If no repair succeeds for this long, there are no good copies, and the scrub stops
+// waiting.
 const stalledMs = 60_000;
 
 // Peers return either within seconds or after a long time. An attempt costs a few messages.
@@ -39,7 +40,7 @@ export interface RepairQueueOptions<Item> {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
-  /** Repairs under way at a time. */
+  /** The maximum number of concurrent repairs. */
   readonly concurrency: number;
   readonly entriesMax?: number;
   readonly encode: (item: Item) => Uint8Array;

@@ -6,7 +6,7 @@
  * Damage is handed to the repair queues; the pass does not wait for repairs.
  */
 import { type CancelTimer, type Clock, type Disk, invalidArgument, type Log, pause, QuorumError } from "@quorumfs/core";
-import { BytePace } from "./byte-pace.js";
+import { BackgroundThrottle } from "../background-throttle.js";
 import { decodeProgress, encodeProgress, type ScrubProgress } from "./scrub-progress.js";
 import type { ScrubWalk } from "./scrub-walk.js";
 import { IntegrityRow } from "./integrity-row.js";
@@ -32,7 +32,7 @@ const failurePauseMs = 60_000;
 // Long enough for a few repairs to finish.
 const congestedPauseMs = 1000;
 
-const atTheBeginning = new Uint8Array(0);
+const firstPosition = new Uint8Array(0);
 
 export interface ScrubOptions {
   /** The walks that make up a pass, in order. */
@@ -48,7 +48,7 @@ export interface ScrubOptions {
   readonly isCongested: () => boolean;
   /** Called when a pass starts. @param by who requested it; undefined if it was scheduled */
   readonly onStarted?: (bytes: number, by: string | undefined) => void;
-  /** A pass is complete. */
+  /** Called when a pass is complete. */
   readonly onCompleted: (pass: ScrubbedPass) => void;
 }
 
@@ -77,7 +77,7 @@ export class Scrub {
   #cancelTimer: CancelTimer | undefined;
   #savedAtMs = 0;
   /** Serializes commands. */
-  #orders: Promise<unknown> = Promise.resolve();
+  #commands: Promise<unknown> = Promise.resolve();
   #closing: Promise<void> | undefined;
 
   constructor(options: ScrubOptions) {
@@ -88,7 +88,7 @@ export class Scrub {
     const stored = row && decodeProgress(row);
     this.#isStored = stored !== undefined;
     // A non-empty store that was never scrubbed is due now.
-    this.#progress = stored ?? { ...nothingDone, sinceMs: this.#bytesTotal() > 0 ? 0 : clock.wallMs() };
+    this.#progress = stored ?? { ...initialProgress, sinceMs: this.#bytesTotal() > 0 ? 0 : clock.wallMs() };
   }
 
   get report(): ScrubReport {
@@ -103,9 +103,9 @@ export class Scrub {
 
   /** Resumes where the previous process stopped. */
   resume(): void {
-    void this.#order(async () => {
+    void this.#serialize(async () => {
       if (!this.#isStored) await this.#save();
-      this.#arrange();
+      this.#schedule();
     }).catch((error: unknown) => this.#options.log.error("scrub.stopped", { error }));
   }
 
@@ -121,44 +121,44 @@ export class Scrub {
       const message = `the scrub rate must be at least ${bytesPerSecondMin} bytes per second, or 0 to follow the scrub period; got ${bytesPerSecond}`;
       return Promise.reject(invalidArgument(message));
     }
-    return this.#order(async () => {
+    return this.#serialize(async () => {
       await this.#halt();
       if (restart || !this.#progress.isUnderWay) this.#beginPass(bytesPerSecond, by);
       else this.#progress = { ...this.#progress, isPaused: false, bytesPerSecond };
       await this.#save();
-      this.#arrange();
+      this.#schedule();
     });
   }
 
   /** Pauses the current pass and prevents new ones, across restarts, until {@link start}. Durable when it resolves. */
   pause(): Promise<ScrubReport> {
-    return this.#order(async () => {
+    return this.#serialize(async () => {
       await this.#halt();
       this.#progress = { ...this.#progress, isPaused: true };
       await this.#save();
     });
   }
 
-  /** Ends after the step that is under way; the pass goes on when the node is started again. Idempotent. */
+  /** Stops after the current step; the pass resumes when the node restarts. Idempotent. */
   close(): Promise<void> {
     this.#closing ??= (async () => {
       this.#cancelTimer?.();
       this.#run?.abort.abort();
-      await this.#orders;
+      await this.#commands;
       await this.#halt();
-      // The node may be closing because its disk failed.
+      // Ignore a failed save: the node may be closing because its disk failed.
       if (this.#progress.isUnderWay) await this.#save().catch(() => undefined);
     })();
     return this.#closing;
   }
 
-  #order(action: () => Promise<void>): Promise<ScrubReport> {
-    const done = this.#orders.then(async () => {
+  #serialize(action: () => Promise<void>): Promise<ScrubReport> {
+    const done = this.#commands.then(async () => {
       if (this.#closing) throw new QuorumError({ code: "unavailable", message: "the node is stopping" });
       await action();
       return this.report;
     });
-    this.#orders = done.catch(() => undefined);
+    this.#commands = done.catch(() => undefined);
     return done;
   }
 
@@ -172,7 +172,7 @@ export class Scrub {
   }
 
   /** Continues the current pass, or schedules the next. */
-  #arrange(): void {
+  #schedule(): void {
     const { clock, periodMs } = this.#options;
     const { isPaused, isUnderWay, sinceMs } = this.#progress;
     if (isPaused || this.#closing) return;
@@ -181,7 +181,7 @@ export class Scrub {
     // Never more than a period, even if the clock was set back.
     const leftMs = Math.min(periodMs, sinceMs + periodMs - clock.wallMs());
     if (leftMs > 0) {
-      this.#cancelTimer = clock.after(Math.min(leftMs, lookEveryMs), () => this.#arrange());
+      this.#cancelTimer = clock.after(Math.min(leftMs, lookEveryMs), () => this.#schedule());
       return;
     }
     this.#beginPass(0);
@@ -192,7 +192,7 @@ export class Scrub {
     const { clock, log, onStarted } = this.#options;
     const wallMs = clock.wallMs();
     this.#progress = {
-      ...nothingDone,
+      ...initialProgress,
       isUnderWay: true,
       sinceMs: wallMs,
       startedAtMs: wallMs,
@@ -207,12 +207,12 @@ export class Scrub {
   #start(): void {
     const { clock, isBusy } = this.#options;
     const abort = new AbortController();
-    // Use a new rate limiter, so that delays accrued at an earlier rate are dropped.
-    const pace = new BytePace({ clock, isBusy });
-    this.#run = { abort, done: this.#runPass(pace, abort.signal) };
+    // Use a new throttle, so that delays accrued at an earlier rate are dropped.
+    const throttle = new BackgroundThrottle({ clock, isBusy });
+    this.#run = { abort, done: this.#runPass(throttle, abort.signal) };
   }
 
-  async #runPass(pace: BytePace, signal: AbortSignal): Promise<void> {
+  async #runPass(throttle: BackgroundThrottle, signal: AbortSignal): Promise<void> {
     const { clock, log, isCongested } = this.#options;
     while (!signal.aborted) {
       if (isCongested()) {
@@ -220,7 +220,7 @@ export class Scrub {
         continue;
       }
       try {
-        if (await this.#step(pace, signal)) {
+        if (await this.#step(throttle, signal)) {
           if (!signal.aborted) await this.#complete();
           return;
         }
@@ -233,7 +233,7 @@ export class Scrub {
   }
 
   /** @returns whether the pass is complete */
-  async #step(pace: BytePace, signal: AbortSignal): Promise<boolean> {
+  async #step(throttle: BackgroundThrottle, signal: AbortSignal): Promise<boolean> {
     const { walk: at, after } = this.#progress;
     const walk = this.#options.walks[at];
     if (!walk) return true;
@@ -246,12 +246,12 @@ export class Scrub {
       chunks: this.#progress.chunks + step.chunks,
       bytes: this.#progress.bytes + step.bytes,
       walk: step.after ? at : at + 1,
-      after: step.after ?? atTheBeginning,
+      after: step.after ?? firstPosition,
     };
     const bytesPerSecond = this.#bytesPerSecond();
     const waitMs = (step.bytes / bytesPerSecond) * 1000;
     if (this.#options.clock.nowMs() + waitMs - this.#savedAtMs >= saveEveryMs) await this.#save();
-    if (step.bytes > 0) await pace.spend(step.bytes, bytesPerSecond, signal);
+    if (step.bytes > 0) await throttle.spendBytes(step.bytes, bytesPerSecond, signal);
     return false;
   }
 
@@ -266,9 +266,9 @@ export class Scrub {
     const elapsedMs = endedAtMs - startedAtMs;
     log.info("scrub.completed", { records, chunks, bytes, elapsedMs });
     onCompleted({ records, chunks, bytes, elapsedMs });
-    void this.#order(async () => {
+    void this.#serialize(async () => {
       await this.#halt();
-      this.#arrange();
+      this.#schedule();
     }).catch(() => undefined);
   }
 
@@ -290,7 +290,7 @@ export class Scrub {
   }
 }
 
-const nothingDone: ScrubProgress = Object.freeze({
+const initialProgress: ScrubProgress = Object.freeze({
   isPaused: false,
   isUnderWay: false,
   sinceMs: 0,
@@ -302,5 +302,5 @@ const nothingDone: ScrubProgress = Object.freeze({
   bytes: 0,
   bytesTotal: 0,
   walk: 0,
-  after: atTheBeginning,
+  after: firstPosition,
 });

@@ -10,7 +10,7 @@ import {
 } from "@quorumfs/core";
 import type { ChunkHeader, WriteChunkRequest, WriteChunkResponse } from "@quorumfs/proto";
 import type { TrafficCounts } from "../../observe/chunk-traffic.js";
-import { damagedOnTheWay } from "../../store/chunks/write/chunk-file-write.js";
+import { corruptedInTransit } from "../../store/chunks/write/chunk-file-write.js";
 import type { ChunkKey } from "../../store/chunks/chunk-key.js";
 import type { ChunkContent, ChunkWrite } from "../../store/chunks/chunk.js";
 import { ProgressWatch } from "./progress-watch.js";
@@ -97,7 +97,7 @@ export class WriteCall {
     if (this.#ended || this.#halfClosed) {
       // Meanwhile the sender has disconnected, or closed its side without sending data.
       await begun.discard();
-      return this.#fail(damagedOnTheWay(`expected ${header.size} bytes, got 0`));
+      return this.#fail(corruptedInTransit(`expected ${header.size} bytes, got 0`));
     }
     this.#chunk = begun;
     this.#watch.wait();
@@ -186,7 +186,7 @@ export class WriteCall {
     if (this.#header && this.#received === size) return;
     this.#halfClosed = true;
     const what = `expected ${size} bytes, got ${this.#received}`;
-    if (this.#chunk) this.#fail(damagedOnTheWay(what));
+    if (this.#chunk) this.#fail(corruptedInTransit(what));
     // With a header, keep going: the chunk may already be stored.
     else if (!this.#header) this.#fail(invalidArgument(what));
   }

@@ -24,8 +24,8 @@ export class ChunkDamage {
     return this.#found.size > 0 && this.#found.has(nameOf(keyBytes));
   }
 
-  /** @returns the error for the reader */
-  tell(key: ChunkKey, keyBytes: Buffer): QuorumError {
+  /** Records and reports a damaged chunk. @returns the error for the reader */
+  report(key: ChunkKey, keyBytes: Buffer): QuorumError {
     if (!this.has(keyBytes)) {
       if (this.#found.size < damagedMax) this.#found.add(nameOf(keyBytes));
       this.#log.error("chunk.damaged", { ...fieldsOf(key) });
@@ -37,7 +37,7 @@ export class ChunkDamage {
     });
   }
 
-  /** The chunk was repaired, or turned out to be intact. */
+  /** Call when the chunk was repaired, or turned out to be intact. */
   forget(keyBytes: Buffer): void {
     this.#found.delete(nameOf(keyBytes));
   }

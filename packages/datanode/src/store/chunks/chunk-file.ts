@@ -65,7 +65,7 @@ export function encodeFooter(
 
 /** Verifies a footer. @returns undefined if it is damaged or belongs to another chunk */
 export function openFooter(chunkKey: Uint8Array, size: number, bytes: Buffer): ChunkFooter | undefined {
-  if (bytes.length !== footerBytes({ size, keyBytes: chunkKey.length }) || !isWhole(bytes)) return undefined;
+  if (bytes.length !== footerBytes({ size, keyBytes: chunkKey.length }) || !isIntact(bytes)) return undefined;
   const tail = bytes.subarray(bytes.length - tailBytes);
   if (tail.readUInt32LE(at.size) !== size || !keyIn(bytes).equals(chunkKey)) return undefined;
   const blocks = new Uint32Array(blocksIn(size));
@@ -83,10 +83,10 @@ export function footerBytesOf(tail: Buffer): number | undefined {
 
 /** The key of the chunk whose footer this is. @returns undefined if it is damaged */
 export function keyInFooter(bytes: Buffer): Buffer | undefined {
-  return isWhole(bytes) ? keyIn(bytes) : undefined;
+  return isIntact(bytes) ? keyIn(bytes) : undefined;
 }
 
-function isWhole(bytes: Buffer): boolean {
+function isIntact(bytes: Buffer): boolean {
   const tail = bytes.subarray(bytes.length - tailBytes);
   const checked = bytes.subarray(0, bytes.length - tailBytes + at.footerChecksum);
   if (footerBytesOf(tail) !== bytes.length || tail.readUInt32LE(at.format) !== format) return false;

@@ -54,7 +54,7 @@ export interface ChunkIndexOptions {
   readonly hasStore: (bucket: BucketId) => boolean;
   /** Called when a chunk arrives for an upload that is already kept. The newest version may no longer reference it. */
   readonly onLateChunk: (ownerKey: Buffer) => void;
-  /** A commit failed. Called once; the index accepts no further changes. */
+  /** Called once if a commit fails; the index then accepts no further changes. */
   readonly onFailure: (error: QuorumError) => void;
 }
 

@@ -64,7 +64,7 @@ export function encodeChunkRow(key: Uint8Array, row: ChunkRow): Buffer {
 
 /** @returns undefined if it is damaged */
 export function openChunkRow(key: Uint8Array, bytes: Buffer): ChunkRow | undefined {
-  if (bytes.length <= chunkAt.place || !isWhole(key, bytes)) return undefined;
+  if (bytes.length <= chunkAt.place || !isIntact(key, bytes)) return undefined;
   const size = bytes.readUInt32LE(chunkAt.size);
   const checksum = bytes.readUInt32LE(chunkAt.checksum);
   const retiredAtMs = bytes.readDoubleLE(chunkAt.retiredAt);
@@ -87,7 +87,7 @@ export function encodeLeaseRow(key: Uint8Array, row: LeaseRow): Buffer {
 export function openLeaseRow(key: Uint8Array, value: Uint8Array): LeaseRow | undefined {
   const bytes = asBuffer(value);
   const abortable = bytes.length === leaseAt.end + 1;
-  if ((bytes.length !== leaseAt.end && !abortable) || !isWhole(key, bytes)) return undefined;
+  if ((bytes.length !== leaseAt.end && !abortable) || !isIntact(key, bytes)) return undefined;
   const row = { untilMs: bytes.readDoubleLE(leaseAt.until), bytes: bytes.readDoubleLE(leaseAt.bytes) };
   return abortable ? { ...row, abortable } : row;
 }
@@ -100,7 +100,7 @@ export function encodeKeptRow(key: Uint8Array, sinceMs?: number): Buffer {
 
 /** @returns when a version first referenced the upload, or 0 if the row has no time; undefined if it is damaged */
 export function openKeptRow(key: Uint8Array, bytes: Buffer): number | undefined {
-  if ((bytes.length !== checksumBytes && bytes.length !== keptAt.end) || !isWhole(key, bytes)) return undefined;
+  if ((bytes.length !== checksumBytes && bytes.length !== keptAt.end) || !isIntact(key, bytes)) return undefined;
   return bytes.length === keptAt.end ? bytes.readDoubleLE(keptAt.since) : 0;
 }
 
@@ -112,7 +112,7 @@ export function encodeOwnerRow(key: Uint8Array, version: Ballot): Buffer {
 
 /** @returns undefined if it is damaged */
 export function openOwnerRow(key: Uint8Array, bytes: Buffer): Ballot | undefined {
-  if (bytes.length !== checksumBytes + ballotBytes || !isWhole(key, bytes)) return undefined;
+  if (bytes.length !== checksumBytes + ballotBytes || !isIntact(key, bytes)) return undefined;
   return ballotAt(bytes, checksumBytes);
 }
 
@@ -137,6 +137,6 @@ function sealed(key: Uint8Array, bytes: Buffer): Buffer {
   return bytes;
 }
 
-function isWhole(key: Uint8Array, bytes: Buffer): boolean {
+function isIntact(key: Uint8Array, bytes: Buffer): boolean {
   return crc32(bytes.subarray(checksumBytes), keySeed(key)) === bytes.readUInt32LE(0);
 }

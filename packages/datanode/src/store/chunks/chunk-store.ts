@@ -66,7 +66,7 @@ export interface ChunkStoreOptions {
   readonly retireAfterMs: number;
   /** New content is refused when less than this fraction of the volume is free. */
   readonly fullBelow: number;
-  /** The disk can no longer be trusted: nothing more is acknowledged, and the process must exit. */
+  /** Called when the disk can no longer be trusted: nothing more is acknowledged, and the process must exit. */
   readonly onDiskFailure: (error: QuorumError) => void;
 }
 
@@ -98,7 +98,7 @@ export class ChunkStore {
       clock,
       leaseMs,
       hasStore,
-      onLateChunk: (ownerKey) => this.#keeper.cameLate(ownerKey),
+      onLateChunk: (ownerKey) => this.#keeper.onLateArrival(ownerKey),
       onFailure: (error) => this.#fail(error),
     });
     const reader = new ChunkFileReader(files);

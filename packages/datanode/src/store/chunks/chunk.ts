@@ -31,7 +31,7 @@ export interface LocalPiece {
 export interface StoredPiece {
   /** Where in the chunk `data` begins. */
   readonly offset: number;
-  /** The receiver owns it. */
+  /** The caller owns this buffer. */
   readonly data: Uint8Array;
   /** Returns `data` to its pool; without this call, it is garbage-collected. */
   readonly release?: () => void;
@@ -74,7 +74,7 @@ export interface ChunkEntry {
 
 /** What this node holds. */
 export interface ChunkUsage {
-  /** Chunks held. */
+  /** The number of stored chunks. */
   readonly chunks: number;
   readonly bytes: number;
   /** Bytes of retired chunks and of uploads with expired leases. */

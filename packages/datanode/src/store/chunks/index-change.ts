@@ -198,7 +198,7 @@ export class IndexChange {
     this.#addLeased(uploadPartOf(key), row.size);
   }
 
-  /** Forgets a chunk that is retired. */
+  /** Deletes the rows of a retired chunk. */
   dropRetired(key: Buffer, row: ChunkRow): void {
     this.#delete(this.#tables.retired, retiredKey(row.retiredAtMs, key));
     this.#delete(this.#tables.chunks, key);
@@ -208,7 +208,7 @@ export class IndexChange {
   }
 
   /**
-   * Forgets a chunk, needed or not, and its upload if it was the last one.
+   * Deletes the rows of a chunk, needed or not, and those of its upload if it was the last chunk.
    * @returns the place of its file, if it is known
    */
   drop(key: Buffer, nowMs: number): string | undefined {
@@ -224,7 +224,7 @@ export class IndexChange {
     return row === "damaged" ? undefined : row.place;
   }
 
-  /** Forgets a chunk whose row is damaged. */
+  /** Deletes a damaged chunk row. */
   dropDamaged(key: Buffer): void {
     this.#delete(this.#tables.chunks, key);
     this.#count(key, -1, 0);
@@ -242,7 +242,7 @@ export class IndexChange {
     this.#delete(this.#tables.places, placeKey(place));
   }
 
-  /** Forgets an upload if it has no chunks, and then its file if that has no other uploads. */
+  /** Deletes an upload's rows if it has no chunks, and then its file's owner row if that has no other uploads. */
   tidy(uploadKey: Buffer): void {
     const { chunks, leases, kept, owners } = this.#tables;
     if (this.hasAny(chunks, uploadKey)) return;

@@ -47,7 +47,7 @@ export class Ceiling {
 
   /** The writes that must accompany a promise of `counter`; usually none. */
   cover(counter: number): readonly TableWrite[] {
-    // A lost ceiling stays lost: new promises say nothing about earlier ones.
+    // A lost ceiling cannot be restored from new promises, which say nothing about earlier ones.
     if (this.#counter === undefined || counter <= this.#counter) return noWrites;
     this.#isStored = true;
     this.#counter = ceilingFor(counter);

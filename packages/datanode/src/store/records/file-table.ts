@@ -246,7 +246,7 @@ export class FileTable {
   onSynced(file: FileState): void {
     file.lastBatch = undefined;
     file.unsyncedContent = undefined;
-    if (isLarge(file) || isDoneWith(file)) this.#cache.delete(file.name);
+    if (isLarge(file) || isUnlikelyToBeReused(file)) this.#cache.delete(file.name);
   }
 
   #takeBackRecord(owner: FileState, { value, home }: MisplacedRow, writes: TableWrite[]): void {
@@ -356,7 +356,7 @@ function isLarge(file: FileState): boolean {
  * Most files are written only once, and most deleted files stay deleted. Caching them would evict files in use, and keep
  * the garbage collector busy.
  */
-function isDoneWith({ record, promise }: FileState): boolean {
+function isUnlikelyToBeReused({ record, promise }: FileState): boolean {
   return record !== undefined && (record.ringSize === 1 || record.isTombstone) && promise === "none";
 }
 

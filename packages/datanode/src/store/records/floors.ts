@@ -78,7 +78,7 @@ export class Floors {
     return { table: this.#table, key: keyOf(partition), value: encode(partition, highest) };
   }
 
-  /** The writes that forget partitions; to be followed by {@link onDropped}. */
+  /** The writes that delete the floors of partitions; call {@link onDropped} afterwards. */
   drop(partitions: Iterable<number>): readonly TableWrite[] {
     return [...partitions].map((partition) => ({ table: this.#table, key: keyOf(partition), value: undefined }));
   }

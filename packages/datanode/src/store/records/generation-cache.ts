@@ -35,7 +35,7 @@ export class GenerationCache<Key, Value extends object> {
   }
 
   set(key: Key, value: Value): void {
-    if (this.#young.size >= this.#generationMax && !this.#young.has(key)) this.#turn();
+    if (this.#young.size >= this.#generationMax && !this.#young.has(key)) this.#rotate();
     this.#young.set(key, value);
   }
 
@@ -49,14 +49,14 @@ export class GenerationCache<Key, Value extends object> {
     this.#old.delete(key);
   }
 
-  /** Forgets every entry of which `isUnwanted` is true, pinned or not. */
+  /** Deletes every entry for which `isUnwanted` is true, pinned or not. */
   deleteWhere(isUnwanted: (value: Value, key: Key) => boolean): void {
     for (const generation of [this.#young, this.#old]) {
       for (const [key, value] of generation) if (isUnwanted(value, key)) generation.delete(key);
     }
   }
 
-  #turn(): void {
+  #rotate(): void {
     const dropped = this.#old;
     this.#old = this.#young;
     this.#young = new TransientMap();

@@ -97,7 +97,7 @@ export class RangeReader {
     if (after !== "") range = behindPath(range, bucket, after);
     for (;;) {
       const stop = rows.count + stepRecordsMax;
-      while (range && rows.count < stop && !isFull(draft)) range = this.#stretch(range, draft, stop);
+      while (range && rows.count < stop && !isFull(draft)) range = this.#readStep(range, draft, stop);
       if (!range || isFull(draft)) break;
       await this.#endOfTurn();
     }
@@ -154,7 +154,7 @@ export class RangeReader {
    *
    * @returns what is left of the range; undefined at its end
    */
-  #stretch(range: KeyRange, draft: Draft, stop: number): KeyRange | undefined {
+  #readStep(range: KeyRange, draft: Draft, stop: number): KeyRange | undefined {
     const { bucket, rollUp, rows } = draft;
     let past: KeyRange | undefined;
     let passedRows = 0;

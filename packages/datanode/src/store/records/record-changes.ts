@@ -8,7 +8,7 @@ export interface RecordChanges {
    * @param before the previous record; undefined if there was none or it was unreadable
    */
   changed(file: FileState, before: StoredRecord | undefined): void;
-  /** A record was lost to damage or restored by a repair, without a call to {@link changed}. */
+  /** Called when a record was lost to damage or restored by a repair, without a call to {@link changed}. */
   unsettled(): void;
   /** Called when these partitions have been fully deleted. */
   emptied(partitions: ReadonlySet<number>): void;

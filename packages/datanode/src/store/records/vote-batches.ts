@@ -35,9 +35,9 @@ export interface VoteBatchesOptions {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly log: Log;
-  /** All writes of the batch are durable; called before its `ends`. */
+  /** Called when all writes of the batch are durable, before its `ends`. */
   readonly onDurable: (batch: VoteBatch) => void;
-  /** A batch failed to commit. Called once; no further writes are accepted. */
+  /** Called once if a batch fails to commit; no further writes are accepted. */
   readonly onFailure: (error: QuorumError) => void;
 }
 
@@ -45,9 +45,10 @@ export class VoteBatches {
   readonly #options: VoteBatchesOptions;
   #open: VoteBatch | undefined;
   /**
-   * Not a Set, whose discarded tables would keep batches, and all operations in them, alive until a full collection.
+   * An array, not a Set, whose discarded hash tables would keep batches and their operations alive until a full
+   * collection.
    */
-  readonly #underWay: VoteBatch[] = [];
+  readonly #inFlight: VoteBatch[] = [];
   #waiting = 0;
   #bytes = 0;
   #failure: QuorumError | undefined;
@@ -64,7 +65,7 @@ export class VoteBatches {
   /** The files that unfinished batches write to. */
   get files(): ReadonlySet<FileState> {
     const files = new Set(this.#open?.files);
-    for (const batch of this.#underWay) for (const file of batch.files) files.add(file);
+    for (const batch of this.#inFlight) for (const file of batch.files) files.add(file);
     return files;
   }
 
@@ -101,7 +102,7 @@ export class VoteBatches {
    */
   settled(): Promise<void> {
     if (this.#failure) return Promise.reject(this.#failure);
-    const batches = [...this.#underWay, ...(this.#open ? [this.#open] : [])];
+    const batches = [...this.#inFlight, ...(this.#open ? [this.#open] : [])];
     return new Promise<void>((resolve, reject) => {
       let left = batches.length;
       if (left === 0) resolve();
@@ -132,7 +133,7 @@ export class VoteBatches {
   #send(batch: VoteBatch): void {
     assert(batch === this.#open, "a batch must be sent only once");
     this.#open = undefined;
-    this.#underWay.push(batch);
+    this.#inFlight.push(batch);
     this.#options.disk.commit(batch.writes).then(
       () => this.#finish(batch, undefined),
       (cause: unknown) => this.#finish(batch, cause),
@@ -140,16 +141,16 @@ export class VoteBatches {
   }
 
   #finish(batch: VoteBatch, cause: unknown): void {
-    this.#underWay.splice(this.#underWay.indexOf(batch), 1);
+    this.#inFlight.splice(this.#inFlight.indexOf(batch), 1);
     this.#bytes -= batch.bytes;
     this.#waiting -= batch.ends.length;
     if (cause !== undefined) this.#fail(cause);
     if (!this.#failure) this.#options.onDurable(batch);
-    for (const end of batch.ends) this.#tell(end);
+    for (const end of batch.ends) this.#notify(end);
   }
 
   /** An exception in one listener must not prevent the other replies. */
-  #tell(end: BatchEnd): void {
+  #notify(end: BatchEnd): void {
     try {
       end(this.#failure);
     } catch (error) {

@@ -129,7 +129,7 @@ describe("a partition that moves", () => {
     for (const index of [2, 3, 4]) expect(await contentOf(cluster, index, "file")).toBe("second");
   });
 
-  test("moves with one old node dead, but waits and names the missing nodes if two are", async () => {
+  test("moves with one old node dead, but waits and names the missing nodes if two are dead", async () => {
     const { cluster, move } = await start();
     await fill(cluster);
     await move.kill(0);
@@ -210,7 +210,7 @@ describe("a partition that moves", () => {
     await expectFilled(cluster, 3);
   });
 
-  test("moves its chunks too: a leaving node hands over late ones, and keeps none", async () => {
+  test("takes its chunks along: the leaving node hands over late ones, and keeps none", async () => {
     const { cluster, move } = await start();
     const client = new LargeClient(cluster);
     const bytes = noise(300_000, 7);

@@ -7,7 +7,10 @@ import { settle } from "../../support/step-clock.js";
 const patienceMs = 60_000;
 const stepMs = 250;
 
-/** A small cluster whose layouts the test publishes by hand, as a SuperNode would: all partitions move alike. */
+/**
+ * A small cluster whose layouts the test publishes by hand, as a SuperNode would. All partitions move to the same
+ * nodes.
+ */
 export class MovingCluster {
   readonly #cluster: SmallCluster;
 

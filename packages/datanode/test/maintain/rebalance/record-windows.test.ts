@@ -17,13 +17,13 @@ const pathOf = (at: number) => `file-${String(at).padStart(6, "0")}`;
 const partition = partitionOf(files, pathOf(0));
 
 interface Node {
-  /** Numbers of the files that it has, in order. */
+  /** The numbers of the node's files, in order. */
   readonly has: readonly number[];
   readonly floor?: number;
   readonly fails?: boolean;
 }
 
-/** Node 1 reads; it and nodes 2, 3 and so on hold the given files. All files count as one partition. */
+/** Node 1 is the reader. Nodes 1, 2, 3 and so on hold the given files, which all count as one partition. */
 class Subject {
   readonly asked: { node: number; after: string }[] = [];
   readonly windows: RecordWindows;
@@ -49,7 +49,7 @@ class Subject {
     });
   }
 
-  /** All windows until the last. */
+  /** Reads all windows. */
   async readAll() {
     const found = new Map<string, NodeId[]>();
     let windows = 0;

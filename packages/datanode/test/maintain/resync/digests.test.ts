@@ -119,28 +119,31 @@ function change(replica: LocalReplica, pick: (below: number) => number, counter:
   else void ask(replica, path, accept(counter, valueOf(counter, pick(2) === 0 ? "small" : "large".repeat(1000))));
 }
 
-describe("digests match the records", () => {
-  test.each(seeds)("with writes, erasures and a slow disk during the count: seed %d", async (seed) => {
-    const pick = numbers(seed);
-    const subject = new Subject();
-    let counter = 2;
-    for (; counter < 300; counter += 1) change(subject.replica, pick, counter);
-    await settle();
-    subject.count();
-    while (!subject.digests.isReady) {
-      if (pick(3) === 0) subject.disk.hold();
-      for (let left = pick(80); left > 0; left -= 1) change(subject.replica, pick, (counter += 1));
-      await new Promise<void>((resolve) => setImmediate(resolve));
-      if (pick(2) === 0) subject.disk.release(1 + pick(3));
-    }
-    for (let left = 50; left > 0; left -= 1) change(subject.replica, pick, (counter += 1));
-    subject.disk.release();
-    await settle();
-    expect(all(subject.digests)).toEqual(await subject.fresh());
-    const found = await subject.replica.scans.window(wholeBucket);
-    expect(found.tallies.length).toBeGreaterThan(0);
-    expect(subject.digests.talliesOf(wholeBucket)).toEqual(found.tallies);
-  });
+describe("the digests", () => {
+  test.each(seeds)(
+    "match the records despite writes, erasures and a slow disk during the count: seed %d",
+    async (seed) => {
+      const pick = numbers(seed);
+      const subject = new Subject();
+      let counter = 2;
+      for (; counter < 300; counter += 1) change(subject.replica, pick, counter);
+      await settle();
+      subject.count();
+      while (!subject.digests.isReady) {
+        if (pick(3) === 0) subject.disk.hold();
+        for (let left = pick(80); left > 0; left -= 1) change(subject.replica, pick, (counter += 1));
+        await new Promise<void>((resolve) => setImmediate(resolve));
+        if (pick(2) === 0) subject.disk.release(1 + pick(3));
+      }
+      for (let left = 50; left > 0; left -= 1) change(subject.replica, pick, (counter += 1));
+      subject.disk.release();
+      await settle();
+      expect(all(subject.digests)).toEqual(await subject.fresh());
+      const found = await subject.replica.scans.window(wholeBucket);
+      expect(found.tallies.length).toBeGreaterThan(0);
+      expect(subject.digests.talliesOf(wholeBucket)).toEqual(found.tallies);
+    },
+  );
 
   test("are unknown until counted; the count yields to clients but still finishes", async () => {
     const subject = new Subject();
@@ -195,8 +198,8 @@ describe("digests match the records", () => {
   });
 });
 
-describe("a start loads the previous run's digests", () => {
-  test.each(seeds)("after repeated crashes at random moments: seed %d", async (seed) => {
+describe("stored digests", () => {
+  test.each(seeds)("are loaded after repeated crashes at random moments: seed %d", async (seed) => {
     const pick = numbers(seed);
     let counter = 2;
     let subject = await new Subject(new MemoryDisk(), partitionCount, 1).counted();
@@ -220,14 +223,14 @@ describe("a start loads the previous run's digests", () => {
   test.each([
     ["an older release, which stores no digests, ran in between", 3],
     ["the incarnation has not increased", 1],
-  ])("unless %s", async (_name, run) => {
+  ])("are not loaded if %s", async (_name, run) => {
     const before = await new Subject(new MemoryDisk(), partitionCount, 1).counted();
     await ask(before.replica, "a", accept(1));
     expect(new Subject(before.disk.crash(), partitionCount, run).digests.isReady).toBe(false);
     expect(new Subject(before.disk.crash(), partitionCount, 2).digests.isReady).toBe(true);
   });
 
-  test("unless a damaged record was found and they have not been recounted since", async () => {
+  test("are not loaded if a damaged record was found and they have not been recounted since", async () => {
     const before = await new Subject(new MemoryDisk(), partitionCount, 1).counted();
     before.digests.unsettled();
     await ask(before.replica, "a", accept(1));
@@ -237,7 +240,7 @@ describe("a start loads the previous run's digests", () => {
     expect(new Subject(before.disk.crash(), partitionCount, 2).digests.isReady).toBe(true);
   });
 
-  test("without those of dropped partitions", async () => {
+  test("leave out dropped partitions", async () => {
     const before = await new Subject(new MemoryDisk(), partitionCount, 1).counted();
     await ask(before.replica, "a", accept(1));
     before.digests.emptied(new Set(Array.from({ length: partitionCount }, (_, partition) => partition)));
@@ -246,7 +249,7 @@ describe("a start loads the previous run's digests", () => {
     expect(new Set(all(after.digests)).size).toBe(1);
   });
 
-  test("and still recounts soon, in case the disk silently lost records", async () => {
+  test("are recounted soon after the start, in case the disk silently lost records", async () => {
     const before = await new Subject(new MemoryDisk(), partitionCount, 1).counted();
     await ask(before.replica, "a", accept(1));
     const after = new Subject(before.disk.crash(), partitionCount, 2);

@@ -175,10 +175,10 @@ describe("a missing record", () => {
   });
 
   const unhelpful: [string, ReplicaReply | QuorumError][] = [
-    ["is damaged over there", { kind: "corrupt" }],
-    ["is of another layout by now", { kind: "stale_layout", layout: 2 }],
-    ["is refused", { kind: "refused", code: "unavailable", reason: "the node is stopping" }],
-    ["is not told in time", new QuorumError({ code: "unavailable", message: "no answer" })],
+    ["is damaged on the source", { kind: "corrupt" }],
+    ["has moved to a newer layout", { kind: "stale_layout", layout: 2 }],
+    ["is refused by the source", { kind: "refused", code: "unavailable", reason: "the node is stopping" }],
+    ["does not arrive in time", new QuorumError({ code: "unavailable", message: "no answer" })],
   ];
 
   test.each(unhelpful)("is postponed, while others are fetched, if it %s", async (_name, answer) => {
@@ -209,7 +209,7 @@ test("a full disk skips content but still applies deletes", async () => {
   expect(subject.asked).toEqual(["b"]);
 });
 
-test("fetches run concurrently within the rate limit, and fewer at a time for large contents", async () => {
+test("fetches run concurrently within the rate limit, with less concurrency for large contents", async () => {
   const subject = new Subject({ recordsPerSecond: 1000, bytesPerSecond: 1e9 });
   const small = Array.from({ length: 500 }, (_, index) => subject.has(`small-${index}`, ballot(1), valueOf(1)));
   const startedAtMs = subject.clock.nowMs();

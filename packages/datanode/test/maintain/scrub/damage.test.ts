@@ -76,37 +76,37 @@ function flip(bytes: Uint8Array, at: number): void {
 
 const keyOf = (path: string) => recordKey(bucket, path).bytes;
 
-/** What can go wrong with chunk 1 of "large". */
+/** The ways to damage chunk 1 of "large". */
 const chunkDamages: readonly (readonly [string, (disks: Disks) => void])[] = [
-  ["a bit in a chunk's first block", (disks) => flip(disks.bytes(1), 100)],
-  ["a bit in a chunk's last block", (disks) => flip(disks.bytes(1), chunkBytes - 1)],
-  ["a bit in a chunk's checksums", (disks) => flip(disks.bytes(1), chunkBytes + 2)],
-  ["a bit in a chunk's footer", (disks) => flip(disks.bytes(1), -30)],
-  ["a bit in a chunk's row", (disks) => flip(disks.row("chunks", chunkKey(1)), 9)],
-  ["a chunk's file cut", (disks) => disks.files.replace(disks.place(1), disks.bytes(1).slice(0, 70_000))],
-  ["a chunk's file empty", (disks) => disks.files.replace(disks.place(1), new Uint8Array(0))],
+  ["a flipped bit in a chunk's first block", (disks) => flip(disks.bytes(1), 100)],
+  ["a flipped bit in a chunk's last block", (disks) => flip(disks.bytes(1), chunkBytes - 1)],
+  ["a flipped bit in a chunk's checksums", (disks) => flip(disks.bytes(1), chunkBytes + 2)],
+  ["a flipped bit in a chunk's footer", (disks) => flip(disks.bytes(1), -30)],
+  ["a flipped bit in a chunk's row", (disks) => flip(disks.row("chunks", chunkKey(1)), 9)],
+  ["a truncated chunk file", (disks) => disks.files.replace(disks.place(1), disks.bytes(1).slice(0, 70_000))],
+  ["an emptied chunk file", (disks) => disks.files.replace(disks.place(1), new Uint8Array(0))],
   [
-    "a chunk's file grown",
+    "an extended chunk file",
     (disks) => disks.files.replace(disks.place(1), Buffer.concat([disks.bytes(1), Buffer.of(1)])),
   ],
-  ["a chunk's file deleted", (disks) => void disks.files.remove([disks.place(1)])],
-  ["another's file in its place", (disks) => disks.files.replace(disks.place(1), disks.bytes(0).slice())],
+  ["a deleted chunk file", (disks) => void disks.files.remove([disks.place(1)])],
+  ["a chunk file replaced by another chunk's", (disks) => disks.files.replace(disks.place(1), disks.bytes(0).slice())],
 ];
 
-/** What can go wrong with a record, its content, or its promise. */
+/** The ways to damage a record, its content, or its promise. */
 const recordDamages: readonly (readonly [string, (disks: Disks) => void])[] = [
-  ["a bit in a record's header", (disks) => flip(disks.row("records", keyOf("small")), 50)],
-  ["a bit in a record's checksum", (disks) => flip(disks.row("records", keyOf("small")), 1)],
-  ["a bit in content in a record", (disks) => flip(disks.row("records", keyOf("small")), -2)],
-  ["a bit in content in its own row", (disks) => flip(disks.row("contents", keyOf("medium")), 30_000)],
-  ["a row of content deleted", (disks) => disks.put("contents", keyOf("medium"), undefined)],
-  ["a row of content cut", (disks) => disks.put("contents", keyOf("medium"), Buffer.from("m".repeat(59_999)))],
+  ["a flipped bit in a record's header", (disks) => flip(disks.row("records", keyOf("small")), 50)],
+  ["a flipped bit in a record's checksum", (disks) => flip(disks.row("records", keyOf("small")), 1)],
+  ["a flipped bit in a record's inline content", (disks) => flip(disks.row("records", keyOf("small")), -2)],
+  ["a flipped bit in a content row", (disks) => flip(disks.row("contents", keyOf("medium")), 30_000)],
+  ["a deleted content row", (disks) => disks.put("contents", keyOf("medium"), undefined)],
+  ["a truncated content row", (disks) => disks.put("contents", keyOf("medium"), Buffer.from("m".repeat(59_999)))],
   [
-    "another's record in its place",
+    "a record replaced by another file's",
     (disks) => disks.put("records", keyOf("small"), disks.row("records", keyOf("other"))),
   ],
-  ["a bit in a manifest", (disks) => flip(disks.row("records", keyOf("large")), -5)],
-  ["a promise that is none", (disks) => disks.put("promises", keyOf("small"), Buffer.alloc(20, 3))],
+  ["a flipped bit in a manifest", (disks) => flip(disks.row("records", keyOf("large")), -5)],
+  ["an invalid promise row", (disks) => disks.put("promises", keyOf("small"), Buffer.alloc(20, 3))],
 ];
 
 const service = MaintenanceServiceService;
@@ -177,7 +177,7 @@ test("no node finds damage in an intact cluster", async () => {
 });
 
 describe.each(chunkDamages)("%s", (_what, damage) => {
-  test("at rest: a scrub finds it, and it is repaired", async () => {
+  test("is found by a scrub and repaired if it happened while the node was stopped", async () => {
     await restartWith(1, damage);
     expect(await scrub(1)).toEqual(oneChunk);
     expect(await chunkState(1, 1)).toBe("right");
@@ -185,7 +185,7 @@ describe.each(chunkDamages)("%s", (_what, damage) => {
     await contentsAreRight(1);
   });
 
-  test("while the node runs: a reader gets an error or the right bytes, and it is repaired at once", async () => {
+  test("never yields wrong bytes, and is repaired at once, if it happens while the node runs", async () => {
     damage(new Disks(1));
     expect(["right", "corrupt", "not_found"]).toContain(await chunkState(1, 1));
     await settle();
@@ -197,14 +197,14 @@ describe.each(chunkDamages)("%s", (_what, damage) => {
 });
 
 describe.each(recordDamages)("%s", (_what, damage) => {
-  test("at rest: a scrub finds it, and it is repaired", async () => {
+  test("is found by a scrub and repaired if it happened while the node was stopped", async () => {
     await restartWith(1, damage);
     expect(await scrub(1)).toEqual(oneRecord);
     expect(await scrub(1)).toEqual(oneRecord);
     await contentsAreRight(1);
   });
 
-  test("while the node runs: clients never see it, and it is repaired", async () => {
+  test("is hidden from clients and repaired if it happens while the node runs", async () => {
     damage(new Disks(1));
     await contentsAreRight(1);
     await scrub(1);
@@ -221,8 +221,8 @@ const spoil = (index: number) => flip(new Disks(index).bytes(1), 70_000);
 /** Longer than a repair's maximum back-off. */
 const retryMs = 5 * 60_000;
 
-describe("copies", () => {
-  test("two of three damaged: both are repaired from the third", async () => {
+describe("damaged copies", () => {
+  test("two damaged copies are both repaired from the third", async () => {
     spoil(0);
     spoil(1);
     expect(await scrub(0)).toEqual(oneChunk);

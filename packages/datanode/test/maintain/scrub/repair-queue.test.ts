@@ -9,7 +9,7 @@ import { settle, StepClock } from "../../support/step-clock.js";
 let clock: StepClock;
 let disk: MemoryDisk;
 let ledger: DamageLedger;
-/** What was tried, in order. */
+/** The attempts, in order. */
 let tried: { readonly item: string; readonly atMs: number }[];
 let running: number;
 let runningMax: number;

@@ -15,7 +15,7 @@ class FakeWalk implements ScrubWalk {
   readonly #itemBytes: number;
   items: number;
   failures = 0;
-  /** What a step waits for. */
+  /** Each step waits for this. */
   gate: Promise<void> = Promise.resolve();
 
   constructor(clock: StepClock, options: { readonly items: number; readonly itemBytes?: number }) {
@@ -129,7 +129,7 @@ describe("scrub: when a pass begins", () => {
     expect(walk.order).toHaveLength(10);
   });
 
-  test("an idle scrub looks at the clock once an hour at most", async () => {
+  test("an idle scrub checks the clock at most once an hour", async () => {
     const { clock, scrub } = open({ items: 0 });
     await settle();
     expect(clock.timers).toBe(1);
@@ -271,7 +271,7 @@ describe("scrub: pause and restart", () => {
   test.each([
     ["one flipped bit is corrected, and the pass continues", 1, [7, 8, 9]],
     ["worse damage discards it, and the pass starts over", 3, [0, 1, 2, 3, 4, 5, 6, 7, 8, 9]],
-  ])("damaged progress: %s", async (_what, bytes, order) => {
+  ])("recovers from a damaged progress row: %s", async (_what, bytes, order) => {
     const clock = new StepClock();
     const disk = new MemoryDisk();
     const first = open({ clock, disk });

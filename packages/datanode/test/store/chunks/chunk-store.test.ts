@@ -112,7 +112,7 @@ describe("store and read", () => {
     ["a wrong checksum", 5000, { checksum: 1 }, 5000, "corrupt"],
     ["too few bytes", 5000, {}, 4999, "corrupt"],
     ["too many bytes", 5000, {}, 5001, "invalid_argument"],
-  ])("%s: is refused and leaves nothing behind", async (_, size, change, sent, code) => {
+  ])("refuses a chunk, and leaves nothing behind, given %s", async (_, size, change, sent, code) => {
     const node = await start();
     const content = { ...contentOf(bytesOf(1, size)), ...change };
     const intake = await node.store.begin(keyOf(1, 0), content, never);
@@ -266,7 +266,7 @@ describe("durability", () => {
   });
 });
 
-describe("walks", () => {
+describe("scans", () => {
   test("entries and owners come in order, and can resume after any position", async () => {
     const node = await start();
     const owners = ["a", "a/b", "ab", "b"].map((path) => ({ ...owner, path }));

@@ -68,25 +68,28 @@ describe("damaged files", () => {
   });
 
   test.each<[string, (node: TestStore, place: string) => void | Promise<void>]>([
-    ["cut", (node, place) => node.files.replace(place, node.files.bytesAt(place).slice(0, -1))],
-    ["longer", (node, place) => node.files.replace(place, Buffer.concat([node.files.bytesAt(place), Buffer.of(0)]))],
-    ["empty", (node, place) => node.files.replace(place, new Uint8Array(0))],
-    ["gone", (node, place) => node.files.remove([place])],
+    ["a truncated file", (node, place) => node.files.replace(place, node.files.bytesAt(place).slice(0, -1))],
     [
-      "another chunk's, of the same size",
+      "an extended file",
+      (node, place) => node.files.replace(place, Buffer.concat([node.files.bytesAt(place), Buffer.of(0)])),
+    ],
+    ["an empty file", (node, place) => node.files.replace(place, new Uint8Array(0))],
+    ["a missing file", (node, place) => node.files.remove([place])],
+    [
+      "another chunk's file of the same size",
       async (node, place) => {
         await node.put(keyOf(1, 1), bytesOf(2, size));
         node.files.replace(place, node.files.bytesAt(node.files.places[1] ?? ""));
       },
     ],
     [
-      "the same upload's next chunk with the same bytes",
+      "the file of the upload's next chunk, which has the same bytes",
       async (node, place) => {
         await node.put(keyOf(1, 1), bytes);
         node.files.replace(place, node.files.bytesAt(node.files.places[1] ?? ""));
       },
     ],
-  ])("%s: is reported, replaced by a good copy, and served again", async (_, damage) => {
+  ])("reports the damage, replaces the chunk and serves it again, given %s", async (_, damage) => {
     const { node, place } = await startWithChunk();
     await damage(node, place);
     expect(await node.store.verify(key)).toBe("damaged");
@@ -114,7 +117,7 @@ describe("damaged files", () => {
     expect([...node.files.quarantined.keys()]).toEqual([place]);
   });
 
-  test("a client that sends a damaged chunk again repairs it", async () => {
+  test("a damaged chunk is repaired when a client sends it again", async () => {
     const { node, place } = await startWithChunk();
     const file = node.files.bytesAt(place);
     file[0] = (file[0] ?? 0) ^ 1;

@@ -65,7 +65,7 @@ test("trimming leaves a gap only for readers that had not reached that point", a
   expect(read(second)).toEqual({ paths: ["c"], gap: false });
 });
 
-test("an emptied log keeps its position through a restart, even if the clock goes back", async () => {
+test("an emptied log keeps its position across a restart, even if the clock goes back", async () => {
   const head = await vote("a");
   clock.ms += 2000;
   await trim(1000);
@@ -91,7 +91,7 @@ test.each([0, 1, 2])("damage to entry %i of three shows as a gap", async (index)
   expect(read(0)).toEqual({ paths: ["a", "b", "c"].toSpliced(index, 1), gap: true });
 });
 
-test("a stored entry can still be read", () => {
+test("an entry in the stored format can still be decoded", () => {
   const key = Buffer.from("000000010000000140a0000000000000", "hex");
   const value = Buffer.from("a5cab8c80100000000000090400000000000001c400000000000000040c3a9", "hex");
   expect(changeKey(feed, 2048)).toEqual(key);

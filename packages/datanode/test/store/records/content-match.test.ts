@@ -19,25 +19,25 @@ function large(content: Content, ofSize = size): Value {
   return { ...valueOf(5), size: ofSize, content };
 }
 
-describe("content that comes with a value", () => {
+describe("the content check of a value", () => {
   const whole: readonly (readonly [string, Value])[] = [
     ["bytes with the SHA-256 that the value names", valueOf(5)],
     ["a manifest that adds up to the value's size", large({ kind: "manifest", bytes: manifest })],
-    ["none, for it was left out", large({ kind: "omitted" })],
-    ["none, for the file was deleted", tombstoneOf(5)],
+    ["a value whose content was omitted", large({ kind: "omitted" })],
+    ["a tombstone", tombstoneOf(5)],
   ];
-  test.each(whole)("is intact: %s", (_name, value) => {
+  test.each(whole)("accepts %s", (_name, value) => {
     expect(contentIsWhole(value)).toBe(true);
     expect(() => checkContentIsWhole(value)).not.toThrow();
   });
 
   const damaged: readonly (readonly [string, Value])[] = [
-    ["other bytes", { ...valueOf(5), content: { kind: "inline", bytes: Buffer.from("content 6") } }],
+    ["bytes with another SHA-256", { ...valueOf(5), content: { kind: "inline", bytes: Buffer.from("content 6") } }],
     ["a manifest with one flipped bit", large({ kind: "manifest", bytes: flipped })],
     ["a manifest of another size", large({ kind: "manifest", bytes: manifest }, size + 1)],
-    ["no manifest at all", large({ kind: "manifest", bytes: new Uint8Array(0) })],
+    ["an empty manifest", large({ kind: "manifest", bytes: new Uint8Array(0) })],
   ];
-  test.each(damaged)("is damaged: %s", (_name, value) => {
+  test.each(damaged)("rejects %s", (_name, value) => {
     expect(contentIsWhole(value)).toBe(false);
     expect(() => checkContentIsWhole(value)).toThrow(expect.objectContaining({ code: "invalid_argument" }));
   });

@@ -35,7 +35,7 @@ describe("record", () => {
     );
   });
 
-  test("any flipped bit in the header damages the record; one in the content damages the content only", () => {
+  test("a flipped bit in the header damages the whole record, but one in the content only the content", () => {
     fc.assert(
       fc.property(registers, fc.nat(), fc.integer({ min: 0, max: 7 }), (register, position, bit) => {
         const { record, tableContent } = encodeRecord(key, register);

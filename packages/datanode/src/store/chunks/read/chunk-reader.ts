@@ -72,7 +72,7 @@ export class ChunkReader {
       const now = index.chunk(keyBytes);
       if (now === undefined) return "gone";
       if (!isReplaced(row, now)) {
-        damage.tell(key, keyBytes);
+        damage.report(key, keyBytes);
         return "damaged";
       }
     }
@@ -94,7 +94,7 @@ export class ChunkReader {
     const row = index.chunk(keyBytes);
     if (row === undefined)
       throw new QuorumError({ code: "not_found", message: "this DataNode does not have the chunk" });
-    if (row === "damaged") throw damage.tell(key, keyBytes);
+    if (row === "damaged") throw damage.report(key, keyBytes);
     if (row.retiredAtMs > 0) onUse(uploadPartOf(keyBytes));
     return row;
   }
@@ -111,7 +111,7 @@ export class ChunkReader {
       const piece = await reader.piece({ keyBytes, row }, start, end, mode);
       if (piece) return piece;
       chunk.row = this.#rowOf(key, keyBytes);
-      if (!isReplaced(row, chunk.row)) throw damage.tell(key, keyBytes);
+      if (!isReplaced(row, chunk.row)) throw damage.report(key, keyBytes);
     }
   }
 }

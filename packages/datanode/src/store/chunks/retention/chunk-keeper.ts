@@ -126,7 +126,7 @@ export class ChunkKeeper {
   }
 
   /** Called when a chunk arrives for an upload that is already kept. The next notice may have to retire it. */
-  cameLate(ownerKey: Buffer): void {
+  onLateArrival(ownerKey: Buffer): void {
     this.#applied.delete(ownerKey.toString("latin1"));
   }
 
@@ -198,14 +198,14 @@ export class ChunkKeeper {
     const known = this.#knownVersion(change, job);
     if (known === "unknown" || (!job.adds && !isNews(known, version))) return;
     if (job.adds) this.#applied.delete(job.name);
-    let concernsUs = false;
+    let isRelevant = false;
     let rows = 0;
     for (const upload of named.uploads) {
       const isNew = !job.hasStore || change.keptAtMs(Buffer.concat([ownerKey, upload])) === undefined;
       for (const span of named.spansOf(upload)) {
         for (let start = span.first; start < span.end; start += stepRows) {
           const end = Math.min(span.end, start + stepRows);
-          if (this.#protect(change, job, { upload, start, end, isNew })) concernsUs = true;
+          if (this.#protect(change, job, { upload, start, end, isNew })) isRelevant = true;
           rows += end - start;
           if (rows < stepRows) continue;
           rows = 0;
@@ -213,7 +213,7 @@ export class ChunkKeeper {
         }
       }
     }
-    if (!concernsUs && !known && !change.hasAny(this.#options.index.tables.leases, ownerKey)) return;
+    if (!isRelevant && !known && !change.hasAny(this.#options.index.tables.leases, ownerKey)) return;
     if (!isNews(known, version)) return;
     // The periodic checks mostly repeat a known version, and should not write.
     if (!known || isZeroBallot(known) || !sameBallot(known, version)) change.setOwner(ownerKey, version);

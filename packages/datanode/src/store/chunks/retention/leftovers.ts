@@ -71,7 +71,7 @@ export class Leftovers {
     const { index, files, reader, underWay } = this.#options;
     const suspects: { readonly place: string; readonly key: Buffer | undefined }[] = [];
     for (const place of places) {
-      if (!this.#isEntered(place)) suspects.push({ place, key: await reader.keyIn(place) });
+      if (!this.#isIndexed(place)) suspects.push({ place, key: await reader.keyIn(place) });
     }
     if (suspects.length === 0) return 0;
     await underWay();
@@ -79,7 +79,7 @@ export class Leftovers {
     const leftovers = await index.change((change) => {
       const left: string[] = [];
       for (const { place, key } of suspects) {
-        if (this.#isEntered(place)) continue;
+        if (this.#isIndexed(place)) continue;
         if (key && this.#isHeldBy(key, place)) change.enterPlace(place, key);
         else {
           change.dropPlace(place);
@@ -92,12 +92,12 @@ export class Leftovers {
     return leftovers.length;
   }
 
-  #isEntered(place: string): boolean {
+  #isIndexed(place: string): boolean {
     const chunkKey = this.#options.index.tables.places.get(placeKey(place));
     return chunkKey !== undefined && this.#isHeldBy(chunkKey, place);
   }
 
-  /** A damaged row may have pointed to this file. */
+  /** Whether the chunk's row points to this file. A damaged row counts, since it may have. */
   #isHeldBy(chunkKey: Uint8Array, place: string): boolean {
     const row = this.#options.index.chunk(chunkKey);
     return row === "damaged" || row?.place === place;

@@ -19,9 +19,9 @@ export interface ChunkFileWriteOptions {
   readonly turnToPublish: () => Promise<() => void>;
   /** Adds the file, which is durable at this place, to the index. */
   readonly enter: (place: string) => Promise<void>;
-  /** The file cannot be written, or may not be durable. */
+  /** Called if the file cannot be written, or may not be durable. */
   readonly onDiskError: (error: QuorumError) => void;
-  /** No more bytes will arrive, so the memory that was reserved for them is free. May be called again. */
+  /** Called, possibly more than once, when no more bytes will arrive, so that their reserved memory can be released. */
   readonly onReceived: () => void;
   readonly onEnd: () => void;
 }
@@ -47,7 +47,7 @@ export class ChunkFileWrite implements ChunkWrite {
       await this.discard();
       throw invalidArgument(`the chunk was not stored: got more than the expected ${expected.size} bytes`);
     }
-    // The disk works while the checksums are computed.
+    // Start the write first, so that the disk works while the checksums are computed.
     this.#writing = draft.write(bytes);
     this.#addChecksums(bytes);
     try {
@@ -97,7 +97,7 @@ export class ChunkFileWrite implements ChunkWrite {
     const checksum = checksumOfBlocks({ size, blocks });
     if (size !== expected.size || checksum !== expected.checksum) {
       await this.discard();
-      throw damagedOnTheWay(
+      throw corruptedInTransit(
         size !== expected.size ? `expected ${expected.size} bytes, got ${size}` : "the bytes do not match the checksum",
       );
     }
@@ -130,7 +130,7 @@ export class ChunkFileWrite implements ChunkWrite {
     await this.#options.draft.discard();
     if (error.code !== "internal") return error;
     this.#options.onDiskError(error);
-    // The request is fine, and another replica may take the chunk.
+    // Report `unavailable`: the request is valid, and another replica may accept the chunk.
     return new QuorumError({ code: "unavailable", message: error.message, cause: error });
   }
 
@@ -142,7 +142,10 @@ export class ChunkFileWrite implements ChunkWrite {
   }
 }
 
-/** The request was valid: if it is sent again, to this node or another, it may arrive intact. */
-export function damagedOnTheWay(message: string): QuorumError {
+/**
+ * The error for a chunk that was corrupted in transit. If it is sent again, to this node or another, it may arrive
+ * intact.
+ */
+export function corruptedInTransit(message: string): QuorumError {
   return new QuorumError({ code: "corrupt", message: `the chunk was not stored: ${message}; send it again` });
 }

@@ -45,7 +45,7 @@ export interface ChunkWriterOptions {
   readonly room: DiskRoom;
   readonly random: Random;
   readonly log: Log;
-  /** A copy or shard is durable, new or repaired. */
+  /** Called when a new or repaired copy or shard is durable. */
   readonly onStored: (key: ChunkKey) => void;
   readonly onDiskError: (error: QuorumError) => void;
 }
@@ -93,21 +93,21 @@ export class ChunkWriter {
     const { room } = this.#options;
     const isShard = key.shard !== undefined;
     room.check(isShard);
-    const leave = await this.#incoming.acquire(unitsOf(content), signal);
+    const releaseBuffer = await this.#incoming.acquire(unitsOf(content), signal);
     try {
       // The same chunk may have arrived from another sender while this one waited.
       if (!(await this.#isHeld(chunk))) {
         return this.#open(chunk, {
-          leave,
-          giveBack: room.promise(bytes, isShard),
+          releaseBuffer,
+          releaseSpace: room.reserve(bytes, isShard),
           enter: (place) => this.#enter(chunk, place),
         });
       }
     } catch (error) {
-      leave();
+      releaseBuffer();
       throw error;
     }
-    leave();
+    releaseBuffer();
     return "held";
   }
 
@@ -116,9 +116,9 @@ export class ChunkWriter {
     const chunk = announced(key, content);
     const row = this.#options.index.chunk(chunk.keyBytes);
     if (row !== undefined && row !== "damaged") checkSame(row, content);
-    const leave = await this.#incoming.acquire(unitsOf(content), signal);
+    const releaseBuffer = await this.#incoming.acquire(unitsOf(content), signal);
     const enter = (place: string) => this.#enterReplacement(chunk, place);
-    return this.#open(chunk, { leave, giveBack: () => undefined, enter });
+    return this.#open(chunk, { releaseBuffer, releaseSpace: () => undefined, enter });
   }
 
   /** Rejects all waiting and future writers. */
@@ -148,7 +148,7 @@ export class ChunkWriter {
     if (!(await reader.footerOf({ keyBytes, row }))) {
       // Report damage, unless the chunk has just been removed or replaced.
       const now = index.chunk(keyBytes);
-      if (now !== undefined && now !== "damaged" && now.place === row.place) damage.tell(key, keyBytes);
+      if (now !== undefined && now !== "damaged" && now.place === row.place) damage.report(key, keyBytes);
       return false;
     }
     return index.change((change) => {
@@ -163,8 +163,8 @@ export class ChunkWriter {
   #open(
     { keyBytes, content }: Announced,
     steps: {
-      readonly leave: () => void;
-      readonly giveBack: () => void;
+      readonly releaseBuffer: () => void;
+      readonly releaseSpace: () => void;
       readonly enter: (place: string) => Promise<void>;
     },
   ): ChunkWrite {
@@ -179,9 +179,9 @@ export class ChunkWriter {
       turnToPublish: () => this.#publishing.acquire(),
       enter: steps.enter,
       onDiskError,
-      onReceived: steps.leave,
+      onReceived: steps.releaseBuffer,
       onEnd: () => {
-        steps.giveBack();
+        steps.releaseSpace();
         this.#underWay.delete(write);
       },
     });

@@ -26,7 +26,7 @@ export interface DiskRoomOptions {
  */
 export class DiskRoom {
   readonly #options: DiskRoomOptions;
-  #promised = 0;
+  #reservedBytes = 0;
   #refusals = 0;
   #sampledAtMs = -Infinity;
   #spareBytes = Infinity;
@@ -39,7 +39,7 @@ export class DiskRoom {
 
   get isFull(): boolean {
     this.#sample();
-    return this.#recordsFull || this.#spareBytes - this.#promised < chunkFileBytesMax;
+    return this.#recordsFull || this.#spareBytes - this.#reservedBytes < chunkFileBytesMax;
   }
 
   /** Less than a tenth of the volume is left for new content. */
@@ -58,7 +58,7 @@ export class DiskRoom {
   check(isShard = false): void {
     if (!this.isFull) return;
     const reserveBytes = (this.#totalBytes * this.#options.fullBelow) / 2;
-    if (isShard && this.#spareBytes + reserveBytes - this.#promised >= chunkFileBytesMax) return;
+    if (isShard && this.#spareBytes + reserveBytes - this.#reservedBytes >= chunkFileBytesMax) return;
     this.#refusals += 1;
     throw full();
   }
@@ -74,14 +74,14 @@ export class DiskRoom {
    * @returns a function that releases the reservation; call it when the data is written or abandoned
    * @throws QuorumError `resource_exhausted`
    */
-  promise(bytes: number, isShard = false): () => void {
+  reserve(bytes: number, isShard = false): () => void {
     this.check(isShard);
-    this.#promised += bytes;
+    this.#reservedBytes += bytes;
     let kept = true;
     return () => {
       if (!kept) return;
       kept = false;
-      this.#promised -= bytes;
+      this.#reservedBytes -= bytes;
       this.#spareBytes -= bytes;
       if (this.#spareBytes < exactBelowBytes) this.#sampledAtMs = -Infinity;
     };

@@ -38,7 +38,7 @@ describe("an abort", () => {
   test.each([
     ["a coordinator has counted", () => countForVote(1)],
     ["another node has asked about", () => node.store.stat(owner, [range(1, 0, 1)], { reliedOn: true })],
-    ["another node has sent, too", () => node.put(keyOf(1, 0), bytes)],
+    ["another node has also sent", () => node.put(keyOf(1, 0), bytes)],
   ])("keeps a chunk that %s, even after more chunks and a restart", async (_, relyOn) => {
     await fromClient(keyOf(1, 0));
     await relyOn();

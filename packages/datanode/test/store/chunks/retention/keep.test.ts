@@ -101,7 +101,7 @@ describe("KEEP", () => {
     expect(node.store.usage()).toMatchObject({ chunks: 4, reclaimableBytes: 300 });
   });
 
-  test("an append keeps the chunks that it reuses, and retires the one that it fills up", async () => {
+  test("an append keeps the chunks that it reuses, and retires the partial chunk that it replaces", async () => {
     const node = await start();
     await putAll(node, 1, 3);
     await node.store.keep(owner, version(1), [range(1, 0, 3)]);
@@ -153,7 +153,7 @@ describe("KEEP", () => {
     expect(node.store.usage()).toMatchObject({ chunks: 2, reclaimableBytes: 0 });
   });
 
-  test("writes no rows for a file that has no chunks stored or placed here", async () => {
+  test("writes no rows for a file whose chunks neither are nor belong on this node", async () => {
     const node = await start({ belongsHere: () => false });
     await node.store.keep(owner, version(1), [range(1, 0, 6)]);
     await node.store.keep(owner, version(2), []);
@@ -243,7 +243,7 @@ describe("KEEP", () => {
     expect(node.disk.commits).toBe(commits);
   });
 
-  test("ranges are checked", async () => {
+  test("rejects invalid ranges", async () => {
     const node = await start();
     const bad: ChunkRange[][] = [
       [{ upload: new Uint8Array(15), first: 0, count: 1 }],
@@ -370,7 +370,7 @@ class Oracle {
       if (names.has(name)) this.chunks.set(name, "needed");
       else if (this.named.has(upload) || (settled && over)) this.chunks.set(name, "retired");
     }
-    // The store forgets uploads that have no chunks stored or placed here.
+    // The store forgets uploads whose chunks neither are nor belong on this node.
     const present = new Set([...this.chunks.keys(), ...names].map((name) => Number(name.split("/")[0])));
     for (const upload of this.named) if (!present.has(upload)) this.named.delete(upload);
     if (present.size === 0) this.known = -1;
@@ -405,7 +405,7 @@ describe("random sequences of operations", () => {
   test("the store's durable contents and totals match a reference model", async () => {
     await fc.assert(
       fc.asyncProperty(steps, namesOf, async (history, named) => {
-        // Nothing is reaped within this time, so that the oracle need not know when.
+        // No chunk is deleted within this time, so that the model need not predict deletions.
         let node = await TestStore.open({ leaseMs, retireAfterMs: 10_000_000 });
         const oracle = new Oracle();
         for (const step of history) {
