@@ -389,7 +389,7 @@ interface Span {
   /** W3C Trace Context, to pass to calls made on behalf of this span. */
   readonly traceparent: string;
   child(name: string, options?: SpanOptions): Span;
-  /** Something that happened at an instant. */
+  /** Records a point-in-time event. */
   event(name: string, attributes?: SpanAttributes): void;
   set(attributes: SpanAttributes): void;
   /** Call once. @param error why it failed */
@@ -727,7 +727,7 @@ interface NotificationRule {
   readonly events: readonly NotificationEvent[];
   readonly prefix?: string;
   readonly suffix?: string;
-  /** The region in the ARN that an S3 client gave. It has no effect, but reads back. */
+  /** The region in the ARN that an S3 client gave. It has no effect, and is only stored to be returned. */
   readonly region?: string;
 }
 /** `suspended`: existing versions stay, but a write replaces the file's null version instead of adding one. */
@@ -746,15 +746,15 @@ interface ObjectLockSettings {
 /** The canned ACLs that grant something. Without one, a bucket or an object is `private`. */
 declare const publicAcls: readonly ["public-read", "public-read-write", "authenticated-read"];
 type PublicAcl = (typeof publicAcls)[number];
-/** Limits what ACLs and the policy can open. It does not limit the rules of the key `anonymous`. */
+/** Limits the access that ACLs and the policy can grant. It does not limit the rules of the key `anonymous`. */
 interface PublicAccessBlock {
   /** Requests that set a public ACL are refused. */
   readonly blockPublicAcls: boolean;
-  /** The ACLs of the bucket and its objects open nothing. */
+  /** The ACLs of the bucket and its objects are ignored. */
   readonly ignorePublicAcls: boolean;
   /** A new policy with a statement for everybody is refused. */
   readonly blockPublicPolicy: boolean;
-  /** The policy's statements for everybody open nothing. */
+  /** The policy's statements for everybody are ignored. */
   readonly restrictPublicBuckets: boolean;
 }
 /** Which web pages may use a bucket. An origin or a header may contain one `*`. */

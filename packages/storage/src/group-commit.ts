@@ -3,8 +3,8 @@
  * fsync serves all of them, and the busier the disk, the larger the groups. A commit that finds the disk idle waits for
  * the end of the event loop's turn, since commits often come in bursts.
  *
- * All members of a group share one promise: they succeed or fail as one, and thousands of commits a second should not
- * cost thousands of promises.
+ * All commits in a group share one promise: they succeed or fail together, and this saves thousands of promises a
+ * second.
  *
  * After a failure the disk's contents are unknown (Rebello et al., USENIX ATC 2020), so the first failure is permanent.
  */

@@ -8,8 +8,8 @@ export const s3FactsAttribute = "s3:content";
 export const s3TagsAttribute = "s3:tags";
 
 /**
- * How many digits of the content hash the attribute holds. They are the last ones, because all multipart etags share a
- * prefix.
+ * How many digits of the content hash the attribute holds. It takes the last digits, because all multipart etags share
+ * a prefix.
  */
 export const s3FactsBoundDigits = 16;
 

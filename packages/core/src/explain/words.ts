@@ -81,7 +81,7 @@ export function writeNeeds(explained: Explained): string {
   return `${needs}; ${spare(voters, "write", counted)}. ${ballotSentence(explained)}`.trimEnd();
 }
 
-/** The votes for the last write also promised the next ballot to its coordinator. */
+/** Says which ballot a write needs. The votes for the last write also promised the next ballot to its coordinator. */
 function ballotSentence(explained: Explained): string {
   const { voters } = explained;
   const { promised, by } = highestPromise(explained);

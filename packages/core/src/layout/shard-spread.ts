@@ -66,7 +66,7 @@ export function shardShares(root: Domain): ReadonlyMap<NodeId, number> {
     clamp(domain.node ? domain.node.weight * scale : total(domain.children, scale), domain);
   const assign = ({ node, children }: Domain, share: number): void => {
     if (node) return void shares.set(node.id, share);
-    // Weights are bytes, so the scale is found by bisecting its exponent.
+    // Weights are capacities in bytes and span many orders of magnitude, so bisect the exponent of the scale.
     let [low, high] = [-80, 16];
     for (let step = 0; step < 60; step += 1) {
       const middle = (low + high) / 2;

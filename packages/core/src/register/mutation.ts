@@ -70,7 +70,7 @@ export interface MutationRequest {
    */
   readonly mayBeRepeated: boolean;
   /**
-   * Every attempt creates a version above this counter, so older history cannot hide one; 0 if there is no such bound.
+   * Every attempt creates a version above this counter, so older history is irrelevant; 0 if there is no such bound.
    */
   readonly seenVersion: number;
   /** Marks that are older than the file's ring, as far as this node remembers them; see {@link MarkHistory}. */
@@ -111,7 +111,8 @@ export type MutationOutcome =
       /** The file's current value. Unless `before` is set, the condition failed against this value. */
       readonly current: Value | undefined;
       /**
-       * An earlier attempt already failed the condition. The file may have changed since, so it may hold for `current`.
+       * An earlier attempt already failed the condition. The file may have changed since, so `current` may now satisfy
+       * it.
        */
       readonly before: boolean;
     }
@@ -127,7 +128,10 @@ export type MutationOutcome =
   | { readonly kind: "outdated"; readonly counter: number; readonly mayHaveRun: boolean }
   | CommonOutcome;
 
-/** Six ballots in all; a coordinator that loses that often reports contention, and the clients' retries spread the load out. */
+/**
+ * Allows six ballots in all. A coordinator that loses all six reports contention, and the clients' retries spread the
+ * load.
+ */
 const retriesMax = 5;
 
 /**

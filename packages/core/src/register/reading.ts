@@ -185,8 +185,8 @@ export class Reading implements RegisterOperation<ReadingOutcome> {
   #settle(): Effects<ReadingOutcome> {
     const finding = highestAccepted(this.#replies);
     const { voters } = this.#request;
-    // This ballot may have been promised by the old group alone. A vote for it in the new group could be missed by
-    // later promises there.
+    // No write-back while the partition moves: only the old group may have promised this ballot, so a later promise
+    // quorum of the new group could miss a vote for it there.
     if (isJoint(voters) || !isNewest(finding, this.#replies, voters)) return this.#startIdentity();
     assert(finding.value !== undefined, "a state that may not be chosen yet must have a value");
     this.#finding = finding;

@@ -19,7 +19,7 @@ test.each([1, 64, 5000])("a transient map keeps its entries while others come an
   expect(map.get(-1)).toBe("lasting");
 });
 
-test("every entry is seen once while the iteration deletes most of them", () => {
+test("iteration visits every entry once, even while it deletes most of them", () => {
   const map = new TransientMap<number, number>();
   const keys = Array.from({ length: 2000 }, (_, key) => key);
   for (const key of keys) map.set(key, key % 100);

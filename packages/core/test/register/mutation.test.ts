@@ -51,7 +51,7 @@ describe("the previous value that an applied mutation reports", () => {
   const holding = state({ accepted: ballot(3), value: before, committed: ballot(3) });
   const { content: _, ...described } = before;
 
-  test("is the value reported with the promises, without its content", () => {
+  test("is the one that the promise quorum reported, without its content", () => {
     const expected = { kind: "applied", replaced: { ...described, content: { kind: "omitted" } } };
     expect(run(requestOf(), holding)).toMatchObject(expected);
     expect(run(requestOf({ intent: { kind: "delete" } }), holding)).toMatchObject(expected);

@@ -77,7 +77,7 @@ describe("the digests of a set of records", () => {
     );
   });
 
-  test("are those of an empty partition once it is cleared", () => {
+  test("equal those of an empty partition once the partition is cleared", () => {
     const table = new DigestTable(partitions);
     const row = { partition: 3, bucket: 1, path: "a", ballot: { counter: 1, node: 1, incarnation: 1 } };
     toggle(table, row);

@@ -21,7 +21,7 @@ const magic = Buffer.from("QFSCRYPT");
 const at = { format: 8, key: 10, salt: 16, mac: 32 } as const;
 const headerBytes = 48;
 
-/** Partial reads of a chunk start at a multiple of this. */
+/** The unit of encryption. Partial reads of a chunk start at a multiple of this. */
 const blockBytes = 64 * 1024;
 const storedBlockBytes = blockBytes + tagBytes;
 

@@ -22,8 +22,8 @@ export interface LayerEntry {
 /**
  * Writes that are in the journal and not in the tables yet: the newest of each key, in memory.
  *
- * Frames are indexed only on a read, or when many have accumulated. Between two commits the index drops out of the
- * CPU's caches, so one large update costs much less than many small ones.
+ * Frames are indexed only on a read, or when many have accumulated. The index drops out of the CPU's caches between two
+ * commits, so one large update costs much less than many small ones.
  *
  * Frames live long enough to reach V8's old generation, where dead ones would pile up until a full collection. So they
  * are cut from pooled slabs, which later layers reuse.

@@ -250,7 +250,7 @@ describe("directory", () => {
     expect((await contentOf(files, before))?.toString()).toBe("before");
   });
 
-  test("publish also fails for a file that was synced before another one failed", async () => {
+  test("after a failed fsync, publish also fails for a file that had already been synced", async () => {
     const { files, fileSystem } = await opened();
     await publish(files, "aa");
     let release: () => void = () => undefined;

@@ -1,7 +1,7 @@
 /**
  * Drops the chunks of partitions that have moved away. An upload may have added a chunk during the move, so each is
- * kept until all current replicas confirm that they have it; a replica that lacks it gets a copy. Retired chunks expire
- * in place, and shards follow their own tables.
+ * kept until all current replicas confirm that they have it; a replica that lacks it gets a copy. Retired chunks are
+ * left to expire here, and shards are moved by the coding loop.
  */
 import {
   assignmentAt,

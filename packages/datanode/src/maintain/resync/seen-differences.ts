@@ -15,8 +15,8 @@ export class SeenDifferences {
   readonly #fruitless = new Map<number, string>();
 
   /**
-   * Selects the differences to pull: those that the previous comparison also found, which rules out writes in flight,
-   * except those that were already pulled and have not changed.
+   * Selects the differences to pull. A difference qualifies if the previous comparison found it too, which rules out a
+   * write in flight. It is skipped if an earlier pull found nothing and its digests have not changed since.
    *
    * @param options.atOnce treats every difference as seen before
    */

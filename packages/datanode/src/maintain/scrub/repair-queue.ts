@@ -20,14 +20,15 @@ export type RepairOutcome = "repaired" | "gone" | "failed";
 /** Queue limit; entries take about 2 KiB each. Items that do not fit are found again by the next scrub or read. */
 const entriesMaxDefault = 4096;
 
-// The scrub waits unless this many queue slots are free: more than one step can fill (128 records, or 32 chunks).
+// The scrub waits unless this many queue slots are free, which is more than one step can fill (128 records or 32
+// chunks).
 const roomMin = 256;
 
 // Repairing a chunk takes a second. If no repair succeeds for this long, there are no good copies, and the scrub stops
 // waiting.
 const stalledMs = 60_000;
 
-// Peers return either within seconds or after a long time. An attempt costs a few messages.
+// Peers return either within seconds or after a long time, hence the wide range. An attempt costs only a few messages.
 const retryBounds = { firstMs: 1000, longestMs: 5 * 60_000 };
 
 // The timeout of one attempt, so that a hung repair cannot block the others: ten times what a chunk takes on a slow

@@ -106,7 +106,7 @@ export function isFloorRow(key: Buffer, row: Buffer): boolean {
   return key.length === keyBytes && decode(key.readUInt32BE(0), row) !== undefined;
 }
 
-/** The partition that a row belongs to, if a bit of its key has flipped. That partition has lost its floor, too. */
+/** Finds the partition that a row belongs to if a bit of its key has flipped. That partition has lost its floor too. */
 function ownersOf(partition: number, row: Buffer): readonly number[] {
   const near = Array.from({ length: keyBytes * 8 }, (_, bit) => (partition ^ (1 << bit)) >>> 0);
   return near.filter((owner) => decode(owner, row) !== undefined);

@@ -93,7 +93,7 @@ describe("record", () => {
     expect(opened?.checkedContent(key, empty)).toBeDefined();
   });
 
-  test("content above the limit gets a row of its own", () => {
+  test("content too large for the record gets a row of its own", () => {
     const at = encodeRecord(key, {
       promised: b(1),
       accepted: b(1),

@@ -215,7 +215,7 @@ export class ChunkKeeper {
     }
     if (!isRelevant && !known && !change.hasAny(this.#options.index.tables.leases, ownerKey)) return;
     if (!isNews(known, version)) return;
-    // The periodic checks mostly repeat a known version, and should not write.
+    // Skip the write if the version is already known, as it usually is in the periodic checks.
     if (!known || isZeroBallot(known) || !sameBallot(known, version)) change.setOwner(ownerKey, version);
     if (!job.adds) yield* this.#retireOthers(change, job);
   }
@@ -224,7 +224,7 @@ export class ChunkKeeper {
   #knownVersion(change: IndexChange, job: Job): Ballot | "unknown" | undefined {
     const known = change.owner(job.ownerKey);
     if (known !== undefined && known !== "damaged") return known;
-    // A file with a referenced upload always has an owner row, so a missing one has been lost.
+    // A file with a referenced upload always has an owner row. If it has such an upload but no row, the row was lost.
     if (known === undefined && !change.hasAny(this.#options.index.tables.kept, job.ownerKey)) return undefined;
     if (job.afterIdentityRound) return zeroBallot;
     if (this.#doubtful.size < keepsMax) this.#doubtful.set(job.name, job.owner);

@@ -49,7 +49,7 @@ export class UnfinishedUploads {
   /** See `ChunkStore.listUploads`. */
   list(prefix: FileOwner, after: Uint8Array): UploadPage {
     const { index, leaseMs } = this.#options;
-    // Without the NUL that ends a whole path.
+    // Drop the NUL that ends a complete path, to get a prefix.
     const all = prefixRange(ownerKeyBytes(prefix).subarray(0, -1));
     // Never list outside the prefix, wherever the caller's `after` points.
     const range = Buffer.compare(after, all.start) < 0 ? all : { ...all, start: behind(after) };
@@ -78,7 +78,10 @@ export class UnfinishedUploads {
     }
   }
 
-  /** Checks at each step, since a coordinator may come to rely on the remaining chunks. Returns undefined to stop. */
+  /**
+   * Deletes one batch of chunks. Checks each time that the upload is still abortable, since a coordinator may come to
+   * rely on the remaining chunks. Returns undefined to stop.
+   */
   #dropSome(
     change: IndexChange,
     uploadKey: Buffer,
