@@ -1,9 +1,9 @@
 import { join } from "node:path";
 import { addressOf, type Log, noop, type Tracer } from "@quorumfs/core";
 import { systemClock, systemRandom, installedVersion } from "@quorumfs/platform";
-import { healthRoute, type HttpServing, allowsPlaintextDefault, metricsRoute, serveHttp } from "@quorumfs/service/http";
+import type { HttpServing } from "@quorumfs/service/http";
 import { createLog, type ProcessLog } from "@quorumfs/service/log";
-import { Metrics, processMetrics } from "@quorumfs/service/metrics";
+import { Metrics } from "@quorumfs/service/metrics";
 import { keepHeapHeadroom, processFacts, processProbe, runBinary, type Running } from "@quorumfs/service/process";
 import { openTracing } from "@quorumfs/service/tracing";
 import { type KeyRing, openContentFiles, openDiskProbe, openLmdbDisk, setStoreAside } from "@quorumfs/storage";
@@ -17,7 +17,8 @@ import { startMachine } from "./machine/adapters/start-machine.js";
 import { OlderData } from "./maintain/scrub/older-data.js";
 import { voteRowChecks } from "./store/records/row-checks.js";
 import { type EarlierRuns, type NodeRun, type RunEnd, superviseNode } from "./supervisor.js";
-import { metricsAddressFor, type MetricsSettings } from "./metrics-settings.js";
+import { type MetricsPage, openMetricsPage } from "./metrics-page.js";
+import { metricsAddressFor } from "./metrics-settings.js";
 import { openAuditFiles } from "./observe/audit/adapters/open-audit-files.js";
 import { StoreMeter } from "./observe/store-meter.js";
 import { openEncryption } from "./store/open-encryption.js";
@@ -66,7 +67,7 @@ async function startNode(config: BinaryConfig, { number }: Slot): Promise<Runnin
   const keyRing = await openEncryption(config.encryption, { dataDirectory: config.dataDirectory, store, log });
   let superNodes = (): readonly string[] => [config.node.supernode];
   const certificate = config.insecure ? undefined : await certificateFor(config, () => superNodes(), log);
-  const page = await openMetricsPage(config.metrics, certificate, log);
+  const page = await openMetricsPage(config.metrics, { certificate, version, log });
   const onStarted = (started: DataNode) => (superNodes = () => started.superNodes);
   const node = await superviseNode({
     begin: (earlier, signal) =>
@@ -111,64 +112,22 @@ function certificateFor(
   });
 }
 
-/** The metrics endpoint of the process. It outlives restarts of the node. */
-interface MetricsPage {
-  readonly serving: HttpServing | undefined;
-  status: "starting" | "serving" | "closing";
-  /** Metrics of the current run. Counters reset with each run. */
-  run: Metrics;
-  /** Whether other machines have to use TLS, if the node has a certificate. */
-  requiresTls: () => boolean;
+/** What a run of the node gets from its process. */
+interface RunContext {
+  readonly tracer: Tracer;
+  readonly log: Log;
+  readonly signal: AbortSignal;
+  readonly page: MetricsPage;
+  readonly keyRing: KeyRing | undefined;
+  readonly certificate: CertificateKeeper | undefined;
+  readonly onStarted: (node: DataNode) => void;
 }
 
-/** Opened before the node starts, so that a slow start can be observed. */
-async function openMetricsPage(
-  settings: MetricsSettings | undefined,
-  certificate: CertificateKeeper | undefined,
-  log: Log,
-): Promise<MetricsPage> {
-  const first = { status: "starting", run: new Metrics(), requiresTls: () => true } as const;
-  if (!settings) return { ...first, serving: undefined };
-  const ofProcess = new Metrics({ log });
-  processMetrics(ofProcess, { process: "quorumfs-datanode", version });
-  const { host, port, anyPortDoes } = settings;
-  const serving = await serveHttp({
-    host,
-    port,
-    whenTaken: anyPortDoes ? "any" : "fail",
-    routes: {
-      "/metrics": metricsRoute(() => [ofProcess, page.run]),
-      "/healthz": healthRoute(() => page.status),
-    },
-    tls: certificate,
-    allowsPlaintext: (request) => allowsPlaintextDefault(request) || !page.requiresTls(),
-    log,
-  });
-  const page: MetricsPage = { ...first, serving };
-  log.info("metrics.serving", { url: `${serving.url}/metrics` });
-  return page;
-}
-
+/** Opens the stores and starts the node on them. */
 async function startRun(
   given: BinaryConfig,
-  { address, news }: EarlierRuns,
-  {
-    tracer,
-    log,
-    signal,
-    page,
-    keyRing,
-    certificate,
-    onStarted,
-  }: {
-    readonly onStarted: (node: DataNode) => void;
-    readonly tracer: Tracer;
-    readonly log: Log;
-    readonly signal: AbortSignal;
-    readonly page: MetricsPage;
-    readonly keyRing: KeyRing | undefined;
-    readonly certificate: CertificateKeeper | undefined;
-  },
+  { address, events }: EarlierRuns,
+  { tracer, log, signal, page, keyRing, certificate, onStarted }: RunContext,
 ): Promise<NodeRun> {
   const config = address === undefined ? given : onPortOf(address, given);
   const storeMeter = new StoreMeter();
@@ -218,7 +177,7 @@ async function startRun(
       storeMeter,
       countsOperations: config.countsOperations,
       metricsAddress: page.serving ? metricsAddressOf(page.serving, config) : "",
-      earlierNews: news,
+      earlierNews: events,
       signal,
       onFatal: (error) => end({ kind: "failed", error }),
       onLeft: () => end({ kind: "left" }),

@@ -205,7 +205,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
       events,
       metricsAddress: options.metricsAddress ?? "",
       synced: () => maintain.rebalance.synced(),
-      onLoads: (loads) => vote.links.full.told(loads),
+      onLoads: (loads) => vote.links.full.noteLoads(loads),
       onRefused: onFatal,
       onLeft: () => {
         log.info("datanode.left", { node: local.self.id });

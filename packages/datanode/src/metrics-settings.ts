@@ -11,7 +11,7 @@ export interface MetricsSettings {
 
 export interface MetricsFlags {
   readonly host: string;
-  /** A number, `off`, or nothing for the default. */
+  /** A number, `off`, or empty for the default. */
   readonly port: string;
   /** Where the DataNode listens. */
   readonly nodePort: number;

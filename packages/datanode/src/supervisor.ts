@@ -18,7 +18,7 @@ export interface NodeRun {
 export interface EarlierRuns {
   /** The previous run's address; undefined if there was no previous run. */
   readonly address: string | undefined;
-  readonly news: readonly EarlierEvent[];
+  readonly events: readonly EarlierEvent[];
 }
 
 export type RunEnd =
@@ -62,7 +62,7 @@ class Supervisor implements SupervisedNode {
   #run: NodeRun | undefined;
   #address: string | undefined;
   #setAside = 0;
-  readonly #news: EarlierEvent[] = [];
+  readonly #events: EarlierEvent[] = [];
   #ended: Promise<void> = Promise.resolve();
 
   constructor(options: SupervisorOptions) {
@@ -80,7 +80,7 @@ class Supervisor implements SupervisedNode {
   async start(): Promise<void> {
     const run = await this.#begin();
     this.#ended = this.#supervise(run);
-    // The code that closes it need not handle this error.
+    // Avoid an unhandled rejection if the caller never awaits `ended`.
     this.#ended.catch(noop);
   }
 
@@ -113,8 +113,8 @@ class Supervisor implements SupervisedNode {
     const { begin, setAside, log } = this.#options;
     for (;;) {
       try {
-        const run = await begin({ address: this.#address, news: [...this.#news] }, this.#closing.signal);
-        this.#news.length = 0;
+        const run = await begin({ address: this.#address, events: [...this.#events] }, this.#closing.signal);
+        this.#events.length = 0;
         this.#run = run;
         this.#address = run.address;
         return run;
@@ -124,7 +124,7 @@ class Supervisor implements SupervisedNode {
         const { message, details } = QuorumError.from(thrown);
         const to = setAside();
         log.error("datanode.store-set-aside", { fault: details.storeFault, reason: message, to });
-        this.#news.push({ kind: "node.set-aside", message: `set an old store aside: ${message}`, fields: { to } });
+        this.#events.push({ kind: "node.set-aside", message: `set an old store aside: ${message}`, fields: { to } });
       }
     }
   }

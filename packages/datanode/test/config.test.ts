@@ -37,18 +37,18 @@ describe("DataNode configuration", () => {
   });
 
   it.each([
-    ["no port", { supernode: "localhost" }],
-    ["port 0 of the SuperNode", { supernode: "localhost:0" }],
-    ["port above 65535", { supernode: "localhost:7000", port: 70_000 }],
+    ["a SuperNode address without a port", { supernode: "localhost" }],
+    ["a SuperNode address with port 0", { supernode: "localhost:0" }],
+    ["a port above 65535", { supernode: "localhost:7000", port: 70_000 }],
     ["a fractional node id", { supernode: "localhost:7000", nodeId: 1.5 }],
     ["a zone with spaces", { supernode: "localhost:7000", zone: "a b" }],
     ["a wildcard host without an advertised address", { supernode: "localhost:7000", host: "0.0.0.0" }],
     ["a scrub period below a second", { supernode: "localhost:7000", scrubPeriodMs: 999 }],
-    ["no lease for uploads", { supernode: "localhost:7000", uploadLeaseMs: 0 }],
+    ["an upload lease of zero", { supernode: "localhost:7000", uploadLeaseMs: 0 }],
     ["a negative retirement time", { supernode: "localhost:7000", retireAfterMs: -1 }],
-    ["a disk that is always full", { supernode: "localhost:7000", fullBelow: 1 }],
+    ["a free-space reserve of the whole disk", { supernode: "localhost:7000", fullBelow: 1 }],
     ["an advertised address without port", { supernode: "localhost:7000", advertise: "n1" }],
-  ])("refused: %s", (_name, given) => {
+  ])("rejects %s", (_name, given) => {
     expect(() => dataNodeConfig(given)).toThrow(expect.objectContaining({ code: "invalid_argument" }));
   });
 });

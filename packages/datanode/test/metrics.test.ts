@@ -155,7 +155,7 @@ describe("where metrics are served", () => {
     ["", 65_500, { host: "h", port: 0, anyPortDoes: true }],
     ["9000", 7001, { host: "h", port: 9000, anyPortDoes: false }],
     ["off", 7001, undefined],
-  ])("port setting %j with node port %d", (port, nodePort, settings) => {
+  ])("the metrics port follows from setting %j and node port %d", (port, nodePort, settings) => {
     expect(metricsSettings({ host: "h", port, nodePort })).toEqual(settings);
   });
 

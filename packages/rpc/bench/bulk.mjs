@@ -5,8 +5,8 @@
 // Prints MB per second, and for each side CPU seconds per GiB and how far its memory grew. With `--profile DIR`, writes
 // CPU profiles of both sides there.
 //
-// `--heap` MiB of objects stand for what a real process holds: in an empty one, V8 takes the buffers that sockets are read
-// into for growth of the heap, and marks it over and over, which costs more than all the rest.
+// `--heap` allocates that many MiB of objects, to resemble a real process. With an empty heap, V8 mistakes socket
+// buffers for heap growth and collects constantly, which would dominate the result.
 import { fork } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -33,7 +33,7 @@ const figures = {
 };
 const { writeChunk, readChunk } = ChunkServiceService;
 
-/** See above. */
+/** The objects that `--heap` allocates. */
 const held = [];
 function holdObjects(mebibytes) {
   const objectBytes = 100;

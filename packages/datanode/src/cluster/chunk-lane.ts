@@ -64,14 +64,14 @@ export class ChunkLane {
   }
 
   async stat(request: StatChunksRequest, options: CallOptions): Promise<StatChunksResponse> {
-    if (!this.#takes(request.ranges)) return this.#bulk().unary(ChunkServiceService.statChunks, request, options);
+    if (!this.#canCarry(request.ranges)) return this.#bulk().unary(ChunkServiceService.statChunks, request, options);
     const reply = await this.#call({ $case: "stat", value: request }, options);
     if (reply?.$case !== "stat") throw failureOf(reply);
     return reply.value;
   }
 
   async keep(request: KeepChunksRequest, options: CallOptions): Promise<void> {
-    if (!this.#takes(request.ranges)) {
+    if (!this.#canCarry(request.ranges)) {
       await this.#bulk().unary(ChunkServiceService.keepChunks, request, options);
       return;
     }
@@ -83,7 +83,7 @@ export class ChunkLane {
     this.#lane.close();
   }
 
-  #takes(ranges: readonly ChunkRange[]): boolean {
+  #canCarry(ranges: readonly ChunkRange[]): boolean {
     this.#lane.open();
     return this.#lane.up && fitsChunkLane(ranges);
   }

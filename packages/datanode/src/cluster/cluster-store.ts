@@ -8,7 +8,7 @@ import { formatWrites } from "./store-format.js";
 
 const clusterKey = new TextEncoder().encode("cluster");
 
-/** State that must be committed together with a view before the view takes effect. */
+/** State that is derived from the cluster view, and must be stored in the same commit as the view. */
 export interface ViewCompanion {
   /** Called at startup with the last stored view. */
   resume(view: ClusterView): void;

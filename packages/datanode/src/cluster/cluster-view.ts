@@ -41,12 +41,12 @@ export interface BucketView {
   readonly id: BucketId;
   readonly name: string;
   /**
-   * The quorums that the bucket was created with. While N changes they differ by partition, so use a {@link
-   * FilePlace}'s voters.
+   * The quorums that the bucket was created with. While N changes they differ by partition, so use the voters of a
+   * `FilePlace`.
    */
   readonly quorums: QuorumSettings;
   readonly durability: "fsync" | "memory";
-  /** Being deleted: its files can be read, and no longer changed. */
+  /** The bucket is being deleted: its files can be read but not changed. */
   readonly deleting: boolean;
   /** It has reached its quota. */
   readonly full?: boolean | undefined;
@@ -94,7 +94,7 @@ export interface FilePlace {
  */
 export class ClusterView {
   readonly clusterId: string;
-  /** Grows with every change; 0 is the view of a node that knows nothing yet. */
+  /** Grows with every change; 0 until this node has received its first view. */
   readonly revision: number;
   readonly superNodes: Cluster["superNodes"];
   /** Undefined while the cluster is forming. */
@@ -126,7 +126,7 @@ export class ClusterView {
     this.shardTables = cluster.shardTables?.tables.map((table) => ({ ...table, nodes: table.nodes.map(nodeId) })) ?? [];
     this.replicas = cluster.replicas;
     this.nodes = new Map(cluster.nodes.map(nodeView).map((node) => [node.id, node]));
-    this.earlierNodes = cluster.nodes.filter(isEarlier).map(({ id }) => id);
+    this.earlierNodes = cluster.nodes.filter(runsEarlierRelease).map(({ id }) => id);
     this.#nodeNumbers = new Set(this.nodes.keys());
     this.tlsMode = tlsModes[cluster.tls];
     this.#numbersByCertificate = new Map(
@@ -270,7 +270,7 @@ function nodeView(node: Node): NodeView {
 }
 
 /** Whether the node runs an earlier release. Permanently lost nodes do not count, since they hold no data. */
-function isEarlier({ fileRules, role }: Node): boolean {
+function runsEarlierRelease({ fileRules, role }: Node): boolean {
   return fileRules === 0 && role !== NodeRole.NODE_ROLE_LOST;
 }
 

@@ -116,12 +116,12 @@ export class Cluster {
     await this.#peerViews.follow();
   };
 
-  /** Rejects calls until {@link start}. */
+  /** Wraps routes so that they reject calls until {@link start}. */
   guard(routes: readonly Route[]): readonly Route[] {
     return this.#gate.guard(routes);
   }
 
-  /** Rejects unauthorized calls. */
+  /** Wraps routes so that they reject unauthorized calls. */
   protect(routes: readonly Route[]): readonly Route[] {
     return refuseGivenUp(this.#access.protect(routes), this.#options.local.store);
   }

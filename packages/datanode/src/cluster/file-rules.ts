@@ -21,14 +21,18 @@ export function checkFileRules(
 ): void {
   if (view.earlierNodes.length === 0) return;
   const { path, attributes = new Map<string, string>() } = file;
-  const what = !earlierPath.test(path) ? "path" : isEarlier(attributes) ? undefined : "number or size of attributes";
+  const what = !earlierPath.test(path)
+    ? "path"
+    : fitsEarlierLimits(attributes)
+      ? undefined
+      : "number or size of attributes";
   if (what === undefined) return;
   throw invalidArgument(
     `a file with this ${what} cannot be stored yet: DataNodes ${view.earlierNodes.join(", ")} run an earlier release; upgrade them first`,
   );
 }
 
-function isEarlier(attributes: ReadonlyMap<string, string>): boolean {
+function fitsEarlierLimits(attributes: ReadonlyMap<string, string>): boolean {
   if (attributes.size > earlierAttributesMax) return false;
   let bytes = 0;
   for (const [name, value] of attributes) bytes += Buffer.byteLength(name) + Buffer.byteLength(value);

@@ -49,14 +49,14 @@ export class Heartbeats {
     const stream = superNode.heartbeat(signal);
     return new Promise((resolve, reject) => {
       let cancelNext: CancelTimer | undefined;
-      let isFree = true;
+      let isWritable = true;
       activity.skip();
       const send = () => {
         const { id: node, incarnation } = self;
         // Skip the heartbeat under backpressure; the next one supersedes it.
-        if (isFree) {
+        if (isWritable) {
           const { revision } = store.view;
-          isFree = stream.write({
+          isWritable = stream.write({
             nodeId: node,
             incarnation,
             load: load(),
@@ -78,7 +78,7 @@ export class Heartbeats {
         onAnswered();
         if (events.delivered(eventsThrough)) this.hurry();
       });
-      stream.onDrain(() => (isFree = true));
+      stream.onDrain(() => (isWritable = true));
       stream.onEnd((error) => {
         this.#isOpen = false;
         this.#sendNow = noop;

@@ -7,7 +7,9 @@ export interface Identity {
   readonly storeId: Uint8Array;
   /** How many times a process has started on this store, including this time. Part of every ballot. */
   readonly incarnation: number;
-  /** 16 random bytes of this run. A store that was rolled back may repeat an incarnation; it cannot repeat this. */
+  /**
+   * 16 random bytes that identify this run. Unlike the incarnation, they do not repeat after a rollback of the store.
+   */
   readonly runId: Uint8Array;
   /** Assigned by the SuperNode at the first Join; undefined before it. */
   readonly member: Member | undefined;

@@ -2,12 +2,12 @@
 import { QuorumError } from "@quorumfs/core";
 import type { FinalFault } from "./identity.js";
 
-export function stopped(): QuorumError {
+export function stoppedError(): QuorumError {
   return new QuorumError({ code: "cancelled", message: "the DataNode was stopped before it could join" });
 }
 
 /** The SuperNode belongs to another cluster. */
-export function foreign(cause: QuorumError, address: string): QuorumError {
+export function foreignClusterError(cause: QuorumError, address: string): QuorumError {
   return new QuorumError({
     code: cause.code,
     message:
@@ -38,7 +38,7 @@ export function refusedBefore(storeFault: FinalFault): QuorumError {
 }
 
 /** Whether retrying is pointless. */
-export function isFinal(error: QuorumError): boolean {
+export function isFinalRefusal(error: QuorumError): boolean {
   return (
     error.code === "permission_denied" || error.code === "invalid_argument" || error.code === "precondition_failed"
   );

@@ -18,31 +18,31 @@ export class JoinGate {
         case "unary":
           return {
             ...route,
-            handle: async (request: unknown, call: CallContext) => this.#let(() => route.handle(request, call)),
+            handle: async (request: unknown, call: CallContext) => this.#ifOpen(() => route.handle(request, call)),
           };
         case "serverStream":
           return {
             ...route,
-            handle: (request: unknown, call: CallContext) => this.#let(() => route.handle(request, call)),
+            handle: (request: unknown, call: CallContext) => this.#ifOpen(() => route.handle(request, call)),
           };
         case "duplex":
           return {
             ...route,
             handle: (stream: ServedDuplex<unknown, unknown>, call: CallContext) => {
               if (this.#isOpen) route.handle(stream, call);
-              else stream.fail(notYet());
+              else stream.fail(notJoinedError());
             },
           };
       }
     });
   }
 
-  #let<Result>(handle: () => Result): Result {
+  #ifOpen<Result>(handle: () => Result): Result {
     if (this.#isOpen) return handle();
-    throw notYet();
+    throw notJoinedError();
   }
 }
 
-function notYet(): QuorumError {
+function notJoinedError(): QuorumError {
   return new QuorumError({ code: "unavailable", message: "this DataNode has not joined its cluster yet" });
 }

@@ -2,9 +2,9 @@
  * Which partitions this node holds, durably (PROTOCOL.md, "Layout change"). A node votes on and lists a partition only
  * while its row says `held`:
  *
- *     no row     it has nothing of the partition
- *     held       it has all that it received since it joined; `joined` is the layout in which it joined (0: the first)
- *     dropping   its data is obsolete, and some may remain
+ *     no row     the node has no data of the partition
+ *     held       the node has everything that it received since layout `joined` (0: since the first layout)
+ *     dropping   the node's data is obsolete, and may not be fully deleted yet
  *
  * A joining node starts empty, because leftover data could bring back a file whose tombstone has been erased meanwhile.
  * So a row changes in the same commit as the view that causes the change, and returns to `held` only when all old data
@@ -43,7 +43,7 @@ type Changes = ReadonlyMap<PartitionId, LocalPartition | undefined>;
 /** A partition and its layout number. */
 export interface PartitionVersion {
   readonly partition: PartitionId;
-  /** `layout` of its assignment. */
+  /** Number of the layout that last changed the partition. */
   readonly layout: number;
 }
 

@@ -10,7 +10,13 @@ import { fileRules } from "./file-rules.js";
 import { givenUpError } from "./given-up.js";
 import { Heartbeats, type HeartbeatsOptions } from "./heartbeats.js";
 import { type Identity, isFinalFault, rememberMember } from "./identity.js";
-import { foreign, isFinal, machinesUnsupported, refusedBefore, stopped } from "./join-errors.js";
+import {
+  foreignClusterError,
+  isFinalRefusal,
+  machinesUnsupported,
+  refusedBefore,
+  stoppedError,
+} from "./join-errors.js";
 import type { LocalNode } from "./local-node.js";
 import { Refusals, type RefusalsOptions } from "./refusals.js";
 import { superNodeRetry, type SuperNode } from "./super-node.js";
@@ -64,7 +70,7 @@ export class Membership {
   readonly #refusals: Refusals;
   readonly #unsubscribe: () => void;
   #loops: readonly Promise<void>[] = [];
-  /** Whether this run has joined at the SuperNode that receives the heartbeats. */
+  /** False until a Join succeeds, and again after the heartbeat stream is lost. */
   #joined = false;
   /** The id to request at the first Join; 0 accepts any. */
   #wantedNodeId: number;
@@ -104,22 +110,22 @@ export class Membership {
         const error = QuorumError.from(thrown);
         const { storeFault } = error.details;
         if (signal.aborted) break;
-        if (isFinalFault(storeFault)) throw await this.#refusals.forGood(error, storeFault, signal);
+        if (isFinalFault(storeFault)) throw await this.#refusals.refuseForGood(error, storeFault, signal);
         const isNumberTaken = storeFault === "number_taken";
         if (isNumberTaken && !self.member && this.#wantedNodeId !== 0) {
           log.warn("membership.number-taken", { wanted: this.#wantedNodeId, reason: error.message });
           this.#wantedNodeId = 0;
           continue;
         }
-        if (storeFault === "foreign") throw foreign(error, this.#options.address);
-        if (isFinal(error) && !(isNumberTaken && self.member)) throw error;
+        if (storeFault === "foreign") throw foreignClusterError(error, this.#options.address);
+        if (isFinalRefusal(error) && !(isNumberTaken && self.member)) throw error;
         log.warn("membership.join-failed", { reason: error.message });
         // A copy of a running node's store must not vote alongside the original.
         if (self.member && storeFault !== "in_use") return;
         await pause(this.#options.clock, this.#backOff.nextMs(), signal);
       }
     }
-    throw stopped();
+    throw stoppedError();
   }
 
   /** Sends heartbeats and watches the layout until `close`. */
@@ -185,24 +191,28 @@ export class Membership {
       },
       { signal: this.#stop.signal, ...(timeoutMs !== undefined && { timeoutMs }) },
     );
-    const given = { clusterId: joined.clusterId, nodeId: nodeId(joined.nodeId) };
+    const assigned = { clusterId: joined.clusterId, nodeId: nodeId(joined.nodeId) };
     if (!member) {
-      await rememberMember(disk, given);
-      self.become(given);
-      superNode.reintroduce();
-    } else if (member.clusterId !== given.clusterId || member.nodeId !== given.nodeId) {
+      await rememberMember(disk, assigned);
+      self.become(assigned);
+      superNode.reconnect();
+    } else if (member.clusterId !== assigned.clusterId || member.nodeId !== assigned.nodeId) {
       throw new QuorumError({
         code: "permission_denied",
-        message: `this is node ${member.nodeId} of cluster ${member.clusterId}, but the SuperNode took it for node ${given.nodeId} of cluster ${given.clusterId}`,
+        message: `this is node ${member.nodeId} of cluster ${member.clusterId}, but the SuperNode took it for node ${assigned.nodeId} of cluster ${assigned.clusterId}`,
       });
     }
     const listed = joined.cluster?.nodes.find(({ id }) => id === joined.nodeId);
     if (rest.machine !== undefined && listed?.machine === undefined) throw machinesUnsupported();
     await store.install(joined.cluster);
     this.#joined = true;
-    this.#refusals.taken();
+    this.#refusals.markAccepted();
     rest.onJoined();
-    log.info("membership.joined", { node: given.nodeId, cluster: given.clusterId, incarnation: self.incarnation });
+    log.info("membership.joined", {
+      node: assigned.nodeId,
+      cluster: assigned.clusterId,
+      incarnation: self.incarnation,
+    });
   }
 
   async #heartbeatLoop(): Promise<void> {
@@ -218,7 +228,7 @@ export class Membership {
         if (signal.aborted) return;
         log.warn("membership.lost", { reason: error.message });
         const isCopy = error.details.storeFault === "in_use";
-        if ((isFinal(error) || isCopy) && (await this.#refusals.mustEnd(error, signal))) return;
+        if ((isFinalRefusal(error) || isCopy) && (await this.#refusals.stopIfLegitimate(error, signal))) return;
       }
       this.#joined = false;
       await pause(this.#options.clock, this.#backOff.nextMs(), signal);

@@ -5,10 +5,10 @@ import type { ClusterStore } from "./cluster-store.js";
 
 // How long to wait for the SuperNode before asking peers. A healthy one answers within milliseconds, and a hung one
 // must not delay votes.
-const patienceMs = 100;
+const superNodeWaitMs = 100;
 
 // Peers must answer within this time, because a vote that waits for a layout gives up after half a second.
-const answerMs = 300;
+const peerTimeoutMs = 300;
 
 export interface PeerViewsOptions {
   readonly store: Pick<ClusterStore, "view" | "install">;
@@ -37,7 +37,7 @@ export class PeerViews {
     const { refresh, clock } = this.#options;
     const refreshing = refresh();
     const answer = await new Promise<"there" | "none">((resolve) => {
-      const cancel = clock.after(patienceMs, () => resolve("none"));
+      const cancel = clock.after(superNodeWaitMs, () => resolve("none"));
       refreshing
         .then(
           () => resolve("there"),
@@ -47,7 +47,7 @@ export class PeerViews {
     });
     if (answer === "there") return;
     // Concurrent callers share one request.
-    this.#following ??= this.#ask().finally(() => (this.#following = undefined));
+    this.#following ??= this.#askPeers().finally(() => (this.#following = undefined));
     if (await this.#following) {
       refreshing.catch(noop);
       return;
@@ -56,11 +56,11 @@ export class PeerViews {
   }
 
   /** @returns whether a newer view was found and installed */
-  async #ask(): Promise<boolean> {
+  async #askPeers(): Promise<boolean> {
     const { store, log } = this.#options;
     const before = store.view.revision;
-    const told = await Promise.all([...store.view.nodes.keys()].map((node) => this.#toldBy(node)));
-    for (const cluster of told) {
+    const views = await Promise.all([...store.view.nodes.keys()].map((node) => this.#viewOf(node)));
+    for (const cluster of views) {
       if (!cluster || cluster.clusterId !== store.view.clusterId || cluster.revision <= store.view.revision) continue;
       try {
         await store.install(cluster);
@@ -72,11 +72,11 @@ export class PeerViews {
     return store.view.revision > before;
   }
 
-  async #toldBy(node: NodeId): Promise<Cluster | undefined> {
+  async #viewOf(node: NodeId): Promise<Cluster | undefined> {
     try {
-      const call = { timeoutMs: answerMs };
-      const told = await this.#options.peers.find(node)?.bulk.unary(MaintenanceServiceService.getMemory, {}, call);
-      return told?.cluster;
+      const call = { timeoutMs: peerTimeoutMs };
+      const memory = await this.#options.peers.find(node)?.bulk.unary(MaintenanceServiceService.getMemory, {}, call);
+      return memory?.cluster;
     } catch {
       return undefined;
     }

@@ -113,7 +113,7 @@ export class Peer {
 // A peer is slow if it takes several times as long as the fastest, plus a margin for timer and event loop noise.
 const slowFactor = 4;
 const slackMs = 5;
-// The maximum number of concurrent operations, plus as many hints.
+// Room for the votes of the concurrent operations, and for their COMMIT hints.
 const queuedMax = 4096;
 // Approximate size of a request without content: ids, ballots, the value's `ring`, and field tags.
 const envelopeBytes = 400;
@@ -147,11 +147,11 @@ export class Peers {
     return this.#peers.values();
   }
 
-  /** Whether a peer is about as quick as the others. */
+  /** Whether a peer is about as fast as the fastest one. */
   isQuick(peer: Peer, nowMs: number): boolean {
-    let quickestMs = Infinity;
-    for (const { latency } of this.#peers.values()) quickestMs = Math.min(quickestMs, latency.expectedMs(nowMs));
-    return peer.latency.expectedMs(nowMs) <= quickestMs * slowFactor + slackMs;
+    let fastestMs = Infinity;
+    for (const { latency } of this.#peers.values()) fastestMs = Math.min(fastestMs, latency.expectedMs(nowMs));
+    return peer.latency.expectedMs(nowMs) <= fastestMs * slowFactor + slackMs;
   }
 
   /** Idempotent. */

@@ -20,7 +20,7 @@ import { type Cluster, NodeRole, NodeState } from "@quorumfs/proto";
 import type { ClusterStore } from "./cluster-store.js";
 import { givenUpError, wasGivenUp } from "./given-up.js";
 import { type FinalFault, isFinalFault, rememberFault } from "./identity.js";
-import { stopped } from "./join-errors.js";
+import { stoppedError } from "./join-errors.js";
 import type { LocalNode } from "./local-node.js";
 import type { SuperNode } from "./super-node.js";
 
@@ -45,31 +45,31 @@ export interface RefusalsOptions {
 export class Refusals {
   readonly #options: RefusalsOptions;
   /** Whether the cluster has accepted this node at least once since it started. */
-  #wasTaken = false;
+  #wasAccepted = false;
 
   constructor(options: RefusalsOptions) {
     this.#options = options;
   }
 
   /** Records that the cluster has accepted this node. */
-  taken(): void {
-    this.#wasTaken = true;
+  markAccepted(): void {
+    this.#wasAccepted = true;
   }
 
   /** Stops this node if the refusal is legitimate. @returns whether it did */
-  async mustEnd(error: QuorumError, signal: AbortSignal): Promise<boolean> {
+  async stopIfLegitimate(error: QuorumError, signal: AbortSignal): Promise<boolean> {
     const { disk, log, onRefused, onLeft } = this.#options;
     const { storeFault } = error.details;
     if (storeFault === "number_taken") {
-      // Ids are never reused, so the SuperNode must have forgotten which node owns this id. Keep running.
+      // Ids are never reused, so the SuperNode must have lost its record of which node owns this id. Keep running.
       log.error("membership.forgetful-super-node", { reason: error.message });
       return false;
     }
     if (isFinalFault(storeFault)) {
-      const wasTold = this.#wasToldToLeave();
+      const isLeaving = this.#wasToldToLeave();
       // Ignore a failed write: a disk failure stops this node anyway.
       await rememberFault(disk, storeFault).catch(noop);
-      if (storeFault === "retired" && wasTold) onLeft();
+      if (storeFault === "retired" && isLeaving) onLeft();
       else onRefused(error);
       return true;
     }
@@ -88,7 +88,7 @@ export class Refusals {
   }
 
   /** Like {@link whenDispensable}, but first records the refusal, so that it also applies to later runs. */
-  async forGood(error: QuorumError, fault: FinalFault, signal: AbortSignal): Promise<QuorumError> {
+  async refuseForGood(error: QuorumError, fault: FinalFault, signal: AbortSignal): Promise<QuorumError> {
     // Record the refusal. Otherwise a later attempt might be accepted, because every start makes the store look newer.
     await rememberFault(this.#options.disk, fault);
     return this.whenDispensable(error, signal);
@@ -106,7 +106,7 @@ export class Refusals {
     const { member } = self;
     if (!member) return refusal;
     log.error("membership.store-refused", { reason: refusal.message, fault: refusal.details.storeFault });
-    let wasTold = false;
+    let wasLogged = false;
     while (!signal.aborted) {
       try {
         const cluster = await superNode.cluster(signal);
@@ -115,15 +115,15 @@ export class Refusals {
         const isOlder = cluster.revision < revision || (cluster.layout?.number ?? 0) < layoutNumber;
         if (isOurs && wasGivenUp(cluster.layout, member.nodeId)) return givenUpError();
         if (isOurs && !isOlder && isDispensable(cluster, member.nodeId)) return refusal;
-        if (!wasTold)
+        if (!wasLogged)
           log.error("membership.store-kept", { reason: "the other DataNodes do not have all its files yet" });
-        wasTold = true;
+        wasLogged = true;
       } catch (thrown) {
         log.warn("membership.super-node-away", { reason: QuorumError.from(thrown).message });
       }
       await pause(clock, backOff.nextMs(), signal);
     }
-    return stopped();
+    return stoppedError();
   }
 
   /**
@@ -132,7 +132,7 @@ export class Refusals {
    */
   async #isOfAnotherCluster(signal: AbortSignal): Promise<boolean> {
     const { superNode, self, log } = this.#options;
-    if (!this.#wasTaken) return false;
+    if (!this.#wasAccepted) return false;
     try {
       const { clusterId } = await superNode.cluster(signal);
       if (clusterId === self.member?.clusterId) return false;
@@ -169,10 +169,10 @@ export function isDispensable(cluster: Cluster, node: number): boolean {
   const quorums = buckets.map((bucket) => firstQuorumsOf(bucket, cluster.replicas));
   const needed = (size: number): number =>
     Math.max(Math.floor(size / 2) + 1, ...quorums.map((first) => quorumsFor(first, size).read));
-  const goesOn = (group: readonly number[]): boolean =>
+  const keepsQuorum = (group: readonly number[]): boolean =>
     !group.includes(node) || group.filter(isOtherUp).length >= needed(group.length);
   return assignmentsOf(layout).every(
     ({ nodes: holders, joining, survivors }) =>
-      (survivors ? !holders.includes(node) : goesOn(holders)) && goesOn(joining),
+      (survivors ? !holders.includes(node) : keepsQuorum(holders)) && keepsQuorum(joining),
   );
 }

@@ -18,7 +18,7 @@ export function isFormatKey(key: Uint8Array): boolean {
   return formatKey.equals(key);
 }
 
-/** What must be committed together with this cluster view. */
+/** The write that raises the format number, if this cluster view needs one. Commit it together with the view. */
 export function formatWrites(disk: Disk, { buckets, layout }: Cluster): readonly TableWrite[] {
   const hasVersions = buckets.some(({ versioning }) => versioning) || layout?.resizedAt !== undefined;
   const format = buckets.some(({ store }) => store) ? shardsFormat : hasVersions ? versionsFormat : 0;

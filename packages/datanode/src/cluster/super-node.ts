@@ -71,7 +71,7 @@ export class SuperNode {
   }
 
   /** Reconnects, so that the connection carries this node's newly assigned id. */
-  reintroduce(): void {
+  reconnect(): void {
     this.#channel?.close();
     this.#channel = undefined;
   }
@@ -115,7 +115,7 @@ export class SuperNode {
 
   /** Works after {@link close}: the audit log closes last, so that it records the final client operations. */
   async recordLastAuditHead(request: RecordAuditHeadRequest): Promise<void> {
-    const channel = this.#channelOf();
+    const channel = this.#newChannel();
     try {
       await channel.unary(AuditServiceService.recordAuditHead, request, { timeoutMs: flushTimeoutMs });
     } finally {
@@ -127,7 +127,7 @@ export class SuperNode {
     this.#channel?.close();
   }
 
-  #channelOf(): LeaderChannel {
+  #newChannel(): LeaderChannel {
     const { address, self, store, network, clock } = this.#options;
     const server = self.certificateId === "" ? undefined : ({ role: "supernode" } as const);
     const connection = { purpose: "control", identity: self.identity, server } as const;
@@ -137,6 +137,6 @@ export class SuperNode {
   }
 
   #open(): LeaderChannel {
-    return (this.#channel ??= this.#channelOf());
+    return (this.#channel ??= this.#newChannel());
   }
 }

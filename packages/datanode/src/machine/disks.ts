@@ -37,7 +37,7 @@ export interface DiskFacts {
 export interface Siblings {
   /** How many disks may start, this one included. A new cluster waits for them all. */
   readonly count: number;
-  /** How many of those are on this one's volume. They divide its capacity. */
+  /** How many of those share this disk's volume, and therefore its capacity. */
   readonly onVolume: number;
 }
 
@@ -52,7 +52,7 @@ const inspectionsWaitMs = 5000;
 /**
  * Parses `--disks` without touching the disks.
  *
- * @param elsewhere directories that all disks depend on, by flag
+ * @param elsewhere directories, keyed by their flag, that must not be on any of the disks
  * @throws QuorumError `invalid_argument`
  */
 export function parseDisks(text: string, elsewhere: Readonly<Record<string, string>>): readonly string[] {
@@ -75,8 +75,8 @@ export function parseDisks(text: string, elsewhere: Readonly<Record<string, stri
 }
 
 function contains(outer: string, inner: string): boolean {
-  const way = relative(outer, inner);
-  return !isAbsolute(way) && !/^\.\.($|[\\/])/.test(way);
+  const relativePath = relative(outer, inner);
+  return !isAbsolute(relativePath) && !/^\.\.($|[\\/])/.test(relativePath);
 }
 
 /** Known paths keep their numbers, whatever their order. New ones get the lowest numbers that are free. */
@@ -154,8 +154,8 @@ function refusalOf(disk: InspectedDisk, all: readonly InspectedDisk[]): string |
   const { path, number, usedAs, isMountPoint } = disk;
   if (usedAs === "mount" && !isMountPoint) return `${path} is not mounted`;
   const onVolume = all.filter((other) => other !== disk && other.volume === disk.volume);
-  const twin = onVolume.find((other) => other.inode === disk.inode && other.number < number);
-  if (twin) return `${path} is the same directory as ${twin.path}`;
+  const duplicate = onVolume.find((other) => other.inode === disk.inode && other.number < number);
+  if (duplicate) return `${path} is the same directory as ${duplicate.path}`;
   const isUnconfirmed = !disk.hasStore && !disk.hasJoinFile;
   const confirm = `create the file ${path}/${joinFile}`;
   if (isUnconfirmed && usedAs === undefined && !isMountPoint) {

@@ -12,7 +12,7 @@ import {
   type OperationMeter,
 } from "./operation-meter.js";
 
-/** Fills ten lines on screen, and costs a few hundred bytes per heartbeat. */
+/** Enough for the table of hot files, at a few hundred bytes per heartbeat. */
 const hotFilesMax = 10;
 
 /** A file with less than one operation in this many seconds is never hot. */
@@ -28,7 +28,7 @@ export interface ActivityReportOptions {
 }
 
 /** The totals at the previous report. */
-interface Told {
+interface ReportedTotals {
   answered: number;
   failed: number;
   refused: number;
@@ -37,7 +37,7 @@ interface Told {
 
 export class ActivityReport {
   readonly #options: ActivityReportOptions;
-  readonly #kinds = new Map<MeteredKind, Told>();
+  readonly #kinds = new Map<MeteredKind, ReportedTotals>();
   #buckets = new Map<string, BucketActivity>();
   #chunkBytesRead = 0;
   #chunkBytesWritten = 0;
@@ -82,23 +82,23 @@ export class ActivityReport {
 
   #operationsOf(kind: MeteredKind, counts: KindCounts): readonly OperationActivity[] {
     const { answered, failed, refused } = counts;
-    const told = this.#kinds.get(kind) ?? { answered: 0, failed: 0, refused: 0, latencies: [] };
-    if (answered === told.answered && failed === told.failed && refused === told.refused) return [];
+    const reported = this.#kinds.get(kind) ?? { answered: 0, failed: 0, refused: 0, latencies: [] };
+    if (answered === reported.answered && failed === reported.failed && refused === reported.refused) return [];
     const latencies = [...counts.latencies];
     this.#kinds.set(kind, { answered, failed, refused, latencies });
-    const latencyCounts = latencies.map((count, bucket) => count - (told.latencies[bucket] ?? 0));
+    const latencyCounts = latencies.map((count, bucket) => count - (reported.latencies[bucket] ?? 0));
     return [
       {
         kind: kindToWire[kind],
-        answered: answered - told.answered,
-        failed: failed - told.failed,
-        refused: refused - told.refused,
+        answered: answered - reported.answered,
+        failed: failed - reported.failed,
+        refused: refused - reported.refused,
         latencyCounts: latencyCounts.slice(0, latencyCounts.findLastIndex((count) => count > 0) + 1),
       },
     ];
   }
 
-  /** The busiest first. */
+  /** The buckets with activity since the previous report, busiest first. */
   #bucketsOf(meter: OperationMeter): BucketActivity[] {
     const before = this.#buckets;
     this.#buckets = new Map();

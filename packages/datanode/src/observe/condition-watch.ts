@@ -7,16 +7,16 @@ import { SyncState, type SyncStatus } from "@quorumfs/proto";
 import type { EventOutbox } from "./event-outbox.js";
 import { operationKinds, type OperationMeter } from "./operation-meter.js";
 
-const lookEveryMs = 1000;
+const checkEveryMs = 1000;
 
 /** The threshold for an event. A few refusals are normal: they are how clients discover the limit. */
 const refusedPerSecondMin = 10;
 
 /** The condition ends once nothing has been refused for this long. */
-const refusingOverMs = 30_000;
+const overloadEndsAfterMs = 30_000;
 
 /** Free space must last this long before it is reported, because waiting writes often consume it at once. */
-const roomLastsMs = 10_000;
+const freeSpaceDebounceMs = 10_000;
 
 export type DamagedKind = "record" | "chunk";
 
@@ -39,22 +39,22 @@ export class ConditionWatch {
     chunk: new BurstCounter(),
   };
   #cancel: CancelTimer | undefined;
-  /** Since when there has been room; undefined unless the node was reported full. */
+  /** When space became free again after the disk was reported full. */
   #hasRoomSinceMs: number | undefined;
   #isFull = false;
   #refusedBefore = 0;
   /** Undefined: not refusing. */
   #refusing: { refused: number; readonly sinceMs: number; lastMs: number } | undefined;
   /** The current catch-up; undefined if there is none. */
-  #fetching: { readonly sinceMs: number; records: number; isTold: boolean } | undefined;
+  #fetching: { readonly sinceMs: number; records: number; isReported: boolean } | undefined;
 
   constructor(options: ConditionWatchOptions) {
     this.#options = options;
   }
 
   start(): void {
-    this.#cancel = this.#options.clock.after(lookEveryMs, () => {
-      this.look();
+    this.#cancel = this.#options.clock.after(checkEveryMs, () => {
+      this.check();
       this.start();
     });
   }
@@ -75,7 +75,7 @@ export class ConditionWatch {
 
   /** Reports that missing records are being fetched from another replica. */
   fetching(): void {
-    this.#fetching ??= { sinceMs: this.#options.clock.nowMs(), records: 0, isTold: false };
+    this.#fetching ??= { sinceMs: this.#options.clock.nowMs(), records: 0, isReported: false };
   }
 
   /** Reports how many records were fetched. */
@@ -84,8 +84,8 @@ export class ConditionWatch {
     if (this.#fetching) this.#fetching.records += records;
   }
 
-  /** Once a second. */
-  look(): void {
+  /** Runs all checks. Called once a second. */
+  check(): void {
     const nowMs = this.#options.clock.nowMs();
     this.#checkDamage(nowMs);
     this.#checkDiskSpace(nowMs);
@@ -98,12 +98,12 @@ export class ConditionWatch {
     for (const kind of ["record", "chunk"] as const) {
       const found = this.#found[kind].due(nowMs);
       if (found) {
-        const message = `${things(found.count, kind)} found damaged: ${found.example}${others(found.count)}`;
+        const message = `${countPhrase(found.count, kind)} found damaged: ${found.example}${others(found.count)}`;
         events.notice("damage.found", message, { kind, count: found.count, example: found.example });
       }
       const repaired = this.#repaired[kind].due(nowMs);
       if (repaired) {
-        const message = `${things(repaired.count, kind)} repaired: ${repaired.example}${others(repaired.count)}`;
+        const message = `${countPhrase(repaired.count, kind)} repaired: ${repaired.example}${others(repaired.count)}`;
         events.notice("damage.repaired", message, { kind, count: repaired.count, example: repaired.example });
       }
     }
@@ -119,24 +119,24 @@ export class ConditionWatch {
     }
     if (!this.#isFull) return;
     this.#hasRoomSinceMs ??= nowMs;
-    if (nowMs - this.#hasRoomSinceMs < roomLastsMs) return;
+    if (nowMs - this.#hasRoomSinceMs < freeSpaceDebounceMs) return;
     this.#isFull = false;
     events.notice("node.has-room", "the disk has space again; accepting new content");
   }
 
   #checkRefusals(nowMs: number): void {
     const { events, meter } = this.#options;
-    const refusedInAll = operationKinds.reduce((sum, kind) => sum + meter.kind(kind).refused, 0);
-    const refused = refusedInAll - this.#refusedBefore;
-    this.#refusedBefore = refusedInAll;
+    const refusedTotal = operationKinds.reduce((sum, kind) => sum + meter.kind(kind).refused, 0);
+    const refused = refusedTotal - this.#refusedBefore;
+    this.#refusedBefore = refusedTotal;
     if (this.#refusing) {
       this.#refusing.refused += refused;
       if (refused > 0) this.#refusing.lastMs = nowMs;
-      if (nowMs - this.#refusing.lastMs < refusingOverMs) return;
+      if (nowMs - this.#refusing.lastMs < overloadEndsAfterMs) return;
       const { sinceMs, lastMs, refused: all } = this.#refusing;
       this.#refusing = undefined;
       const elapsedMs = Math.round(lastMs - sinceMs);
-      const message = `no longer overloaded; ${all} requests were refused in ${seconds(elapsedMs + lookEveryMs)}`;
+      const message = `no longer overloaded; ${all} requests were refused in ${seconds(elapsedMs + checkEveryMs)}`;
       events.notice("overload.over", message, { refused: all, elapsed_ms: elapsedMs });
     } else if (refused >= refusedPerSecondMin) {
       this.#refusing = { refused, sinceMs: nowMs, lastMs: nowMs };
@@ -151,8 +151,8 @@ export class ConditionWatch {
     if (state === SyncState.SYNC_STATE_CATCHING_UP) this.fetching();
     const fetching = this.#fetching;
     if (!fetching) return;
-    if (!fetching.isTold) {
-      fetching.isTold = true;
+    if (!fetching.isReported) {
+      fetching.isReported = true;
       const records = behindRecords + fetching.records;
       const chunks = behindChunks === 0 ? "" : ` and ${behindChunks} chunks`;
       const fields = { records, bytes: behindBytes, chunks: behindChunks };
@@ -166,7 +166,7 @@ export class ConditionWatch {
   }
 }
 
-function things(count: number, kind: DamagedKind): string {
+function countPhrase(count: number, kind: DamagedKind): string {
   return count === 1 ? `a ${kind} was` : `${count} ${kind}s were`;
 }
 
@@ -178,15 +178,14 @@ function seconds(ms: number): string {
   return `${(ms / 1000).toFixed(1)} s`;
 }
 
-/** Aggregates bursts: reports the first occurrence at once, and later ones as a periodic sum. */
-
-/** An hour-long burst produces about one screen of events. */
+/** Minimum time between two reports, so that an hour-long burst produces about one screen of events. */
 const quietMs = 60_000;
 
+/** Aggregates bursts: reports the first occurrence at once, and later ones as a periodic sum. */
 class BurstCounter {
   #count = 0;
   #example = "";
-  #toldAtMs = -Infinity;
+  #reportedAtMs = -Infinity;
 
   add(example: string): void {
     if (this.#count === 0) this.#example = example;
@@ -195,10 +194,10 @@ class BurstCounter {
 
   /** @returns the occurrences since the last report; undefined if there are none or it is too soon */
   due(nowMs: number): { readonly count: number; readonly example: string } | undefined {
-    if (this.#count === 0 || nowMs - this.#toldAtMs < quietMs) return undefined;
-    const told = { count: this.#count, example: this.#example };
+    if (this.#count === 0 || nowMs - this.#reportedAtMs < quietMs) return undefined;
+    const burst = { count: this.#count, example: this.#example };
     this.#count = 0;
-    this.#toldAtMs = nowMs;
-    return told;
+    this.#reportedAtMs = nowMs;
+    return burst;
   }
 }

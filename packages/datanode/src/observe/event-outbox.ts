@@ -6,15 +6,15 @@
 import { type Clock, type EventKind, eventKinds, type EventSeverity, type Log, noop } from "@quorumfs/core";
 import { type NoticedEvent, Severity } from "@quorumfs/proto";
 
-/** Enough for a bad hour without a SuperNode. The oldest are dropped first, which shows as a sequence gap. */
+/** Enough for an eventful hour without a SuperNode. The oldest are dropped first, which shows as a sequence gap. */
 const keptMax = 256;
 
 /** Keeps a heartbeat to a few KiB. */
 const perBeatMax = 32;
 
-/** Events are logged too, so that they can be read without a SuperNode. */
 export interface EventOutboxOptions {
   readonly clock: Clock;
+  /** Events are logged too, so that they can be read without a SuperNode. */
   readonly log: Log;
 }
 
@@ -38,7 +38,7 @@ const noticedKinds = [
 
 type NoticedKind = (typeof noticedKinds)[number];
 
-/** An event from before this process could report it. */
+/** An event that happened before the node started, and so could not be reported yet. */
 export interface EarlierEvent {
   readonly kind: NoticedKind;
   readonly message: string;

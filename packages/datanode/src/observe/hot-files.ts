@@ -8,19 +8,19 @@
 const countersMax = 64;
 
 /** Time constant of the decay: long enough to be smooth, short enough to see a file cool down. */
-const fadeMs = 10_000;
+const decayMs = 10_000;
 
 /** Counters that decay below this are removed. */
 const countMin = 0.01;
 
 /** A busy node counts one operation in this many, with that weight. Random sampling avoids aliasing. */
-const sampleOf = 32;
+const sampleEvery = 32;
 
 /** With fewer samples than this, a file may look hot by chance. */
 const samplesMin = 4;
 
-/** This many operations per decay step are counted exactly, because each one matters on a quiet node. */
-const countedAllMax = 250;
+/** Sampling starts only after this many operations in a decay step, so a quiet node counts exactly. */
+const exactCountMax = 250;
 
 export interface HotFile {
   readonly bucket: string;
@@ -47,21 +47,21 @@ export class HotFiles {
   /** Whether operations were sampled before the last decay step. */
   #isSampled = false;
   /** Generator state. Any non-zero seed works; a fixed one keeps runs repeatable. */
-  #chance = 0x9e3779b9;
+  #randomState = 0x9e3779b9;
 
-  /** A file was read or written. */
+  /** Counts a read or a write of a file. */
   touched(bucket: string, path: string, how: "read" | "write"): void {
     this.#seen += 1;
-    if (this.#seen <= countedAllMax) this.#count(bucket, path, how, 1);
-    else if (this.#next() % sampleOf === 0) this.#count(bucket, path, how, sampleOf);
+    if (this.#seen <= exactCountMax) this.#count(bucket, path, how, 1);
+    else if (this.#nextRandom() % sampleEvery === 0) this.#count(bucket, path, how, sampleEvery);
   }
 
   /** Decays the counts by the elapsed time. */
   fade(elapsedMs: number): void {
-    this.#isSampled = this.#seen > countedAllMax;
+    this.#isSampled = this.#seen > exactCountMax;
     this.#seen = 0;
     if (this.#counters.size === 0) return;
-    const left = Math.exp(-elapsedMs / fadeMs);
+    const left = Math.exp(-elapsedMs / decayMs);
     for (const counter of this.#list) {
       counter.count *= left;
       counter.reads *= left;
@@ -71,23 +71,21 @@ export class HotFiles {
     if (this.#counters.size < this.#list.length) this.#list = [...this.#counters.values()];
   }
 
-  /**
-   * Returns up to `atMost` files, busiest first.
-   */
+  /** Returns up to `atMost` files, busiest first. */
   hottest(atMost: number): readonly HotFile[] {
-    const least = this.#isSampled ? samplesMin * sampleOf : 0;
+    const least = this.#isSampled ? samplesMin * sampleEvery : 0;
     return this.#list
       .filter(({ reads, writes }) => reads + writes >= least)
       .sort((a, b) => b.reads + b.writes - (a.reads + a.writes))
       .slice(0, atMost)
       .map(({ bucket, path, reads, writes }) => {
-        // At a constant rate, the count converges to rate times `fadeMs`.
-        return { bucket, path, readsPerSecond: (reads * 1000) / fadeMs, writesPerSecond: (writes * 1000) / fadeMs };
+        // At a constant rate, the count converges to rate times `decayMs`.
+        return { bucket, path, readsPerSecond: (reads * 1000) / decayMs, writesPerSecond: (writes * 1000) / decayMs };
       });
   }
 
   #count(bucket: string, path: string, how: "read" | "write", weight: number): void {
-    // No bucket's name has a slash.
+    // The key is unambiguous, because bucket names cannot contain a slash.
     const key = `${bucket}/${path}`;
     const counter = this.#counters.get(key) ?? this.#counterFor(key, bucket, path);
     counter.count += weight;
@@ -114,10 +112,10 @@ export class HotFiles {
   }
 
   /** Marsaglia's xorshift: under a nanosecond, far cheaper than any better generator. */
-  #next(): number {
-    this.#chance ^= this.#chance << 13;
-    this.#chance ^= this.#chance >>> 17;
-    this.#chance ^= this.#chance << 5;
-    return this.#chance >>> 0;
+  #nextRandom(): number {
+    this.#randomState ^= this.#randomState << 13;
+    this.#randomState ^= this.#randomState >>> 17;
+    this.#randomState ^= this.#randomState << 5;
+    return this.#randomState >>> 0;
   }
 }

@@ -83,10 +83,10 @@ function operationSamples(meter: OperationMeter): readonly Sample[] {
   const samples: Sample[] = [];
   for (const counts of meter.buckets()) {
     for (const kind of operationKinds) {
-      const told = operationOutcomes.map((outcome) => ({ outcome, value: counts.count(kind, outcome) }));
-      if (told.every(({ value }) => value === 0)) continue;
+      const byOutcome = operationOutcomes.map((outcome) => ({ outcome, value: counts.count(kind, outcome) }));
+      if (byOutcome.every(({ value }) => value === 0)) continue;
       // Include outcomes with a zero count, so that the first failure already shows as a rate.
-      for (const { outcome, value } of told) {
+      for (const { outcome, value } of byOutcome) {
         samples.push({ labels: { kind, bucket: counts.bucket, outcome }, value });
       }
     }

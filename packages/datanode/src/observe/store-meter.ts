@@ -1,10 +1,10 @@
-/** Measures commit latency and the size of commit groups. */
 import { exponentialBounds, Histogram } from "@quorumfs/service/metrics";
 
 /** The range covers everything from a disk that ignores fsync to one that is about to fail. */
 export const commitSecondsBounds = exponentialBounds({ from: 0.0001, factor: 2, count: 16 });
 export const groupWritesBounds = exponentialBounds({ from: 1, factor: 2, count: 13 });
 
+/** Measures commit latency and the size of commit groups. */
 export class StoreMeter {
   readonly seconds = new Histogram(commitSecondsBounds);
   readonly writes = new Histogram(groupWritesBounds);
@@ -12,7 +12,7 @@ export class StoreMeter {
   /** How much of each kind is encrypted with the current key, 0 to 1; undefined: the node does not encrypt. */
   encrypted: { readonly records: number; readonly chunks: number } | undefined;
 
-  /** A group of commits is durable. */
+  /** Records a group of commits that has become durable. */
   committed(group: { readonly writes: number; readonly bytes: number; readonly elapsedMs: number }): void {
     this.seconds.observe(group.elapsedMs / 1000);
     this.writes.observe(group.writes);

@@ -13,7 +13,7 @@ export interface VoteSources {
   readonly votes: VoteMeter;
 }
 
-/** Declares the metrics of what coordinating costs. */
+/** Declares the coordinator's metrics: rounds, votes, hedges and retries. */
 export function voteMetrics(metrics: Metrics, sources: () => VoteSources | undefined): void {
   const { one, many } = readings(sources);
   const each = (read: (counts: VoteCounts) => number) =>

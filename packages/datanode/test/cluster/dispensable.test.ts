@@ -42,7 +42,7 @@ function clusterOf(given: {
   };
 }
 
-describe("whether the cluster can do without node 1", () => {
+describe("whether node 1's store can be discarded without losing data", () => {
   it.each([
     ["the others are up", { up: [2, 3], partitions: [{ nodes: [1, 2, 3] }] }, true],
     ["the node itself does not count", { up: [1, 2], partitions: [{ nodes: [1, 2, 3] }] }, false],
@@ -62,7 +62,7 @@ describe("whether the cluster can do without node 1", () => {
     expect(isDispensable(clusterOf(given), 1)).toBe(expected);
   });
 
-  it("the cluster needs a node until enough shards are on other nodes that are up", () => {
+  it("a node is needed until other live nodes hold enough shards", () => {
     const scheme = { data: 2, parity: 1 };
     const coded = (up) => ({
       ...clusterOf({
@@ -79,7 +79,7 @@ describe("whether the cluster can do without node 1", () => {
     expect(isDispensable(complete, 1)).toBe(false);
   });
 
-  it("the cluster can do without any node before the first layout", () => {
+  it("no node is needed before the first layout", () => {
     expect(isDispensable({ ...clusterOf({ up: [], partitions: [] }), layout: undefined }, 1)).toBe(true);
   });
 });

@@ -78,7 +78,7 @@ describe("local partitions", () => {
     expect(subject.localPartitions.dropping).toEqual([]);
   });
 
-  test("a row takes effect only once its view is durable", async () => {
+  test("a partition's new state takes effect only once the view that causes it is durable", async () => {
     const subject = new Subject(new MemoryDisk());
     await subject.follow({ nodes: [1, 2, 4], layout: 1 });
     subject.disk.hold();
@@ -120,7 +120,7 @@ describe("local partitions", () => {
     expect(subject.localPartitions.dropping).toEqual([]);
   });
 
-  test("a pending start of a join has no effect if its joint layout is superseded", async () => {
+  test("a node does not start joining a partition under a superseded layout", async () => {
     const subject = new Subject(new MemoryDisk());
     await subject.follow({ nodes: [1, 2, 4], layout: 1 });
     await subject.follow({ nodes: others, layout: 2 });

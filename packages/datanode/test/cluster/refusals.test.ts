@@ -92,7 +92,7 @@ describe.each(["rolled_back", "retired"] as const)("a store that is %s", (fault)
 
   it.each([
     ["of another cluster", { clusterId: "other" }],
-    ["that knows less than this node", { revision: 0 }],
+    ["with an older view than this node has", { revision: 0 }],
   ])("is kept if the refusal comes from a SuperNode %s", async (_what, change) => {
     await stopNode(0);
     cluster.superNode.refusal = refusal(fault);

@@ -1,9 +1,9 @@
 import { describe, expect, test } from "@jest/globals";
-import { diskFailure } from "../../src/machine/disk-watch.js";
+import { diskFailure } from "../../src/machine/adapters/own-disk.js";
 import { type DiskFacts, Disks, parseDisks, type RosterEntry, rosterFor } from "../../src/machine/disks.js";
 import { StepClock } from "../support/step-clock.js";
 
-describe("the list", () => {
+describe("the --disks list", () => {
   const elsewhere = { "--data-dir": "/var/lib/quorumfs" };
 
   test("ignores spaces and trailing slashes", () => {
@@ -26,7 +26,7 @@ describe("the list", () => {
   });
 });
 
-describe("admission", () => {
+describe("which disks may start", () => {
   const used = { volume: "1", inode: "2", isMountPoint: true, hasStore: true, hasJoinFile: false };
   const empty = { ...used, volume: "2", hasStore: false };
 

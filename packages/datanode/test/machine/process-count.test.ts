@@ -10,9 +10,12 @@ test.each([
   { flag: "auto", stores: 1, cores: 8, count: 8 },
   { flag: "auto", stores: 4, cores: 2, count: 4 },
   { flag: "auto", stores: 1, cores: 192, count: 64 },
-])("--processes '$flag' with $stores stores and $cores cores runs $count", ({ flag, count, ...machine }) => {
-  expect(processCount(parseProcesses(flag), machine)).toBe(count);
-});
+])(
+  "--processes '$flag' with $stores stores and $cores cores starts $count processes",
+  ({ flag, count, ...machine }) => {
+    expect(processCount(parseProcesses(flag), machine)).toBe(count);
+  },
+);
 
 test.each(["0", "-1", "1.5", "65", "all"])("--processes %s is refused", (flag) => {
   expect(() => parseProcesses(flag)).toThrow("--processes must be auto or a whole number from 1 to 64");

@@ -35,7 +35,7 @@ function refuse(count: number): void {
   for (let index = 0; index < count; index += 1) meter.ended(refused);
 }
 
-describe("refusals", () => {
+describe("overload events", () => {
   test("a minute of overload emits one event at its start and one at its end", async () => {
     for (let second = 0; second < 60; second += 1) {
       refuse(1000);
@@ -63,7 +63,7 @@ describe("refusals", () => {
   });
 });
 
-describe("space", () => {
+describe("disk space events", () => {
   test("a full disk is reported at once, and free space only after it has lasted a while", async () => {
     isFull = true;
     await clock.pass(1000);
@@ -78,7 +78,7 @@ describe("space", () => {
   });
 });
 
-describe("damage", () => {
+describe("damage events", () => {
   test("the first damage is reported within a second, and a burst that follows as one total", async () => {
     watch.found("record", "a/b of bucket number 1");
     await clock.pass(1000);
@@ -101,7 +101,7 @@ describe("damage", () => {
   });
 });
 
-describe("repair", () => {
+describe("catch-up events", () => {
   test("a catch-up emits a start event, and an end event with the amount fetched", async () => {
     watch.fetching();
     sync = SyncStatus.fromPartial({ state: SyncState.SYNC_STATE_CATCHING_UP, behindRecords: 500, behindBytes: 1e6 });

@@ -19,7 +19,7 @@ export async function recordsOf(cluster: SmallCluster, index: number): Promise<R
   const parts = new Uint8Array(partitionCount).fill(ScanPart.SCAN_PART_COPIES);
   const request = ScanWindowRequest.fromPartial({ bucket: files, limit: 65_536, parts });
   const window = await channelTo(cluster, index, "0").unary(ReplicaServiceService.scanWindow, request, {});
-  if (window.truncated) throw new Error("there are more records than one window tells");
+  if (window.truncated) throw new Error("there are more records than fit into one window");
   return Object.fromEntries(
     window.copies.map(({ path, accepted, value }) => {
       const { counter = 0, node = 0 } = accepted ?? {};

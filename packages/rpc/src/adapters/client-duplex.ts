@@ -19,7 +19,7 @@ export class ClientDuplex<Out, In> implements Duplex<Out, In> {
   #error: unknown;
   readonly #timer: NodeJS.Timeout | undefined;
   #closed = false;
-  #told = false;
+  #hasReportedEnd = false;
   #onEnd: ((error: Error | undefined) => void) | undefined;
   #endedWith: Error | undefined;
 
@@ -35,11 +35,11 @@ export class ClientDuplex<Out, In> implements Duplex<Out, In> {
     this.#stream = stream;
     this.#codec = options.codec;
     this.#translate = options.translate;
-    this.#messages = new MessageStream(stream, (thrown) => this.#break(thrown));
+    this.#messages = new MessageStream(stream, (thrown) => this.#abort(thrown));
     stream.on("response", (headers, flags) => {
       if (bulkProtocol in headers) options.onBulkOffer();
       const status = Number(headers[":status"]);
-      if (status !== 200) this.#break(new Error(`answered with HTTP status ${status}`));
+      if (status !== 200) this.#abort(new Error(`answered with HTTP status ${status}`));
       // A call that ends before its first message has its status in the headers.
       else if ((flags & constants.NGHTTP2_FLAG_END_STREAM) !== 0) this.#takeStatus(headers);
     });
@@ -83,7 +83,7 @@ export class ClientDuplex<Out, In> implements Duplex<Out, In> {
 
   onMessage(listener: (message: In) => void): void {
     this.#messages.onMessage((bytes) => {
-      if (!this.#told) listener(this.#codec.decodeResponse(bytes));
+      if (!this.#hasReportedEnd) listener(this.#codec.decodeResponse(bytes));
     });
   }
 
@@ -93,7 +93,7 @@ export class ClientDuplex<Out, In> implements Duplex<Out, In> {
 
   onEnd(listener: (error: Error | undefined) => void): void {
     this.#onEnd = listener;
-    if (this.#told) queueMicrotask(() => listener(this.#endedWith));
+    if (this.#hasReportedEnd) queueMicrotask(() => listener(this.#endedWith));
   }
 
   #takeStatus(headers: IncomingHttpHeaders): void {
@@ -111,15 +111,15 @@ export class ClientDuplex<Out, In> implements Duplex<Out, In> {
   }
 
   /** Fails the call because the server's data is unusable. */
-  #break(thrown: unknown): void {
+  #abort(thrown: unknown): void {
     this.#error = thrown;
     this.cancel();
     this.#finish();
   }
 
   #finish(): void {
-    if (this.#told) return;
-    this.#told = true;
+    if (this.#hasReportedEnd) return;
+    this.#hasReportedEnd = true;
     this.#closed = true;
     this.#endedWith = this.#status === "ok" ? undefined : this.#failure(this.#status);
     // The server has finished, so further writes are pointless. If both sides have finished, the stream closes itself.

@@ -39,7 +39,7 @@ export function codecOf<Request, Response>(method: Method<Request, Response>): C
   };
 }
 
-// The same bytes, not a copy of them.
+// Wraps the bytes without copying them.
 function asBuffer(bytes: Uint8Array): Buffer {
   return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }

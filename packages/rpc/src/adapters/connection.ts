@@ -70,7 +70,7 @@ export class Connection {
     session.once("remoteSettings", () => clearTimeout(giveUp));
     // The server accepts no new streams on this session; open ones continue.
     session.once("goaway", forget);
-    // Each stream gets the error too.
+    // No need to report the error here, since each stream gets it too.
     session.on("error", forget);
     const stopPinging = keepAlive(session, { timeoutMs: keepAliveTimeoutMsOf(this.#purpose) });
     session.once("close", () => {

@@ -28,7 +28,7 @@ export function duplexHandler(route: Extract<Route, { kind: "duplex" }>, log: Lo
     // The client cancelled the stream in the same packet that opened it.
     if (http2Stream.closed || http2Stream.destroyed) return;
     const stream = new ServerDuplex<unknown, unknown>(http2Stream, options);
-    limit(stream, http2Stream, headers);
+    enforceDeadline(stream, http2Stream, headers);
     try {
       route.handle(stream, new StreamCallContext(http2Stream, headers));
     } catch (thrown) {
@@ -38,7 +38,11 @@ export function duplexHandler(route: Extract<Route, { kind: "duplex" }>, log: Lo
 }
 
 /** Ends the call at its deadline, if the client gave it one. */
-function limit(stream: ServerDuplex<unknown, unknown>, http2Stream: ServerHttp2Stream, headers: IncomingHttpHeaders) {
+function enforceDeadline(
+  stream: ServerDuplex<unknown, unknown>,
+  http2Stream: ServerHttp2Stream,
+  headers: IncomingHttpHeaders,
+) {
   const timeoutMs = timeoutFromHeader(headers["grpc-timeout"]);
   if (timeoutMs === undefined) return;
   const status = { code: Status.DEADLINE_EXCEEDED, details: "deadline exceeded", detail: undefined };

@@ -2,7 +2,7 @@ import { invalidArgument, pieceBytesMax, QuorumError } from "@quorumfs/core";
 import { pageBytes, plainBuffers } from "@quorumfs/platform";
 import { messageBytesMax } from "./limits.js";
 
-// A compression flag of one byte, then a length of four.
+// The header of a gRPC message: a one-byte compression flag and a four-byte length.
 export const frameHeadBytes = 5;
 
 /**
@@ -11,7 +11,7 @@ export const frameHeadBytes = 5;
  */
 const isPooled = (length: number): boolean => length >= pieceBytesMax / 2 && length <= pieceBytesMax + pageBytes;
 
-const nothing = Buffer.alloc(0);
+const noBytes = Buffer.alloc(0);
 
 /**
  * Splits a byte stream into gRPC messages. A message that arrives in one piece is not copied. One that arrives in
@@ -19,9 +19,9 @@ const nothing = Buffer.alloc(0);
  */
 export class FrameReader {
   /** Input that has not been parsed yet. */
-  #rest: Buffer = nothing;
+  #rest: Buffer = noBytes;
   /** An incomplete message, and how many of its bytes have arrived. */
-  #begun: Buffer | undefined;
+  #partial: Buffer | undefined;
   #filled = 0;
 
   push(chunk: Buffer): void {
@@ -35,32 +35,32 @@ export class FrameReader {
    * `invalid_argument` for a compressed one, since we announce no compression
    */
   next(): Buffer | undefined {
-    if (this.#begun !== undefined) return this.#goOn(this.#begun);
+    if (this.#partial !== undefined) return this.#fillPartial(this.#partial);
     if (this.#rest.length < frameHeadBytes) return undefined;
     const length = lengthOf(this.#rest);
     const bytes = this.#take(frameHeadBytes, length);
     if (bytes.length === length) return bytes;
-    const begun = isPooled(length) ? plainBuffers.take(length) : Buffer.allocUnsafeSlow(length);
-    begun.set(bytes);
-    this.#begun = begun;
+    const partial = isPooled(length) ? plainBuffers.take(length) : Buffer.allocUnsafeSlow(length);
+    partial.set(bytes);
+    this.#partial = partial;
     this.#filled = bytes.length;
     return undefined;
   }
 
-  #goOn(begun: Buffer): Buffer | undefined {
-    const bytes = this.#take(0, begun.length - this.#filled);
-    begun.set(bytes, this.#filled);
+  #fillPartial(partial: Buffer): Buffer | undefined {
+    const bytes = this.#take(0, partial.length - this.#filled);
+    partial.set(bytes, this.#filled);
     this.#filled += bytes.length;
-    if (this.#filled < begun.length) return undefined;
-    this.#begun = undefined;
-    return begun;
+    if (this.#filled < partial.length) return undefined;
+    this.#partial = undefined;
+    return partial;
   }
 
   /** Skips `skip` bytes of the input, then takes up to `length`. */
   #take(skip: number, length: number): Buffer {
     const end = skip + length;
     const taken = this.#rest.subarray(skip, end);
-    this.#rest = this.#rest.length > end ? this.#rest.subarray(end) : nothing;
+    this.#rest = this.#rest.length > end ? this.#rest.subarray(end) : noBytes;
     return taken;
   }
 }

@@ -3,7 +3,7 @@ import { type CallContext, type CancelSignal, CancelSource, type ProvedCaller, Q
 import type { OpenSessions } from "./http2-server.js";
 import { identityFromMetadata } from "./identity.js";
 
-/** What the calls of grpc-js' server have in common. */
+/** The members that all kinds of grpc-js server calls share. */
 interface ServerCall {
   readonly metadata: Metadata;
   readonly cancelled: boolean;

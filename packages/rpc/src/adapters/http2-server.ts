@@ -1,5 +1,5 @@
 import type { Http2Server, IncomingHttpHeaders, ServerHttp2Session, ServerHttp2Stream } from "node:http2";
-import { AssertionError, type ProvedCaller } from "@quorumfs/core";
+import { AssertionError, noop, type ProvedCaller } from "@quorumfs/core";
 import { provedOf } from "@quorumfs/platform";
 import { connectionWindowBytes, headerBytesMax, streamWindowBytes } from "./limits.js";
 
@@ -59,7 +59,7 @@ export function adaptHttp2Server(
   handlers: ReadonlyMap<string, StreamHandler>,
   loadFor: (path: string) => Promise<unknown> | undefined,
 ): OpenSessions {
-  if (!isAsWeKnowIt(server)) throw new AssertionError("this version of @grpc/grpc-js is not supported");
+  if (!hasExpectedInternals(server)) throw new AssertionError("this version of @grpc/grpc-js is not supported");
   const options = server.commonServerOptions;
   options.settings = {
     ...options.settings,
@@ -89,7 +89,7 @@ function takeStreams(
   http2Server.removeAllListeners("stream");
   http2Server.on("stream", (stream: ServerHttp2Stream, headers: IncomingHttpHeaders, flags: number) => {
     // The caller may reset the stream before a handler has it, even in the packet that opens it.
-    stream.on("error", () => undefined);
+    stream.on("error", noop);
     const path = headers[":path"] ?? "";
     const handler = isGrpc(headers) ? handlers.get(path) : undefined;
     if (handler) return handler(stream, headers);
@@ -113,7 +113,7 @@ interface Http2Factory {
   createHttp2Server: (credentials: unknown) => Http2Server;
 }
 
-function isAsWeKnowIt(server: object): server is Http2Factory {
+function hasExpectedInternals(server: object): server is Http2Factory {
   return (
     "createHttp2Server" in server &&
     typeof server.createHttp2Server === "function" &&

@@ -29,7 +29,7 @@ export const headerBytesMax = 16 * 1024;
 /** Connections to one listener; beyond it new ones are closed at once. A connection costs some 50 KiB. */
 export const connectionsMax = 4096;
 /** Frames that one stream hands to the transport before it signals backpressure. */
-export const framesUnderWayMax = 2;
+export const unsentFramesMax = 2;
 
 /** The largest message on a bulk connection: a piece of a chunk and its checksums. */
 export const bulkMessageBytesMax = bulkPieceBytesMax + 4096;
@@ -76,7 +76,7 @@ const channelOptions: ChannelOptions = {
   "grpc.dns_min_time_between_resolutions_ms": 1_000,
   // Every channel has its own connection, so that bulk data delays no vote.
   "grpc.use_local_subchannel_pool": 1,
-  // We retry ourselves, because only we know what is safe to repeat.
+  // Retries are left to our callers, which know what is safe to repeat.
   "grpc.enable_retries": 0,
   "grpc.service_config_disable_resolution": 1,
   // Ignore the environment's proxy settings for traffic within a cluster.
@@ -95,7 +95,8 @@ export function channelOptionsFor({ purpose, server }: Pick<ConnectOptions, "pur
     ...channelOptions,
     "grpc.keepalive_timeout_ms": keepAliveTimeoutMsOf(purpose),
     ...(purpose === "control" && controlOptions),
-    // Certificates name nodes, not hosts. grpc-js would send the host, also if it is an IP address, which TLS forbids.
+    // Certificates name nodes, not hosts. grpc-js would send the host as SNI even if it is an IP address, which TLS
+    // forbids.
     ...(server && { "grpc.ssl_target_name_override": "quorumfs" }),
   };
 }

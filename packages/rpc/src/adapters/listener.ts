@@ -50,7 +50,7 @@ export async function openListener(
   };
 }
 
-/** `quorumfs.v1.FileService` of `/quorumfs.v1.FileService/Put`. */
+/** Extracts the service name: `/quorumfs.v1.FileService/Put` gives `quorumfs.v1.FileService`. */
 function serviceOf(path: string): string {
   return path.split("/")[1] ?? "";
 }

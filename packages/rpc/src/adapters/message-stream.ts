@@ -31,25 +31,25 @@ export class MessageStream {
     const free = this.#window.enter();
     const length = pieces.reduce((sum, { byteLength }) => sum + byteLength, 0);
     const { leave } = this.#window;
-    const left = onSent
+    const onWritten = onSent
       ? (error?: Error | null): void => {
           leave();
           if (!error) onSent();
         }
       : leave;
-    if (length <= copyBytesMax) this.#stream.write(frameOf(pieces, length), left);
-    else this.#writePieces(pieces, length, left);
+    if (length <= copyBytesMax) this.#stream.write(frameOf(pieces, length), onWritten);
+    else this.#writePieces(pieces, length, onWritten);
     return free;
   }
 
-  #writePieces(pieces: readonly Uint8Array[], length: number, left: (error?: Error | null) => void): void {
+  #writePieces(pieces: readonly Uint8Array[], length: number, onWritten: (error?: Error | null) => void): void {
     const head = Buffer.allocUnsafe(frameHeadBytes);
     writeHead(head, length);
     this.#stream.cork();
     this.#stream.write(head);
     for (const [index, piece] of pieces.entries()) {
       if (index < pieces.length - 1) this.#stream.write(piece);
-      else this.#stream.write(piece, left);
+      else this.#stream.write(piece, onWritten);
     }
     this.#stream.uncork();
   }

@@ -22,7 +22,7 @@ export class ServerDuplex<Out, In> implements ServedDuplex<Out, In> {
   readonly #toStatus: (thrown: unknown) => FailureStatus;
   #trailers = okTrailers;
   #closed = false;
-  #told = false;
+  #hasReportedEnd = false;
   #onEnd: ((error: Error | undefined) => void) | undefined;
   #endedWith: Error | undefined;
 
@@ -39,9 +39,9 @@ export class ServerDuplex<Out, In> implements ServedDuplex<Out, In> {
     stream.on("wantTrailers", () => {
       if (!stream.closed && !stream.destroyed) stream.sendTrailers(this.#trailers);
     });
-    stream.on("close", () => this.#gone());
+    stream.on("close", () => this.#onClosed());
     // A client's disconnect looks like a half-close at first, so wait a moment to tell them apart.
-    stream.on("end", () => setImmediate(() => this.#messages.whenRead(() => this.#tell(undefined))));
+    stream.on("end", () => setImmediate(() => this.#messages.whenRead(() => this.#reportEnd(undefined))));
     // Acknowledge the call at once.
     stream.respond(responseHeaders, { waitForTrailers: true });
   }
@@ -72,11 +72,11 @@ export class ServerDuplex<Out, In> implements ServedDuplex<Out, In> {
     this.#trailers = trailersOf(status);
     this.#stream.end();
     // The status queues behind earlier messages; a peer that does not read them never gets it.
-    if (this.#messages.full) this.#cutAfter(statusGraceMs);
+    if (this.#messages.full) this.#resetAfter(statusGraceMs);
     // Discard further input, so that it does not keep the stream from closing.
     this.#stream.removeAllListeners("data");
     this.#stream.resume();
-    this.#tell(new QuorumError({ code: "cancelled", message: status.details }));
+    this.#reportEnd(new QuorumError({ code: "cancelled", message: status.details }));
   }
 
   reuse(bytes: Uint8Array): void {
@@ -106,22 +106,23 @@ export class ServerDuplex<Out, In> implements ServedDuplex<Out, In> {
 
   onEnd(listener: (error: Error | undefined) => void): void {
     this.#onEnd = listener;
-    if (this.#told) queueMicrotask(() => listener(this.#endedWith));
+    if (this.#hasReportedEnd) queueMicrotask(() => listener(this.#endedWith));
   }
 
-  #cutAfter(delayMs: number): void {
+  #resetAfter(delayMs: number): void {
     const timer = setTimeout(() => this.#stream.close(constants.NGHTTP2_CANCEL), delayMs);
     this.#stream.once("close", () => clearTimeout(timer));
   }
 
-  #gone(): void {
+  #onClosed(): void {
     this.#closed = true;
-    if (!this.#told) this.#tell(new QuorumError({ code: "unavailable", message: "the caller has disconnected" }));
+    if (!this.#hasReportedEnd)
+      this.#reportEnd(new QuorumError({ code: "unavailable", message: "the caller has disconnected" }));
   }
 
-  #tell(error: Error | undefined): void {
-    if (this.#told) return;
-    this.#told = true;
+  #reportEnd(error: Error | undefined): void {
+    if (this.#hasReportedEnd) return;
+    this.#hasReportedEnd = true;
     this.#endedWith = error;
     this.#onEnd?.(error);
   }

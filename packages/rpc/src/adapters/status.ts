@@ -44,14 +44,14 @@ export function toStatus(
 ): FailureStatus & { readonly detail: Buffer } {
   const error = QuorumError.from(thrown);
   if (error.code === "internal") where.log.error("rpc.handler-failed", { method: where.method, error: thrown });
-  const told =
+  const reported =
     thrown instanceof QuorumError
       ? error
       : new QuorumError({ code: "internal", message: "internal server error; see the log of the server" });
   return {
-    code: statusOf[told.code],
-    details: told.message.slice(0, messageCharsMax),
-    detail: encodeDetail(told),
+    code: statusOf[reported.code],
+    details: reported.message.slice(0, messageCharsMax),
+    detail: encodeDetail(reported),
   };
 }
 
@@ -84,9 +84,9 @@ export interface FailedCall {
  * Converts a failed call to a QuorumError: the server's own if it sent one, otherwise one derived from the gRPC status.
  */
 export function fromStatus(failure: FailureStatus, call: FailedCall, cause?: unknown): QuorumError {
-  const told = decodeDetail(failure.detail);
-  if (told !== undefined) return told;
-  const { code, message } = meaningOf(failure, call);
+  const reported = decodeDetail(failure.detail);
+  if (reported !== undefined) return reported;
+  const { code, message } = interpretStatus(failure, call);
   return new QuorumError({ code, message, details: { mayHaveRun: call.sent }, cause });
 }
 
@@ -100,7 +100,10 @@ function decodeDetail(bytes: Buffer | undefined): QuorumError | undefined {
   }
 }
 
-function meaningOf(failure: FailureStatus, call: FailedCall): { readonly code: ErrorCode; readonly message: string } {
+function interpretStatus(
+  failure: FailureStatus,
+  call: FailedCall,
+): { readonly code: ErrorCode; readonly message: string } {
   const from = `${call.address}: ${inWords(failure.details)}`;
   switch (failure.code) {
     case Status.CANCELLED:

@@ -98,7 +98,7 @@ export class CallTable<Response> {
     this.#sent[slot] = sent;
   }
 
-  // Ids that differ in their low n bits differ in their low n + 1 bits, so a larger table always has room for each.
+  // Growing causes no collisions: ids that differ in their low n bits also differ in their low n + 1 bits.
   #grow(): void {
     const [ids, deadlines, done, sent] = [this.#ids, this.#deadlines, this.#done, this.#sent];
     const slots = ids.length * 2;

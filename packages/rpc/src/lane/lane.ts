@@ -32,7 +32,7 @@ export interface LaneOptions<Request extends LaneMessage, Response extends LaneM
   readonly inFlightMax?: number;
   /** The most calls and posts that may be queued; further ones are refused. Default {@link queuedMaxDefault}. */
   readonly queuedMax?: number;
-  /** A frame is closed when it has this many bytes; a single larger request travels alone. Default {@link batchBytesMaxDefault}. */
+  /** Size limit of a frame; a single larger request is sent alone. Default {@link batchBytesMaxDefault}. */
   readonly batchBytesMax?: number;
   /** Called when the peer has answered on a new stream (true), and when that stream is lost (false). */
   readonly onChange?: (up: boolean) => void;
@@ -57,7 +57,7 @@ export const batchBytesMaxDefault = 256 * 1024;
 const openTimeoutMs = 3000;
 // A peer that stays silent with calls outstanding is probed, since it may only be slow. If it does not answer the probe
 // either, it is hung or cut off. The cluster also takes three seconds to mark a node down.
-const silenceAskedMs = 1000;
+const probeAfterMs = 1000;
 const silenceMaxMs = 3000;
 // Deadlines are watched by one timer for all calls, which fires no more often than this.
 const sweepMinMs = 5;
@@ -94,7 +94,7 @@ export class Lane<Request extends LaneMessage, Response extends LaneMessage, Req
   #state: "idle" | "connecting" | "up" | "down" | "closed" = "idle";
   #stream: Duplex<RequestFrame, ResponseFrame> | undefined;
   /** The stream has signalled backpressure. */
-  #held = false;
+  #isBackPressured = false;
   #flushing = false;
   #cancelLinger: CancelTimer | undefined;
   #cancelRetry: CancelTimer | undefined;
@@ -106,7 +106,7 @@ export class Lane<Request extends LaneMessage, Response extends LaneMessage, Req
   /** Cancels the watchdog timer, which runs while a reply is outstanding. */
   #cancelWatch: CancelTimer | undefined;
   /** When the peer's silence began, while a reply is outstanding; undefined otherwise. */
-  #owesSinceMs: number | undefined;
+  #silentSinceMs: number | undefined;
   readonly #flush = (): void => {
     this.#flushing = false;
     if (this.#shouldLinger) this.#cancelLinger ??= this.#options.clock.after(lingerMs, () => this.#send());
@@ -230,7 +230,7 @@ export class Lane<Request extends LaneMessage, Response extends LaneMessage, Req
   }
 
   #flushLater(): void {
-    if (this.#flushing || this.#held || this.#state !== "up") return;
+    if (this.#flushing || this.#isBackPressured || this.#state !== "up") return;
     this.#flushing = true;
     this.#options.clock.endOfTurn(this.#flush);
   }
@@ -244,13 +244,13 @@ export class Lane<Request extends LaneMessage, Response extends LaneMessage, Req
   #send(): void {
     this.#cancelLinger?.();
     this.#cancelLinger = undefined;
-    while (!this.#held && this.#state === "up" && this.#stream !== undefined) {
+    while (!this.#isBackPressured && this.#state === "up" && this.#stream !== undefined) {
       const batch = this.#nextBatch();
       if (batch.length === 0) break;
       this.#options.onFrame?.(batch.length);
-      this.#held = !this.#stream.write(this.#options.pack(batch));
+      this.#isBackPressured = !this.#stream.write(this.#options.pack(batch));
     }
-    if (this.#owesSinceMs === undefined && this.#calls.sentCount > 0) this.#watchSilence();
+    if (this.#silentSinceMs === undefined && this.#calls.sentCount > 0) this.#watchSilence();
     if (this.#head === this.#queue.length) {
       this.#queue = [];
       this.#head = 0;
@@ -289,14 +289,14 @@ export class Lane<Request extends LaneMessage, Response extends LaneMessage, Req
     this.#state = state;
     const stream = open();
     this.#stream = stream;
-    this.#held = false;
+    this.#isBackPressured = false;
     const isCurrent = (): boolean => this.#stream === stream;
     stream.onMessage((frame) => {
       if (isCurrent()) this.#receive(frame);
     });
     stream.onDrain(() => {
       if (!isCurrent()) return;
-      this.#held = false;
+      this.#isBackPressured = false;
       this.#flushLater();
     });
     stream.onEnd((error) => {
@@ -311,7 +311,7 @@ export class Lane<Request extends LaneMessage, Response extends LaneMessage, Req
   #receive(frame: ResponseFrame): void {
     if (this.#state !== "up") this.#becomeUp();
     for (const response of this.#options.unpack(frame)) this.#calls.take(response.id)?.(undefined, response);
-    this.#owesSinceMs = this.#calls.sentCount === 0 ? undefined : this.#options.clock.nowMs();
+    this.#silentSinceMs = this.#calls.sentCount === 0 ? undefined : this.#options.clock.nowMs();
     if (this.#head < this.#queue.length) this.#flushLater();
   }
 
@@ -325,23 +325,23 @@ export class Lane<Request extends LaneMessage, Response extends LaneMessage, Req
 
   #watchSilence(): void {
     const { clock, pack } = this.#options;
-    this.#owesSinceMs = clock.nowMs();
+    this.#silentSinceMs = clock.nowMs();
     // The watchdog keeps running even if the calls time out, since the peer has still not replied.
-    const look = (): void => {
+    const checkSilence = (): void => {
       this.#cancelWatch = undefined;
-      if (this.#owesSinceMs === undefined) return;
-      const silentMs = clock.nowMs() - this.#owesSinceMs;
+      if (this.#silentSinceMs === undefined) return;
+      const silentMs = clock.nowMs() - this.#silentSinceMs;
       if (silentMs >= silenceMaxMs) return this.#giveUp(`it sent nothing for ${silenceMaxMs} ms`);
-      if (silentMs >= silenceAskedMs) this.#stream?.write(pack([]));
-      this.#cancelWatch = clock.after(silenceAskedMs, look);
+      if (silentMs >= probeAfterMs) this.#stream?.write(pack([]));
+      this.#cancelWatch = clock.after(probeAfterMs, checkSilence);
     };
-    this.#cancelWatch ??= clock.after(silenceAskedMs, look);
+    this.#cancelWatch ??= clock.after(probeAfterMs, checkSilence);
   }
 
   #stopWatch(): void {
     this.#cancelWatch?.();
     this.#cancelWatch = undefined;
-    this.#owesSinceMs = undefined;
+    this.#silentSinceMs = undefined;
   }
 
   /** Abandons an unresponsive stream. */

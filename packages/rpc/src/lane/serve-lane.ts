@@ -44,11 +44,11 @@ export interface ServeLaneOptions<
   readonly clock: Clock;
   readonly log: Log;
   /**
-   * The lane stops reading when this many requests are running or have unsent replies. Default {@link
-   * inFlightMaxDefault}.
+   * The lane stops reading when this many requests are running or have unsent replies.
+   * Default {@link inFlightMaxDefault}.
    */
   readonly inFlightMax?: number;
-  /** A frame of replies is closed when it has this many bytes. Default {@link batchBytesMaxDefault}. */
+  /** Size limit of a frame of replies. Default {@link batchBytesMaxDefault}. */
   readonly batchBytesMax?: number;
   /** A peer that reads nothing for this long while replies wait is cut off. Default {@link stallTimeoutMsDefault}. */
   readonly stallTimeoutMs?: number;
@@ -62,7 +62,7 @@ export interface ServedLane {
   drain(): Promise<void>;
 }
 
-// Longer than any pause of a healthy peer (garbage collection, a laptop's hiccup), and short enough that its pending
+// Longer than any pause of a healthy peer (such as for garbage collection), and short enough that its pending
 // replies, at most inFlightMax, do not stay in memory forever.
 export const stallTimeoutMsDefault = 15_000;
 
@@ -99,7 +99,7 @@ class LaneServer<Request extends LaneMessage, Response extends LaneMessage, Requ
   #replyBytes = 0;
   /** Requests that were dispatched and not yet replied to. */
   #running = 0;
-  #held = false;
+  #isBackPressured = false;
   #paused = false;
   #flushing = false;
   #draining = false;
@@ -108,7 +108,7 @@ class LaneServer<Request extends LaneMessage, Response extends LaneMessage, Requ
   #cancelStall: CancelTimer | undefined;
   readonly #drained: (() => void)[] = [];
   readonly #reply = (response: Response): void => {
-    this.#take(response);
+    this.#queueReply(response);
   };
   readonly #flush = (): void => {
     this.#flushing = false;
@@ -124,7 +124,7 @@ class LaneServer<Request extends LaneMessage, Response extends LaneMessage, Requ
     this.#inFlightMax = options.inFlightMax ?? inFlightMaxDefault;
     this.#batchBytesMax = options.batchBytesMax ?? batchBytesMaxDefault;
     stream.onMessage((frame) => this.#receive(frame));
-    stream.onDrain(() => this.#release());
+    stream.onDrain(() => this.#onDrain());
     stream.onEnd((error) => {
       if (error === undefined) void this.drain();
       else this.#end(error);
@@ -165,7 +165,7 @@ class LaneServer<Request extends LaneMessage, Response extends LaneMessage, Requ
   // An empty frame is a liveness probe. One answer covers all probes that arrive while the peer is not reading.
   #answerProbe(): void {
     this.#probed = true;
-    if (!this.#held && !this.#flushing) this.#send();
+    if (!this.#isBackPressured && !this.#flushing) this.#send();
   }
 
   #dispatch(request: Request): void {
@@ -184,32 +184,32 @@ class LaneServer<Request extends LaneMessage, Response extends LaneMessage, Requ
     } catch (thrown) {
       const error = QuorumError.from(thrown);
       if (error.code === "internal") log.error("lane.handler-failed", { error });
-      if (id !== 0) this.#take(refuse(request, error));
+      if (id !== 0) this.#queueReply(refuse(request, error));
     }
   }
 
-  #take(response: Response): void {
+  #queueReply(response: Response): void {
     this.#running -= 1;
     this.#signals.delete(response.id);
     if (this.#ended) return;
     this.#replies.push(response);
     this.#replyBytes += this.#options.bytesOf(response);
-    if (this.#held) this.#pauseIfFull();
-    if (this.#flushing || this.#held) return;
+    if (this.#isBackPressured) this.#pauseIfFull();
+    if (this.#flushing || this.#isBackPressured) return;
     this.#flushing = true;
     this.#options.clock.endOfTurn(this.#flush);
   }
 
   #send(): void {
     if (this.#ended) return;
-    if (this.#probed && !this.#held) {
+    if (this.#probed && !this.#isBackPressured) {
       this.#probed = false;
-      this.#held = !this.#stream.write(this.#options.pack([]));
+      this.#isBackPressured = !this.#stream.write(this.#options.pack([]));
     }
-    while (!this.#held && this.#head < this.#replies.length) {
+    while (!this.#isBackPressured && this.#head < this.#replies.length) {
       const batch = this.#nextBatch();
       this.#options.onFrame?.(batch.length);
-      this.#held = !this.#stream.write(this.#options.pack(batch));
+      this.#isBackPressured = !this.#stream.write(this.#options.pack(batch));
     }
     if (this.#head === this.#replies.length) {
       this.#replies = [];
@@ -235,8 +235,8 @@ class LaneServer<Request extends LaneMessage, Response extends LaneMessage, Requ
     return this.#replies.slice(from, this.#head);
   }
 
-  #release(): void {
-    this.#held = false;
+  #onDrain(): void {
+    this.#isBackPressured = false;
     this.#cancelStall?.();
     this.#cancelStall = undefined;
     if (!this.#flushing) this.#send();
@@ -254,18 +254,18 @@ class LaneServer<Request extends LaneMessage, Response extends LaneMessage, Requ
   }
 
   #resumeIfFree(): void {
-    if (!this.#paused || this.#held) return;
+    if (!this.#paused || this.#isBackPressured) return;
     if (this.#outstanding > this.#inFlightMax / 2 || this.#replyBytes > replyBytesMax / 2) return;
     this.#paused = false;
     this.#stream.resume();
   }
 
   #watchStall(): void {
-    if (!this.#held || this.#cancelStall !== undefined) return;
+    if (!this.#isBackPressured || this.#cancelStall !== undefined) return;
     const { clock, log, stallTimeoutMs = stallTimeoutMsDefault } = this.#options;
     this.#cancelStall = clock.after(stallTimeoutMs, () => {
       this.#cancelStall = undefined;
-      if (!this.#held || this.#ended) return;
+      if (!this.#isBackPressured || this.#ended) return;
       log.warn("lane.stalled", { waitingReplies: this.#replies.length - this.#head });
       this.#stream.cancel();
     });

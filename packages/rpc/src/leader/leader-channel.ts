@@ -188,7 +188,7 @@ export class LeaderChannel implements Channel {
       signal: this.#closed.signal,
       clock: this.#options.clock,
     })
-      .then((leader) => this.#turnTo(leader))
+      .then((leader) => this.#switchTo(leader))
       .finally(() => (this.#searching = undefined)));
   }
 
@@ -203,7 +203,7 @@ export class LeaderChannel implements Channel {
     return answer;
   }
 
-  #turnTo(leader: FoundLeader): void {
+  #switchTo(leader: FoundLeader): void {
     const isNew = leader.address !== this.address && leader.term !== this.#leader.term;
     this.#leader = leader;
     if (!isNew) return;

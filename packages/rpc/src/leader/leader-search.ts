@@ -2,7 +2,7 @@ import { setMaxListeners } from "node:events";
 import { type Clock, pause, QuorumError } from "@quorumfs/core";
 import type { FindLeaderResponse } from "@quorumfs/proto";
 
-/** The likely leader is asked this much earlier than the others, so a hung one delays the search by only this much. */
+/** How long only the likely leader is asked. If it hangs, it delays the search by no more than this. */
 const headStartMs = 100;
 const askEveryMs = 100;
 /** Several times as long as a leader failover. */
@@ -30,11 +30,11 @@ export interface LeaderSearchOptions {
  */
 export async function searchLeader(options: LeaderSearchOptions): Promise<FoundLeader> {
   const { likely, addresses, ask, clock } = options;
-  const over = new AbortController();
-  const { signal } = over;
+  const search = new AbortController();
+  const { signal } = search;
   setMaxListeners(0, signal);
   const outcomes = new Map<string, QuorumError | "silent" | "follows">();
-  const end = (): void => over.abort();
+  const end = (): void => search.abort();
   let leader: FoundLeader | undefined;
 
   const askOthers = (): void => {

@@ -4,7 +4,7 @@ import { bindError } from "../../src/adapters/bind-error.js";
 
 const restartable = 5;
 
-describe("cannot listen", () => {
+describe("a server that cannot listen", () => {
   test.each([
     ["the network is not up yet", "EADDRNOTAVAIL", restartable],
     ["the name cannot be resolved yet", "ENOTFOUND", restartable],

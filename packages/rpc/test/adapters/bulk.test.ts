@@ -3,7 +3,7 @@ import { afterEach, expect, test } from "@jest/globals";
 import { Client, credentials, Server, ServerCredentials, type ServerWritableStream } from "@grpc/grpc-js";
 import { type Channel, type Duplex, duplexRoute, QuorumError, type Route } from "@quorumfs/core";
 import { ChunkServiceService, ReadChunkRequest, type ReadChunkResponse, type WriteChunkRequest } from "@quorumfs/proto";
-import { framesUnderWayMax, streamWindowBytes } from "../../src/adapters/limits.js";
+import { unsentFramesMax, streamWindowBytes } from "../../src/adapters/limits.js";
 import { grpcNetwork } from "../../src/index.js";
 import { deferred } from "../support/deferred.js";
 import { recordingLog } from "../support/systems.js";
@@ -16,7 +16,7 @@ const closers: (() => unknown)[] = [];
 
 const messageBytes = 256 * 1024;
 /** How many messages a sender can write while the reader is paused: a full window plus the queued frames. */
-const messagesHeldMax = streamWindowBytes / messageBytes + framesUnderWayMax + 1;
+const messagesHeldMax = streamWindowBytes / messageBytes + unsentFramesMax + 1;
 
 afterEach(async () => {
   for (const close of closers.splice(0).reverse()) await close();
@@ -211,7 +211,7 @@ test("a peer that never reads gets no more than its small windows, and blocks no
   stream.end(frameOf(ReadChunkRequest.encode(requestOf(60, 7)).finish()));
   await new Promise<void>((resolve) => stream.once("response", () => resolve()));
   expect(await download(connect(address), 60).received).toBe(60);
-  expect(tallies.get(7)?.sent).toBeLessThanOrEqual(framesUnderWayMax);
+  expect(tallies.get(7)?.sent).toBeLessThanOrEqual(unsentFramesMax);
 });
 
 test("a server's mid-stream error arrives after the messages sent before it", async () => {

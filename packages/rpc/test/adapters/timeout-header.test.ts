@@ -9,7 +9,7 @@ test.each([
   ["5000u", 5],
   ["1000000n", 1],
   ["99999999H", 2 ** 31 - 1],
-])("%s is %d ms", (text, timeoutMs) => {
+])("parses %s as %d ms", (text, timeoutMs) => {
   expect(timeoutFromHeader(text)).toBeCloseTo(timeoutMs);
 });
 

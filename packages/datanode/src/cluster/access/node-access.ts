@@ -33,7 +33,7 @@ export interface NodeAccessOptions {
   readonly log: Log;
 }
 
-const passOnTimeoutMs = 3_000;
+const forwardTimeoutMs = 3_000;
 
 export class NodeAccess {
   readonly #options: NodeAccessOptions;
@@ -67,7 +67,7 @@ export class NodeAccess {
     this.#revocations = new Revocations({
       file: storedText(disk, "revocations"),
       revoke: (name, atMs) => this.#revoke(name, atMs),
-      passOn: (name, atMs) => this.#passOn(name, atMs),
+      forward: (name, atMs) => this.#forward(name, atMs),
       clock,
       log,
     });
@@ -108,27 +108,27 @@ export class NodeAccess {
 
   async *#watch(signal: CancelSignal) {
     const { superNode } = this.#options;
-    for await (const told of superNode.accessKeys(signal)) {
-      yield accessKeySetOf(told);
+    for await (const update of superNode.accessKeys(signal)) {
+      yield accessKeySetOf(update);
       // Report revocations to a SuperNode that missed them, or it would hand the revoked key to new nodes.
       for (const [name, revokedAtMs] of this.#revocations.all) {
-        const isTold = told.keys.every(({ key }) => key?.name !== name || key.revokedAtMs >= revokedAtMs);
-        if (!isTold) await superNode.revokeAccessKey({ name, revokedAtMs });
+        const isKnownThere = update.keys.every(({ key }) => key?.name !== name || key.revokedAtMs >= revokedAtMs);
+        if (!isKnownThere) await superNode.revokeAccessKey({ name, revokedAtMs });
       }
     }
   }
 
   #revoke(name: string, atMs: number): boolean {
-    const isNews = this.#keys?.revoke(name, atMs) ?? false;
-    if (isNews) this.#guard.recheck();
-    return isNews;
+    const isNew = this.#keys?.revoke(name, atMs) ?? false;
+    if (isNew) this.#guard.recheck();
+    return isNew;
   }
 
-  #passOn(name: string, revokedAtMs: number): void {
+  #forward(name: string, revokedAtMs: number): void {
     const { peers, log } = this.#options;
     for (const peer of peers.all()) {
       peer.bulk
-        .unary(AccessServiceService.revokeAccessKey, { name, revokedAtMs }, { timeoutMs: passOnTimeoutMs })
+        .unary(AccessServiceService.revokeAccessKey, { name, revokedAtMs }, { timeoutMs: forwardTimeoutMs })
         .catch((thrown: unknown) => {
           log.warn("access.revocation-not-passed-on", { peer: peer.id, reason: QuorumError.from(thrown).message });
         });

@@ -11,7 +11,7 @@ export interface RevocationsOptions {
   /** Applies the revocation locally. @returns whether it was new */
   readonly revoke: (name: string, atMs: number) => boolean;
   /** Tells the other DataNodes. */
-  readonly passOn: (name: string, atMs: number) => void;
+  readonly forward: (name: string, atMs: number) => void;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -47,17 +47,17 @@ export class Revocations {
         throw notAllowed(principal, "to revoke access keys");
       }
       const wallMs = this.#options.clock.wallMs();
-      await this.#take(name, revokedAtMs === 0 ? wallMs : Math.min(revokedAtMs, wallMs));
+      await this.#accept(name, revokedAtMs === 0 ? wallMs : Math.min(revokedAtMs, wallMs));
       return {};
     });
   }
 
-  async #take(name: string, atMs: number): Promise<void> {
-    const { file, revoke, passOn, log } = this.#options;
+  async #accept(name: string, atMs: number): Promise<void> {
+    const { file, revoke, forward, log } = this.#options;
     if (!revoke(name, atMs)) return;
     log.warn("access.revoked", { key: name });
     this.#known.set(name, atMs);
-    passOn(name, atMs);
+    forward(name, atMs);
     try {
       await file.write(JSON.stringify([...this.#known]));
     } catch (thrown) {

@@ -32,8 +32,8 @@ export function countStores(dataDirectory: string): number {
 }
 
 /**
- * The name of a machine that was not given one, kept in the file `machine`. It has a random suffix because host names
- * need not be unique: cloned virtual machines share theirs.
+ * The generated machine name, used without `--machine` and stored in the file `machine`. It has a random suffix because
+ * host names need not be unique: cloned virtual machines share theirs.
  *
  * @returns undefined if there is none yet and `create` is false
  * @throws QuorumError `unavailable`

@@ -93,9 +93,9 @@ export function spawnNodeProcess(
   async function stop(): Promise<void> {
     if (child.connected) child.disconnect();
     const timer = setTimeout(() => child.kill("SIGKILL"), killAfterMs);
-    const hangs = await Promise.race([exit.then(() => false), sleep(giveUpAfterMs, true, { ref: false })]);
+    const isHung = await Promise.race([exit.then(() => false), sleep(giveUpAfterMs, true, { ref: false })]);
     clearTimeout(timer);
-    if (hangs) log.error("machine.process-hangs", { ...fields, reason: failure?.message ?? "it cannot be killed" });
+    if (isHung) log.error("machine.process-hangs", { ...fields, reason: failure?.message ?? "it cannot be killed" });
   }
   return { fields, ready, exited: exit.then((error) => (hasLeft ? "left" : error)), stop };
 }

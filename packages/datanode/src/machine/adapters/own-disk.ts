@@ -1,10 +1,15 @@
-/** What a child of `--disks` does with its disk besides storing files: it inspects it first, and keeps probing it. */
+/** Disk checks of a child process under `--disks`: an inspection before it starts, and regular probes afterwards. */
 import { existsSync, readFileSync, realpathSync, rmSync, statSync } from "node:fs";
 import { rm, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { QuorumError } from "@quorumfs/core";
+import { type Clock, pause, QuorumError } from "@quorumfs/core";
 import { type DiskFacts, joinFile } from "../disks.js";
 import { hasStore } from "./machine-directory.js";
+
+const probeEveryMs = 10_000;
+
+/** Twice the time that Linux gives a SCSI or NVMe command before it resets the device. A busy disk answers sooner. */
+const hangsAfterMs = 60_000;
 
 /** @throws QuorumError `unavailable` */
 export async function inspectDisk(path: string): Promise<DiskFacts> {
@@ -33,13 +38,31 @@ export async function probeDisk(path: string, { volume }: DiskFacts): Promise<st
   }
 }
 
+/**
+ * Notices a disk that fails while its DataNode runs. Otherwise a node whose disk hangs, or an idle one whose disk is
+ * gone, could keep sending heartbeats, and the cluster would never rebuild its files.
+ *
+ * @param probe resolves with a reason if the disk has failed
+ * @returns that reason, once the disk fails or hangs
+ */
+export async function diskFailure(probe: () => Promise<string | undefined>, clock: Clock): Promise<string> {
+  for (;;) {
+    await pause(clock, probeEveryMs);
+    const reason = await new Promise<string | undefined>((resolve) => {
+      const cancel = clock.after(hangsAfterMs, () => resolve(`it has not answered for ${hangsAfterMs / 1000} s`));
+      void probe().then(resolve).finally(cancel);
+    });
+    if (reason !== undefined) return reason;
+  }
+}
+
 /** The token in the disk's join file; undefined if there is none. */
 export function joinTokenOn(path: string): string | undefined {
   const file = join(path, joinFile);
   return (existsSync(file) && readFileSync(file, "utf8").trim()) || undefined;
 }
 
-/** The file allows one new store, and its token is a secret. */
+/** The join file must not stay: it permits only one new store, and its token is a secret. */
 export function removeJoinFile(path: string): void {
   rmSync(join(path, joinFile), { force: true });
 }

@@ -4,7 +4,6 @@ import { systemClock } from "@quorumfs/platform";
 import type { ProcessLog } from "@quorumfs/service/log";
 import type { Running } from "@quorumfs/service/process";
 import { lockDirectory } from "@quorumfs/storage";
-import { diskFailure } from "../disk-watch.js";
 import { Disks, type RosterEntry, rosterFor } from "../disks.js";
 import { hasStore, rosterFile, storedMachineName } from "./machine-directory.js";
 import {
@@ -15,7 +14,7 @@ import {
   type Slot,
   spawnNodeProcess,
 } from "./node-process.js";
-import { inspectDisk, joinTokenOn, probeDisk, removeJoinFile } from "./own-disk.js";
+import { diskFailure, inspectDisk, joinTokenOn, probeDisk, removeJoinFile } from "./own-disk.js";
 
 export interface DisksOptions {
   readonly disks: readonly string[];

@@ -15,7 +15,7 @@ export interface LeavingOptions {
   readonly self: Pick<LocalNode, "member">;
   readonly store: Pick<ClusterStore, "view" | "onInstalled">;
   readonly localPartitions: LocalPartitions;
-  readonly replica: Pick<LocalReplica, "dropPartitions">;
+  readonly replica: Pick<LocalReplica, "partitions">;
   readonly chunks: Pick<ChunkDeparture, "run">;
   readonly clock: Clock;
   readonly log: Log;
@@ -105,7 +105,7 @@ export class Leaving {
     const due = new Set(dropping.filter((partition) => !this.#cleared.has(partition)));
     if (due.size === 0) return;
     const throttle = new BackgroundThrottle({ clock, isBusy });
-    await replica.dropPartitions(due, { signal, pause: () => throttle.yieldToClients(signal) });
+    await replica.partitions.drop(due, { signal, pause: () => throttle.yieldToClients(signal) });
     if (!signal.aborted) for (const partition of due) this.#cleared.add(partition);
   }
 

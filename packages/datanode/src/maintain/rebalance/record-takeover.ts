@@ -30,7 +30,7 @@ export interface RecordTakeoverOptions {
   readonly store: Pick<ClusterStore, "view">;
   readonly windows: Pick<RecordWindows, "read">;
   readonly files: Pick<FileTakeover, "ask" | "take">;
-  readonly replica: Pick<LocalReplica, "raiseFloors">;
+  readonly replica: Pick<LocalReplica, "partitions">;
   readonly pace: Pick<MovePace, "spend">;
   /** Asks the SuperNode for the newest view. */
   readonly refresh: () => Promise<void>;
@@ -91,7 +91,7 @@ export class RecordTakeover {
     } while (after);
     if (signal.aborted) return { done: [], blocked: pass.blocked };
     // Raise floors after copying, because a file without a record rejects votes below the floor.
-    await replica.raiseFloors(new Map([...pass.floors].filter(([partition]) => pass.open.has(partition))));
+    await replica.partitions.raiseFloors(new Map([...pass.floors].filter(([partition]) => pass.open.has(partition))));
     this.#blockMoved(pass);
     return { done: [...pass.open.values()], blocked: pass.blocked };
   }

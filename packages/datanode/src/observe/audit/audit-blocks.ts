@@ -1,6 +1,6 @@
 /**
- * Buffers entries in bounded blocks until they are written. They are encoded immediately, because as strings they would
- * dominate the garbage collector's copying, which would be their largest cost.
+ * Buffers entries in bounded blocks until they are written. Entries are encoded immediately: if they were kept as
+ * strings, garbage collection would be the largest cost of auditing.
  */
 
 // A few thousand entries, written with one write and one fsync.
@@ -33,7 +33,7 @@ export class AuditBlocks {
 
   add(entry: string): void {
     const bytesMax = entry.length * bytesPerCharMax + 1;
-    if (this.#buffer && this.#length + bytesMax > this.#buffer.length) this.#cut();
+    if (this.#buffer && this.#length + bytesMax > this.#buffer.length) this.#finishBlock();
     const buffer = (this.#buffer ??= this.#newBuffer(bytesMax));
     this.#length += buffer.write(entry, this.#length, "utf8");
     this.#length = buffer.writeUInt8(newline, this.#length);
@@ -47,7 +47,7 @@ export class AuditBlocks {
 
   /** The oldest block; it stays until it is {@link done}. */
   next(): AuditBlock | undefined {
-    if (this.#full.length === 0 && this.#entries > 0) this.#cut();
+    if (this.#full.length === 0 && this.#entries > 0) this.#finishBlock();
     return this.#full[0];
   }
 
@@ -65,7 +65,7 @@ export class AuditBlocks {
     return Buffer.allocUnsafeSlow(Math.max(blockBytesMax, bytesMin));
   }
 
-  #cut(): void {
+  #finishBlock(): void {
     if (!this.#buffer) return;
     this.#full.push({ text: this.#buffer.subarray(0, this.#length), entries: this.#entries });
     this.#fullBytes += this.#length;

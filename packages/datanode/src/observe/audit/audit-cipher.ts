@@ -24,7 +24,7 @@ export function newAuditKey(newBytes: NewBytes): Uint8Array {
   return newBytes(keyBytes);
 }
 
-/** The key as it is stored, in one line. */
+/** Encrypts the key with the current data key, and returns the line to store. */
 export function wrapAuditKey(key: Uint8Array, keys: DataKeys, newBytes: NewBytes): string {
   const { number } = keys.current;
   const salt = Buffer.from(newBytes(saltBytes));

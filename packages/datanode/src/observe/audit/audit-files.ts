@@ -1,14 +1,14 @@
-/** The files of an audit log, on any disk. */
+/** The port through which the audit log reads and writes its files. */
 export interface AuditFiles {
-  /** In order of name. */
+  /** Lists the files, sorted by name. */
   list(): Promise<readonly { readonly name: string; readonly bytes: number }[]>;
-  /** Fewer bytes at the end of the file, and none if there is no such file. */
+  /** Returns fewer bytes at the end of the file, and none if the file does not exist. */
   read(name: string, offset: number, length: number): Promise<Uint8Array>;
   /** Resolves when the bytes are durable. Offset 0 creates the file. A failed write can be retried. */
   write(name: string, offset: number, bytes: Uint8Array): Promise<void>;
   truncate(name: string, bytes: number): Promise<void>;
   remove(name: string): Promise<void>;
-  /** Undefined: entries are stored as they are. */
+  /** Undefined if entries are stored unencrypted. */
   readonly cipher: AuditCipher | undefined;
 }
 

@@ -21,7 +21,7 @@ export class AuditHeads {
   readonly #options: AuditHeadsOptions;
   #cancelTimer: CancelTimer | undefined;
   /** The last report. */
-  #told = "";
+  #lastReported = "";
 
   constructor(options: AuditHeadsOptions) {
     this.#options = options;
@@ -29,7 +29,7 @@ export class AuditHeads {
 
   start(): void {
     this.#cancelTimer = this.#options.clock.after(everyMs, () => {
-      this.#options.audit.turn();
+      this.#options.audit.rotateIfIdle();
       void this.report().then(() => this.#cancelTimer && this.start());
     });
   }
@@ -37,21 +37,21 @@ export class AuditHeads {
   /** Never rejects, because the next report supersedes a failed one. */
   async report(isLast = false): Promise<void> {
     const { audit, node, record, log } = this.#options;
-    const { stand, expired } = audit;
-    if (!stand) return;
-    const news = `${stand.hash} ${expired}`;
-    if (news === this.#told) return;
-    const { entries } = stand;
+    const { position, expired } = audit;
+    if (!position) return;
+    const summary = `${position.hash} ${expired}`;
+    if (summary === this.#lastReported) return;
+    const { entries } = position;
     const head = {
       node: node(),
-      log: Buffer.from(stand.log, "hex"),
+      log: Buffer.from(position.log, "hex"),
       entries,
-      hash: Buffer.from(stand.hash, "hex"),
+      hash: Buffer.from(position.hash, "hex"),
       atMs: 0,
     };
     try {
       await record({ head, expiredEntries: expired }, isLast);
-      this.#told = news;
+      this.#lastReported = summary;
       await audit.removeExpired(expired);
     } catch (thrown) {
       log.warn("audit.head-not-recorded", { reason: QuorumError.from(thrown).message });

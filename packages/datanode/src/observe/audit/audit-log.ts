@@ -77,8 +77,8 @@ export class AuditLog {
     return this.#blocks.bytes > waitingBytesMax ? "its disk is too slow" : undefined;
   }
 
-  /** Undefined: nothing was ever recorded. */
-  get stand(): AuditPosition | undefined {
+  /** The durable end of the log; undefined if nothing was ever recorded. */
+  get position(): AuditPosition | undefined {
     return this.#segments.length === 0 ? undefined : { log: this.#name, ...this.#point };
   }
 
@@ -105,7 +105,7 @@ export class AuditLog {
     return expiredEntries(this.#segments, { ...this.#options, nowMs: this.#options.clock.wallMs() });
   }
 
-  /** Deletes the files with entries before this one. */
+  /** Deletes the files that hold only entries from among the first `entries`. */
   async removeExpired(entries: number): Promise<void> {
     const { files, log } = this.#options;
     for (let next = this.#segments[1]; next && next.entries <= entries; next = this.#segments[1]) {
@@ -138,11 +138,11 @@ export class AuditLog {
     const { files } = this.#options;
     const reader = new AuditChainReader((await readStart(files, segment.name))?.hash ?? firstAuditPoint.hash);
     for await (const piece of readPieces(files, segment)) {
-      for (const { text } of reader.read(piece)) yield this.#plain(text.toString("utf8"));
+      for (const { text } of reader.read(piece)) yield this.#decrypted(text.toString("utf8"));
     }
   }
 
-  #plain(text: string): readonly string[] {
+  #decrypted(text: string): readonly string[] {
     const lines = text.split("\n").filter((line) => line !== "" && !line.startsWith('{"log":'));
     return lines.flatMap((line) => {
       if (!line.startsWith('{"box":"')) return [line];
@@ -158,7 +158,7 @@ export class AuditLog {
   }
 
   /** Rotates an old, idle file so that it can expire. */
-  turn(): void {
+  rotateIfIdle(): void {
     const last = this.#segments.at(-1);
     if (!last || !this.#blocks.isEmpty || last.entries === this.#point.entries) return;
     if (!isSegmentFull(last, this.#options.clock.wallMs())) return;
@@ -238,8 +238,8 @@ export class AuditLog {
     const isNew = !last || (isSegmentFull(last, atMs) && last.entries < before.entries);
     const segment = isNew ? { name: segmentName(before.entries), entries: before.entries, atMs, bytes: 0 } : last;
     const start = isNew ? auditFileStart({ log: this.#name, ...before, atMs }) : "";
-    const isHidden = files.cipher !== undefined && text.length > 0;
-    const body = isHidden ? Buffer.from(`{"box":"${files.cipher.encrypt(text)}"}\n`) : text;
+    const isEncrypted = files.cipher !== undefined && text.length > 0;
+    const body = isEncrypted ? Buffer.from(`{"box":"${files.cipher.encrypt(text)}"}\n`) : text;
     const { bytes, seal } = sealAuditBlock(start === "" ? body : Buffer.concat([Buffer.from(start), body]), {
       before,
       entries: before.entries + entries,

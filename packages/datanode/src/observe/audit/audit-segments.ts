@@ -1,4 +1,4 @@
-/** Which files an audit log has, where it ends, and which of them have expired. */
+/** Finds an audit log's files and its end, and decides which files have expired. */
 import type { Log } from "@quorumfs/core";
 import {
   AuditChainReader,
@@ -28,7 +28,7 @@ export interface AuditSegment {
   /** The number of entries in the log before this file. */
   readonly entries: number;
   readonly atMs: number;
-  /** Up to its last seal. */
+  /** Length of the file up to its last seal, the line that ends a block with its hash. */
   bytes: number;
 }
 

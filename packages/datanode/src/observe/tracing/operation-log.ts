@@ -17,7 +17,7 @@ export interface LoggedOperation {
   readonly operation: string;
   readonly bucket: string;
   readonly path: string;
-  /** 16 bytes; empty: it has none. */
+  /** 16 bytes, or empty if the operation has no request id. */
   readonly requestId: Uint8Array;
 }
 

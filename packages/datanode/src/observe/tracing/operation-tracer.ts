@@ -20,7 +20,7 @@ import { TraceSteps } from "./trace-steps.js";
 export interface OperationTracerOptions {
   readonly clock: Clock;
   /** Whether the client asked for a trace. */
-  readonly tells: boolean;
+  readonly recordsSteps: boolean;
   /** The operation's span on this node. The tracer ends it. */
   readonly span?: Span | undefined;
 }
@@ -29,18 +29,18 @@ export class OperationTracer {
   readonly #clock: Clock;
   readonly #steps: TraceSteps | undefined;
   readonly #span: Span | undefined;
-  readonly #cameAtMs: number;
+  readonly #arrivedAtMs: number;
   #queuedAtMs: number | undefined;
   #round = 0;
   #roundSpan: Span | undefined;
   /** When each node was asked, by round and node. */
   readonly #askedAtMs = new Map<string, number>();
 
-  constructor({ clock, tells, span }: OperationTracerOptions) {
+  constructor({ clock, recordsSteps, span }: OperationTracerOptions) {
     this.#clock = clock;
-    this.#steps = tells ? new TraceSteps(clock) : undefined;
+    this.#steps = recordsSteps ? new TraceSteps(clock) : undefined;
     this.#span = span;
-    this.#cameAtMs = clock.nowMs();
+    this.#arrivedAtMs = clock.nowMs();
   }
 
   /** The span of the current round, which is the parent of its votes. */
@@ -49,16 +49,16 @@ export class OperationTracer {
   }
 
   admitted(): void {
-    this.#steps?.add(TraceKind.TRACE_KIND_ADMITTED, { tookMs: this.#clock.nowMs() - this.#cameAtMs });
+    this.#steps?.add(TraceKind.TRACE_KIND_ADMITTED, { tookMs: this.#clock.nowMs() - this.#arrivedAtMs });
   }
 
   /** The operation is queued behind earlier changes to the file. */
-  queues(): void {
+  queued(): void {
     this.#queuedAtMs = this.#clock.nowMs();
   }
 
   /** The operation has left the queue, or never had to wait. */
-  hasTurn(): void {
+  dequeued(): void {
     if (this.#queuedAtMs === undefined) return;
     const tookMs = this.#clock.nowMs() - this.#queuedAtMs;
     const detail = "behind earlier changes to the file";
@@ -92,7 +92,7 @@ export class OperationTracer {
     reason: string,
   ): void {
     const { round, node, request } = of;
-    const tookMs = this.#clock.nowMs() - (this.#askedAtMs.get(`${round}/${node}`) ?? this.#cameAtMs);
+    const tookMs = this.#clock.nowMs() - (this.#askedAtMs.get(`${round}/${node}`) ?? this.#arrivedAtMs);
     if (round !== this.#round) {
       const detail = `too late for the ${request.kind} round`;
       this.#steps?.add(TraceKind.TRACE_KIND_ANSWERED, { node, tookMs, detail });
@@ -130,7 +130,7 @@ export class OperationTracer {
 
   ended(error: QuorumError | undefined): void {
     const detail = error ? `${error.code}: ${error.message}` : "answered";
-    this.#steps?.add(TraceKind.TRACE_KIND_DECIDED, { tookMs: this.#clock.nowMs() - this.#cameAtMs, detail });
+    this.#steps?.add(TraceKind.TRACE_KIND_DECIDED, { tookMs: this.#clock.nowMs() - this.#arrivedAtMs, detail });
     this.#roundSpan?.end();
     this.#roundSpan = undefined;
     this.#span?.end(error);

@@ -12,7 +12,7 @@ export interface AdmissionLimits {
 /** Operations of similar cost share a limit. A slow disk delays writes, but is no reason to refuse reads. */
 export type OperationKind = "read" | "write" | "list";
 
-/** One connection, or all callers without one. */
+/** The unit of fair sharing: one session, or all unary calls together. */
 export class Caller {
   /** This caller's admitted operations that have not finished. */
   readonly inFlight: Record<OperationKind, number> = { read: 0, write: 0, list: 0 };
@@ -29,7 +29,7 @@ export interface AdmittedOperation {
   alone?: boolean;
 }
 
-interface Class {
+interface KindState {
   readonly limit: LatencyLimit;
   inFlight: number;
   /** Number of callers with operations in flight. */
@@ -55,7 +55,7 @@ const aloneMax = 4;
 export class Admission {
   readonly #limits: AdmissionLimits;
   readonly #clock: Clock;
-  readonly #classes: Readonly<Record<OperationKind, Class>>;
+  readonly #classes: Readonly<Record<OperationKind, KindState>>;
   readonly #hint = new RetryHint();
   #operations = 0;
   #contentBytes = 0;
@@ -67,7 +67,7 @@ export class Admission {
     this.#limits = limits;
     this.#clock = clock;
     const max = limits.operationsMax;
-    const classOf = (targetMs: number, startsAt: number, min: number): Class => ({
+    const classOf = (targetMs: number, startsAt: number, min: number): KindState => ({
       limit: new LatencyLimit({ targetMs, startsAt: Math.min(startsAt, max), min: Math.min(min, max), max }),
       inFlight: 0,
       callers: 0,
@@ -120,7 +120,7 @@ export class Admission {
     const { operationsMax, contentBytesMax } = this.#limits;
     const own = this.#classes[kind];
     own.limit.entered(own.inFlight + 1, atMs);
-    if (this.#operations >= operationsMax || (own.inFlight >= own.limit.limit && hasItsShare(own, caller, kind))) {
+    if (this.#operations >= operationsMax || (own.inFlight >= own.limit.limit && hasFairShare(own, caller, kind))) {
       own.refused += 1;
       return this.#refuse(`${own.inFlight} ${kind} operations in progress`, atMs);
     }
@@ -168,7 +168,7 @@ export class Admission {
   }
 }
 
-function hasItsShare(own: Class, caller: Caller, kind: OperationKind): boolean {
+function hasFairShare(own: KindState, caller: Caller, kind: OperationKind): boolean {
   const callers = caller.inFlight[kind] === 0 ? own.callers + 1 : own.callers;
   return caller.inFlight[kind] >= own.limit.limit / callers;
 }

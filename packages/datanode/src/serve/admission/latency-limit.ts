@@ -10,7 +10,8 @@ export interface LatencyLimitOptions {
 const windowMs = 50;
 // One slow window is ignored: a GC pause or a lost time slice delays only one, but an overload delays the next one too.
 const slowWindowsMin = 2;
-// Limits each cut, because operations that are already admitted drain only gradually.
+// One step lowers the limit to no less than this fraction, because operations that are already admitted drain only
+// gradually.
 const cutMax = 0.7;
 // While the limit is reached and latency is low, it grows by this factor plus `growthMin`.
 const growth = 1.05;
@@ -35,7 +36,7 @@ export class LatencyLimit {
   #limit: number;
   #aloneMs = 0;
   #windowEndsAtMs = 0;
-  #quickestMs = Infinity;
+  #fastestMs = Infinity;
   #slowWindows = 0;
   /** Peak concurrency in this window. */
   #peak = 0;
@@ -49,16 +50,16 @@ export class LatencyLimit {
     return Math.floor(this.#limit);
   }
 
-  /** Records an admission request. `underWay` includes the new operation. */
-  entered(underWay: number, nowMs: number): void {
-    if (underWay > this.#peak) this.#peak = underWay;
+  /** Records an admission request. `inFlight` includes the new operation. */
+  entered(inFlight: number, nowMs: number): void {
+    if (inFlight > this.#peak) this.#peak = inFlight;
     if (nowMs >= this.#windowEndsAtMs) this.#adapt(nowMs);
   }
 
   /** Records a finished operation. */
   left(operation: { readonly tookMs: number; readonly alone: boolean; readonly nowMs: number }): void {
     const { tookMs, alone, nowMs } = operation;
-    if (tookMs < this.#quickestMs) this.#quickestMs = tookMs;
+    if (tookMs < this.#fastestMs) this.#fastestMs = tookMs;
     if (alone) this.#aloneMs += (tookMs - this.#aloneMs) * aloneGain;
     if (nowMs >= this.#windowEndsAtMs) this.#adapt(nowMs);
   }
@@ -66,12 +67,12 @@ export class LatencyLimit {
   #adapt(nowMs: number): void {
     const { min, max, startsAt } = this.#options;
     const targetMs = this.#targetMs;
-    if (this.#quickestMs === Infinity) {
+    if (this.#fastestMs === Infinity) {
       // No operation finished in this window, so there is nothing to judge by.
-    } else if (this.#quickestMs > targetMs) {
+    } else if (this.#fastestMs > targetMs) {
       this.#slowWindows += 1;
       if (this.#slowWindows >= slowWindowsMin) {
-        const share = Math.max(cutMax, targetMs / this.#quickestMs);
+        const share = Math.max(cutMax, targetMs / this.#fastestMs);
         this.#limit = Math.max(min, Math.min(this.#limit, this.#peak) * share);
       }
     } else {
@@ -81,7 +82,7 @@ export class LatencyLimit {
       const ceiling = this.#peak >= this.limit ? max : startsAt;
       if (this.#limit < ceiling) this.#limit = Math.min(ceiling, this.#limit * growth + growthMin);
     }
-    this.#quickestMs = Infinity;
+    this.#fastestMs = Infinity;
     this.#peak = 0;
     this.#windowEndsAtMs = nowMs + windowMs;
   }

@@ -74,8 +74,9 @@ export class FileAudit {
   }
 
   /**
-   * Records refusals that a gateway reports; it has rate-limited them. @throws QuorumError `unavailable`: it should use
-   * another node
+   * Records refusals that a gateway reports, and has already rate-limited.
+   *
+   * @throws QuorumError `unavailable`: the gateway should use another node
    */
   refusedByGateway({ refused, omitted }: RecordRefusalsRequest): void {
     const { audit, clock } = this.#options;

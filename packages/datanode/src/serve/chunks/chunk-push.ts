@@ -4,6 +4,7 @@ import {
   type Channel,
   type Clock,
   type Duplex,
+  noop,
   pieceBytesMax,
   QuorumError,
 } from "@quorumfs/core";
@@ -18,18 +19,18 @@ const stallMs = 20_000;
 type Bytes = Pick<StoredPiece, "data">;
 
 export interface ChunkPushOptions {
-  /** For bulk data. */
+  /** The peer's bulk channel. */
   readonly channel: Channel;
   readonly key: ChunkKey;
   readonly content: ChunkContent;
-  /** All of its bytes, in order. They must not change afterwards. */
+  /** All of the chunk's bytes, in order. They must not change afterwards. */
   readonly pieces: () => AsyncIterable<Bytes> | Iterable<Bytes>;
   readonly clock: Clock;
   readonly signal: CancelSignal;
 }
 
 /**
- * Gives a chunk or a shard to another node just as a client would. Resolves when it is durable there.
+ * Uploads a chunk or a shard to another node, as a client would. Resolves when it is durable there.
  *
  * @throws QuorumError the other node's error: `unavailable` if its layout does not make it a replica, or
  * `resource_exhausted`; `corrupt`: the chunk cannot be read here; `cancelled` by `signal`
@@ -37,8 +38,8 @@ export interface ChunkPushOptions {
 export async function pushChunk(options: ChunkPushOptions): Promise<void> {
   const { channel, key, content, pieces, clock, signal } = options;
   const stream = channel.duplex(ChunkServiceService.writeChunk, { signal });
-  const flow = new Flow(stream);
-  const watch = new ProgressWatch({ clock, limitMs: stallMs, onStall: () => flow.fail(stalled()) });
+  const replies = new PushReplies(stream);
+  const watch = new ProgressWatch({ clock, limitMs: stallMs, onStall: () => replies.fail(stalled()) });
   let isStored = false;
   try {
     const { size, checksum: crc32c } = content;
@@ -46,7 +47,7 @@ export async function pushChunk(options: ChunkPushOptions): Promise<void> {
     const pieceBytes = stream.isBulk ? bulkPieceBytesMax : pieceBytesMax;
     watch.wait();
     stream.write({ part: { $case: "header", value: { ...key, size, crc32c, whole } } });
-    if ((await flow.nextStep()) === "stored") {
+    if ((await replies.nextStep()) === "stored") {
       isStored = true;
       stream.end();
       return;
@@ -54,13 +55,13 @@ export async function pushChunk(options: ChunkPushOptions): Promise<void> {
     for await (const { data } of pieces()) {
       for (let at = 0; at < data.length; at += pieceBytes) {
         watch.wait();
-        const isFree = stream.write({ part: { $case: "data", value: data.subarray(at, at + pieceBytes) } });
-        if (!isFree) await flow.drained();
+        const isWritable = stream.write({ part: { $case: "data", value: data.subarray(at, at + pieceBytes) } });
+        if (!isWritable) await replies.drained();
       }
     }
     watch.wait();
     stream.end();
-    await flow.nextStep();
+    await replies.nextStep();
     isStored = true;
   } finally {
     watch.end();
@@ -71,10 +72,10 @@ export async function pushChunk(options: ChunkPushOptions): Promise<void> {
 }
 
 /** Queues the responses of the stream in order. */
-class Flow {
+class PushReplies {
   readonly #steps: ("proceed" | "stored")[] = [];
   #error: QuorumError | undefined;
-  #wake: () => void = () => undefined;
+  #wake: () => void = noop;
   #isDrained = true;
 
   constructor(stream: Duplex<WriteChunkRequest, WriteChunkResponse>) {
@@ -99,7 +100,7 @@ class Flow {
       const step = this.#steps.shift();
       if (step) return step;
       if (this.#error) throw this.#error;
-      await this.#change();
+      await this.#nextEvent();
     }
   }
 
@@ -107,11 +108,11 @@ class Flow {
     this.#isDrained = false;
     while (!this.#isDrained) {
       if (this.#error) throw this.#error;
-      await this.#change();
+      await this.#nextEvent();
     }
   }
 
-  #change(): Promise<void> {
+  #nextEvent(): Promise<void> {
     return new Promise((resolve) => (this.#wake = resolve));
   }
 }

@@ -60,15 +60,18 @@ import { isOf } from "../coding/piece-search.js";
 import type { ChunkContent, ChunkWrite } from "../../store/chunks/chunk.js";
 import { ChunkExchange } from "./chunk-exchange.js";
 
-/** Concurrent reads. Each buffers up to 1 MiB including read-ahead (4 MiB for the first sixteen): 80 MiB in total. */
+/**
+ * Limit on concurrent reads. Each buffers up to 1 MiB including read-ahead (4 MiB for the first sixteen): 80 MiB in
+ * total.
+ */
 const readsMax = 32;
 
 /** Beyond this many clients, a longer queue would not serve any of them faster. */
 const readsWaitingMax = 4096;
 
-/** Limit on chunks being queried at once. Each result holds a few hundred bytes until it is sent. */
-const askedMax = 4 * statChunksMax;
-const questionsWaitingMax = 4096;
+/** Limit on the chunks in all running StatChunks calls. Each result holds a few hundred bytes until it is sent. */
+const queriedChunksMax = 4 * statChunksMax;
+const queriesWaitingMax = 4096;
 
 const retryAfterMs = 100;
 
@@ -123,9 +126,9 @@ class ChunkService {
    * nodes.
    */
   readonly #pieceReads = readLimit();
-  readonly #questions = new Semaphore({
-    unitsMax: askedMax,
-    waitingMax: questionsWaitingMax,
+  readonly #queries = new Semaphore({
+    unitsMax: queriedChunksMax,
+    waitingMax: queriesWaitingMax,
     refusal: tooManyUnderWay("chunk queries", retryAfterMs),
   });
 
@@ -222,7 +225,7 @@ class ChunkService {
     this.#require(call, file, renew ? ["write"] : ["read", "write"]);
     const named = rangesFromWire(ranges);
     checkRanges(named, statChunksMax);
-    const leave = await this.#questions.acquire(
+    const release = await this.#queries.acquire(
       named.reduce((sum, { count }) => sum + count, 0),
       signal,
     );
@@ -230,7 +233,7 @@ class ChunkService {
       const found = await store.stat(file, named, { renew, forVote, reliedOn: forVote || isFromNode(call) });
       return { chunks: found.map((chunk) => ({ size: chunk?.size ?? 0, crc32c: chunk?.checksum ?? 0 })) };
     } finally {
-      leave();
+      release();
     }
   }
 
@@ -279,7 +282,7 @@ class ChunkService {
       throw new QuorumError({ code: "not_found", message: `bucket ${key.owner.bucket} is being deleted` });
     }
     if (key.shard) {
-      // Any node may accept a shard. It counts only on its assigned node, and is moved there from anywhere else.
+      // Any node may accept a shard. It counts only on its assigned node, so other nodes pass it on later.
       requireNode(call, context);
       if (bucket.store) return key;
       throw unavailable(`this DataNode does not know yet that bucket ${key.owner.bucket} has shards`);

@@ -3,7 +3,7 @@ import type { CancelTimer, Clock } from "@quorumfs/core";
 export interface ProgressWatchOptions {
   readonly clock: Clock;
   readonly limitMs: number;
-  /** Asked when the time is up; true restarts the timeout. */
+  /** Called when the timeout expires; returning true restarts it. */
   readonly hasProgressed?: () => boolean;
   readonly onStall: () => void;
 }
@@ -23,7 +23,7 @@ export class ProgressWatch {
   /** Starts waiting for the peer, and resets the timeout. */
   wait(): void {
     this.#sinceMs = this.#options.clock.nowMs();
-    if (!this.#timer && !this.#ended) this.#lookAfter(this.#options.limitMs);
+    if (!this.#timer && !this.#ended) this.#checkAfter(this.#options.limitMs);
   }
 
   /** Stops waiting. The timer keeps running: the next wait comes soon, and restarting it each time costs more. */
@@ -36,11 +36,11 @@ export class ProgressWatch {
     this.#timer?.();
   }
 
-  #lookAfter(delayMs: number): void {
+  #checkAfter(delayMs: number): void {
     const { clock, limitMs, hasProgressed, onStall } = this.#options;
     this.#timer = clock.after(delayMs, () => {
       const waitedMs = this.#sinceMs === undefined ? 0 : clock.nowMs() - this.#sinceMs;
-      if (waitedMs < limitMs) return this.#lookAfter(limitMs - waitedMs);
+      if (waitedMs < limitMs) return this.#checkAfter(limitMs - waitedMs);
       if (hasProgressed?.()) {
         this.#timer = undefined;
         return this.wait();

@@ -15,7 +15,7 @@ import type { StoredPiece } from "../../store/chunks/chunk.js";
 import { stallMs } from "./write-call.js";
 import { ProgressWatch } from "./progress-watch.js";
 
-/** A read buffers up to four pieces, so a read that starts with more than this many running uses small pieces. */
+/** Each read buffers up to four pieces. To bound memory, reads beyond this many at once use small pieces. */
 const largeReadsMax = 16;
 
 export interface ReadCallOptions {
@@ -30,7 +30,7 @@ export interface ReadCallOptions {
 }
 
 export interface ReadSource {
-  /** Bounds the reads under way. */
+  /** Limits concurrent reads. */
   readonly reads: Semaphore;
   /** As `ChunkStore.read`. */
   readonly read: (pieceBytes: number) => AsyncIterable<StoredPiece>;
@@ -68,12 +68,12 @@ export class ReadCall {
   async #serve(request: ReadChunkRequest): Promise<void> {
     const { stream, signal, counts, sourceOf } = this.#options;
     const { reads, read } = sourceOf(request);
-    const leave = await reads.acquire(1, signal);
+    const release = await reads.acquire(1, signal);
     try {
       const isLarge = request.largePieces && stream.isBulk && reads.taken <= largeReadsMax;
       let isFirst = true;
       for await (const piece of read(isLarge ? bulkPieceBytesMax : pieceBytesMax)) {
-        await this.#untilUnsent(1);
+        await this.#untilUnsentAtMost(1);
         if (this.#ended) return;
         counts.bytesRead += piece.data.length;
         this.#unsent += 1;
@@ -87,15 +87,15 @@ export class ReadCall {
       counts.chunksRead += 1;
       stream.end();
       // The last pieces hold memory until they are sent.
-      await this.#untilUnsent(0);
+      await this.#untilUnsentAtMost(0);
       this.#end();
     } finally {
-      leave();
+      release();
     }
   }
 
   /** Resolves when at most `pieces` pieces are unsent, or the call has ended. */
-  async #untilUnsent(pieces: number): Promise<void> {
+  async #untilUnsentAtMost(pieces: number): Promise<void> {
     while (this.#unsent > pieces && !this.#ended) {
       this.#watch.wait();
       await new Promise<void>((resolve) => (this.#wake = resolve));

@@ -68,7 +68,7 @@ export class WriteCall {
       hasProgressed: () => this.#countPartialProgress(),
       onStall: () => this.#fail(stalled()),
     });
-    signal.addEventListener("abort", () => this.#giveUp(), { once: true });
+    signal.addEventListener("abort", () => this.#abort(), { once: true });
     stream.onEnd((error) => this.#onEnd(error));
     stream.onMessage(({ part }) => this.#onPart(part));
     this.#watch.wait();
@@ -118,7 +118,7 @@ export class WriteCall {
     this.#unwritten += data.length;
     const isLast = this.#received === size;
     this.#writes = this.#writes.then(() => this.#write(chunk, data, isLast));
-    this.#holdBack();
+    this.#pauseIfBehind();
   }
 
   /** Only whole blocks count as progress, so a sender cannot keep its reservation by trickling bytes. */
@@ -154,7 +154,7 @@ export class WriteCall {
       counts.bytesWritten += data.length;
       stream.reuse?.(data);
       this.#unwritten -= data.length;
-      this.#goOn();
+      this.#resumeIfCaughtUp();
       if (!isLast) return;
       await chunk.commit();
       counts.chunksWritten += 1;
@@ -165,14 +165,14 @@ export class WriteCall {
   }
 
   /** Stops reading while two pieces wait for the disk. */
-  #holdBack(): void {
+  #pauseIfBehind(): void {
     if (this.#paused || this.#unwritten < 2 * this.#pieceBytesMax) return;
     this.#paused = true;
     this.#watch.rest();
     this.#options.stream.pause();
   }
 
-  #goOn(): void {
+  #resumeIfCaughtUp(): void {
     if (!this.#paused || this.#unwritten >= 2 * this.#pieceBytesMax) return;
     this.#paused = false;
     if (this.#received < (this.#header?.size ?? 0)) this.#watch.wait();
@@ -180,7 +180,7 @@ export class WriteCall {
   }
 
   #onEnd(error: Error | undefined): void {
-    if (error) return this.#giveUp();
+    if (error) return this.#abort();
     const { size } = this.#header ?? { size: 0 };
     // The sender may close its side once it has sent all bytes.
     if (this.#header && this.#received === size) return;
@@ -201,11 +201,11 @@ export class WriteCall {
 
   #fail(error: unknown): void {
     if (this.#ended) return;
-    this.#giveUp();
+    this.#abort();
     this.#options.stream.fail(error);
   }
 
-  #giveUp(): void {
+  #abort(): void {
     if (this.#ended) return;
     this.#end();
     void this.#chunk?.discard();

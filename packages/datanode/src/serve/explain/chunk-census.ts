@@ -1,4 +1,4 @@
-/** Counts how many of its assigned chunks of a file each DataNode has. */
+/** Counts, for each DataNode, how many of a file's chunks it should have and how many it has. */
 import {
   type CancelSignal,
   type ChunkPiece,

@@ -38,7 +38,7 @@ export function placeOf(node: Node | undefined): { readonly address: string; rea
   return { address: node?.address ?? "", zone: node?.zone ?? "" };
 }
 
-/** Also reports a delete, because the next write must have a higher version. */
+/** The version that a read would find. A delete is reported too, because the next write must have a higher version. */
 export function versionOf({ verdict, finding }: Judgement, chunks: number): ExplainedVersion | undefined {
   const { accepted, value } = finding;
   if (verdict === "no_quorum" || isZeroBallot(accepted) || !value) return undefined;

@@ -56,7 +56,7 @@ export interface ExplainerOptions extends ReplicaInspectionOptions {
 export class Explainer {
   readonly #options: ExplainerOptions;
   readonly #replicas: ReplicaInspection;
-  #underWay = 0;
+  #running = 0;
 
   constructor(options: ExplainerOptions) {
     this.#options = options;
@@ -71,21 +71,21 @@ export class Explainer {
    */
   async explain(request: ExplainRequest, signal: CancelSignal): Promise<ExplainResponse> {
     checkFile(request);
-    if (this.#underWay >= explainsMax) {
+    if (this.#running >= explainsMax) {
       throw new QuorumError({
         code: "resource_exhausted",
         message: `${explainsMax} explain requests are already running; try again shortly`,
         details: { retryAfterMs },
       });
     }
-    this.#underWay += 1;
+    this.#running += 1;
     try {
       const { buckets } = this.#options;
       const bucket = buckets.named(request.bucket) ?? (await buckets.lookUp(request.bucket));
       const asked = await this.#replicas.inspect(bucket, request.path, signal);
       return await this.#answer(asked, signal);
     } finally {
-      this.#underWay -= 1;
+      this.#running -= 1;
     }
   }
 

@@ -111,8 +111,8 @@ async function inspectRemote(
 
 /** @throws QuorumError `invalid_argument`: the response is malformed */
 function testimonyOf(copy: ReplicaCopy): Testimony {
-  const said = stateFromWire(copy);
-  if (said) return { kind: "state", ...said };
+  const reported = stateFromWire(copy);
+  if (reported) return { kind: "state", ...reported };
   return {
     kind: "abstains",
     reason:

@@ -1,4 +1,4 @@
-/** Converts a replica's copy to and from the Explain messages. */
+/** Converts a replica's copy of a file to and from its Explain message. */
 import { type Ballot, compareBallots, isZeroBallot, type ReplicaState, type Value, zeroBallot } from "@quorumfs/core";
 import { CopyState, type ReplicaCopy } from "@quorumfs/proto";
 import type { InspectedCopy } from "../../store/records/messages.js";
@@ -8,7 +8,7 @@ const noBytes = new Uint8Array(0);
 const noRing: Value["ring"] = Object.freeze([]);
 const noAttributes: Value["attributes"] = new Map();
 
-const nothing: ReplicaCopy = {
+const emptyCopy: ReplicaCopy = {
   state: CopyState.COPY_STATE_UNSPECIFIED,
   promised: undefined,
   accepted: undefined,
@@ -24,10 +24,10 @@ const nothing: ReplicaCopy = {
 };
 
 export function copyToWire(copy: InspectedCopy, state: CopyState): ReplicaCopy {
-  if (copy.kind !== "readable") return { ...nothing, state };
+  if (copy.kind !== "readable") return { ...emptyCopy, state };
   const { accepted, committed, value, floor } = copy.state;
   return {
-    ...nothing,
+    ...emptyCopy,
     state,
     promised: compareBallots(copy.promised, accepted) > 0 ? copy.promised : undefined,
     accepted: optional(accepted),
@@ -46,9 +46,9 @@ export function stateFromWire(
   copy: ReplicaCopy,
 ): { readonly state: ReplicaState; readonly promised: Ballot } | undefined {
   const accepted = optionalBallot(copy.accepted, "accepted");
-  const isSound = copy.state === CopyState.COPY_STATE_GOOD || copy.state === CopyState.COPY_STATE_ARRIVING;
+  const isIntact = copy.state === CopyState.COPY_STATE_GOOD || copy.state === CopyState.COPY_STATE_ARRIVING;
   // If a damaged copy has a ballot, only its content is damaged.
-  if (!isSound && isZeroBallot(accepted)) return undefined;
+  if (!isIntact && isZeroBallot(accepted)) return undefined;
   const committed = optionalBallot(copy.committed, "committed");
   const promised = copy.promised ? optionalBallot(copy.promised, "promised") : accepted;
   const value = isZeroBallot(accepted) ? undefined : valueOf(copy, accepted);

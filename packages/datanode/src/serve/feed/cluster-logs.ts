@@ -23,7 +23,7 @@ export class ClusterLogs {
     this.#options = options;
   }
 
-  /** The next page of each log. */
+  /** Reads the next page of each log. */
   async read(
     view: ClusterView,
     cursor: FeedCursor,

@@ -33,22 +33,23 @@ export interface FeedReaderOptions {
   readonly clock: Clock;
 }
 
-// After the first vote of a write, the other votes and further writes get this long to join the same response.
+// Wait this long after a log has grown, so that the remaining votes and further writes fit into the same response.
 const lingerMs = 20;
-// Each waiting request keeps a stream open to every peer, and a connection has 256. Further requests poll instead.
+// Each waiting request keeps a stream open to every peer, and a connection allows 256 streams. Further requests poll
+// instead.
 const waitingMax = 64;
 const pollMs = 500;
 const readTimeoutMs = 5000;
 // A response ends after the batch of reads that exceeds either limit. One batch adds at most 2.3 MiB, and a message
 // holds 4 MiB.
-const readsAtOnce = 128;
+const readBatchSize = 128;
 const responseBytesMax = 1024 * 1024;
 const responseMsMax = 2000;
 const changeOverheadBytes = 80;
 
 export class FeedReader {
   readonly #options: FeedReaderOptions;
-  readonly #turns = new Semaphore({
+  readonly #readSlots = new Semaphore({
     unitsMax: 8,
     waitingMax: 1024,
     refusal: { message: "too many clients are reading changes through this DataNode; try again" },
@@ -68,16 +69,16 @@ export class FeedReader {
     checkBucketName(request.bucket);
     checkPrefix(prefix);
     let bucket = buckets.named(request.bucket);
-    // This node may be the one that is behind.
+    // Ask the SuperNode before rejecting the request, since this node's view may be outdated.
     if (!bucket?.feed || (cursor && mismatchOf(cursor, store.view, bucket)))
       bucket = await buckets.lookUp(request.bucket);
-    if (!cursor) return this.#turns.run(() => this.#start(bucket), signal);
+    if (!cursor) return this.#readSlots.run(() => this.#start(bucket), signal);
 
     const expired = mismatchOf(cursor, store.view, bucket);
     if (expired) return ReadChangesResponse.fromPartial({ expired });
     if (waitMs > 0 && cursor.layout === store.view.layoutNumber)
       await this.#wait(cursor, Math.min(waitMs, waitMsMax), signal);
-    return this.#turns.run(() => this.#next(bucket, cursor, prefix), signal);
+    return this.#readSlots.run(() => this.#next(bucket, cursor, prefix), signal);
   }
 
   async #start(bucket: BucketView): Promise<ReadChangesResponse> {
@@ -146,7 +147,7 @@ export class FeedReader {
     let bytes = 0;
     while (found.size < files.length && bytes < responseBytesMax && clock.nowMs() < endMs) {
       const deadlineMs = clock.nowMs() + readTimeoutMs;
-      const reads = files.slice(found.size, found.size + readsAtOnce).map(async ([path, entries]) => {
+      const reads = files.slice(found.size, found.size + readBatchSize).map(async ([path, entries]) => {
         return { path, change: await currentChange(coordinator, { bucket, path, deadlineMs }, entries) };
       });
       for (const { path, change } of await Promise.all(reads)) {

@@ -63,7 +63,7 @@ export class AdmittedCalls {
       const isDecided = result !== undefined || error?.code === "precondition_failed";
       if (isDecided && call.kind === "write") this.#lastWriteAtMs = call.atMs + tookMs;
       this.#count(subject, tookMs, { error, result, contentBytes: call.contentBytes });
-      if (error || tookMs > slowOperationMs) this.#writeDown(subject, call, error, tookMs);
+      if (error || tookMs > slowOperationMs) this.#logOutcome(subject, call, error, tookMs);
       done(error, result);
     };
     call.tracer?.admitted();
@@ -72,7 +72,7 @@ export class AdmittedCalls {
     return bucket ? guarded(beginHere, bucket, settle) : this.#beginWhenFound(subject.bucket, beginHere, settle);
   }
 
-  #writeDown(
+  #logOutcome(
     { kind, bucket, path = "" }: Subject,
     { requestId }: Call,
     error: QuorumError | undefined,

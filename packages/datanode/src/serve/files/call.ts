@@ -21,7 +21,7 @@ export interface CallTerms {
   readonly tracer: OperationTracer | undefined;
 }
 
-/** An operation from arrival to completion. It is one object of a fixed shape, because it is on every hot path. */
+/** An operation from arrival to completion. A class gives it a fixed shape, which keeps the hot path fast. */
 export class Call implements AdmittedOperation {
   readonly kind: OperationKind;
   readonly caller: Caller;

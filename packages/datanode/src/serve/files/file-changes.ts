@@ -26,16 +26,16 @@ export class FileChanges {
   change(request: ChangeRequest, done: Done<Mutated>): CancelOperation {
     const { mutate, largePuts, chunks } = this.#options;
     const { intent, manifest } = request;
-    const tell: Done<Changed> = (error, changed) => {
+    const finish: Done<Changed> = (error, changed) => {
       if (changed) this.#announce(request, changed);
       done(error, changed);
     };
-    if (intent.kind === "delete") return mutate(request, tell);
+    if (intent.kind === "delete") return mutate(request, finish);
     if (chunks.isFull) {
-      tell(nearlyFull(), undefined);
+      finish(nearlyFull(), undefined);
       return noop;
     }
-    return manifest ? largePuts.put({ ...request, intent, manifest }, tell) : mutate(request, tell);
+    return manifest ? largePuts.put({ ...request, intent, manifest }, finish) : mutate(request, finish);
   }
 
   #announce(request: ChangeRequest, { value, version, replaced, ranges }: Changed): void {

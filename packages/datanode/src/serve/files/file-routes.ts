@@ -72,7 +72,7 @@ export function fileRoutes(options: FileRoutesOptions): FileRoutes {
     id !== 0 &&
     (operation?.$case === "put" || operation?.$case === "delete") &&
     hasOtherWriter(operation.value);
-  // These need more than the one right that the route guard can check.
+  // Version operations can need several rights, and the route guard checks only one.
   const checked = async <Case extends keyof Responses>(
     operation: Extract<FileOperationMessage, { $case: Case }>,
     call: CallContext,
@@ -93,10 +93,10 @@ export function fileRoutes(options: FileRoutesOptions): FileRoutes {
       const { signal } = call;
       const own = { dispatcher, audit, tracer, clock, caller: new Caller() };
       const audited = new AuditedCaller(call);
-      const floorNews = new FloorNews(floors, clock);
+      const floorUpdates = new FloorUpdates(floors, clock);
       const session = serveLane<FileRequest, FileResponse, SessionRequest, SessionResponse>(stream, {
         unpack: (frame) => frame.requests,
-        pack: (responses) => ({ responses, floors: floorNews.next(), takesPinned: true }),
+        pack: (responses) => ({ responses, floors: floorUpdates.next(), takesPinned: true }),
         bytesOf: sizeOf,
         dispatch: (request, reply, lane) => {
           if (request.operation) requireAccess(audit, audited, call, request.operation);
@@ -200,7 +200,7 @@ function traceOperation(
   const span = tracer.enabled
     ? tracer.start(`coordinate ${operation.$case}`, { role: "server", parent: traceparent, attributes })
     : undefined;
-  return new OperationTracer({ clock, tells: trace, span });
+  return new OperationTracer({ clock, recordsSteps: trace, span });
 }
 
 const noBytes = new Uint8Array(0);
@@ -289,7 +289,7 @@ function sizeOfFile(file: FileInfo | undefined): number {
 
 // The minimum interval between floor updates. Floors rise constantly during tombstone collection, and a stale one costs
 // a client at most one round trip.
-const pauseMs = 250;
+const floorUpdateEveryMs = 250;
 
 /** The floors of the partitions on this node. */
 interface KnownFloors {
@@ -300,11 +300,11 @@ interface KnownFloors {
 }
 
 /** Tracks which floor updates a session has not been sent yet. */
-class FloorNews {
+class FloorUpdates {
   readonly #floors: KnownFloors;
   readonly #clock: Clock;
-  #toldRevision = -1;
-  #toldAtMs = -Infinity;
+  #sentRevision = -1;
+  #sentAtMs = -Infinity;
 
   constructor(floors: KnownFloors, clock: Clock) {
     this.#floors = floors;
@@ -314,11 +314,11 @@ class FloorNews {
   /** All floors, by partition, if they have changed; otherwise nothing. */
   next(): number[] {
     const { all, revision } = this.#floors;
-    if (revision === this.#toldRevision) return [];
+    if (revision === this.#sentRevision) return [];
     const nowMs = this.#clock.nowMs();
-    if (nowMs - this.#toldAtMs < pauseMs) return [];
-    this.#toldRevision = revision;
-    this.#toldAtMs = nowMs;
+    if (nowMs - this.#sentAtMs < floorUpdateEveryMs) return [];
+    this.#sentRevision = revision;
+    this.#sentAtMs = nowMs;
     return Array.from({ length: 1 + Math.max(-1, ...all.keys()) }, (_, partition) => all.get(partition) ?? 0);
   }
 }

@@ -123,7 +123,7 @@ export function mutationTerms(message: MutationMessage | undefined, random: Rand
   const wanted = conditionOf(condition);
   return {
     condition: wanted,
-    // A copy: the original is a view into its whole message, and the id stays with the file.
+    // Copy the id: it is kept with the file, and the original would keep its whole message in memory.
     requestId: isNamed ? new Uint8Array(requestId) : random.bytes(requestIdBytes),
     mayHaveRun,
     mayBeRepeated,

@@ -6,7 +6,10 @@ import { Hex } from "../../observe/hex.js";
 import type { ListPage } from "../listing/lister.js";
 import { packFiles } from "../listing/packed-files.js";
 
-/** A value as users see it. Given its bucket, a file from before versioning is shown as a null version. */
+/**
+ * Converts a value to the form that clients see. If `bucket` is versioned, an older, unversioned file is a null
+ * version.
+ */
 export function fileInfo(path: string, value: Value, bucket?: BucketView): FileInfo {
   const { attributes } = value;
   const file: FileInfo = {

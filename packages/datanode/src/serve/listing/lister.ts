@@ -9,6 +9,7 @@ import {
   type ListQuery,
   type MergedEntry,
   type MergedRange,
+  noop,
   QuorumError,
   assert,
   commonPrefixOf,
@@ -137,7 +138,7 @@ export class Lister {
   async #newerView(view: ClusterView, pauseMs: number): Promise<void> {
     const { store, clock, refresh } = this.#options;
     await new Promise<void>((resolve) => clock.after(pauseMs, resolve));
-    if (store.view === view) await refresh().catch(() => undefined);
+    if (store.view === view) await refresh().catch(noop);
   }
 
   async #readUnknown(
@@ -147,14 +148,14 @@ export class Lister {
   ): Promise<ReadonlyMap<string, ListedFile>> {
     const found = new Map<string, ListedFile>();
     let next = 0;
-    const readOn = async (): Promise<void> => {
+    const worker = async (): Promise<void> => {
       for (let path = paths[next++]; path !== undefined; path = paths[next++]) {
         if (signal.aborted) throw new QuorumError({ code: "cancelled", message: "cancelled by the caller" });
         const file = await this.#read(path, request);
         if (file) found.set(path, file);
       }
     };
-    await Promise.all(Array.from({ length: Math.min(readsAtOnceMax, paths.length) }, readOn));
+    await Promise.all(Array.from({ length: Math.min(readsAtOnceMax, paths.length) }, worker));
     return found;
   }
 

@@ -14,6 +14,7 @@ import {
   type Log,
   type NodeFailure,
   type NodeId,
+  noop,
   type PartitionId,
   QuorumError,
   quorumShortfall,
@@ -30,7 +31,7 @@ import type { ReplicaContext } from "../../vote/replica/replica-context.js";
 import { laneRangeLimitMax, rangePageFromWire } from "../../vote/replica/range-wire.js";
 import { malformed } from "../../vote/replica/wire-check.js";
 
-export interface RangeQuestion {
+export interface RangeQuery {
   readonly view: ClusterView;
   readonly bucket: BucketView;
   readonly prefix: string;
@@ -55,16 +56,16 @@ export interface RangeQuorumOptions {
 }
 
 // A page of a thousand entries takes a node about 10 ms; a node that needs ten times that is busy, paused or gone.
-const patienceBaseMs = 100;
-const patiencePerEntryMs = 0.02;
+const hedgeBaseMs = 100;
+const hedgePerEntryMs = 0.02;
 // Wait longer if all nodes are slow: asking the others too would only add to their load.
-const patienceFactor = 3;
-const patienceMaxMs = 1000;
+const hedgeFactor = 3;
+const hedgeMaxMs = 1000;
 const noRequestId = new Uint8Array(0);
 
 export class RangeQuorum {
   readonly #options: RangeQuorumOptions;
-  readonly #latency = new LatencyEstimate({ meanGain: 0.2, p95FirstMs: patienceBaseMs, forgetHalfMs: 2000 });
+  readonly #latency = new LatencyEstimate({ meanGain: 0.2, p95FirstMs: hedgeBaseMs, forgetHalfMs: 2000 });
 
   constructor(options: RangeQuorumOptions) {
     this.#options = options;
@@ -74,9 +75,9 @@ export class RangeQuorum {
    * @throws QuorumError `precondition_failed`: too few replicas use the request's layout, and some have a newer one;
    * `quorum_unavailable`: too few replicas of some partition responded; `cancelled`
    */
-  ask(question: RangeQuestion): Promise<ReadonlyMap<NodeId, RangePage>> {
+  ask(query: RangeQuery): Promise<ReadonlyMap<NodeId, RangePage>> {
     return new Promise((resolve, reject) => {
-      const round = new RangeRound({ ...this.#options, latency: this.#latency }, question, (error, pages) => {
+      const round = new RangeRound({ ...this.#options, latency: this.#latency }, query, (error, pages) => {
         if (pages) resolve(pages);
         else reject(QuorumError.from(error));
       });
@@ -93,7 +94,7 @@ interface RoundOptions extends RangeQuorumOptions {
 /** One range request in progress. */
 class RangeRound {
   readonly #options: RoundOptions;
-  readonly #question: RangeQuestion;
+  readonly #query: RangeQuery;
   readonly #end: (error: QuorumError | undefined, pages: ReadonlyMap<NodeId, RangePage> | undefined) => void;
   readonly #electorates: readonly Electorate[];
   readonly #pages = new Map<NodeId, RangePage>();
@@ -102,36 +103,36 @@ class RangeRound {
   #abort: AbortController | undefined;
   /** This node's rows; undefined if the local read fails or is late, in which case the others must send the values. */
   readonly #own: Promise<RangeRows | undefined>;
-  #setOwn: (rows: RangeRows | undefined) => void = () => undefined;
-  #impatient = false;
+  #setOwn: (rows: RangeRows | undefined) => void = noop;
+  #hasHedged = false;
   /** Some node has a newer layout. */
   #isOutdated = false;
   #ended = false;
-  #cancelPatience: (() => void) | undefined;
+  #cancelHedge: (() => void) | undefined;
   readonly #giveUp = (): void => {
     this.#finish(new QuorumError({ code: "cancelled", message: "cancelled by the caller" }), undefined);
   };
 
   constructor(
     options: RoundOptions,
-    question: RangeQuestion,
+    query: RangeQuery,
     end: (error: QuorumError | undefined, pages: ReadonlyMap<NodeId, RangePage> | undefined) => void,
   ) {
     this.#options = options;
-    this.#question = question;
+    this.#query = query;
     this.#end = end;
     this.#own = new Promise((resolve) => (this.#setOwn = resolve));
-    this.#electorates = electoratesOf(question.view, question.bucket);
+    this.#electorates = electoratesOf(query.view, query.bucket);
   }
 
   start(): void {
-    const { signal, limit } = this.#question;
+    const { signal, limit } = this.#query;
     if (signal.aborted) return this.#giveUp();
     signal.addEventListener("abort", this.#giveUp, { once: true });
     const { clock, latency, isLocal } = this.#options;
-    const busyMs = Math.min(patienceMaxMs, patienceFactor * latency.expectedMs(clock.nowMs()));
-    this.#cancelPatience = clock.after(Math.max(busyMs, patienceBaseMs + limit * patiencePerEntryMs), () => {
-      this.#impatient = true;
+    const busyMs = Math.min(hedgeMaxMs, hedgeFactor * latency.expectedMs(clock.nowMs()));
+    this.#cancelHedge = clock.after(Math.max(busyMs, hedgeBaseMs + limit * hedgePerEntryMs), () => {
+      this.#hasHedged = true;
       this.#setOwn(undefined);
       this.#askRest();
       this.#settle();
@@ -157,7 +158,7 @@ class RangeRound {
   }
 
   #byNearness(): readonly NodeId[] {
-    const { nodes } = this.#question.view;
+    const { nodes } = this.#query.view;
     const voters = new Set(this.#electorates.flatMap(({ members }) => members));
     const rank = (node: NodeId) => (this.#options.isLocal(node) ? 0 : nodes.get(node)?.state === "up" ? 1 : 2);
     return [...voters].sort((a, b) => rank(a) - rank(b));
@@ -186,7 +187,7 @@ class RangeRound {
   }
 
   async #pageOf(node: NodeId, takesSharedVotes: boolean): Promise<RangePage> {
-    const { bucket, prefix, after, delimiter, limit, view, deadlineMs } = this.#question;
+    const { bucket, prefix, after, delimiter, limit, view, deadlineMs } = this.#query;
     const { replica, context, isLocal, peers, latency, clock } = this.#options;
     if (isLocal(node)) {
       await checkRangeLayout(context, view.layoutNumber);
@@ -228,7 +229,7 @@ class RangeRound {
   #settle(): void {
     if (this.#ended) return;
     const allAnswered = this.#pages.size + this.#failures.length === this.#asked.size;
-    if (!allAnswered && !this.#impatient) return;
+    if (!allAnswered && !this.#hasHedged) return;
     const has = (node: NodeId) => this.#pages.has(node);
     const lacking = this.#electorates.find((voters) => !hasQuorum(voters, "read", has));
     if (!lacking) this.#finish(undefined, this.#pages);
@@ -249,31 +250,31 @@ class RangeRound {
   #finish(error: QuorumError | undefined, pages: ReadonlyMap<NodeId, RangePage> | undefined): void {
     if (this.#ended) return;
     this.#ended = true;
-    this.#cancelPatience?.();
-    this.#question.signal.removeEventListener("abort", this.#giveUp);
+    this.#cancelHedge?.();
+    this.#query.signal.removeEventListener("abort", this.#giveUp);
     this.#abort?.abort();
     this.#end(error, pages);
   }
 }
 
-const known = new WeakMap<ClusterView, Map<BucketView, readonly Electorate[]>>();
+const electorateCache = new WeakMap<ClusterView, Map<BucketView, readonly Electorate[]>>();
 
 /** The distinct sets of voters of a bucket's partitions. Cached per view, since there may be a thousand. */
 function electoratesOf(view: ClusterView, bucket: BucketView): readonly Electorate[] {
-  const ofView = known.get(view) ?? new Map<BucketView, readonly Electorate[]>();
-  known.set(view, ofView);
+  const ofView = electorateCache.get(view) ?? new Map<BucketView, readonly Electorate[]>();
+  electorateCache.set(view, ofView);
   const cached = ofView.get(bucket);
   if (cached) return cached;
-  const different = new Map<string, Electorate>();
+  const distinct = new Map<string, Electorate>();
   for (const partition of assignmentsOf(view.layout).keys()) {
     const place = view.placeOf(bucket, partition as PartitionId);
     if (!place) continue;
     const groups = place.voters.groups.map(
       ({ members, read }) => `${read} of ${members.toSorted((a, b) => a - b).join()}`,
     );
-    different.set(groups.join(";"), place.voters);
+    distinct.set(groups.join(";"), place.voters);
   }
-  const electorates = [...different.values()];
+  const electorates = [...distinct.values()];
   ofView.set(bucket, electorates);
   return electorates;
 }

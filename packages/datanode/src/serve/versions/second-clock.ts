@@ -15,7 +15,8 @@ const askedMax = 2;
 const timeoutMs = 2000;
 
 /**
- * The wall-clock time on another machine of the cluster, or on this one if there is no other.
+ * Reads the wall clock of another machine of the cluster, or of this one if there is no other. It confirms that a
+ * retention has ended, so that one wrong clock cannot unlock a version.
  *
  * @throws QuorumError `unavailable`
  */

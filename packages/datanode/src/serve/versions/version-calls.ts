@@ -59,8 +59,8 @@ interface Scope {
 }
 
 const noBytes = new Uint8Array(0);
-// How many pending changes one listing completes. Normally their own coordinators do that a moment later.
-const tidiedMax = 4;
+// Limit on the pending changes that one listing completes. Their own coordinators normally do so a moment later.
+const completedPerListMax = 4;
 
 export class VersionCalls {
   readonly #options: VersionCallsOptions;
@@ -158,7 +158,9 @@ export class VersionCalls {
       signal,
     );
     const deadlineMs = Math.min(call.deadlineMs, clock.nowMs() + timeoutMsDefault / 10);
-    await Promise.all(unfinished.slice(0, tidiedMax).map((path) => changes.tidy({ bucket, path, deadlineMs }, signal)));
+    await Promise.all(
+      unfinished.slice(0, completedPerListMax).map((path) => changes.tidy({ bucket, path, deadlineMs }, signal)),
+    );
     return {
       versions: versions.map(({ path, value, isLatest }) => {
         const { id: sequence, isMarker: deleteMarker = false } = blockOf(value);
@@ -172,8 +174,9 @@ export class VersionCalls {
 }
 
 /**
- * Validates the names in a request, and returns the kind of operation that it counts as in metrics. @throws QuorumError
- * `invalid_argument`
+ * Validates the names in a request, and returns the kind of operation that it counts as in metrics.
+ *
+ * @throws QuorumError `invalid_argument`
  */
 export function subjectOf({ $case, value }: VersionOperation): Subject {
   const { bucket } = value;

@@ -1,5 +1,5 @@
 /**
- * Runs the changes to versioned files (PROTOCOL.md, "Versions"). Core decides each one; this does the rounds:
+ * Runs the changes to versioned files (PROTOCOL.md, "Versions"). Core plans each change, and this file runs its rounds:
  *
  *   read the head ─▶ complete its pending change ─▶ plan ─▶ copy the current version ─▶ vote on the head ─▶ complete
  *        ▲                                                              │                      │
@@ -79,7 +79,7 @@ const attemptsMax = 6;
 const backOffMs = 4;
 const dayMs = 86_400_000;
 
-// Swedish dates are written as in ISO 8601.
+// Options for the Swedish locale, which formats dates as ISO 8601 does.
 const isoLike = { timeZone: "UTC", dateStyle: "short", timeStyle: "medium" } as const;
 
 const repeatable = {
@@ -92,7 +92,7 @@ const repeatable = {
 export class VersionedChanges {
   readonly #options: VersionedChangesOptions;
   /** Serializes changes per file: concurrent ones would only force each other to restart. */
-  readonly #turns = new KeyedQueue(waitingPerFileMax);
+  readonly #queues = new KeyedQueue(waitingPerFileMax);
 
   constructor(options: VersionedChangesOptions) {
     this.#options = options;
@@ -128,7 +128,7 @@ export class VersionedChanges {
   async change(request: ChangeRequest, signal: CancelSignal): Promise<Changed> {
     const run: Run = { ...request, signal };
     try {
-      return await this.#turns.run(nameOf(run.bucket.id, run.path), () => this.#change(run));
+      return await this.#queues.run(nameOf(run.bucket.id, run.path), () => this.#change(run));
     } catch (thrown) {
       const error = QuorumError.from(thrown);
       const isInDoubt = run.mayHaveRun && !request.mayHaveRun && !isFinal(error);
@@ -141,7 +141,7 @@ export class VersionedChanges {
   async tidy(file: FileRequest, signal: CancelSignal): Promise<void> {
     const { history } = this.#options;
     await this.#bestEffort(file, () =>
-      this.#turns.run(nameOf(file.bucket.id, file.path), async () => {
+      this.#queues.run(nameOf(file.bucket.id, file.path), async () => {
         const head = await history.read(file, { withContent: true, signal });
         if (head) await this.#finish(file, head.value, signal);
       }),
@@ -161,7 +161,7 @@ export class VersionedChanges {
       // Use an identity round: a read could keep missing a half-written value that the vote keeps finding.
       const { bucket, path, deadlineMs, tracer } = run;
       const file = { bucket, path, deadlineMs, tracer };
-      head = (await harmless(finished<Settled>((done) => coordinator.settle(file, done), signal))).value;
+      head = (await preparatory(finished<Settled>((done) => coordinator.settle(file, done), signal))).value;
     }
   }
 
@@ -271,10 +271,13 @@ export class VersionedChanges {
     { seenVersion = 0, signal }: { readonly seenVersion?: number; readonly signal: CancelSignal },
   ): Promise<Updated> {
     const request = { bucket, path, deadlineMs, tracer, intent, seenVersion, ...repeatable };
-    return harmless(finished<Updated>((done) => this.#options.coordinator.update(request, done), signal));
+    return preparatory(finished<Updated>((done) => this.#options.coordinator.update(request, done), signal));
   }
 
-  /** Readers apply a pending change themselves, and the file's next change or listing completes it. */
+  /**
+   * Logs and ignores a failure. That is safe: readers apply a pending change themselves, and the file's next change or
+   * listing completes it.
+   */
   async #bestEffort({ bucket, path }: FileRequest, step: () => Promise<void>): Promise<void> {
     try {
       await step();
@@ -289,7 +292,7 @@ export class VersionedChanges {
  * Wraps a round that does not change the history. Even if its outcome is unknown, the caller's change has not taken
  * effect.
  */
-async function harmless<Result>(round: Promise<Result>): Promise<Result> {
+async function preparatory<Result>(round: Promise<Result>): Promise<Result> {
   try {
     return await round;
   } catch (thrown) {

@@ -98,8 +98,8 @@ export class Coordinator {
   }
 
   /**
-   * This node's local guess at a file's state: a value that it got chosen itself, or no value. The guess may be
-   * outdated, so use it only to plan an update.
+   * Guesses a file's state from local data: the value of this coordinator's last write, or no value for a new file. The
+   * guess may be outdated, so use it only to plan an update.
    */
   guess({ bucket, path }: FileRequest): { readonly value: Value | undefined } | undefined {
     const { replica } = this.#options;
@@ -111,7 +111,10 @@ export class Coordinator {
     return value && { value };
   }
 
-  /** Re-chooses a file's current value at a new ballot, so that no earlier, unfinished proposal can still be chosen. */
+  /**
+   * Runs an identity round: votes for the file's current value again at a new ballot, so that no earlier, unfinished
+   * proposal can still be chosen.
+   */
   settle(request: SettleRequest, done: Done<Settled>): CancelOperation {
     const { orTombstone = false, via } = request;
     const intent = { kind: "identity", orTombstone, transfer: via === "transfer" } as const;
@@ -142,14 +145,14 @@ export class Coordinator {
     const entered = this.#queues.enter(file, () => {
       if (operation.ended) return false;
       started = true;
-      tracer?.hasTurn();
+      tracer?.dequeued();
       operation.start();
       return true;
     });
     if (!entered) {
       this.#deadlines.forget(slot);
-      onEnd({ error: tooManyWait(bucket, path) });
-    } else if (!started) tracer?.queues();
+      onEnd({ error: queueFullError(bucket, path) });
+    } else if (!started) tracer?.queued();
     return () => operation.cancel();
   }
 
@@ -271,7 +274,10 @@ export class Coordinator {
     return new Reading(new ReadingTerms({ request, place, self, replica, nowMs: Math.trunc(clock.wallMs()) }));
   }
 
-  /** This node if it holds the file, then the nodes that are up. A joining node may not have the file yet. */
+  /**
+   * Orders the file's replicas: this node, then those that are up. Joining nodes are left out, since they may lack the
+   * file.
+   */
   #nearestFirst(place: FilePlace): readonly NodeId[] {
     const { links, store } = this.#options;
     const rank = (node: NodeId) => {
@@ -292,7 +298,7 @@ export class Coordinator {
   }
 }
 
-function tooManyWait(bucket: BucketView, path: string): QuorumError {
+function queueFullError(bucket: BucketView, path: string): QuorumError {
   return new QuorumError({
     code: "resource_exhausted",
     message: `too many changes to ${bucket.name}/${path} are already waiting; try again shortly`,

@@ -4,7 +4,7 @@ import type { CancelTimer, Clock } from "@quorumfs/core";
 export interface Expiring {
   /** On the monotonic clock. */
   readonly deadlineMs: number;
-  /** Called at the deadline or up to {@link sweepMs} later, and again until it is forgotten. */
+  /** Called at the deadline or up to {@link sweepMs} later, and on every sweep until its slot is released. */
   expire(): void;
 }
 

@@ -48,7 +48,7 @@ export interface FileOperationOptions<Outcome> {
   readonly onEnd: (end: OperationEnd<Outcome>) => void;
 }
 
-// A partition has one move at a time; a request that meets three layouts fails instead of waiting longer.
+// A partition makes only one move at a time, so a request rarely sees more layouts than this. If it does, it fails.
 const attemptsMax = 3;
 
 /** One operation on one file, from finding its voters to its outcome. Restarts if the voters have changed. */
@@ -132,8 +132,8 @@ export class FileOperation<Outcome extends ReadingOutcome | MutationOutcome | Co
       void this.#followLayout(outcome.layout);
       return;
     }
-    const isNothing = outcome.kind === "contended" || outcome.kind === "quorum_unavailable";
-    if (isNothing && this.#mayHaveRun && !this.#options.mayHaveRun) {
+    const hadNoEffect = outcome.kind === "contended" || outcome.kind === "quorum_unavailable";
+    if (hadNoEffect && this.#mayHaveRun && !this.#options.mayHaveRun) {
       this.#fail("unknown_outcome", "the layout changed during the vote, so the change may or may not take effect");
       return;
     }

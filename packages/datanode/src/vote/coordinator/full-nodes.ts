@@ -20,7 +20,7 @@ export class FullNodes {
     this.#until.set(node, this.#clock.nowMs() + fullForMs);
   }
 
-  told(loads: readonly NodeLoad[]): void {
+  noteLoads(loads: readonly NodeLoad[]): void {
     for (const { node, load } of loads) if (load?.full === true) this.refused(node);
   }
 

@@ -16,27 +16,27 @@ const delaysMs = [5, 10, 20, 40, 80, 160];
 
 /**
  * Timer queues for thousands of short waits a second, which rarely trigger any work. Waits of similar length share one
- * timer and are never cancelled. Within a queue all delays are equal, so the oldest is due first.
+ * timer and are never cancelled. Within a queue, all delays are equal, so the oldest is due first.
  */
 export class Hedges {
-  readonly #lines: readonly Line[];
+  readonly #queues: readonly DelayQueue[];
 
   constructor(clock: Clock) {
-    this.#lines = delaysMs.map((delayMs) => new Line(clock, delayMs));
+    this.#queues = delaysMs.map((delayMs) => new DelayQueue(clock, delayMs));
   }
 
   /** @param delayMs 160 at most */
   add(hedge: Hedge, delayMs: number): void {
-    const line = this.#lines.find((each) => each.delayMs >= delayMs) ?? this.#lines.at(-1);
-    line?.add(hedge);
+    const queue = this.#queues.find((each) => each.delayMs >= delayMs) ?? this.#queues.at(-1);
+    queue?.add(hedge);
   }
 
   close(): void {
-    for (const line of this.#lines) line.close();
+    for (const queue of this.#queues) queue.close();
   }
 }
 
-class Line {
+class DelayQueue {
   readonly delayMs: number;
   readonly #clock: Clock;
   #queue: Entry[] = [];

@@ -20,7 +20,7 @@ interface Slot {
  * The promises that this coordinator got with its last write to each file. With one, the next write takes one round
  * trip instead of two. The least recently written files are evicted.
  *
- * Only ballots are kept. The chosen value is in this node's own record, since no ballot ever has two values.
+ * Only ballots are kept. The chosen value is in this node's own record, which is identified by its ballot.
  */
 export class KeptPromises {
   readonly #slots: GenerationCache<string, Slot>;
@@ -32,7 +32,7 @@ export class KeptPromises {
   /**
    * Hands out a promise once: the next ballot must not be used twice.
    *
-   * @param readRegister returns what this node's own replica holds of the file
+   * @param readRegister returns the local replica's record of the file
    */
   take(file: string, readRegister: () => Register | undefined): Kept | undefined {
     const slot = this.#slots.get(file);
@@ -50,7 +50,7 @@ export class KeptPromises {
     return slot && ballotOf(slot, slot.chosenCounter);
   }
 
-  /** A write quorum has voted at `chosen`, and promised `next`. */
+  /** Records that a write quorum has voted at `chosen` and promised `next`. */
   put(file: string, { chosen, next }: { readonly chosen: Ballot; readonly next: Ballot }): void {
     const { node, incarnation } = chosen;
     assert(next.node === node && next.incarnation === incarnation, "a vote promises the next ballot of its proposer");

@@ -98,7 +98,7 @@ export class OperationRun<Outcome> {
       }
     }
     this.#depth -= 1;
-    if (this.#depth === 0 && !this.#ended && this.#wave?.isSpent) this.#wave.release();
+    if (this.#depth === 0 && !this.#ended && this.#wave?.isExhausted) this.#wave.release();
   }
 
   #send(effect: Extract<Effects<Outcome>[number], { kind: "send" }>): void {
@@ -134,7 +134,7 @@ export class OperationRun<Outcome> {
       this.#acceptRound = round;
       this.#votes = 0;
     }
-    // This node comes last: its answer may end the round at once.
+    // Ask the local replica last, because its synchronous answer may end the round.
     let here: NodeId | undefined;
     for (const node of to) {
       if (links.isLocal(node)) here = node;
@@ -165,7 +165,7 @@ export class OperationRun<Outcome> {
     const { links, voters, hedges } = this.#options;
     const wave = this.#waveOf(round);
     // Ask one replica for the content, and the others only if it fails.
-    const atOnce = withContent ? 1 : Math.max(0, readersFirst(voters) - wave.asked);
+    const atOnce = withContent ? 1 : Math.max(0, initialReaders(voters) - wave.asked);
     let asked = 0;
     for (const node of links.fastestFirst(to)) {
       if (this.#ended) return;
@@ -173,7 +173,7 @@ export class OperationRun<Outcome> {
       else wave.hold(node, vote);
       asked += 1;
     }
-    if (wave.holds) hedges.add(wave, links.hedgeMs(to));
+    if (wave.hasHeld) hedges.add(wave, links.hedgeMs(to));
   }
 
   #waveOf(round: number): ReadWave {
@@ -227,7 +227,7 @@ export class OperationRun<Outcome> {
     const { clock, pauses, machine, counts, tracer } = this.#options;
     if (effect.purpose === "backoff") counts.backedOff += 1;
     const delayMs = effect.purpose === "patience" ? pauses.patienceMs : pauses.backOffMs(effect.attempt);
-    // A machine waits for one timer at a time: the newest.
+    // A state machine has one timer at a time, so a new one replaces the old.
     this.#cancelTimer?.();
     this.#cancelTimer = clock.after(delayMs, () => {
       if (this.#ended) return;
@@ -251,7 +251,7 @@ export class OperationRun<Outcome> {
  * How many nodes a read round asks at first: R. While a partition moves, both groups need a quorum, so all nodes are
  * asked at once.
  */
-function readersFirst(voters: Electorate): number {
+function initialReaders(voters: Electorate): number {
   const [group, other] = voters.groups;
   return group && !other ? group.read : voters.members.length;
 }

@@ -17,7 +17,7 @@ import type { OperationTracer } from "../../observe/tracing/operation-tracer.js"
 /** Called once with the result of an operation. */
 export type Done<Result> = (error: QuorumError | undefined, result: Result | undefined) => void;
 
-/** Cancels an operation that cannot have had an effect yet, with `cancelled`. Any other runs to completion. */
+/** Fails the operation with `cancelled` if it cannot have had an effect yet. Otherwise it runs to completion. */
 export type CancelOperation = () => void;
 
 export interface FileRequest {
@@ -64,7 +64,7 @@ export interface Mutated {
 
 export interface ReadRequest extends FileRequest {
   readonly withContent: boolean;
-  /** A deleted file is found as its tombstone, for as long as that exists. Default: it is `not_found`. */
+  /** Returns the tombstone of a deleted file, while there is one, instead of failing with `not_found`. */
   readonly withTombstone?: boolean;
   readonly consistency: "linearizable" | "relaxed";
   /** The client's request id, for the logs. Default: none. */

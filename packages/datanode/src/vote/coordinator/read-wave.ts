@@ -40,7 +40,7 @@ export class ReadWave implements Hedge {
     this.#held.push({ node, vote });
   }
 
-  get holds(): boolean {
+  get hasHeld(): boolean {
     return this.#held.length > 0;
   }
 
@@ -49,7 +49,7 @@ export class ReadWave implements Hedge {
   }
 
   /** Whether all asked nodes have answered while others have not been asked. */
-  get isSpent(): boolean {
+  get isExhausted(): boolean {
     return this.#held.length > 0 && this.#answered >= this.#asked;
   }
 
@@ -61,7 +61,7 @@ export class ReadWave implements Hedge {
   }
 
   hedge(): void {
-    if (this.holds) {
+    if (this.hasHeld) {
       this.#counts.hedged += 1;
       this.#tracer?.hedged();
     }

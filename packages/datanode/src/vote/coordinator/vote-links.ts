@@ -86,7 +86,7 @@ export class VoteLinks {
   /** Calls `onAnswer` exactly once; for a remote node never before `ask` has returned. */
   ask(node: NodeId, vote: Vote, onAnswer: OnAnswer): void {
     if (this.isLocal(node)) {
-      if (vote.span) this.#askHere(vote, vote.span, onAnswer);
+      if (vote.span) this.#askLocal(vote, vote.span, onAnswer);
       else this.#options.replica.handle(vote.target, vote.request, (reply) => onAnswer(reply, ""));
       return;
     }
@@ -101,13 +101,13 @@ export class VoteLinks {
   }
 
   /** Asks the local replica, tracing the vote like a remote one. */
-  #askHere({ target, request }: Vote, asker: Span, onAnswer: OnAnswer): void {
-    const span = asker.child(`vote ${request.kind}`, { role: "server" });
-    const tell = (reply: ReplicaReply): void => {
+  #askLocal({ target, request }: Vote, parent: Span, onAnswer: OnAnswer): void {
+    const span = parent.child(`vote ${request.kind}`, { role: "server" });
+    const finish = (reply: ReplicaReply): void => {
       endVote(span, reply);
       onAnswer(reply, "");
     };
-    this.#options.replica.handle(target, request, tell, span);
+    this.#options.replica.handle(target, request, finish, span);
   }
 
   #call(peer: Peer, vote: Vote, contentBytes: number, onAnswer: OnAnswer): void {
@@ -119,7 +119,7 @@ export class VoteLinks {
       peer.contentBytes -= contentBytes;
       // The lane may retain an unsent message, so release its content.
       if (error && contentBytes > 0) message.vote = undefined;
-      if (timedSince !== undefined) this.#timed(peer, timedSince, error);
+      if (timedSince !== undefined) this.#recordLatency(peer, timedSince, error);
       const reply = response && replyFromWire(response, vote.have);
       if (reply && isForLackOfRoom(reply, vote.request)) this.full.refused(peer.id);
       if (reply) onAnswer(reply, "");
@@ -127,7 +127,7 @@ export class VoteLinks {
     });
   }
 
-  #timed(peer: Peer, sinceMs: number, error: QuorumError | undefined): void {
+  #recordLatency(peer: Peer, sinceMs: number, error: QuorumError | undefined): void {
     const { clock, pauses, peers } = this.#options;
     // Unsent votes and broken connections say nothing about latency.
     if (error && (!peer.votes.up || error.code === "resource_exhausted")) {
@@ -139,14 +139,14 @@ export class VoteLinks {
     if (peers.isQuick(peer, nowMs)) pauses.observe(nowMs - sinceMs);
   }
 
-  /** Sends a hint that nobody waits for. */
+  /** Sends a one-way message, such as a COMMIT hint. */
   post(node: NodeId, vote: Vote): void {
     if (this.isLocal(node)) return this.#options.replica.handle(vote.target, vote.request, noop);
     const peer = this.#options.peers.find(node);
     peer?.votes.post(messageOf(vote, peer));
   }
 
-  /** A node sent content that does not match its checksum. */
+  /** Logs that a node sent content that does not match its checksum. */
   reportDamage(node: NodeId, target: ReplicaTarget): void {
     this.#options.log.warn("content.damaged", { node, bucket: target.bucket, path: target.path });
   }

@@ -32,13 +32,13 @@ export function dispatchVote(options: {
   const have = message.vote?.$case === "read" ? message.vote.value.have : undefined;
   checkOwnBallots(request, from);
   if (request.kind === "accept") checkContentIsWhole(request.value);
-  const isFollowed = tracer.enabled && message.traceparent !== "";
-  const span = isFollowed
+  const isTraced = tracer.enabled && message.traceparent !== "";
+  const span = isTraced
     ? tracer.start(`vote ${request.kind}`, { role: "server", parent: message.traceparent })
     : undefined;
   // Reads are not timed: they are frequent, and only ever wait for other votes.
   const sinceMs = request.kind === "read" ? undefined : clock.nowMs();
-  const tell = (answer: ReplicaReply): void => {
+  const finish = (answer: ReplicaReply): void => {
     if (answer.kind === "refused") {
       const { code, reason } = answer;
       log.debug("vote.refused", { from, vote: request.kind, code, reason, requestId: new Hex(requestId) });
@@ -48,7 +48,7 @@ export function dispatchVote(options: {
     if (span) endVote(span, answer);
     if (id !== 0) reply(replyToWire(id, answer, have));
   };
-  replica.handle(target, request, tell, span);
+  replica.handle(target, request, finish, span);
 }
 
 export function refuseVote(message: RequestMessage, error: QuorumError): ResponseMessage {

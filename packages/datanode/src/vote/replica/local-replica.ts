@@ -1,11 +1,12 @@
 /**
- * This node's replica: core's `answer()` over a disk.
+ * This node's replica: it answers votes by running core's `answer()` on stored records. Scans, repair and partition
+ * moves have classes of their own, which share its `ReplicaState`.
  *
  * A vote is decided immediately on the file's newest state, and its answer waits until that state is durable. So a
  * file's votes are decided in arrival order, one commit holds all votes of an event loop turn, and nothing that a crash
  * could undo is ever exposed. This includes reads, which wait for a record that is being committed.
  *
- * Buckets with `memory` durability are the exception, by their owner's choice: their answers do not wait.
+ * The exception is a bucket that is configured with `memory` durability: its answers do not wait.
  */
 import {
   answer,
@@ -13,11 +14,9 @@ import {
   assignmentAt,
   type Ballot,
   type BucketId,
-  bucketId,
   type KnownMarks,
   layoutNumberAt,
   noop,
-  partitionCountOf,
   QuorumError,
   reasonOf,
   type Register,
@@ -34,9 +33,9 @@ import { nameOf } from "../../store/records/file-name.js";
 import type { FileState } from "../../store/records/file-state.js";
 import type { Floors } from "../../store/records/floors.js";
 import type { InspectedCopy, ReplicaTarget } from "../../store/records/messages.js";
-import { dropRows } from "../../store/records/partition-drop.js";
 import { EarlyVotes } from "./early-votes.js";
 import { RecentMarks } from "./recent-marks.js";
+import { ReplicaPartitions } from "./replica-partitions.js";
 import { ReplicaRepair } from "./replica-repair.js";
 import { ReplicaScans, type ReplicaScansOptions } from "./replica-scans.js";
 import { ReplicaState, type ReplicaStateOptions } from "./replica-state.js";
@@ -53,6 +52,7 @@ const corrupt: ReplicaReply = Object.freeze({ kind: "corrupt" });
 export class LocalReplica {
   readonly scans: ReplicaScans;
   readonly repair: ReplicaRepair;
+  readonly partitions: ReplicaPartitions;
   readonly #options: LocalReplicaOptions;
   readonly #state: ReplicaState;
   readonly #recentMarks = new RecentMarks();
@@ -67,6 +67,7 @@ export class LocalReplica {
     this.#admission = new VoteAdmission({ ...options, batches: this.#state.batches });
     this.scans = new ReplicaScans(this.#state, options);
     this.repair = new ReplicaRepair(this.#state, options.log);
+    this.partitions = new ReplicaPartitions(this.#state, options);
   }
 
   /** How often a damaged record or content was encountered since the start. */
@@ -74,7 +75,7 @@ export class LocalReplica {
     return this.#state.damageCount;
   }
 
-  /** Records held; constant time. */
+  /** Number of stored records. Takes constant time. */
   get recordCount(): number {
     return this.#state.files.records.count();
   }
@@ -121,7 +122,7 @@ export class LocalReplica {
     const logged = target.isMove ? undefined : this.#options.changeLog?.append(file, before);
     if (logged) this.#state.write(file, [logged]);
     if (step.store && request.kind === "accept" && request.followsChosen) this.#recentMarks.note(name, request.value);
-    if (file.lastBatch === undefined || this.#isShownAtOnce(file)) return reply(step.reply);
+    if (file.lastBatch === undefined || this.#answersBeforeCommit(file)) return reply(step.reply);
     const commit = span?.child("disk commit");
     this.#state.batches.onEnd(file.lastBatch, (failure) => {
       commit?.end(failure);
@@ -148,7 +149,7 @@ export class LocalReplica {
     }
     const file = this.#state.fileOf(bucket, path);
     const copy = this.#copyOf(file);
-    if (file.lastBatch !== undefined && !this.#isShownAtOnce(file)) await this.#state.batches.settled();
+    if (file.lastBatch !== undefined && !this.#answersBeforeCommit(file)) await this.#state.batches.settled();
     return copy;
   }
 
@@ -206,7 +207,8 @@ export class LocalReplica {
   }
 
   /**
-   * The floors of partitions. They cover every record erased before the call, which a finished survey may have missed.
+   * The floors of these partitions. They cover every record erased before the call, including those that a scan has
+   * missed.
    *
    * @returns undefined for a partition whose floor is damaged
    * @throws QuorumError `unavailable`: the disk failed
@@ -216,61 +218,11 @@ export class LocalReplica {
     return new Map([...partitions].map((partition) => [partition, this.#state.floors.of(partition)]));
   }
 
-  /**
-   * Deletes the records, contents, promises, floors and cached state of partitions that this node no longer holds.
-   * Resolves when that is durable, or early, with data left, if `signal` is aborted.
-   *
-   * @param options.pause called between commits, each of a few hundred rows
-   * @throws QuorumError `unavailable`: the disk failed
-   */
-  async dropPartitions(
-    partitions: ReadonlySet<number>,
-    options: { readonly signal: AbortSignal; readonly pause: () => Promise<void> },
-  ): Promise<void> {
-    const { context, disk, clock } = this.#options;
-    for (const partition of partitions)
-      assert(!context.holds(partition), "a partition is dropped only when this node no longer holds it");
-    // Wait for earlier votes. No new ones are accepted for these partitions.
-    await this.#state.batches.settled();
-    const partitionCount = partitionCountOf(context.layout());
-    await dropRows({ disk, clock, files: this.#state.files, partitionCount, partitions, ...options });
-    if (options.signal.aborted) return;
-    await disk.commit(this.#state.floors.drop(partitions));
-    this.#state.floors.onDropped(partitions);
-    this.#state.files.forget(partitions);
-    this.#state.erasures.forget(partitions);
-    this.#state.committed.deleteWhere((_ballot, name) => partitions.has(this.#partitionOfName(name)));
-    this.#options.changes?.emptied(partitions);
-  }
-
-  /**
-   * Raises partition floors to those of other replicas. Call it after copying their records, because a file without a
-   * record rejects votes below the floor. Resolves when durable.
-   *
-   * @throws QuorumError `unavailable`: the disk failed
-   */
-  async raiseFloors(floors: ReadonlyMap<number, number>): Promise<void> {
-    const higher = [...floors].filter(([partition, floor]) => floor > (this.#state.floors.of(partition) ?? floor));
-    if (higher.length === 0) return;
-    const highest = Math.max(...higher.map(([, floor]) => floor));
-    const writes = higher.map(([partition, floor]) => this.#state.floors.raise(partition, floor));
-    await this.#options.disk.commit([...writes, ...this.#state.ceiling.cover(highest)]);
-    for (const [partition, floor] of higher) {
-      this.#state.erasures.noteAny(partition, floor);
-      this.#state.floors.onDurable(partition, floor);
-    }
-  }
-
   /** Refuses new votes and waits until accepted ones are durable. Does not close the disk. Idempotent. */
   close(): Promise<void> {
-    // A disk that has failed was reported; there is nothing left to wait for.
+    // Ignore a disk failure: it has already been reported.
     this.#closing ??= this.#state.batches.settled().catch(noop);
     return this.#closing;
-  }
-
-  #partitionOfName(name: string): number {
-    const slash = name.indexOf("/");
-    return this.#state.partitionOf(bucketId(Number(name.slice(0, slash))), name.slice(slash + 1));
   }
 
   /** Whether the sender has a newer layout of the partition. Hints are valid under any layout. */
@@ -378,7 +330,7 @@ export class LocalReplica {
   }
 
   /** Whether answers need not wait for the disk. Erasures always wait, because floors are shared by all buckets. */
-  #isShownAtOnce(file: FileState): boolean {
+  #answersBeforeCommit(file: FileState): boolean {
     return file.unsyncedFloor === undefined && this.#state.isMemoryBucket(file.bucket);
   }
 }

@@ -72,7 +72,7 @@ export function rangePageFromWire(message: RangeReadResponse, own?: RangeRows): 
 /** @throws QuorumError `invalid_argument` */
 export function rangeRequestFromWire(message: RangeReadRequest): RangeRequest {
   const { bucket, prefix, after, delimiter, limit } = message;
-  // The older versions of one file begin with its path and a NUL.
+  // In a twin bucket, the paths of a file's older versions start with the file's path and a NUL.
   checkPrefix(isTwinBucketId(bucket) && prefix.endsWith("\0") ? prefix.slice(0, -1) : prefix);
   return {
     bucket: checkBucketId(bucket),

@@ -5,13 +5,14 @@ import { ringSizeOf } from "../../store/records/recorded-value.js";
 // Tracks files that are rewritten within this many other writes. Their histories take at most 30 MB.
 const filesMax = 256;
 
-// A history starts after this many writes in a row. The ring still has them all, and most files never get this far.
+// A file counts as busy after this many writes in quick succession. Its ring still holds all of them at that point, and
+// most files never get this far.
 const busyHeat = 4;
 // Caps the heat, so a busy file keeps its history through this many consecutive pauses, such as contention back-offs.
 const heatMax = 16;
 
 interface Seen {
-  /** Rises with each write that soon follows another one, and falls with each that does not. */
+  /** How busy the file is. Rises with each write that closely follows the previous one, and falls with any other. */
   heat: number;
   history: MarkHistory | undefined;
 }

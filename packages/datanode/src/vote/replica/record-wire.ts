@@ -1,4 +1,4 @@
-/** The ACCEPT of a small file in the form in which replicas store it; see {@link RecordedValue}. */
+/** Sends a small file's ACCEPT as an encoded record, which replicas can store as it is; see {@link RecordedValue}. */
 import { Buffer } from "node:buffer";
 import {
   type Ballot,
@@ -43,7 +43,7 @@ export function recordToWire(request: ReplicaRequest): AcceptVote | undefined {
 /** @throws QuorumError `invalid_argument` */
 export function recordFromWire({ bucket, path }: File, bytes: Uint8Array, followsChosen: boolean): AcceptRequest {
   const key = recordKey(bucket, path);
-  // A copy, or the cached record would keep its whole frame in memory.
+  // Copy the bytes. Otherwise the cached record would keep its whole frame in memory.
   const copy = Buffer.allocUnsafe(bytes.length);
   copy.set(bytes);
   const record = openRecord(key, copy);

@@ -3,7 +3,7 @@ import type { BucketId, BucketStore, BucketVersioning, Layout, NodeId } from "@q
 /** What a replica needs to know about a bucket. */
 export interface ReplicaBucket {
   readonly name: string;
-  /** Being deleted: no more writes. */
+  /** The bucket is being deleted, and accepts no more writes. */
   readonly deleting: boolean;
   /** It has reached its quota. */
   readonly full?: boolean | undefined;

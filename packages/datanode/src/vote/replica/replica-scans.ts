@@ -76,7 +76,7 @@ export class ReplicaScans {
    * @throws QuorumError `unavailable`: the disk failed
    */
   async window(request: WindowRequest): Promise<Window> {
-    // As in `rangeRead`.
+    // Include writes that a memory bucket has acknowledged but not stored yet.
     if (this.#state.isMemoryBucket(request.bucket)) await this.#state.batches.settled();
     const { context } = this.#options;
     const parts = request.parts.map((part, partition) => (context.holds(partition) ? part : 0));

@@ -48,13 +48,13 @@ export class VoteAdmission {
   #refusalByBallots(request: ReplicaRequest): ReplicaReply | undefined {
     if (request.kind === "read") return undefined;
     const { context } = this.#options;
-    const stranger = !context.wasMember(request.ballot.node)
+    const nonMemberBallot = !context.wasMember(request.ballot.node)
       ? request.ballot
       : request.kind === "accept" && request.next && !context.wasMember(request.next.node)
         ? request.next
         : undefined;
-    if (!stranger) return undefined;
-    return refused("permission_denied", `node ${stranger.node} of the ballot is not a member of this cluster`);
+    if (!nonMemberBallot) return undefined;
+    return refused("permission_denied", `node ${nonMemberBallot.node} of the ballot is not a member of this cluster`);
   }
 
   #refusalByBucket(target: ReplicaTarget, request: ReplicaRequest): ReplicaReply | undefined {

@@ -7,7 +7,7 @@ import { rangeEntryToWire } from "./range-wire.js";
 /** This many records take about 100 ms to read. The tallies and rows of more would not fit in one message. */
 const windowLimitMax = 65_536;
 
-/** More than any layout has, and little enough that a window's tallies fit into one message. */
+/** More than any layout has, and few enough that a window's tallies fit into one message. */
 const partitionsMax = 65_536;
 
 /** @throws QuorumError `invalid_argument`, if the message breaks any limit */

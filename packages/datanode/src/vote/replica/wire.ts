@@ -52,7 +52,7 @@ const corrupt: ResponseMessage["reply"] = Object.freeze({ $case: "corrupt", valu
 const okReply: ReplicaReply = Object.freeze({ kind: "ok" });
 const corruptReply: ReplicaReply = Object.freeze({ kind: "corrupt" });
 
-/** @param have for a read: the ballot of a value that the asker holds, so that it need not be repeated */
+/** @param have for a read: the ballot of a value that the caller already has, so that the reply can omit it */
 export function requestToWire(envelope: VoteEnvelope, have?: Ballot): RequestMessage {
   const { id, target, request, requestId, traceparent = "" } = envelope;
   const vote = voteToWire(request, have, envelope.asRecord ? recordToWire(request) : undefined);
@@ -67,7 +67,7 @@ export function requestFromWire(message: RequestMessage): VoteEnvelope {
   return { id, target, request: voteFromWire(target, message.vote), requestId: checkRequestId(message.requestId) };
 }
 
-/** @param have the ballot of a value that the asker holds */
+/** @param have the ballot of a value that the caller already has */
 export function replyToWire(id: number, reply: ReplicaReply, have?: Ballot): ResponseMessage {
   return { id, reply: replyMessage(reply, have) };
 }

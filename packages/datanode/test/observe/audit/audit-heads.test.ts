@@ -10,9 +10,9 @@ function fixture() {
   const told: RecordAuditHeadRequest[] = [];
   const removed: number[] = [];
   const audit = {
-    stand: { log: "0a".repeat(16), entries: 5, hash: "0b".repeat(32) },
+    position: { log: "0a".repeat(16), entries: 5, hash: "0b".repeat(32) },
     expired: 0,
-    turn: () => undefined,
+    rotateIfIdle: () => undefined,
     removeExpired: async (entries: number) => void removed.push(entries),
   };
   const superNode = { isUp: true };
@@ -30,7 +30,7 @@ test("the log's head is reported to the SuperNode every 10 seconds if it has cha
   await clock.pass(30_000);
   expect(told).toHaveLength(1);
   expect(told[0]?.head).toMatchObject({ node: 2, entries: 5, hash: Buffer.alloc(32, 0x0b) });
-  audit.stand = { ...audit.stand, entries: 6, hash: "0c".repeat(32) };
+  audit.position = { ...audit.position, entries: 6, hash: "0c".repeat(32) };
   await clock.pass(10_000);
   expect(told.map(({ head }) => head?.entries)).toEqual([5, 6]);
   await heads.close();

@@ -52,7 +52,7 @@ const entry = (number: number): string => `{"at":${number}}`;
 test("no files are created if nothing is recorded", async () => {
   const audit = await open();
   await audit.close();
-  expect(audit.stand).toBeUndefined();
+  expect(audit.position).toBeUndefined();
   expect(readdirSync(root)).toEqual([]);
 });
 
@@ -62,12 +62,12 @@ test("entries reach the disk promptly, and the chain continues after a restart",
   first.append(entry(2));
   await clock.pass(500);
   await first.flush();
-  expect(first.stand?.entries).toBe(2);
+  expect(first.position?.entries).toBe(2);
   expect(readFileSync(join(directory, "audit-000000000000000.log"), "utf8")).toContain(`${entry(1)}\n${entry(2)}\n`);
   await first.close();
 
   const second = await open();
-  expect(second.stand).toEqual(first.stand);
+  expect(second.position).toEqual(first.position);
   second.append(entry(3));
   await second.flush();
   expect(await linesOf(second)).toEqual([entry(1), entry(2), entry(3)]);
@@ -103,7 +103,7 @@ test("a partly written last block is discarded even if its seal is present", asy
   const path = join(directory, "audit-000000000000000.log");
   writeFileSync(path, readFileSync(path, "latin1").replace(entry(2), "\0".repeat(entry(2).length)), "latin1");
   const second = await open();
-  expect(second.stand?.entries).toBe(1);
+  expect(second.position?.entries).toBe(1);
 });
 
 test("an edit in the middle is left in place for verification to find", async () => {
@@ -141,7 +141,7 @@ test("an idle log starts a new file, so that the old one can expire", async () =
   await audit.flush();
   for (let day = 0; day < 4; day += 1) {
     await clock.pass(dayMs + 1);
-    audit.turn();
+    audit.rotateIfIdle();
     await audit.flush();
   }
   expect(audit.expired).toBe(1);
@@ -165,7 +165,7 @@ test("while the disk fails, audited operations are refused and pending entries a
   audit.append(entry(2));
   await audit.flush();
   expect(audit.refusal).toBe("no space left on device");
-  expect(audit.stand?.entries).toBe(1);
+  expect(audit.position?.entries).toBe(1);
   audit.append(entry(3));
   audit.appendIfRoom(entry(4));
   isFull = false;

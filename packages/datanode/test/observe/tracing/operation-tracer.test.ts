@@ -105,7 +105,7 @@ describe("operation trace", () => {
   });
 });
 
-describe("steps", () => {
+describe("trace steps", () => {
   it("are recorded up to a limit, with a count of those omitted", () => {
     const steps = new TraceSteps(new StepClock());
     for (let index = 0; index < 300; index += 1) steps.add(TraceKind.TRACE_KIND_ASKED, { node: index });

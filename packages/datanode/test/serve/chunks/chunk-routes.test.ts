@@ -158,7 +158,7 @@ async function until(_what: string, condition: () => boolean): Promise<void> {
 
 /** Expects no stored files, no reserved bytes and no waiting writers. */
 async function expectNothingLeft({ node }: Server): Promise<void> {
-  await until("everything was given back", () => node.store.incomingBytes === 0 && node.store.waitingWrites === 0);
+  await until("all resources are released", () => node.store.incomingBytes === 0 && node.store.waitingWrites === 0);
   expect(node.files.places).toEqual([]);
   expect(node.store.usage().chunks).toBe(0);
   expect(node.failures).toEqual([]);
@@ -227,7 +227,7 @@ describe("WriteChunk and ReadChunk", () => {
     ["an empty message", (writer) => void writer.stream.write({ part: undefined })],
     ["nothing at all", (writer) => writer.stream.end()],
     [
-      "bytes before there is room",
+      "bytes before the server says proceed",
       (writer) => {
         writer.stream.write(headerOf(bytesOf(1, 1000)));
         writer.stream.write(dataOf(bytesOf(1, 1000)));
@@ -340,7 +340,7 @@ describe.each([
     writer.stream.write(headerOf(bytesOf(1, 4 * 1024 * kib)));
     await writer.step();
     writer.stream.write(dataOf(bytesOf(1, pieceBytes)));
-    await until("room was set aside", () => server.node.store.incomingBytes > 0);
+    await until("buffer space is reserved", () => server.node.store.incomingBytes > 0);
     writer.stream.cancel();
     await expectNothingLeft(server);
   });
@@ -374,7 +374,7 @@ describe.each([
     for (let at = 0; at < bytes.length; at += 64 * kib) {
       await server.node.clock.pass(20_000);
       writer.stream.write(dataOf(bytes.subarray(at, at + 64 * kib)));
-      await until("the block came", () => server.node.files.space().freeBytes <= 2 ** 40 - at);
+      await until("the block has arrived", () => server.node.files.space().freeBytes <= 2 ** 40 - at);
       await settle();
     }
     expect(await writer.ended).toBeUndefined();
@@ -441,7 +441,7 @@ describe("stalled callers", () => {
     const mute = channel.duplex(ChunkServiceService.readChunk, {});
     const idle = new Writer(channel);
     await read(channel);
-    await until("both are waited for", () => server.node.clock.timers >= 3);
+    await until("the server is waiting for both callers", () => server.node.clock.timers >= 3);
     await server.node.clock.pass(31_000);
     expect(await idle.ended).toMatchObject({ code: "unavailable" });
     expect(await new Promise((resolve) => mute.onEnd(resolve))).toMatchObject({ code: "unavailable" });
@@ -468,7 +468,7 @@ describe("stalled callers", () => {
       return stream;
     });
     let before = -1;
-    await until("nothing moves", () => {
+    await until("the transfer has stalled", () => {
       const moved = readBytes !== before;
       before = readBytes;
       return !moved && readBytes > 0;
@@ -557,15 +557,15 @@ describe("stalled callers", () => {
     for (const [index, writer] of waiting.entries()) {
       writer.stream.write(headerOf(bytes, { index: 100 + index }));
     }
-    await until("all wait", () => server.node.store.waitingWrites === 100);
+    await until("all writers are queued", () => server.node.store.waitingWrites === 100);
     for (const writer of waiting) writer.stream.cancel();
-    await until("nobody waits", () => server.node.store.waitingWrites === 0);
+    await until("the queue is empty", () => server.node.store.waitingWrites === 0);
     for (const writer of holding) writer.stream.cancel();
     await expectNothingLeft(server);
   });
 });
 
-describe("bad disks", () => {
+describe("disk failures", () => {
   test("ENOSPC while writing fails as resource_exhausted, and the node keeps running", async () => {
     const files = new MemoryContentFiles({ totalBytes: 8 * 1024 * kib });
     const server = await serve({ files });
@@ -636,7 +636,7 @@ test("at most sixteen concurrent reads get large pieces", async () => {
     override async read(place: string, offset: number, target: Uint8Array) {
       if (offset === 0) {
         firstPiecesKib.push(target.length / kib);
-        await until("all reads are under way", () => firstPiecesKib.length === readers);
+        await until("all reads have started", () => firstPiecesKib.length === readers);
       }
       return super.read(place, offset, target);
     }

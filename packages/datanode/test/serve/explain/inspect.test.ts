@@ -58,7 +58,7 @@ describe("inspecting a file on a replica", () => {
 
   test.each([
     ["an older layout", { layout: () => ({ ...context.layout(), number: 2, replicas: 3, partitions: moved(2) }) }],
-    ["a newer layout than it can learn of", { newerLayout: async () => false }],
+    ["a newer layout that this node cannot get", { newerLayout: async () => false }],
   ] as const)("checks the layout of a caller that follows %s", async (what, changes) => {
     const { replica } = openReplica(new MemoryDisk(), { context: { ...context, ...changes } });
     const layout = what.startsWith("a newer") ? 5 : 1;
@@ -96,7 +96,7 @@ function moved(number: number) {
   return (context.layout()?.partitions ?? []).map((partition) => ({ ...partition, layout: number }));
 }
 
-describe("a copy on the wire", () => {
+describe("encoding a replica's copy", () => {
   const stateOf = (parts: Partial<ReplicaState>): InspectedCopy => ({
     kind: "readable",
     state: {

@@ -39,6 +39,6 @@ test.each([
     true,
     CopyState.COPY_STATE_GOOD,
   ],
-] as const)("%s", async (_, groups, isSynced, expected) => {
+] as const)("reports the state of the copy on %s", async (_, groups, isSynced, expected) => {
   expect(await stateWith(groups, isSynced)).toBe(expected);
 });

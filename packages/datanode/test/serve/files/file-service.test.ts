@@ -91,21 +91,21 @@ describe("file service (N=3 R=2 W=2)", () => {
     ["path of 1,025 bytes", (files) => files.put("x".repeat(1025), "")],
     ["bucket name with capitals", (files) => files.get("a", "Files")],
     ["content above the limit", (files) => files.put("a", "x".repeat(inlineBytesMax + 1))],
-    ["etag of another content", (files) => files.put("a", "x", { etag: etagOf("y") })],
+    ["etag that does not match the content", (files) => files.put("a", "x", { etag: etagOf("y") })],
     ["request id of 15 bytes", (files) => files.put("a", "x", { requestId: new Uint8Array(15) })],
-    ["repeated without a request id", (files) => files.put("a", "x", { mayHaveRun: true })],
+    ["a retry without a request id", (files) => files.put("a", "x", { mayHaveRun: true })],
     ["if_version 0", (files) => files.put("a", "x", { condition: { $case: "ifVersion", value: 0 } })],
     [
       "if_match of 5 bytes",
       (files) => files.put("a", "x", { condition: { $case: "ifMatch", value: new Uint8Array(5) } }),
     ],
-    ["delete if absent", (files) => files.delete("a", { condition: { $case: "ifAbsent", value: true } })],
+    ["a delete with if_absent", (files) => files.delete("a", { condition: { $case: "ifAbsent", value: true } })],
     [
       "129 attributes",
       (files) => files.put("a", "", { attributes: new Map(Array.from({ length: 129 }, (_, i) => [`${i}`, ""])) }),
     ],
     ["attributes of 17 KiB", (files) => files.put("a", "", { attributes: new Map([["a", "x".repeat(17 * 1024)]]) })],
-    ["page of 10,001", (files) => files.list({ limit: 10_001 })],
+    ["a list limit of 10,001", (files) => files.list({ limit: 10_001 })],
   ];
   it.each(refused)("refused with invalid_argument: %s", async (_name, operation) => {
     cluster = await SmallCluster.start();

@@ -4,7 +4,7 @@ import { QuorumError } from "@quorumfs/core";
 import { finished } from "../../../src/serve/large-files/current-file.js";
 import type { Done } from "../../../src/vote/coordinator/operations.js";
 
-describe("an operation as a promise", () => {
+describe("wrapping an operation in a promise", () => {
   it("leaves no listener on the signal, whether it ends at once, later or with an error", async () => {
     const { signal } = new AbortController();
     const failure = new QuorumError({ code: "unavailable", message: "no" });

@@ -146,20 +146,23 @@ describe("an invalid manifest fails as invalid_argument, without effect", () => 
   const mutation = request({}).mutation;
 
   const cases: readonly (readonly [string, object])[] = [
-    ["damaged on the way", { manifest: damaged }],
+    ["a manifest that was damaged in transit", { manifest: damaged }],
     ["cut", { manifest: encodeManifest(whole).subarray(0, 3) }],
-    ["of another size than the file", { size: bytes.length + 1 }],
-    ["above 1 MiB", { manifest: new Uint8Array(2 ** 20 + 1) }],
+    ["a manifest whose size differs from the file's", { size: bytes.length + 1 }],
+    ["a manifest above 1 MiB", { manifest: new Uint8Array(2 ** 20 + 1) }],
     [
-      "of a file that fits into its record",
+      "a manifest for a file small enough to be inline",
       { manifest: encodeManifest({ ...whole, extents: [extentOf(1, more)] }), size: 1000 },
     ],
-    ["without extents", { manifest: encodeManifest({ ...whole, extents: [] }) }],
-    ["with content beside it", { content: new Uint8Array(1) }],
-    ["without the SHA-256 of the file", { etag: new Uint8Array(0) }],
-    ["without a request id", { mutation: { ...mutation, requestId: new Uint8Array(0) } }],
-    ["of an upload with another id", { mutation: { ...mutation, requestId: upload(2) } }],
-    ["with 129 attributes", { attributes: new Map(Array.from({ length: 129 }, (_, index) => [`${index}`, ""])) }],
+    ["a manifest without extents", { manifest: encodeManifest({ ...whole, extents: [] }) }],
+    ["a manifest together with inline content", { content: new Uint8Array(1) }],
+    ["a manifest without the file's SHA-256", { etag: new Uint8Array(0) }],
+    ["a manifest without a request id", { mutation: { ...mutation, requestId: new Uint8Array(0) } }],
+    ["a manifest for another request's upload", { mutation: { ...mutation, requestId: upload(2) } }],
+    [
+      "a manifest with 129 attributes",
+      { attributes: new Map(Array.from({ length: 129 }, (_, index) => [`${index}`, ""])) },
+    ],
   ];
   test.each(cases)("%s", async (_name, change) => {
     await start();
@@ -287,11 +290,17 @@ describe("manifests in pages (N=3 R=2 W=2)", () => {
   });
 
   const nonsense: readonly (readonly [string, Uint8Array])[] = [
-    ["pages that are no manifest", noise(300, 5)],
-    ["pages of another size than the file", encodeManifest({ extents: [extentOf(1, more)], hashState })],
-    ["pages of another upload's chunks", encodeManifest({ extents: [{ ...extentOf(2, bytes) }], hashState })],
+    ["pages that cannot be decoded", noise(300, 5)],
     [
-      "pages that have pages",
+      "pages whose extents do not add up to the file's size",
+      encodeManifest({ extents: [extentOf(1, more)], hashState }),
+    ],
+    [
+      "pages that reference another upload's chunks",
+      encodeManifest({ extents: [{ ...extentOf(2, bytes) }], hashState }),
+    ],
+    [
+      "nested pages",
       encodeManifest({ extents: [], pages: { ...extentOf(1, bytes), first: firstPageIndex }, hashState }),
     ],
   ];

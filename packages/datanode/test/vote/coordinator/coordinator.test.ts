@@ -94,7 +94,7 @@ describe("coordinator (N=3 R=2 W=2)", () => {
     return frames;
   }
 
-  it("the second write to a file by one node takes one round, and no hint if all have voted", async () => {
+  it("the second write to a file by one node takes one round, and sends no commit hint if all have voted", async () => {
     cluster = await SmallCluster.start();
     await cluster.files(0).put("a", "1");
     await settle();
@@ -130,7 +130,7 @@ describe("coordinator (N=3 R=2 W=2)", () => {
     expect(asked.size).toBe(1);
   });
 
-  it("a read whose first choice does not answer turns to the other one", async () => {
+  it("a read asks the other peer if the first one does not answer", async () => {
     cluster = await SmallCluster.start();
     await cluster.files(0).put("a", "1");
     await settle();

@@ -213,7 +213,7 @@ describe.each([
   test.each([
     ["in its record", "records", 100],
     ["in its own row", "contents", 5000],
-  ])("a flipped bit in content %s: an ordinary round brings it back", async (_where, table, size) => {
+  ])("a flipped bit in content %s: an ordinary round restores the content", async (_where, table, size) => {
     const replicas = start();
     await replicas.askAll(accept(3, valueOf(3, "x".repeat(size))));
     replicas.flip(table, -5);
@@ -271,7 +271,7 @@ describe.each([
     expect(await replicas.repair.repair(file)).toBe("repaired");
   });
 
-  test("a record that is damaged on disk but still cached is repaired with its known state", async () => {
+  test("a record that is damaged on disk is repaired from its cached state", async () => {
     const replicas = start();
     await replicas.askAll(accept(3));
     await ask(replicas.replica(0), "a", read);

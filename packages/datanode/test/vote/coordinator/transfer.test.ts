@@ -31,7 +31,7 @@ async function promising({ ballot, place }: Settled): Promise<readonly number[]>
 }
 
 describe("settling a file that is moving to another group", () => {
-  test("W = N, one old node lost: a transfer round needs W of the new group only", async () => {
+  test("a transfer round needs only the new group's votes, so it survives a lost old node with W = N", async () => {
     await startMoving();
     group.kill(3);
     const ordinary = watch(group.settle("a", { bucket: "strict" }));

@@ -305,7 +305,7 @@ describe("a flipped bit in a row's key", () => {
     ["of the path", 7, 1],
     ["that makes it invalid UTF-8", 9, 0x80],
     ["of the bucket", 2, 4],
-  ])("%s: the record is put back, and nothing is left where it was", async (_what, byte, mask) => {
+  ])("%s: the record is moved back to its key, and the misplaced row is deleted", async (_what, byte, mask) => {
     const disk = await store.reopen();
     const first = openReplica(disk);
     await ask(first.replica, path, accept(3, valueOf(3, "x".repeat(5000))));
@@ -323,7 +323,7 @@ describe("a flipped bit in a row's key", () => {
     expect(await ask(openReplica(disk).replica, path, read)).toMatchObject({ accepted: ballot(3) });
   });
 
-  test("until it is put back, the record still votes under its own name", async () => {
+  test("votes find a misplaced record even before it is moved back", async () => {
     const first = openReplica(await store.reopen());
     await ask(first.replica, path, accept(3));
     await ask(first.replica, path, prepare(9));
@@ -340,7 +340,7 @@ describe("a flipped bit in a row's key", () => {
     }
   });
 
-  test("a promise is put back, too", async () => {
+  test("a misplaced promise is moved back too", async () => {
     const disk = await store.reopen();
     const first = openReplica(disk);
     await ask(first.replica, path, accept(3));

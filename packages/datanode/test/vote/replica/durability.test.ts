@@ -54,8 +54,8 @@ describe("nothing that a crash could undo is exposed", () => {
     ["a read of the content", readContent],
     ["a prepare that is refused", prepare(1)],
     ["an accept that is refused", accept(1)],
-    ["an accept again", accept(2)],
-    ["an erasure of something else", { kind: "erase", ballot: ballot(1) }],
+    ["a repeated accept", accept(2)],
+    ["an erasure at another ballot", { kind: "erase", ballot: ballot(1) }],
   ];
 
   test.each(cases)("%s waits until a pending accept is durable", async (label, request) => {

@@ -10,7 +10,7 @@ describe("erasures", () => {
     expect([erasures.highestOf(file("a")), erasures.highestOf(file("b"))]).toEqual([7, 0]);
   });
 
-  test("from before the start apply to every file of the partition", () => {
+  test("apply to every file of the partition if they happened before startup", () => {
     const erasures = new Erasures();
     erasures.noteAny(1, 9);
     erasures.note(file("a"), 7);

@@ -69,13 +69,13 @@ beforeEach(() => {
   replica = openReplica(disk, { context: cluster.context }).replica;
 });
 
-describe("a vote and the layout", () => {
+describe("layout checks of votes", () => {
   test("a vote under an older layout is rejected as stale", async () => {
     cluster.follow(2);
     expect(await ask(replica, path, prepare(1))).toEqual({ kind: "stale_layout", layout: 2 });
   });
 
-  test("a vote under a newer layout waits for it, and is decided on the file's state then", async () => {
+  test("a vote under a newer layout waits for it, and is decided on the file's state at that time", async () => {
     const early: ReplicaReply[] = [];
     replica.handle({ bucket: files, path, layout: 2 }, prepare(5), (reply) => early.push(reply));
     await ask(replica, path, accept(7));
@@ -139,7 +139,7 @@ describe("a vote and the layout", () => {
   });
 });
 
-describe("a page of a listing and the layout", () => {
+describe("layout checks of listing pages", () => {
   test("a page is served only under the caller's layout", async () => {
     cluster.follow(2);
     await expect(checkRangeLayout(cluster.context, 2)).resolves.toBeUndefined();
@@ -172,11 +172,11 @@ describe("dropping partitions", () => {
     await ask(replica, "b".repeat(3), accept(4));
     await ask(replica, promisedOnly, prepare(9));
     await ask(replica, other, accept(5, valueOf(5, "c".repeat(4000))));
-    await replica.raiseFloors(new Map([[partition, 2]]));
+    await replica.partitions.raiseFloors(new Map([[partition, 2]]));
   });
 
   const drop = (...partitions: readonly number[]) =>
-    replica.dropPartitions(new Set(partitions), { signal: never, pause: () => Promise.resolve() });
+    replica.partitions.drop(new Set(partitions), { signal: never, pause: () => Promise.resolve() });
 
   test("deletes their records, contents, promises, floors and hints, and keeps the rest", async () => {
     cluster.notHeld.add(partition);
@@ -208,7 +208,7 @@ describe("dropping partitions", () => {
     cluster.notHeld.add(partition);
     const stop = new AbortController();
     stop.abort();
-    await replica.dropPartitions(new Set([partition]), { signal: stop.signal, pause: () => Promise.resolve() });
+    await replica.partitions.drop(new Set([partition]), { signal: stop.signal, pause: () => Promise.resolve() });
     expect(disk.table("floors").count()).toBe(1);
     await drop(partition);
     expect(disk.table("floors").count()).toBe(0);
@@ -225,7 +225,7 @@ describe("dropping partitions", () => {
   });
 
   test("a floor copied from others blocks lower votes on files without a record, also after a restart", async () => {
-    await replica.raiseFloors(
+    await replica.partitions.raiseFloors(
       new Map([
         [partition, 7],
         [partitionOf(files, other), 0],

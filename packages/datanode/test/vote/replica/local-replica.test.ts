@@ -40,7 +40,7 @@ describe("votes", () => {
     });
   });
 
-  test("prepare, accept, read: the value comes back, its content only when it is asked for", async () => {
+  test("read: returns the accepted value, with its content only on request", async () => {
     const { replica } = openReplica(await store.reopen());
     expect(await ask(replica, "a/b", prepare(1))).toMatchObject({ kind: "state", accepted: zeroBallot });
     expect(await ask(replica, "a/b", accept(1))).toEqual({ kind: "ok" });

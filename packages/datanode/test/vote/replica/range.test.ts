@@ -61,7 +61,7 @@ describe("range read", () => {
     );
   });
 
-  test("an entry has everything but content and ring", async () => {
+  test("an entry omits only the value's content and ring", async () => {
     const { replica } = openReplica(await store.reopen());
     await ask(replica, "a", accept(4));
     await ask(replica, "a", { kind: "commit", ballot: ballot(4) });

@@ -65,7 +65,7 @@ describe("an ACCEPT sent as an encoded record", () => {
     ["a version above its ballot", recordOf(value, ballot(4))],
     ["a fractional ballot", recordOf(value, ballot(5.5))],
     ["a ballot without a node", recordOf(value, ballot(6, 0))],
-    ["no time", recordOf({ ...value, modifiedAtMs: NaN })],
+    ["an invalid timestamp", recordOf({ ...value, modifiedAtMs: NaN })],
     ["a negative mark", recordOf({ ...value, ring: [mark(-1)] })],
     ["nine marks", recordOf({ ...value, ring: Array.from({ length: 9 }, () => mark(1)) })],
     ["oversized attributes", recordOf({ ...value, attributes: new Map([["a", "x".repeat(60_000)]]) })],

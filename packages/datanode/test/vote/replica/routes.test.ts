@@ -178,9 +178,9 @@ describe("callers", () => {
   const strangers: [string, Record<string, string>, string][] = [
     ["a client", {}, "permission_denied"],
     ["another cluster's node", { ...member, "quorumfs-cluster": "other" }, "permission_denied"],
-    ["no member", { ...member, "quorumfs-node": "9" }, "permission_denied"],
-    ["no number", { ...member, "quorumfs-node": "two" }, "permission_denied"],
-    ["no node", { "quorumfs-cluster": "test-cluster" }, "permission_denied"],
+    ["a node that is not a member", { ...member, "quorumfs-node": "9" }, "permission_denied"],
+    ["a caller whose node id is not a number", { ...member, "quorumfs-node": "two" }, "permission_denied"],
+    ["a caller without a node id", { "quorumfs-cluster": "test-cluster" }, "permission_denied"],
   ];
   const rangeRequest = { bucket: 1, prefix: "", after: "", delimiter: "", limit: 10, layout: 1 };
   const windowRequest: ScanWindowRequest = {

@@ -74,7 +74,7 @@ async function put(replica: LocalReplica, path: string, counter: number, content
   await ask(replica, path, accept(counter, valueOf(counter, content)));
 }
 
-describe("window", () => {
+describe("scanning a window of records for a state query", () => {
   test("rows, counts and digests match the selected files for any prefix, range, sizes and partitions", async () => {
     const stored = fc.uniqueArray(
       fc.record({ path: paths, size: fc.integer({ min: 0, max: 3 }), isDeleted: fc.boolean() }),

@@ -138,10 +138,10 @@ describe("a reader that has the value already", () => {
   });
 
   test.each([
-    ["is sent nothing of it again", withoutContent(valueOf(5)), undefined],
-    ["is sent nothing of a tombstone", tombstoneOf(5), undefined],
-    ["is sent the content that it asked for", valueOf(5), "inline"],
-    ["is sent the manifest that it asked for", manifest, "manifest"],
+    ["does not get the value again", withoutContent(valueOf(5)), undefined],
+    ["does not get a tombstone again", tombstoneOf(5), undefined],
+    ["still gets the content that it asked for", valueOf(5), "inline"],
+    ["still gets the manifest that it asked for", manifest, "manifest"],
   ])("%s", (_name, value, expected) => {
     const { reply } = replyToWire(1, stateOf(value), ballot(5));
     expect(reply?.$case === "state" && reply.value.value?.content?.$case).toBe(expected);
@@ -202,17 +202,17 @@ describe("malformed requests are rejected", () => {
     ["a value newer than its ballot", withValue({ version: ballot(6) })],
     ["a value without content", withValue({ content: { kind: "omitted" } })],
     ["an etag of 31 bytes", withValue({ etag: new Uint8Array(31) })],
-    ["a size that is not the content's", withValue({ size: 4 })],
+    ["a size that differs from the content's", withValue({ size: 4 })],
     ["content above the limit", withVote(accept(5, valueOf(5, new Uint8Array(128 * 1024 + 1))))],
     ["a manifest above the limit", withValue(manifestOf(2 ** 20 + 1, 2 ** 30))],
-    ["a manifest of what fits into a record", withValue(manifestOf(100, 128 * 1024))],
+    ["a manifest for a small file", withValue(manifestOf(100, 128 * 1024))],
     ["a tombstone with a size", withVote(accept(5, { ...tombstoneOf(5), size: 1 }))],
     ["a tombstone with an etag", withVote(accept(5, { ...tombstoneOf(5), etag: new Uint8Array(32) }))],
     [
       "a tombstone with content",
       withVote(accept(5, { ...tombstoneOf(5), content: { kind: "inline", bytes: new Uint8Array(0) } })),
     ],
-    ["a ring of nine", withValue({ ring: new Array(9).fill(mark) as Value["ring"] })],
+    ["a ring of nine requests", withValue({ ring: new Array(9).fill(mark) as Value["ring"] })],
     ["a ring with a short id", withValue({ ring: [{ requestId: new Uint8Array(3), counter: 1 }] })],
     ["129 attributes", withValue({ attributes: attributesOf(129, 1) })],
     ["attributes of more than 16 KiB", withValue({ attributes: attributesOf(17, 1000) })],

@@ -19,7 +19,7 @@ import { bulkPaths, bulkProtocol, BulkStream } from "./bulk-stream.js";
 import { FramedSocket, type FrameHandler, type FrameKind, frameKinds } from "./framed-socket.js";
 
 /** If the server never answers on a bulk connection, calls fall back to gRPC for at least this long. */
-const distrustMs = 10_000;
+const fallbackMs = 10_000;
 
 /** The bulk connections to one server. Each carries one call at a time, and is kept for the next. */
 export class BulkClient {
@@ -29,7 +29,7 @@ export class BulkClient {
   /** The most recently used one is last. */
   readonly #idle: BulkConnection[] = [];
   #isOffered = false;
-  #distrustedUntilMs = -Infinity;
+  #fallbackUntilMs = -Infinity;
   #isClosed = false;
 
   constructor(options: ConnectOptions, contexts: TlsContexts | undefined) {
@@ -37,9 +37,9 @@ export class BulkClient {
     this.#contexts = contexts;
   }
 
-  /** The server has offered bulk connections in its answer to a gRPC call. */
+  /** Called when the server offers bulk connections in its answer to a gRPC call. */
   readonly onOffer = (): void => {
-    this.#isOffered ||= performance.now() >= this.#distrustedUntilMs;
+    this.#isOffered ||= performance.now() >= this.#fallbackUntilMs;
   };
 
   /** @returns undefined if the call has to use gRPC */
@@ -72,7 +72,7 @@ export class BulkClient {
         if (!wasRefused) return;
         // The server may have been downgraded, or be behind a proxy that speaks only HTTP/2.
         this.#isOffered = false;
-        this.#distrustedUntilMs = performance.now() + distrustMs;
+        this.#fallbackUntilMs = performance.now() + fallbackMs;
       },
     });
     this.#all.add(connection);

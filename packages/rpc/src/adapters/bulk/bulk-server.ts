@@ -18,7 +18,7 @@ import { bulkPaths, BulkStream } from "./bulk-stream.js";
 import { FramedSocket, type FrameHandler, type FrameKind, frameKinds } from "./framed-socket.js";
 
 /**
- * Much longer than the client's idle timeout, so that a client never sends a call on a connection that is being closed.
+ * The idle timeout. It is much longer than the client's, so that a client never starts a call on a closing connection.
  */
 const idleMs = 6 * bulkIdleMs;
 
@@ -30,7 +30,7 @@ const unsentAnswersMax = 1;
 
 // Shared, because a stack trace for each call would be expensive.
 const disconnected = new QuorumError({ code: "unavailable", message: "the caller has disconnected" });
-const over = new QuorumError({ code: "cancelled", message: "the call has ended" });
+const callEnded = new QuorumError({ code: "cancelled", message: "the call has ended" });
 
 interface BulkRoute {
   readonly handle: Extract<Route, { kind: "duplex" }>["handle"];
@@ -129,7 +129,7 @@ class ServedConnection implements FrameHandler {
       },
     });
     const { peer, proved } = this.#caller;
-    this.#call?.signal.abort(over);
+    this.#call?.signal.abort(callEnded);
     this.#call = call;
     try {
       route.handle(call, { peer, proved, identity: metadata, signal: call.signal });
@@ -174,7 +174,7 @@ class ServedCall extends BulkStream<unknown, unknown> implements ServedDuplex<un
   }
 
   fail(error: unknown): void {
-    if (this.isOpen) this.#finish([this.#route.detailOf(error)], over);
+    if (this.isOpen) this.#finish([this.#route.detailOf(error)], callEnded);
   }
 
   reuse(bytes: Uint8Array): void {
@@ -207,12 +207,12 @@ class ServedCall extends BulkStream<unknown, unknown> implements ServedDuplex<un
     if (!socket) return;
     this.socket = undefined;
     socket.send(frameKinds.end, status, () => {
-      this.signal.abort(over);
+      this.signal.abort(callEnded);
       this.#events.onSent();
     });
     this.#events.onEnded();
     this.settle(outcome);
-    if (outcome) this.signal.abort(over);
+    if (outcome) this.signal.abort(callEnded);
     // Discard whatever the client still sends.
     socket.resume();
   }

@@ -20,7 +20,7 @@ export function readInto(socket: Socket, reader: Reader): boolean {
     symbols.find(({ description }) => description === name),
   );
   const handle: unknown = Reflect.get(socket, "_handle");
-  // Node.js may have read some already.
+  // Pass on any bytes that Node.js has already buffered.
   const early: unknown = socket.readableLength > 0 ? socket.read() : undefined;
   if (early instanceof Uint8Array) copy(early, reader);
   if (socket.destroyed || !buffer || !callback || !generator || !takesUserBuffer(handle)) {

@@ -79,7 +79,7 @@ const mutants: readonly SystemMutant[] = [
     patches: [
       {
         file: "datanode/src/serve/large-files/retention/owner-checks.ts",
-        find: 'await this.#isDone("lapsed", (signal) => this.#options.walks.lapsed(signal));',
+        find: 'await this.#runWalk("lapsed", (signal) => this.#options.walks.lapsed(signal));',
         replace: "",
       },
     ],

@@ -71,7 +71,7 @@ export class DurabilityCheck {
       if (signal.aborted) return giveUp();
       signal.addEventListener("abort", giveUp, { once: true });
       const owner = { bucket: file.bucket.id, path: file.path };
-      for (const [node, asked] of round.questions) {
+      for (const [node, asked] of round.chunksByNode) {
         peers
           .stat(node, owner, rangesOf(asked), { renew: true, forVote: true, signal: abort })
           .then(
@@ -97,7 +97,7 @@ export interface DurabilityCheckOptions {
 }
 
 /** One chunk and the nodes that hold it. */
-interface Asked {
+interface CheckedChunk {
   readonly piece: ChunkPiece;
   readonly voters: Electorate;
   readonly holders: NodeId[];
@@ -106,10 +106,10 @@ interface Asked {
 
 /** The queries for one batch of chunks. */
 class Round {
-  readonly questions = new Map<NodeId, Asked[]>();
-  readonly #asked: readonly Asked[];
+  readonly chunksByNode = new Map<NodeId, CheckedChunk[]>();
+  readonly #asked: readonly CheckedChunk[];
   readonly #failures = new Map<NodeId, string>();
-  #open: number;
+  #notDurable: number;
   #answers = 0;
 
   constructor(options: {
@@ -124,25 +124,25 @@ class Round {
       holders: [],
       durable: false,
     }));
-    this.#open = pieces.length;
+    this.#notDurable = pieces.length;
     for (const asked of this.#asked) {
       for (const node of asked.voters.members) {
-        const others = this.questions.get(node);
+        const others = this.chunksByNode.get(node);
         if (others) others.push(asked);
-        else this.questions.set(node, [asked]);
+        else this.chunksByNode.set(node, [asked]);
       }
     }
   }
 
   get isDurable(): boolean {
-    return this.#open === 0;
+    return this.#notDurable === 0;
   }
 
   get allAnswered(): boolean {
-    return this.#answers === this.questions.size;
+    return this.#answers === this.chunksByNode.size;
   }
 
-  answered(node: NodeId, asked: readonly Asked[], states: readonly (ChunkContent | undefined)[]): void {
+  answered(node: NodeId, asked: readonly CheckedChunk[], states: readonly (ChunkContent | undefined)[]): void {
     this.#answers += 1;
     for (const [index, chunk] of asked.entries()) {
       const state = states[index];
@@ -150,7 +150,7 @@ class Round {
       chunk.holders.push(node);
       if (chunk.durable || !hasQuorum(chunk.voters, "write", (voter) => chunk.holders.includes(voter))) continue;
       chunk.durable = true;
-      this.#open -= 1;
+      this.#notDurable -= 1;
     }
   }
 
@@ -169,7 +169,7 @@ class Round {
       .map((node) => ({ node, reason: this.#failures.get(node) ?? "does not have it, or has different bytes" }));
     const why = nodes.map(({ node, reason }) => `node ${node}: ${reason}`).join("; ");
     const name = `chunk ${piece.index} of upload ${uploadName(piece.upload)}`;
-    const rest = this.#open > 1 ? `; ${this.#open} chunks are incomplete in total` : "";
+    const rest = this.#notDurable > 1 ? `; ${this.#notDurable} chunks are incomplete in total` : "";
     return new QuorumError({
       code: "unavailable",
       message: `${name} needs ${needed} replicas and has ${got} (${why})${rest}; send the missing chunks again`,
@@ -188,7 +188,7 @@ function take(pieces: Iterator<ChunkPiece, void, undefined>, count: number): rea
   return taken;
 }
 
-function rangesOf(asked: readonly Asked[]): readonly ChunkRange[] {
+function rangesOf(asked: readonly CheckedChunk[]): readonly ChunkRange[] {
   const ranges: { upload: Uint8Array; first: number; count: number }[] = [];
   for (const { piece } of asked) {
     const last = ranges.at(-1);

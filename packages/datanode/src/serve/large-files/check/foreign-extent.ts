@@ -2,8 +2,8 @@ import { type Extent, sameBytes } from "@quorumfs/core";
 import { uploadName } from "../upload-name.js";
 
 /**
- * Chunks that a new version reuses from its base version must match exactly, in size and checksum. An extent may be
- * reused in part, as when an append fills up a short last chunk.
+ * Finds an extent that a new version must not use. Chunks reused from the base version must match in size and checksum.
+ * An extent may be reused in part, as when an append fills up a short last chunk.
  *
  * @param options.own the upload of the new version
  * @param options.current the extents of the base version

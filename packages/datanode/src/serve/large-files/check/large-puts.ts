@@ -1,9 +1,9 @@
 /**
- * Puts of chunked files: check that the chunks are durable, then vote.
+ * Runs puts of chunked files: checks that the chunks are durable, then votes.
  *
  * A retry of a put that already took effect may find its chunks gone, because the file has since been overwritten. So a
- * failed check says nothing about a mutation that may have run; only its entry in the file's ring of recent requests
- * does.
+ * failed check does not prove that the put failed. Only the file's ring of recent requests can show whether it was
+ * applied.
  */
 import {
   type CancelSignal,
@@ -68,7 +68,7 @@ export class LargePuts {
       case "overtaken":
         return { ...(await this.#mutate(request, caller)), ranges: undefined };
       case "baseless":
-        return await this.#otherAttempt(request, baseless(request, verdict.currentVersion), caller);
+        return await this.#otherAttempt(request, missingBaseError(request, verdict.currentVersion), caller);
     }
   }
 
@@ -116,7 +116,7 @@ export class LargePuts {
       return { ...(await this.#mutate(request, signal)), ranges: undefined };
     }
     const mayBeUnseen = request.mayHaveRun && mayBeForgotten({ value, erased: 0, lowest: seenVersion + 1 });
-    if (mayBeUnseen) throw unknown(request, error);
+    if (mayBeUnseen) throw unknownOutcomeError(request, error);
     throw error;
   }
 }
@@ -128,7 +128,10 @@ export interface LargePutsOptions {
   readonly clock: Clock;
 }
 
-function baseless({ condition, bucket, path, mayHaveRun }: LargePutRequest, currentVersion: number): QuorumError {
+function missingBaseError(
+  { condition, bucket, path, mayHaveRun }: LargePutRequest,
+  currentVersion: number,
+): QuorumError {
   const file = `${bucket.name}/${path}`;
   if (!mayHaveRun) return conditionError({ intent: "put", condition, file, currentVersion });
   return new QuorumError({
@@ -137,7 +140,7 @@ function baseless({ condition, bucket, path, mayHaveRun }: LargePutRequest, curr
   });
 }
 
-function unknown({ bucket, path }: LargePutRequest, cause: QuorumError): QuorumError {
+function unknownOutcomeError({ bucket, path }: LargePutRequest, cause: QuorumError): QuorumError {
   return new QuorumError({
     code: "unknown_outcome",
     message:

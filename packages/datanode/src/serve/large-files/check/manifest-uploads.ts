@@ -11,8 +11,9 @@ import {
 export const extentsMax = 65_536;
 
 /**
- * Checks which uploads a mutation references. It may use its own, since the register applies it only once and so
- * decides once whether they are needed. If it is conditional on a version, it may also use that version's uploads.
+ * Checks which uploads a mutation references. A mutation may use its own upload: it is applied at most once, so that
+ * upload can never be needed again after it has been retired. If the mutation is conditional on a version, it may also
+ * use that version's uploads.
  *
  * @throws QuorumError `invalid_argument`
  */
@@ -22,18 +23,21 @@ export function checkUploads(
 ): void {
   const { extents, pages } = manifest;
   const { requestId, condition } = terms;
-  if (extents.length > extentsMax) throw unfit(`it has ${extents.length} extents; the limit is ${extentsMax}`);
+  if (extents.length > extentsMax)
+    throw invalidManifest(`it has ${extents.length} extents; the limit is ${extentsMax}`);
   for (const { upload, first, checksums } of extents) {
     if (first + checksums.length > firstPageIndex)
-      throw unfit("chunks of the file use indices that are reserved for pages");
+      throw invalidManifest("chunks of the file use indices that are reserved for pages");
     if (condition.kind === "version" || sameBytes(upload, requestId)) continue;
-    throw unfit("it has chunks of another upload than the request's, which is allowed only with if_version");
+    throw invalidManifest("it has chunks of another upload than the request's, which is allowed only with if_version");
   }
   if (!pages) return;
-  if (!sameBytes(pages.upload, requestId)) throw unfit("its pages belong to another upload than the request's");
-  if (pages.first < firstPageIndex) throw unfit(`the indices of pages must start at ${firstPageIndex} or above`);
+  if (!sameBytes(pages.upload, requestId))
+    throw invalidManifest("its pages belong to another upload than the request's");
+  if (pages.first < firstPageIndex)
+    throw invalidManifest(`the indices of pages must start at ${firstPageIndex} or above`);
 }
 
-function unfit(reason: string): QuorumError {
+function invalidManifest(reason: string): QuorumError {
   return invalidArgument(`invalid manifest: ${reason}`);
 }

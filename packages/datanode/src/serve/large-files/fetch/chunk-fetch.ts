@@ -28,7 +28,7 @@ interface Source {
 }
 
 /** Why a node could not be reached, if any failed. */
-interface Silence {
+interface FirstFailure {
   reason: unknown;
 }
 
@@ -60,8 +60,8 @@ export class ChunkFetch {
   async fetch(key: ChunkKey, options: FetchOptions): Promise<void> {
     const { signal } = options;
     let failure: QuorumError | undefined;
-    const silence: Silence = { reason: undefined };
-    for await (const source of this.#sources(key, options, silence)) {
+    const firstFailure: FirstFailure = { reason: undefined };
+    for await (const source of this.#sources(key, options, firstFailure)) {
       try {
         await this.#fetchFrom(source, key, options);
         return;
@@ -72,7 +72,7 @@ export class ChunkFetch {
     }
     if (failure) throw failure;
     // A node that did not answer may have it.
-    if (silence.reason !== undefined) throw unreachable(key, silence.reason);
+    if (firstFailure.reason !== undefined) throw unreachable(key, firstFailure.reason);
     throw new QuorumError({ code: "not_found", message: `no other DataNode has ${nameOf(key)}` });
   }
 
@@ -99,12 +99,16 @@ export class ChunkFetch {
   }
 
   /** Yields the nodes that have the chunk, with what each reports. Queries more nodes only if earlier ones fail. */
-  async *#sources(key: ChunkKey, { expected, from, signal }: FetchOptions, silence: Silence): AsyncGenerator<Source> {
+  async *#sources(
+    key: ChunkKey,
+    { expected, from, signal }: FetchOptions,
+    firstFailure: FirstFailure,
+  ): AsyncGenerator<Source> {
     if (from !== undefined && expected) yield { node: from, content: expected };
     const others = (nodes: readonly NodeId[]) => nodes.filter((node) => !this.#isLocal(node) && node !== from);
     for (const nodes of [this.#places.nearestFirst(key), this.#places.elsewhere(key)]) {
       const { found, failure } = await this.#ask(others(nodes), key, signal);
-      silence.reason ??= failure;
+      firstFailure.reason ??= failure;
       for (const source of found) if (!expected || isSame(source.content, expected)) yield source;
     }
   }

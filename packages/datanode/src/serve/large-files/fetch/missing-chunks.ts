@@ -5,8 +5,8 @@ import type { ChunkFetch } from "./chunk-fetch.js";
 import { uploadName } from "../upload-name.js";
 
 // Two concurrent fetches hide each other's latency; more would compete with client traffic.
-const underWayMax = 2;
-// 16 GiB of chunks. Any beyond that are reported again at the next owner check.
+const runningMax = 2;
+// 16 GiB of chunks. Further ones are dropped, and found again by the next scan (see `owner-checks.ts`).
 const waitingMax = 4096;
 // Delay before a fetch. A write needs only W replicas, so the others often hear of a chunk while the client is still
 // sending it to them.
@@ -25,11 +25,11 @@ export interface MissingChunksOptions {
   readonly isBusy: () => boolean;
 }
 
-/** Fetches in the background the chunks that belong here and are missing. */
+/** Fetches, in the background, chunks that this node should have but lacks. */
 export class MissingChunks {
   readonly #options: MissingChunksOptions;
   readonly #waiting = new Map<string, { readonly key: ChunkKey; readonly dueAtMs: number }>();
-  readonly #underWay = new Map<string, Promise<void>>();
+  readonly #running = new Map<string, Promise<void>>();
   readonly #stop = new AbortController();
   #fetched = 0;
 
@@ -45,35 +45,35 @@ export class MissingChunks {
 
   /** Chunks that are queued or being fetched. */
   get size(): number {
-    return this.#waiting.size + this.#underWay.size;
+    return this.#waiting.size + this.#running.size;
   }
 
   add(key: ChunkKey): void {
     const name = `${key.owner.bucket}/${uploadName(key.upload)}/${key.index}/${key.owner.path}`;
-    if (this.#stop.signal.aborted || this.#underWay.has(name) || this.#waiting.size >= waitingMax) return;
+    if (this.#stop.signal.aborted || this.#running.has(name) || this.#waiting.size >= waitingMax) return;
     this.#waiting.set(name, {
       key,
       dueAtMs: this.#waiting.get(name)?.dueAtMs ?? this.#options.clock.nowMs() + arrivalMs,
     });
-    this.#fetchOn();
+    this.#startFetches();
   }
 
   /** Idempotent. */
   async close(): Promise<void> {
     this.#stop.abort();
     this.#waiting.clear();
-    await Promise.all(this.#underWay.values());
+    await Promise.all(this.#running.values());
   }
 
-  #fetchOn(): void {
+  #startFetches(): void {
     for (const [name, { key, dueAtMs }] of this.#waiting) {
-      if (this.#underWay.size >= underWayMax) return;
+      if (this.#running.size >= runningMax) return;
       this.#waiting.delete(name);
       const fetching = this.#fetch(key, dueAtMs).then(() => {
-        this.#underWay.delete(name);
-        this.#fetchOn();
+        this.#running.delete(name);
+        this.#startFetches();
       });
-      this.#underWay.set(name, fetching);
+      this.#running.set(name, fetching);
     }
   }
 

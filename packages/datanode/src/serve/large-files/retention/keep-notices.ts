@@ -1,6 +1,7 @@
 /**
  * Tells DataNodes which chunks the chosen version of a file references (PROTOCOL.md, KEEP). A notice is only a hint,
- * since the owner checks make up for lost ones. So notices are never resent, and are dropped when the queue is full.
+ * since background scans (`owner-walks.ts`) make up for lost ones. So notices are never resent, and are dropped when
+ * the queue is full.
  */
 import {
   type Ballot,

@@ -20,7 +20,7 @@ export const sweepEveryMsDefault = 60_000;
 const startDelayMs = 5_000;
 // A sweep reads all versions of its file, so it is delayed in order to cover several removals at once.
 const sweepDelayMs = 1_000;
-// About 20 MiB of names. The chunks of further files stay until the next scrub.
+// Bounds the queue to about 20 MiB. Files beyond that keep their unneeded chunks until the next scrub.
 const unsweptMax = 65_536;
 const retryFirstMs = 30_000;
 const retryLongestMs = 3_600_000;
@@ -64,7 +64,7 @@ export class OwnerChecks {
     });
   }
 
-  /** Checks every file that this node holds or is responsible for. Called at the end of a scrub. */
+  /** Runs the `owners` walk, and the `holders` walk for all nodes. Called at the end of a scrub. */
   checkAll(): void {
     this.#ownersDue = true;
     this.#audience = "all";
@@ -119,7 +119,7 @@ export class OwnerChecks {
       const was = before.nodes.get(id);
       if (!was || state !== "up" || (was.state === "up" && was.incarnation === incarnation)) continue;
       if (this.#options.isLocal(id)) this.#ownersDue = true;
-      else this.#audience = joined(this.#audience, new Set([id]));
+      else this.#audience = union(this.#audience, new Set([id]));
     }
     this.#work();
   }
@@ -132,10 +132,10 @@ export class OwnerChecks {
 
   #work(): void {
     if (this.#working || !this.#isDue || this.#stop.signal.aborted) return;
-    this.#working = this.#workOn().finally(() => (this.#working = undefined));
+    this.#working = this.#runDueWalks().finally(() => (this.#working = undefined));
   }
 
-  async #workOn(): Promise<void> {
+  async #runDueWalks(): Promise<void> {
     while (this.#isDue && !this.#stop.signal.aborted) {
       await this.#walkUnswept();
       await this.#walkLapsed();
@@ -149,7 +149,7 @@ export class OwnerChecks {
     this.#isSweepDue = false;
     const owners = [...this.#unswept.values()];
     this.#unswept.clear();
-    const done = await this.#isDone("sweep", (signal) => this.#options.walks.sweep(owners, signal));
+    const done = await this.#runWalk("sweep", (signal) => this.#options.walks.sweep(owners, signal));
     this.#retryUnless(done, () => {
       for (const owner of owners) this.sweep(owner);
     });
@@ -159,13 +159,13 @@ export class OwnerChecks {
     if (!this.#lapsedDue) return;
     this.#lapsedDue = false;
     // No retry is needed: the next sweep finds the failed uploads again.
-    await this.#isDone("lapsed", (signal) => this.#options.walks.lapsed(signal));
+    await this.#runWalk("lapsed", (signal) => this.#options.walks.lapsed(signal));
   }
 
   async #walkOwners(): Promise<void> {
     if (!this.#ownersDue) return;
     this.#ownersDue = false;
-    const done = await this.#isDone("owners", (signal) => this.#options.walks.owners(signal));
+    const done = await this.#runWalk("owners", (signal) => this.#options.walks.owners(signal));
     this.#retryUnless(done, () => (this.#ownersDue = true));
   }
 
@@ -173,8 +173,8 @@ export class OwnerChecks {
     const audience = this.#audience;
     if (audience !== "all" && audience.size === 0) return;
     this.#audience = nobody;
-    const done = await this.#isDone("holders", (signal) => this.#options.walks.holders(audience, signal));
-    this.#retryUnless(done, () => (this.#audience = joined(this.#audience, audience)));
+    const done = await this.#runWalk("holders", (signal) => this.#options.walks.holders(audience, signal));
+    this.#retryUnless(done, () => (this.#audience = union(this.#audience, audience)));
   }
 
   #retryUnless(done: boolean, makeDue: () => void): void {
@@ -189,7 +189,7 @@ export class OwnerChecks {
     this.#retryMs = Math.min(retryLongestMs, this.#retryMs * 2);
   }
 
-  async #isDone(kind: string, walk: (signal: AbortSignal) => Promise<WalkResult>): Promise<boolean> {
+  async #runWalk(kind: string, walk: (signal: AbortSignal) => Promise<WalkResult>): Promise<boolean> {
     const { log } = this.#options;
     try {
       const { checked, failed } = await walk(this.#stop.signal);
@@ -203,6 +203,6 @@ export class OwnerChecks {
   }
 }
 
-function joined(one: Audience, other: Audience): Audience {
+function union(one: Audience, other: Audience): Audience {
   return one === "all" || other === "all" ? "all" : new Set([...one, ...other]);
 }

@@ -1,11 +1,12 @@
 /**
- * Three slow walks that make up for lost notices (PROTOCOL.md, "Large content"), file by file:
+ * Slow background scans ("walks") that make up for lost KEEP notices (PROTOCOL.md, "Large content"). A chunk's owner is
+ * the file that it belongs to.
  *
- *   lapsed    an upload that no version has named when its lease ended: identity round on its file, applied here
- *   owners    every file with chunks here: a read, applied here
- *   holders   every large file of which this node is the first live holder: a read, sent to nodes that may lack it
- *
- * A fourth, `sweep`, sends the notices for versioned files that have lost a version.
+ * - `lapsed` finds uploads whose lease expired before any version referenced them. It runs an identity round on each
+ *   owner, and keeps or retires the local chunks accordingly.
+ * - `owners` reads every file that has chunks on this node, and keeps or retires those chunks accordingly.
+ * - `holders` reads every large file whose first live replica is this node, and sends its notice to other nodes.
+ * - `sweep` sends the notices for versioned files from which a version was removed.
  */
 import {
   type BucketId,
@@ -90,7 +91,9 @@ export class OwnerWalks {
       }
       // A read shows that the file is absent, but only an identity round gives the tombstone's version.
       const found =
-        (await current.read(file, signal)) ?? (await current.settle(file, signal)) ?? (await this.#end(file, signal));
+        (await current.read(file, signal)) ??
+        (await current.settle(file, signal)) ??
+        (await this.#renewTombstone(file, signal));
       if (found) await chunks.keep(owner, found.value.version, found.ranges);
     });
   }
@@ -101,7 +104,7 @@ export class OwnerWalks {
   }
 
   /** If a deleted file's tombstone was collected, writes a new one. A file that never existed is left alone. */
-  async #end(file: FileRequest, signal: AbortSignal): Promise<FileChunks | undefined> {
+  async #renewTombstone(file: FileRequest, signal: AbortSignal): Promise<FileChunks | undefined> {
     const { chunks, current } = this.#options;
     if (!chunks.wasNamed({ bucket: file.bucket.id, path: file.path })) return undefined;
     return current.settle({ ...file, orTombstone: true }, signal);
@@ -146,7 +149,7 @@ export class OwnerWalks {
     let before: FileOwner | undefined;
     for await (const page of replica.scans.scan()) {
       for (const scanned of page) {
-        if (!this.#isLargeAndMine(scanned)) continue;
+        if (!this.#isFirstHolderOfLargeFile(scanned)) continue;
         const owner = ownerOfRecord(scanned.bucket, scanned.entry.path);
         if (before?.bucket !== owner.bucket || before.path !== owner.path) yield owner;
         before = owner;
@@ -157,7 +160,7 @@ export class OwnerWalks {
   }
 
   /** Whether this is a chunked file and this node is the first of its replicas that is up. */
-  #isLargeAndMine({ bucket, entry }: ScannedEntry): boolean {
+  #isFirstHolderOfLargeFile({ bucket, entry }: ScannedEntry): boolean {
     const { store, isLocal } = this.#options;
     if (entry.kind !== "record" || entry.value.kind !== "live" || entry.value.size <= inlineBytesMax) return false;
     const { buckets, nodes } = store.view;

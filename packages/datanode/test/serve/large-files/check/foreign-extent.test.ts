@@ -11,24 +11,24 @@ const current = [base, extent(2, { checksums: [200, 201] })];
 describe("an extent reused from the base version", () => {
   const whole = base.chunkBytes;
   const taken: readonly (readonly [string, Extent])[] = [
-    ["all of an extent", base],
+    ["a whole extent", base],
     ["all but its short last chunk", { ...base, lastBytes: whole, checksums: [100, 101, 102, 103] }],
-    ["some from the middle", { ...base, first: 11, lastBytes: whole, checksums: [101, 102] }],
+    ["chunks from its middle", { ...base, first: 11, lastBytes: whole, checksums: [101, 102] }],
     ["the short last chunk alone", { ...base, first: 14, chunkBytes: 70_000, checksums: [104] }],
-    ["nothing, only new chunks", { ...extent(9), upload: own }],
+    ["absent, if all chunks are new", { ...extent(9), upload: own }],
   ];
   test.each(taken)("may be %s", (_name, part) => {
     expect(foreignExtentIn([part], { own, current })).toBeUndefined();
   });
 
   const strange: readonly (readonly [string, Extent])[] = [
-    ["an upload that is not in it", extent(3)],
+    ["from an upload that the base version does not use", extent(3)],
     ["chunks before the extent", { ...base, first: 9, lastBytes: whole, checksums: [99, 100] }],
-    ["chunks behind the extent", { ...base, checksums: [100, 101, 102, 103, 104, 105] }],
-    ["another checksum", { ...base, checksums: [100, 101, 7, 103, 104] }],
+    ["chunks after the extent", { ...base, checksums: [100, 101, 102, 103, 104, 105] }],
+    ["a chunk with another checksum", { ...base, checksums: [100, 101, 7, 103, 104] }],
     ["a chunk under another index", { ...base, first: 11, lastBytes: whole, checksums: [100] }],
-    ["a last chunk that is longer than it is", { ...base, lastBytes: whole }],
-    ["a full chunk as if it were short", { ...base, lastBytes: 70_000, checksums: [100, 101] }],
+    ["a last chunk with too large a size", { ...base, lastBytes: whole }],
+    ["a full chunk declared as short", { ...base, lastBytes: 70_000, checksums: [100, 101] }],
     ["chunks of another size", { ...base, chunkBytes: whole - 1 }],
   ];
   test.each(strange)("must not be %s", (_name, part) => {

@@ -26,13 +26,17 @@ describe("uploads that a mutation may reference", () => {
   });
 
   const refused: readonly (readonly [string, readonly Extent[], Condition, Extent?])[] = [
-    ["another's without a condition", [extent(2)], { kind: "none" }],
-    ["another's if the file exists", [extent(1), extent(2)], { kind: "exists" }],
-    ["another's if the content matches", [extent(2)], { kind: "etag", etag: new Uint8Array(32) }],
+    ["another upload in an unconditional put", [extent(2)], { kind: "none" }],
+    ["another upload in a put that only requires the file to exist", [extent(1), extent(2)], { kind: "exists" }],
+    ["another upload in a put with if_match", [extent(2)], { kind: "etag", etag: new Uint8Array(32) }],
     ["pages of another upload", [], onVersion, extent(2, { first: firstPageIndex })],
-    ["pages with indices of the file's own chunks", [], onVersion, extent(1)],
-    ["chunks with indices of pages", [extent(1, { first: firstPageIndex - 1, checksums: [1, 2] })], onVersion],
-    ["more extents than a notice can name", Array.from({ length: extentsMax + 1 }, () => extent(1)), onVersion],
+    ["pages at indices that are reserved for chunks", [], onVersion, extent(1)],
+    [
+      "chunks at indices that are reserved for pages",
+      [extent(1, { first: firstPageIndex - 1, checksums: [1, 2] })],
+      onVersion,
+    ],
+    ["more extents than fit into a KEEP notice", Array.from({ length: extentsMax + 1 }, () => extent(1)), onVersion],
   ];
   test.each(refused)("rejects %s", (...[, extents, condition, pages]) => {
     expect(() => check(extents, condition, pages)).toThrow(expect.objectContaining({ code: "invalid_argument" }));

@@ -37,11 +37,11 @@ const whole = { offset: 0, length: chunk.length };
 
 describe("verifying chunk bytes from a node", () => {
   const ranges: readonly (readonly [string, ByteRange, number, number])[] = [
-    ["all of it", whole, 0, 6],
-    ["within one block", { offset: 100, length: 7 }, 0, 1],
-    ["over a boundary of blocks", { offset: blockBytes - 1, length: 2 }, 0, 2],
-    ["from a boundary on", { offset: 2 * blockBytes, length: blockBytes }, 2, 3],
-    ["the end", { offset: chunk.length - 1, length: 1 }, 5, 6],
+    ["the whole chunk", whole, 0, 6],
+    ["a range within one block", { offset: 100, length: 7 }, 0, 1],
+    ["a range across a block boundary", { offset: blockBytes - 1, length: 2 }, 0, 2],
+    ["a range that starts at a block boundary", { offset: 2 * blockBytes, length: blockBytes }, 2, 3],
+    ["the end of the chunk", { offset: chunk.length - 1, length: 1 }, 5, 6],
   ];
   test.each(ranges)("%s: yields exactly the requested bytes", async (_name, range, from, to) => {
     const { offset, length } = range;
@@ -58,10 +58,10 @@ describe("verifying chunk bytes from a node", () => {
   const bad: readonly (readonly [string, readonly StoredPiece[]])[] = [
     ["one flipped bit", changed(flipped)],
     ["a block without its checksum", changed((piece) => ({ ...piece, checksums: piece.checksums.slice(1) }))],
-    ["a message that is missing", pieces().filter((_, at) => at !== 1)],
-    ["an end that comes too early", pieces(0, 4)],
-    ["blocks of another place", changed((piece) => ({ ...piece, offset: 0 }))],
-    ["nothing at all", []],
+    ["a missing message", pieces().filter((_, at) => at !== 1)],
+    ["a truncated stream", pieces(0, 4)],
+    ["blocks from the wrong offset", changed((piece) => ({ ...piece, offset: 0 }))],
+    ["an empty stream", []],
   ];
   test.each(bad)("%s: fails as corrupt", async (_name, messages) => {
     await expect(read(messages, whole)).rejects.toMatchObject({ code: "corrupt" });

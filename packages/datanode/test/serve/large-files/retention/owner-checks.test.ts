@@ -86,7 +86,7 @@ describe("scheduling the checks of chunk owners", () => {
     expect(subject.walked).toEqual(["owners"]);
   });
 
-  test("does not scan if the same nodes are up", async () => {
+  test("runs no walk for a new view in which no node has returned", async () => {
     subject = new Subject();
     subject.back();
     await subject.clock.pass(1);

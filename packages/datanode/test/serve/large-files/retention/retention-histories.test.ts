@@ -226,23 +226,26 @@ async function passing<Result>(operation: Promise<Result>): Promise<Result> {
 }
 
 describe("random histories of a large file (N=3 R=2 W=2)", () => {
-  test.each(Array.from({ length: 4 }, (_, index) => runSeed + index))("seed %d", async (seed) => {
-    cluster = await SmallCluster.start({ config });
-    const history = new History(new LargeClient(cluster), seed);
-    const steps: string[] = [];
-    try {
-      for (let step = 0; step < stepsPerHistory; step += 1) {
-        steps.push(await history.step());
+  test.each(Array.from({ length: 4 }, (_, index) => runSeed + index))(
+    "every node ends up with exactly the chunks of the last version (seed %d)",
+    async (seed) => {
+      cluster = await SmallCluster.start({ config });
+      const history = new History(new LargeClient(cluster), seed);
+      const steps: string[] = [];
+      try {
+        for (let step = 0; step < stepsPerHistory; step += 1) {
+          steps.push(await history.step());
+          await history.check();
+        }
+        cluster.network.release();
+        for (const node of [0, 1, 2]) await restart(node);
+        await cluster.clock.pass(3 * leaseMs);
+        await settle();
         await history.check();
+        await history.checkHeld();
+      } catch (error) {
+        throw new Error(`seed ${seed}, after: ${steps.join(", ")}`, { cause: error });
       }
-      cluster.network.release();
-      for (const node of [0, 1, 2]) await restart(node);
-      await cluster.clock.pass(3 * leaseMs);
-      await settle();
-      await history.check();
-      await history.checkHeld();
-    } catch (error) {
-      throw new Error(`seed ${seed}, after: ${steps.join(", ")}`, { cause: error });
-    }
-  });
+    },
+  );
 });

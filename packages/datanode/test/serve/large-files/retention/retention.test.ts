@@ -85,7 +85,7 @@ describe("only the chunks that the new version references are kept (N=3 R=2 W=2)
     expect((await client.read("a")).equals(bytes)).toBe(true);
   });
 
-  test("an upload whose notices were all lost stays, because the sweep finds it referenced", async () => {
+  test("a referenced upload is kept after its lease even if all KEEP notices were lost", async () => {
     await start();
     loseNotices();
     await client.write("a", 1, bytes);
