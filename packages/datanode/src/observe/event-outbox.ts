@@ -7,10 +7,10 @@ import { type Clock, type EventKind, eventKinds, type EventSeverity, type Log, n
 import { type NoticedEvent, Severity } from "@quorumfs/proto";
 
 /** Enough for an eventful hour without a SuperNode. The oldest are dropped first, which shows as a sequence gap. */
-const keptMax = 256;
+const pendingMax = 256;
 
 /** Keeps a heartbeat to a few KiB. */
-const perBeatMax = 32;
+const perHeartbeatMax = 32;
 
 export interface EventOutboxOptions {
   readonly clock: Clock;
@@ -47,7 +47,7 @@ export interface EarlierEvent {
 
 export class EventOutbox {
   readonly #options: EventOutboxOptions;
-  readonly #kept: NoticedEvent[] = [];
+  readonly #pending: NoticedEvent[] = [];
   readonly #counts = new Map<NoticedKind, number>(noticedKinds.map((kind) => [kind, 0]));
   #sequence = 0;
   #onDelivered: () => void = noop;
@@ -63,13 +63,13 @@ export class EventOutbox {
 
   /** Number of events that the SuperNode has not confirmed. */
   get undelivered(): number {
-    return this.#kept.length;
+    return this.#pending.length;
   }
 
   notice(kind: NoticedKind, message: string, fields: EventFields = {}): void {
     const { clock, log } = this.#options;
     this.#sequence += 1;
-    this.#kept.push({
+    this.#pending.push({
       sequence: this.#sequence,
       atMs: clock.wallMs(),
       kind,
@@ -77,29 +77,29 @@ export class EventOutbox {
       message,
       fields: new Map(Object.entries(fields).map(([name, value]) => [name, String(value)])),
     });
-    if (this.#kept.length > keptMax) this.#kept.shift();
+    if (this.#pending.length > pendingMax) this.#pending.shift();
     this.#counts.set(kind, (this.#counts.get(kind) ?? 0) + 1);
     log.debug("event.noticed", { kind, message, ...fields });
   }
 
   /** The events for the next heartbeat, oldest first. */
   due(): NoticedEvent[] {
-    return this.#kept.slice(0, perBeatMax);
+    return this.#pending.slice(0, perHeartbeatMax);
   }
 
   /** Drops the events up to this confirmed sequence number. @returns whether more are waiting */
   delivered(through: number): boolean {
-    const index = this.#kept.findIndex(({ sequence }) => sequence > through);
-    const done = index === -1 ? this.#kept.length : index;
+    const index = this.#pending.findIndex(({ sequence }) => sequence > through);
+    const done = index === -1 ? this.#pending.length : index;
     if (done === 0) return false;
-    this.#kept.splice(0, done);
-    if (this.#kept.length === 0) this.#onDelivered();
-    return this.#kept.length > 0;
+    this.#pending.splice(0, done);
+    if (this.#pending.length === 0) this.#onDelivered();
+    return this.#pending.length > 0;
   }
 
   /** Resolves when all events are delivered, or after the timeout. */
   async allDelivered(timeoutMs: number): Promise<void> {
-    if (this.#kept.length === 0) return;
+    if (this.#pending.length === 0) return;
     await new Promise<void>((resolve) => {
       const cancel = this.#options.clock.after(timeoutMs, resolve);
       this.#onDelivered = () => {

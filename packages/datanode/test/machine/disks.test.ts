@@ -63,14 +63,14 @@ describe("which disks may start", () => {
     await expect(admit(usedAs, facts)).rejects.toThrow(message);
   });
 
-  test("a disk that hangs delays the others for seconds, and is not counted", async () => {
+  test("the other disks start after a few seconds if one hangs, and do not count it", async () => {
     const clock = new StepClock();
     const admitted = new Disks(rosterFor(["/a", "/b"], []), clock).admit(1, used);
     await clock.pass(5000);
     expect(await admitted).toEqual({ count: 1, onVolume: 1 });
   });
 
-  test("a disk needs confirmation for a new store only after it has served", async () => {
+  test("an empty mount point needs a join file only if it has had a store before", async () => {
     const disks = new Disks(rosterFor(["/a"], []), new StepClock());
     await disks.admit(1, empty);
     await disks.admit(1, empty);

@@ -289,7 +289,7 @@ describe("listener", () => {
     expect(await ended).toMatchObject({ code: "unavailable" });
   });
 
-  test("lets a running call finish", async () => {
+  test("lets a running call finish when it closes", async () => {
     const { promise: heard, resolve: hear } = deferred<void>();
     const { promise: answer, resolve: give } = deferred<Text>();
     const listener = await listen(
@@ -306,7 +306,7 @@ describe("listener", () => {
     await closed;
   });
 
-  test("lets an open stream finish", async () => {
+  test("lets an open stream finish when it closes", async () => {
     const { promise: heard, resolve: hear } = deferred<ServedDuplex<Text, Text>>();
     const listener = await listen(duplexRoute(exchange, (stream) => stream.onMessage(() => hear(stream))));
     const stream = connect(listener.address).duplex(exchange, {});

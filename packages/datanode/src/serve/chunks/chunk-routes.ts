@@ -157,8 +157,8 @@ class ChunkService {
   async #begin(key: ChunkKey, content: ChunkContent, call: CallContext): Promise<"held" | ChunkWrite> {
     const { store, context, assembler } = this.#options;
     const bucket = context.bucket(key.owner.bucket);
-    const isGuarded = bucket?.store && bucket.versioning && !key.shard && !isNodeCall(call);
-    const coded = isGuarded ? await assembler.codedAs(key, call.signal) : undefined;
+    const mustCompareShards = bucket?.store && bucket.versioning && !key.shard && !isNodeCall(call);
+    const coded = mustCompareShards ? await assembler.codedAs(key, call.signal) : undefined;
     if (!coded) return store.begin(key, content, call.signal, { fromClient: !isFromNode(call) });
     if (isOf(coded, content)) return "held";
     throw invalidArgument("a different chunk is already stored under this upload and index");

@@ -82,7 +82,7 @@ const dayMs = 86_400_000;
 // Options for the Swedish locale, which formats dates as ISO 8601 does.
 const isoLike = { timeZone: "UTC", dateStyle: "short", timeStyle: "medium" } as const;
 
-const repeatable = {
+const idempotentTerms = {
   condition: { kind: "none" },
   requestId: noRequestId,
   mayHaveRun: false,
@@ -133,7 +133,7 @@ export class VersionedChanges {
       const error = QuorumError.from(thrown);
       const isInDoubt = run.mayHaveRun && !request.mayHaveRun && !isFinal(error);
       if (!isInDoubt) throw error;
-      throw errorOfOutcome({ kind: "unknown", reason: error.message }, titleOf(run));
+      throw errorOfOutcome({ kind: "unknown", reason: error.message }, displayName(run));
     }
   }
 
@@ -156,7 +156,7 @@ export class VersionedChanges {
     for (let attempt = 1; ; attempt += 1) {
       const changed = await this.#attempt(run, head);
       if (changed) return changed;
-      if (attempt === attemptsMax) throw errorOfOutcome({ kind: "contended" }, titleOf(run));
+      if (attempt === attemptsMax) throw errorOfOutcome({ kind: "contended" }, displayName(run));
       if (attempt > 1) await pause(clock, random.fraction() * backOffMs * 2 ** attempt, signal);
       // Use an identity round: a read could keep missing a half-written value that the vote keeps finding.
       const { bucket, path, deadlineMs, tracer } = run;
@@ -205,8 +205,8 @@ export class VersionedChanges {
     const successor = isCurrent && change.kind === "purge" ? await this.#newestOlder(run, head) : undefined;
     const nowMs = Math.trunc(run.modifiedAtMs ?? clock.wallMs());
     // Confirm with a second clock, so that one fast clock cannot end a retention early.
-    const seemsOver = !withContent && (blockOf(target).lock?.retention?.untilMs ?? Infinity) <= nowMs;
-    const certainMs = seemsOver ? Math.min(nowMs, await secondClockMs(this.#options, signal)) : nowMs;
+    const seemsExpired = !withContent && (blockOf(target).lock?.retention?.untilMs ?? Infinity) <= nowMs;
+    const certainMs = seemsExpired ? Math.min(nowMs, await secondClockMs(this.#options, signal)) : nowMs;
     const isSuspended = bucket.versioning === "suspended";
     return { plan: planChange(change, { head, target, successor, isSuspended, nowMs, certainMs }), target };
   }
@@ -270,7 +270,7 @@ export class VersionedChanges {
     intent: Update,
     { seenVersion = 0, signal }: { readonly seenVersion?: number; readonly signal: CancelSignal },
   ): Promise<Updated> {
-    const request = { bucket, path, deadlineMs, tracer, intent, seenVersion, ...repeatable };
+    const request = { bucket, path, deadlineMs, tracer, intent, seenVersion, ...idempotentTerms };
     return preparatory(finished<Updated>((done) => this.#options.coordinator.update(request, done), signal));
   }
 
@@ -308,7 +308,7 @@ function refusalError(
   { current, before }: Extract<Updated, { kind: "condition_failed" }>,
 ): QuorumError {
   const { change, condition } = run;
-  const file = titleOf(run);
+  const file = displayName(run);
   if (!refusal || (!before && !conditionHolds(condition, current))) {
     const present = current?.kind === "live" ? current.version.counter : 0;
     const intent = change.kind === "delete" ? "delete" : "put";
@@ -347,7 +347,7 @@ function isFinal({ code, details }: QuorumError): boolean {
   );
 }
 
-function titleOf({ bucket, path }: FileRequest): string {
+function displayName({ bucket, path }: FileRequest): string {
   return `${bucket.name}/${path}`;
 }
 

@@ -37,17 +37,17 @@ export function replicaContext(options: {
     get holdsAll() {
       return localPartitions.holdsAll;
     },
-    newerLayout: (isThere) => {
-      if (isThere()) return Promise.resolve(true);
+    newerLayout: (hasArrived) => {
+      if (hasArrived()) return Promise.resolve(true);
       return new Promise((resolve) => {
         const end = (): void => {
           cancel();
           unsubscribe();
-          resolve(isThere());
+          resolve(hasArrived());
         };
         const cancel = clock.after(newerLayoutWaitMs, end);
         const unsubscribe = store.onInstalled(() => {
-          if (isThere()) end();
+          if (hasArrived()) end();
         });
         void refresh();
       });

@@ -43,11 +43,11 @@ export class EarlyVotes {
     }
     this.#waiting += 1;
     this.#bytes += bytes;
-    const isFollowed = () => layoutNumberAt(this.#context.layout(), partition) >= layout;
-    void this.#context.newerLayout(isFollowed).then((isThere) => {
+    const hasLayout = () => layoutNumberAt(this.#context.layout(), partition) >= layout;
+    void this.#context.newerLayout(hasLayout).then((hasArrived) => {
       this.#waiting -= 1;
       this.#bytes -= bytes;
-      if (isThere) decide();
+      if (hasArrived) decide();
       else refuse(unknownLayoutError(layout));
     });
   }

@@ -34,7 +34,7 @@ export interface ReplicaContext {
   /**
    * Requests a newer layout. Never throws.
    *
-   * @returns whether `isThere` became true within half a second
+   * @returns whether `hasArrived` became true within half a second
    */
-  newerLayout(isThere: () => boolean): Promise<boolean>;
+  newerLayout(hasArrived: () => boolean): Promise<boolean>;
 }

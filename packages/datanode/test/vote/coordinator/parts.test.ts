@@ -159,7 +159,7 @@ describe("latency of a peer", () => {
   });
 });
 
-describe("pauses", () => {
+describe("waits for slow replicas", () => {
   it("follow the peers' latency within bounds", () => {
     const pauses = new Pauses(new CountingRandom());
     expect(pauses.patienceMs).toBe(5);

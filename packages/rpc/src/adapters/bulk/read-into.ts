@@ -23,7 +23,7 @@ export function readInto(socket: Socket, reader: Reader): boolean {
   // Pass on any bytes that Node.js has already buffered.
   const early: unknown = socket.readableLength > 0 ? socket.read() : undefined;
   if (early instanceof Uint8Array) copy(early, reader);
-  if (socket.destroyed || !buffer || !callback || !generator || !takesUserBuffer(handle)) {
+  if (socket.destroyed || !buffer || !callback || !generator || !supportsUserBuffer(handle)) {
     socket.on("data", (bytes: Buffer) => copy(bytes, reader));
     return false;
   }
@@ -37,7 +37,7 @@ export function readInto(socket: Socket, reader: Reader): boolean {
   return true;
 }
 
-function takesUserBuffer(handle: unknown): handle is { useUserBuffer(buffer: Uint8Array): void } {
+function supportsUserBuffer(handle: unknown): handle is { useUserBuffer(buffer: Uint8Array): void } {
   return typeof handle === "object" && handle !== null && "useUserBuffer" in handle;
 }
 

@@ -51,7 +51,7 @@ describe("chunk durability check (N=3 W=2, 5 nodes)", () => {
   const [first] = few.map(({ upload }) => ({ upload, index: 0 }));
   if (!first) throw new Error("there is a first chunk");
 
-  test("passes after asking each replica once to renew, and asks no other node", async () => {
+  test("sends one request to each replica, which renews its leases, and none to other nodes", async () => {
     const { asked, done } = checkWith(few, async (_node, ranges) => holding(few, ranges));
     await done;
     const replicas = [0, 1, 2].flatMap((index) => membersOf({ ...first, index }));
