@@ -42,7 +42,10 @@ export function prepareDataDirectory(options: {
   }
 }
 
-/** The DataNodes' key file, if they have ever encrypted or are to from now on: encrypted data cannot be opened without it. */
+/**
+ * Returns the DataNodes' key file if it exists or `create` is set. An existing key is always used, because encrypted
+ * data cannot be opened without it.
+ */
 export function encryptionKeyFile(path: string, { create }: { readonly create: boolean }): string | undefined {
   const file = join(path, "encryption.key");
   if (create && !existsSync(file)) writeFileSync(file, randomBytes(32).toString("hex"), { mode: 0o600, flush: true });
@@ -67,11 +70,11 @@ function checkContents({ path, nodes, replicas }: { path: string; nodes: number;
       `${path} holds a cluster of ${highest} DataNodes; start it with --nodes ${highest} or ${otherDir}`,
     );
   }
-  const madeFor = readManifest(join(path, manifestFile))?.replicas;
-  if (madeFor !== undefined && madeFor !== replicas) {
+  const storedReplicas = readManifest(join(path, manifestFile))?.replicas;
+  if (storedReplicas !== undefined && storedReplicas !== replicas) {
     throw invalidArgument(
-      `${path} holds a cluster with ${madeFor} replicas of each file, which cannot be changed; ` +
-        `start it with --replicas ${madeFor} or ${otherDir}`,
+      `${path} holds a cluster with ${storedReplicas} replicas of each file, which cannot be changed; ` +
+        `start it with --replicas ${storedReplicas} or ${otherDir}`,
     );
   }
 }

@@ -21,7 +21,7 @@ export async function freePorts(options: { host: string; count: number; random: 
   throw new QuorumError({ code: "unavailable", message: `found no ${count} consecutive free ports on ${host}` });
 }
 
-/** Whether a server could listen there now. */
+/** Whether a server could listen on this port now. */
 export function isPortFree(host: string, port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const server = createServer();

@@ -4,7 +4,9 @@ import { invalidArgument } from "@quorumfs/core";
 import { privateFile } from "@quorumfs/platform";
 import { superNodeParty } from "../faults/party.js";
 
-/** @throws QuorumError `invalid_argument`, also if the directory holds more SuperNodes than are to be started */
+/**
+ * @throws QuorumError `invalid_argument` if `count` is not 1, 3 or 5, or the directory holds more SuperNodes than that
+ */
 export function checkSuperNodeCount(count: number, dataDir?: string): void {
   if (![1, 3, 5].includes(count)) throw invalidArgument(`the number of SuperNodes must be 1, 3 or 5, got ${count}`);
   if (dataDir === undefined) return;

@@ -22,7 +22,7 @@ const removal = { recursive: true, force: true, maxRetries: 5 };
  * @throws QuorumError `unavailable`
  */
 export async function temporaryDirectory(prefix: string, parent = tmpdir()): Promise<TemporaryDirectory> {
-  const path = await makeBelow(parent, prefix);
+  const path = await createIn(parent, prefix);
   const removeAtExit = (): void => rmSync(path, removal);
   process.once("exit", removeAtExit);
   return {
@@ -35,7 +35,7 @@ export async function temporaryDirectory(prefix: string, parent = tmpdir()): Pro
   };
 }
 
-async function makeBelow(parent: string, prefix: string): Promise<string> {
+async function createIn(parent: string, prefix: string): Promise<string> {
   try {
     await mkdir(parent, { recursive: true });
     return await mkdtemp(join(parent, prefix));

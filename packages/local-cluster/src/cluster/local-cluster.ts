@@ -13,7 +13,7 @@ import { waitUntil } from "./wait-until.js";
 
 /** One of the cluster's DataNodes. */
 export interface LocalNode {
-  /** The number that `kill`, `restart` and other methods take. Counts from 1 in order of creation. */
+  /** The number that `kill`, `restart` and other methods take. Nodes are numbered from 1, in order of creation. */
   readonly id: number;
   /**
    * The node's id in the cluster and the SDK. Equals `id` unless the node rejoined with an empty or outdated disk and
@@ -30,13 +30,16 @@ export interface LocalNode {
 
 /** One of the cluster's SuperNodes. */
 export interface LocalSuperNode {
-  /** What `kill`, `restart` and `partition` take. */
+  /** The name to pass to `kill`, `restart` and `partition`. */
   readonly id: SuperNodeParty;
   /** `host:port`, the same after a restart. */
   readonly address: string;
   readonly dataDir: string;
   readonly running: boolean;
-  /** The node's own view: a partitioned leader takes a moment to notice that it has lost leadership. */
+  /**
+   * Whether this SuperNode believes that it leads. A partitioned leader takes a moment to notice that it no longer
+   * does.
+   */
   readonly leader: boolean;
 }
 
@@ -48,7 +51,7 @@ export interface PartitionOptions {
 export interface AddNodeOptions {
   /** Default: the next one of the cluster's `zones`. */
   readonly zone?: string;
-  /** Determines its share of the files. Default: the size of the volume, as for the other nodes. */
+  /** Determines the node's share of the files. Default: the size of the volume, as for the other nodes. */
   readonly capacityBytes?: number;
 }
 
@@ -80,7 +83,7 @@ export class LocalCluster implements AsyncDisposable {
   readonly #clients: QuorumFs[] = [];
   readonly #clientPower = new Power();
   /** The client that this class uses to query the SuperNode. */
-  #own: Promise<QuorumFs> | undefined;
+  #admin: Promise<QuorumFs> | undefined;
   #console: Console | undefined;
   #closing: Promise<void> | undefined;
 
@@ -155,7 +158,7 @@ export class LocalCluster implements AsyncDisposable {
     return client;
   }
 
-  /** Simulates kill -9: the member flushes and answers nothing more. Resolves when it is gone. */
+  /** Simulates kill -9: the member stops at once, without flushing or answering. Resolves when it has stopped. */
   kill(member: number | SuperNodeParty): Promise<void> {
     return this.#member(member).kill();
   }
@@ -212,20 +215,20 @@ export class LocalCluster implements AsyncDisposable {
   }
 
   /**
-   * Cuts the network between two groups: what is sent is lost, connections break, new ones fail, until `heal()`.
-   * "client" stands for all clients, "supernode", "supernode-2" and so on for a SuperNode, a number for a DataNode.
+   * Cuts the network between two groups until `heal()`: messages are lost, open connections break and new ones fail. A
+   * number names a DataNode, "supernode", "supernode-2" and so on name a SuperNode, and "client" names all clients.
    */
   partition(groupA: readonly Party[], groupB: readonly Party[], options: PartitionOptions = {}): Fault {
     const { faults } = this.#parts.deps;
-    const there = faults.cut({ from: groupA, to: groupB });
-    if (options.oneWay) return there;
+    const forward = faults.cut({ from: groupA, to: groupB });
+    if (options.oneWay) return forward;
     const back = faults.cut({ from: groupB, to: groupA });
     return {
       get hits() {
-        return there.hits + back.hits;
+        return forward.hits + back.hits;
       },
       end: () => {
-        there.end();
+        forward.end();
         back.end();
       },
     };
@@ -258,7 +261,7 @@ export class LocalCluster implements AsyncDisposable {
   /** How many DataNodes report holding the newest version of a file; 0 if none has the file. */
   async replicaCount(name: string): Promise<number> {
     const { bucket, path } = parseFileName(name);
-    const client = await this.#ownClient();
+    const client = await this.#adminClient();
     for await (const file of client.state({ bucket, prefix: path })) if (file.path === path) return file.holders.length;
     return 0;
   }
@@ -271,7 +274,7 @@ export class LocalCluster implements AsyncDisposable {
     await this.waitUntil(
       "the cluster is ready",
       async () => {
-        const status = await (await this.#ownClient()).status();
+        const status = await (await this.#adminClient()).status();
         return status.ready && isUp(status.nodes);
       },
       timeoutMs,
@@ -301,12 +304,12 @@ export class LocalCluster implements AsyncDisposable {
     await removeData();
   }
 
-  #ownClient(): Promise<QuorumFs> {
-    this.#own ??= this.client().catch((error: unknown) => {
-      this.#own = undefined;
+  #adminClient(): Promise<QuorumFs> {
+    this.#admin ??= this.client().catch((error: unknown) => {
+      this.#admin = undefined;
       throw error;
     });
-    return this.#own;
+    return this.#admin;
   }
 
   #member(which: number | SuperNodeParty): Member {

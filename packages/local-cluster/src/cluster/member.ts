@@ -66,7 +66,8 @@ interface Service {
   close(): Promise<void>;
 }
 
-// A small limit is enough, since a fresh store has no history that could get it rejected.
+// How many unusable stores one start may set aside. A few are enough, since the cluster has no reason to reject a fresh
+// store.
 const setAsideMax = 3;
 
 interface Running {
@@ -117,15 +118,15 @@ export class Member {
 
   /** Does nothing if the member is already running. */
   start(): Promise<void> {
-    return this.#inTurn(async () => {
-      this.#running ??= await this.#bootOnAnyStore();
+    return this.#enqueue(async () => {
+      this.#running ??= await this.#bootOrSetStoreAside();
     });
   }
 
   /** Stops gracefully: finishes pending work, then closes the connections and the disk. */
   stop(): Promise<void> {
     this.#starting.abort();
-    return this.#inTurn(async () => {
+    return this.#enqueue(async () => {
       const running = this.#takeRunning();
       if (!running) return;
       await running.service.close();
@@ -141,7 +142,7 @@ export class Member {
   kill(): Promise<void> {
     this.#starting.abort();
     this.#running?.power.cut();
-    return this.#inTurn(async () => {
+    return this.#enqueue(async () => {
       const running = this.#takeRunning();
       if (!running) return;
       running.power.cut();
@@ -149,7 +150,7 @@ export class Member {
     });
   }
 
-  #inTurn<T>(action: () => Promise<T>): Promise<T> {
+  #enqueue<T>(action: () => Promise<T>): Promise<T> {
     const result = this.#queue.then(action);
     this.#queue = result.catch(() => undefined);
     return result;
@@ -162,7 +163,7 @@ export class Member {
   }
 
   /** Like the binary, sets an unusable store aside and starts as a new node. */
-  async #bootOnAnyStore(): Promise<Running> {
+  async #bootOrSetStoreAside(): Promise<Running> {
     const { directory, store, deps } = this.#options;
     for (let setAside = 0; ; setAside += 1) {
       try {
@@ -175,14 +176,14 @@ export class Member {
     }
   }
 
-  /** Restarts after a store failure; the start determines whether the store can be set aside. */
+  /** Restarts the member after a store failure. The new start decides whether to set the store aside. */
   async #reboot(): Promise<void> {
     const running = this.#takeRunning();
     if (!running) return;
     running.power.cut();
     await release(running);
     try {
-      this.#running = await this.#bootOnAnyStore();
+      this.#running = await this.#bootOrSetStoreAside();
     } catch (error) {
       this.#failure = QuorumError.from(error);
     }
@@ -198,7 +199,7 @@ export class Member {
     const log = deps.log.child({ member: partyName(party) });
     const onFatal = (error: QuorumError): void => {
       log.error("member.failed", { error });
-      if (error.details.storeFault !== undefined) void this.#inTurn(() => this.#reboot());
+      if (error.details.storeFault !== undefined) void this.#enqueue(() => this.#reboot());
       else {
         this.#failure = error;
         void this.kill();

@@ -31,7 +31,7 @@ export interface StartClusterOptions {
   readonly log?: Log;
   /** Receives the DataNodes' spans; clients take their own tracer. Default: no tracing. */
   readonly tracer?: Tracer;
-  /** Decides which messages `dropMessages({ fraction })` hits. Default: a random one; see `cluster.seed`. */
+  /** Seeds the random faults, such as `dropMessages({ fraction })`. Default: a random seed; see `cluster.seed`. */
   readonly seed?: number;
   /** DataNodes that stay stopped until `restart`. A new cluster does not finish forming until then. */
   readonly initiallyStopped?: readonly number[];
@@ -108,9 +108,9 @@ export async function startCluster(options: StartClusterOptions = {}): Promise<L
       settings: { ...options.superNode, ...(index > 0 && { join: endpoints }) },
     }),
   );
-  const makeNode = (id: number, port: number, own: AddNodeOptions = {}): Member => {
+  const makeNode = (id: number, port: number, overrides: AddNodeOptions = {}): Member => {
     const zone = options.zones?.[(id - 1) % options.zones.length];
-    const placed = { ...options.dataNode, ...(zone !== undefined && { zone }), ...own };
+    const settings = { ...options.dataNode, ...(zone !== undefined && { zone }), ...overrides };
     const { tracer } = options;
     return dataNodeMember({
       deps,
@@ -118,7 +118,7 @@ export async function startCluster(options: StartClusterOptions = {}): Promise<L
       port,
       id,
       superNode: endpoints.join(","),
-      settings: placed,
+      settings,
       tracer,
     });
   };
@@ -128,7 +128,7 @@ export async function startCluster(options: StartClusterOptions = {}): Promise<L
     deps,
     superNodes,
     dataNodes,
-    makeNode: async (id, own) => makeNode(id, await freePorts({ host, count: 1, random }), own),
+    makeNode: async (id, overrides) => makeNode(id, await freePorts({ host, count: 1, random }), overrides),
     startConsole: ({ token, pageDirectory } = {}) =>
       startConsole({
         config: { port: 0, token },

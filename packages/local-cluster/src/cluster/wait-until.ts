@@ -1,7 +1,7 @@
 import { type Clock, QuorumError } from "@quorumfs/core";
 
 /** Short enough not to slow tests down, long enough that polling is cheap. */
-const lookEveryMs = 20;
+const pollIntervalMs = 20;
 
 /**
  * Polls `condition` until it holds. A condition that throws counts as false.
@@ -26,7 +26,7 @@ export async function waitUntil(options: {
     } catch (error) {
       cause = error;
     }
-    await new Promise<void>((resolve) => clock.after(lookEveryMs, resolve));
+    await new Promise<void>((resolve) => clock.after(pollIntervalMs, resolve));
   } while (clock.nowMs() - startedMs < timeoutMs);
   throw new QuorumError({
     code: "unavailable",

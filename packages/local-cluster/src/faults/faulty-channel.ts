@@ -15,13 +15,13 @@ export class FaultyChannel implements Channel {
   readonly #inner: Channel;
   readonly #link: () => FaultyLinkOptions;
   readonly #power: Power;
-  readonly #offPower: () => void;
+  readonly #unwatchPower: () => void;
 
   constructor(inner: Channel, link: () => FaultyLinkOptions, power: Power) {
     this.#inner = inner;
     this.#link = link;
     this.#power = power;
-    this.#offPower = power.onCut(() => inner.close());
+    this.#unwatchPower = power.onCut(() => inner.close());
   }
 
   get address(): string {
@@ -39,7 +39,7 @@ export class FaultyChannel implements Channel {
         cancelTimer();
         link.close();
         unlink();
-        offPower();
+        unwatchPower();
         stop.abort();
         settle();
       };
@@ -47,11 +47,11 @@ export class FaultyChannel implements Channel {
       const link = new FaultyLink(this.#link(), fail);
       const cancelTimer = this.#deadline(options.timeoutMs, fail);
       const unlink = onAbort(options.signal, () => fail(cancelled()));
-      const offPower = this.#power.onCut(() => finish(() => undefined));
-      link.there.send(() => {
+      const unwatchPower = this.#power.onCut(() => finish(() => undefined));
+      link.outbound.send(() => {
         this.#inner.unary(method, request, { ...options, signal: stop.signal }).then(
-          (response) => link.back.send(() => finish(() => resolve(response))),
-          (error: unknown) => link.back.send(() => fail(error)),
+          (response) => link.inbound.send(() => finish(() => resolve(response))),
+          (error: unknown) => link.inbound.send(() => fail(error)),
         );
       });
     });
@@ -69,20 +69,20 @@ export class FaultyChannel implements Channel {
       broken = error;
       onBroken(error);
     });
-    // Keeps one waiter at a time; `Promise.race` against a long-lived promise would leak them all.
+    // Rejects if the link breaks first. `Promise.race` with one long-lived promise would leak a handler per message.
     const unlessBroken = <T>(start: (resolve: (value: T) => void, reject: (error: unknown) => void) => void) =>
       new Promise<T>((resolve, reject) => {
         onBroken = reject;
         if (broken) reject(broken);
         else start(resolve, reject);
       });
-    const cross = (pipe: FaultyLink["there"]): Promise<void> =>
+    const cross = (pipe: FaultyLink["outbound"]): Promise<void> =>
       unlessBroken((resolve) => pipe.send(resolve, { essential: true }));
 
     const unlink = onAbort(options.signal, () => stop.abort());
-    const offPower = this.#power.onCut(() => stop.abort());
+    const unwatchPower = this.#power.onCut(() => stop.abort());
     try {
-      await cross(link.there);
+      await cross(link.outbound);
       const stream = this.#inner.serverStream(method, request, { ...options, signal: stop.signal });
       const iterator = stream[Symbol.asyncIterator]();
       for (;;) {
@@ -90,7 +90,7 @@ export class FaultyChannel implements Channel {
           iterator.next().then(resolve, reject);
         });
         if (this.#power.off) await forever();
-        await cross(link.back);
+        await cross(link.inbound);
         if (next.done) return;
         yield next.value;
       }
@@ -100,7 +100,7 @@ export class FaultyChannel implements Channel {
     } finally {
       link.close();
       unlink();
-      offPower();
+      unwatchPower();
       stop.abort();
     }
   }
@@ -110,7 +110,7 @@ export class FaultyChannel implements Channel {
   }
 
   close(): void {
-    this.#offPower();
+    this.#unwatchPower();
     this.#inner.close();
   }
 

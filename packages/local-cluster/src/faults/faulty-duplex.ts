@@ -6,13 +6,13 @@ import type { Power } from "./power.js";
 export class FaultyDuplex<Out, In> implements Duplex<Out, In> {
   readonly #inner: Duplex<Out, In>;
   readonly #link: FaultyLink;
-  readonly #offPower: () => void;
+  readonly #unwatchPower: () => void;
   readonly #held: In[] = [];
   #messageListener: (message: In) => void = () => undefined;
   #endListener: ((error: Error | undefined) => void) | undefined;
   #endedWith: Error | undefined;
   #ended = false;
-  #givenUp = false;
+  #cancelled = false;
   #paused = false;
   /** Set if the stream ended while earlier messages were still held back. */
   #heldEnd: { readonly error: Error | undefined } | undefined;
@@ -23,15 +23,15 @@ export class FaultyDuplex<Out, In> implements Duplex<Out, In> {
       this.#finish(error);
       inner.cancel();
     });
-    this.#offPower = power.onCut(() => {
+    this.#unwatchPower = power.onCut(() => {
       this.#ended = true;
       this.#link.close();
       inner.cancel();
     });
     inner.onEnd((error) => {
       // A local cancellation does not wait for the other side.
-      if (this.#givenUp) this.#finish(error);
-      else this.#link.back.send(() => this.#deliverEnd(error), { essential: true });
+      if (this.#cancelled) this.#finish(error);
+      else this.#link.inbound.send(() => this.#deliverEnd(error), { essential: true });
     });
   }
 
@@ -45,19 +45,19 @@ export class FaultyDuplex<Out, In> implements Duplex<Out, In> {
 
   write(message: Out): boolean {
     if (this.#ended) return true;
-    let goOn = true;
-    this.#link.there.send(() => {
-      goOn = this.#inner.write(message);
+    let hasRoom = true;
+    this.#link.outbound.send(() => {
+      hasRoom = this.#inner.write(message);
     });
-    return goOn;
+    return hasRoom;
   }
 
   end(): void {
-    this.#link.there.send(() => this.#inner.end(), { essential: true });
+    this.#link.outbound.send(() => this.#inner.end(), { essential: true });
   }
 
   cancel(): void {
-    this.#givenUp = true;
+    this.#cancelled = true;
     this.#inner.cancel();
   }
 
@@ -80,7 +80,7 @@ export class FaultyDuplex<Out, In> implements Duplex<Out, In> {
 
   onMessage(listener: (message: In) => void): void {
     this.#messageListener = listener;
-    this.#inner.onMessage((message) => this.#link.back.send(() => this.#deliver(message)));
+    this.#inner.onMessage((message) => this.#link.inbound.send(() => this.#deliver(message)));
   }
 
   onDrain(listener: () => void): void {
@@ -111,7 +111,7 @@ export class FaultyDuplex<Out, In> implements Duplex<Out, In> {
     this.#ended = true;
     this.#endedWith = error;
     this.#link.close();
-    this.#offPower();
+    this.#unwatchPower();
     this.#endListener?.(error);
   }
 }

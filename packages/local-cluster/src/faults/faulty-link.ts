@@ -22,8 +22,8 @@ export interface FaultyLinkOptions {
 }
 
 export class FaultyLink {
-  readonly there: FaultyPipe;
-  readonly back: FaultyPipe;
+  readonly outbound: FaultyPipe;
+  readonly inbound: FaultyPipe;
   readonly #options: FaultyLinkOptions;
   readonly #onBroken: (error: QuorumError) => void;
   readonly #unwatch: () => void;
@@ -41,8 +41,8 @@ export class FaultyLink {
         judge: () => (from === undefined || to === undefined ? { kind: "pass" } : faults.judge(from, to)),
         onStall: () => this.#update(),
       });
-    this.there = pipe(self, peer);
-    this.back = pipe(peer, self);
+    this.outbound = pipe(self, peer);
+    this.inbound = pipe(peer, self);
     this.#unwatch = peer === undefined ? () => undefined : faults.watch(() => this.#update());
     this.#update();
   }
@@ -51,8 +51,8 @@ export class FaultyLink {
     this.#closed = true;
     this.#unwatch();
     this.#cancelTimer?.();
-    this.there.close();
-    this.back.close();
+    this.outbound.close();
+    this.inbound.close();
   }
 
   get #isCut(): boolean {
@@ -62,7 +62,7 @@ export class FaultyLink {
 
   #update(): void {
     if (this.#closed) return;
-    const gap = this.there.stalled || this.back.stalled;
+    const gap = this.outbound.stalled || this.inbound.stalled;
     if (!this.#isCut) {
       this.#cancelTimer?.();
       this.#cancelTimer = undefined;

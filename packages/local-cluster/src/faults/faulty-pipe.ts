@@ -1,7 +1,7 @@
 import type { Clock } from "@quorumfs/core";
 import type { Verdict } from "./fault-table.js";
 
-/** A stream with more delayed messages than this counts as broken. A real connection buffers about as many bytes. */
+/** A stream with more delayed messages than this counts as broken. A real connection's buffer is limited too. */
 const delayedMax = 65_536;
 
 export interface FaultyPipeOptions {
@@ -27,7 +27,10 @@ export class FaultyPipe {
     return this.#stalled;
   }
 
-  /** @param options.essential marks the stream's end or its only request, which can be delayed but not dropped alone */
+  /**
+   * @param options.essential marks the stream's end or its only request. Such a message can be delayed or cut off, but
+   * is never dropped.
+   */
   send(deliver: () => void, options: { readonly essential?: boolean } = {}): void {
     if (this.#stalled || this.#closed) return;
     const verdict = this.#options.judge();
@@ -66,7 +69,7 @@ export class FaultyPipe {
     const nowMs = clock.nowMs();
     this.#lastDueMs = Math.max(this.#lastDueMs, nowMs + delayMs);
     this.#delayed.push(deliver);
-    // Each timer delivers the oldest message, whichever timer fires first: that keeps the order.
+    // Every timer delivers the oldest message, so the order is kept even if timers fire out of order.
     clock.after(this.#lastDueMs - nowMs, () => this.#delayed.shift()?.());
   }
 

@@ -4,7 +4,7 @@ export type SuperNodeParty = "supernode" | `supernode-${number}`;
 /** A member of a local cluster: DataNode 1 to N by its number, a SuperNode, the S3 gateway, or all clients together. */
 export type Party = number | SuperNodeParty | "gateway" | "client";
 
-/** @param index from 0 */
+/** @param index counts from 0 */
 export function superNodeParty(index: number): SuperNodeParty {
   return index === 0 ? "supernode" : `supernode-${index + 1}`;
 }

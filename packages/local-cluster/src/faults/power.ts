@@ -1,4 +1,4 @@
-/** Whether a member is running. A cut is permanent: a restart is a new process on the same disk. */
+/** A member's power supply. A cut is permanent: a restarted member gets a new `Power` and keeps its disk. */
 export class Power {
   #off = false;
   readonly #listeners = new Set<() => void>();
@@ -22,7 +22,7 @@ export class Power {
   }
 }
 
-/** Never settles. Calls made by a powered-off member wait on this. */
+/** Returns a promise that never settles. A member without power awaits it, so that its calls never return. */
 export function forever(): Promise<never> {
   return new Promise(() => undefined);
 }

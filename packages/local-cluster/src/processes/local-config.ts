@@ -8,7 +8,7 @@ export interface LocalConfig {
   readonly replicas: number;
   readonly host: string;
   readonly port: number;
-  /** Undefined: the system's directory for temporary files. */
+  /** If undefined, the system's temporary directory is used. */
   readonly dataDir: string | undefined;
   /** DataNodes are assigned to these zones round-robin. Empty means a single zone. */
   readonly zones: readonly string[];
@@ -43,9 +43,9 @@ export interface LocalSettings {
 }
 
 /** The SuperNode's default port is 7000, its console's 7080. */
-const consolePortAbove = 80;
-/** Gives 9000 by default, the usual port of other S3 stores. */
-const s3PortAbove = 2000;
+const consolePortOffset = 80;
+/** The default S3 port is then 9000, as with other S3 stores. */
+const s3PortOffset = 2000;
 
 /** With more processes than this, the machine becomes the bottleneck. */
 const nodesMax = 50;
@@ -55,8 +55,8 @@ export const defaultDataDir = "data";
 /** @throws QuorumError `invalid_argument` */
 export function checkLocalSettings(settings: LocalSettings): LocalConfig {
   const { nodes, supernodes: superNodes = 1, host, port, dataDir, ephemeral, logLevel } = settings;
-  requireWhole({ flag: "--nodes", value: nodes, min: 1, max: nodesMax });
-  requireWhole({ flag: "--port", value: port, min: 1, max: portMax - (superNodes > 1 ? consolePortAbove : nodes) });
+  requireInteger({ flag: "--nodes", value: nodes, min: 1, max: nodesMax });
+  requireInteger({ flag: "--port", value: port, min: 1, max: portMax - (superNodes > 1 ? consolePortOffset : nodes) });
   const replicas = settings.replicas ?? Math.min(3, nodes);
   checkQuorum(completeQuorum({ replicas }));
   if (replicas > nodes) {
@@ -65,8 +65,8 @@ export function checkLocalSettings(settings: LocalSettings): LocalConfig {
   const keptDir = ephemeral ? undefined : defaultDataDir;
   const zones = settings.zones.split(",").map((zone) => zone.trim());
   const named = zones.filter((zone) => zone !== "");
-  const consolePort = portOf("--console-port", settings.consolePort, port + consolePortAbove);
-  const s3Port = portOf("--s3-port", settings.s3Port, port + s3PortAbove);
+  const consolePort = portOf("--console-port", settings.consolePort, port + consolePortOffset);
+  const s3Port = portOf("--s3-port", settings.s3Port, port + s3PortOffset);
   const ports = { port, consolePort, s3Port };
   return {
     nodes,
@@ -91,7 +91,7 @@ function portOf(flag: string, text: string | undefined, byDefault: number): numb
   throw invalidArgument(`${flag} must be a number up to ${portMax}, or off`);
 }
 
-function requireWhole(options: { flag: string; value: number; min: number; max: number }): void {
+function requireInteger(options: { flag: string; value: number; min: number; max: number }): void {
   const { flag, value, min, max } = options;
   if (Number.isInteger(value) && value >= min && value <= max) return;
   throw invalidArgument(`${flag} must be a whole number from ${min} to ${max}`);

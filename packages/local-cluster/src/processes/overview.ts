@@ -13,11 +13,11 @@ export function overview(options: { cluster: ProcessCluster; config: LocalConfig
   const { cluster, config, dataDir } = options;
   const table = new Table({ head: ["process", "listens on", "pid", "log"], style: plain, chars: withoutLinesBetween });
   for (const { party, address, pid, logFile } of cluster.members) {
-    table.push([capitalised(partyName(party)), address, pid ?? "", shortened(logFile)]);
+    table.push([withoutArticle(partyName(party)), address, pid ?? "", shortened(logFile)]);
   }
   const consoleUrls = cluster.superNodes.flatMap(({ consoleUrl }) => consoleUrl ?? []);
   const kept = config.ephemeral ? "removed at the end" : "kept for the next start";
-  const somebody = cluster.dataNodes.at(-1)?.pid;
+  const examplePid = cluster.dataNodes.at(-1)?.pid;
   return [
     table.toString(),
     ...consoleUrls.map((url) => `console  ${url}`),
@@ -31,7 +31,7 @@ export function overview(options: { cluster: ProcessCluster; config: LocalConfig
     "  echo hello | npx quorumfs put - files/hello",
     "  npx quorumfs ls files",
     "  npx quorumfs-workload --mode balanced --ops 20000 --verify",
-    `  kill -9 ${somebody ?? "PID"}      # meanwhile: the others keep working, and it restarts by itself`,
+    `  kill -9 ${examplePid ?? "PID"}      # meanwhile: the others keep working, and it restarts by itself`,
     "Ctrl-C stops the cluster.",
     "",
     "",
@@ -50,7 +50,7 @@ function s3Lines({ gateway, s3Key }: ProcessCluster): readonly string[] {
   ];
 }
 
-function capitalised(name: string): string {
+function withoutArticle(name: string): string {
   return name.replace(/^the /, "");
 }
 

@@ -9,9 +9,8 @@ import { checkSuperNodeCount } from "../adapters/super-node-ports.js";
 import { waitUntil } from "../cluster/wait-until.js";
 import { type Party, partyName, type SuperNodeParty, superNodeParty } from "../faults/party.js";
 import { binaryScript } from "./binary-script.js";
-import type { ProcessEvent } from "./events.js";
-import { localAccessKey } from "./local-access-key.js";
 import { ProcessMember } from "./process-member.js";
+import type { ProcessEvent } from "./progress.js";
 
 export interface ProcessClusterOptions {
   /** Number of DataNodes. */
@@ -21,14 +20,14 @@ export interface ProcessClusterOptions {
   /** The replication factor N. */
   readonly replicas: number;
   readonly host: string;
-  /** The SuperNode's port; DataNode i gets this plus i. */
+  /** The SuperNode's port. DataNode i listens on `port` plus i. */
   readonly port: number;
   readonly dataDir: string;
   /** DataNodes are assigned to these zones round-robin. Default: a single zone. */
   readonly zones?: readonly string[];
   /** Extra command-line arguments for DataNodes: `["--upload-lease", "10s"]`. */
   readonly dataNodeArgs?: readonly string[];
-  /** The DataNodes encrypt with a key in `dataDir`, at later starts too. Default: no. */
+  /** Encrypts the DataNodes' data with a key in `dataDir`. Later starts keep encrypting. Default: off. */
   readonly encrypt?: boolean;
   /** The SuperNodes' `--lifecycle-day`, such as `10s`. */
   readonly lifecycleDay?: string;
@@ -52,10 +51,10 @@ const consoleHost = "127.0.0.1";
 const portsTriedMax = 20;
 
 /** Above all DataNode ports, so that adding DataNodes does not change a SuperNode's port. */
-const superNodePortsAbove = 60;
+const superNodePortOffset = 60;
 
 /** The same offset that DataNodes use. */
-const metricsPortAbove = 100;
+const metricsPortOffset = 100;
 
 /**
  * Starts a cluster of real processes on this machine, and resolves when it accepts writes. A process that dies is
@@ -72,7 +71,7 @@ export async function startProcessCluster(options: ProcessClusterOptions): Promi
   const s3Port = await firstFreePort(options.host, options.s3Port);
   const s3MetricsPort = await firstFreePort(
     consoleHost,
-    options.s3MetricsPort ?? (s3Port && s3Port + metricsPortAbove),
+    options.s3MetricsPort ?? (s3Port && s3Port + metricsPortOffset),
   );
   const keyFile = encryptionKeyFile(options.dataDir, { create: options.encrypt === true });
   const dataNodeArgs = [...(options.dataNodeArgs ?? []), ...(keyFile === undefined ? [] : ["--encrypt-with", keyFile])];
@@ -87,17 +86,17 @@ export async function startProcessCluster(options: ProcessClusterOptions): Promi
 }
 
 /** Each SuperNode with its port offset from the first one. */
-function superNodePlaces({ superNodes = 1 }: ProcessClusterOptions) {
+function superNodeOffsets({ superNodes = 1 }: ProcessClusterOptions) {
   return Array.from({ length: superNodes }, (_, index) => ({
     party: superNodeParty(index),
-    offset: index === 0 ? 0 : superNodePortsAbove + index,
+    offset: index === 0 ? 0 : superNodePortOffset + index,
   }));
 }
 
 async function requireFreePorts(options: ProcessClusterOptions): Promise<void> {
   const { host, port, nodes } = options;
   const dataNodes = Array.from({ length: nodes }, (_, index) => ({ party: index + 1, offset: index + 1 }));
-  for (const { party, offset } of [...superNodePlaces(options), ...dataNodes]) {
+  for (const { party, offset } of [...superNodeOffsets(options), ...dataNodes]) {
     if (await isPortFree(host, port + offset)) continue;
     throw new QuorumError({
       code: "unavailable",
@@ -132,7 +131,7 @@ export class ProcessCluster implements AsyncDisposable {
   /** In the order in which they were started. */
   readonly #supervisors: Supervisor<MemberProcess>[] = [];
   readonly #exitListeners = new Map<ProcessMember, (exit: Exit) => void>();
-  #onEndDuringStart: ((error: QuorumError) => void) | undefined;
+  #onExitDuringStart: ((error: QuorumError) => void) | undefined;
   #closing: Promise<void> | undefined;
   #s3Key: KeyPair | undefined;
 
@@ -141,7 +140,7 @@ export class ProcessCluster implements AsyncDisposable {
     this.#options = options;
     this.#clock = clock;
     this.superNode = this.#member("supernode", 0);
-    const further = superNodePlaces(options).slice(1);
+    const further = superNodeOffsets(options).slice(1);
     this.superNodes = [this.superNode, ...further.map(({ party, offset }) => this.#member(party, offset))];
     this.dataNodes = Array.from({ length: options.nodes }, (_, index) => this.#member(index + 1, index + 1));
     this.gateway = options.s3Port === undefined ? undefined : this.#gatewayOn(options.s3Port);
@@ -154,10 +153,10 @@ export class ProcessCluster implements AsyncDisposable {
   /** For `connect({ endpoints })` and for the command line. */
   get endpoints(): readonly string[] {
     const { host, port } = this.#options;
-    return superNodePlaces(this.#options).map(({ offset }) => addressOf(host, port + offset));
+    return superNodeOffsets(this.#options).map(({ offset }) => addressOf(host, port + offset));
   }
 
-  /** `http://127.0.0.1:7080`; undefined if there is none. */
+  /** The console's URL, such as `http://127.0.0.1:7080`; undefined without a console. */
   get consoleUrl(): string | undefined {
     return this.superNode.consoleUrl;
   }
@@ -170,31 +169,31 @@ export class ProcessCluster implements AsyncDisposable {
   /** Starts every member, and resolves when the cluster accepts writes. Fails if a member exits meanwhile. */
   async startAll(timeoutMs: number): Promise<void> {
     const ended = new Promise<never>((_resolve, reject) => {
-      this.#onEndDuringStart = reject;
+      this.#onExitDuringStart = reject;
     });
     const started = async (): Promise<void> => {
       await this.#supervise([this.superNode]);
       await Promise.all([this.#supervise(this.superNodes.slice(1)), this.#supervise(this.dataNodes)]);
-      this.#tell({ kind: "checking" });
+      this.#emit({ kind: "checking" });
       await this.ready(timeoutMs);
       if (!this.gateway) return;
       this.#s3Key = await localAccessKey(this.endpoints);
       await this.#supervise([this.gateway]);
     };
     await Promise.race([started(), ended]);
-    this.#onEndDuringStart = undefined;
+    this.#onExitDuringStart = undefined;
   }
 
   /** Resolves when the member is ready. */
   async start(member: ProcessMember, again = false): Promise<void> {
     const startedMs = this.#clock.nowMs();
-    this.#tell({ kind: "starting", member: member.party });
+    this.#emit({ kind: "starting", member: member.party });
     try {
       await member.start();
     } catch (thrown) {
       throw startError(member, QuorumError.from(thrown));
     }
-    this.#tell({ kind: "started", member: member.party, tookMs: this.#clock.nowMs() - startedMs, again });
+    this.#emit({ kind: "started", member: member.party, tookMs: this.#clock.nowMs() - startedMs, again });
   }
 
   /**
@@ -207,7 +206,7 @@ export class ProcessCluster implements AsyncDisposable {
     try {
       await waitUntil({
         what: "the cluster took writes",
-        condition: () => this.#takesWrites(client),
+        condition: () => this.#acceptsWrites(client),
         timeoutMs,
         clock: this.#clock,
       });
@@ -226,7 +225,7 @@ export class ProcessCluster implements AsyncDisposable {
     return this.close();
   }
 
-  async #takesWrites(client: QuorumFs): Promise<boolean> {
+  async #acceptsWrites(client: QuorumFs): Promise<boolean> {
     const { ready, nodes, condition } = await client.status();
     const isUp = (id: Party) => nodes.some((node) => node.id === id && node.state === "up");
     if (!ready) throw new QuorumError({ code: "unavailable", message: condition });
@@ -238,7 +237,7 @@ export class ProcessCluster implements AsyncDisposable {
   }
 
   async #close(): Promise<void> {
-    this.#tell({ kind: "stopping" });
+    this.#emit({ kind: "stopping" });
     for (const supervisor of [...this.#supervisors].reverse()) await supervisor.close();
   }
 
@@ -301,7 +300,7 @@ export class ProcessCluster implements AsyncDisposable {
     });
   }
 
-  /** Starts these members, and restarts one that dies unless it was stopped or killed through its own methods. */
+  /** Starts these members and restarts any that dies, unless its own `stop` or `kill` ended it. */
   async #supervise(members: readonly ProcessMember[]): Promise<void> {
     if (this.#closing) return;
     const supervisor = new Supervisor<MemberProcess>({
@@ -325,14 +324,34 @@ export class ProcessCluster implements AsyncDisposable {
 
   #onExit(member: ProcessMember, error: QuorumError, inMs: number | undefined): void {
     if (this.#closing) return;
-    if (this.#onEndDuringStart) return this.#onEndDuringStart(startError(member, error));
+    if (this.#onExitDuringStart) return this.#onExitDuringStart(startError(member, error));
     const next =
       inMs === undefined ? ({ kind: "left", command: member.command } as const) : ({ kind: "restart", inMs } as const);
-    this.#tell({ kind: "ended", member: member.party, how: error.message, next });
+    this.#emit({ kind: "ended", member: member.party, how: error.message, next });
   }
 
-  #tell(event: ProcessEvent): void {
+  #emit(event: ProcessEvent): void {
     this.#options.onEvent?.(event);
+  }
+}
+
+/**
+ * The access key that `npm start` prints, so that S3 clients work at once. Reuses the key from an earlier start, or
+ * creates one with full access.
+ */
+async function localAccessKey(endpoints: readonly string[]): Promise<KeyPair> {
+  const name = "local";
+  const client = await connect({ endpoints });
+  try {
+    for await (const { credentials } of client.keys.watch()) {
+      const known = credentials.find((each) => each.name === name && each.expiresAtMs === undefined);
+      if (known) return known;
+      // The first update lists all keys, so there is no need to wait for more.
+      break;
+    }
+    return await client.keys.create(name, { allow: ["all:*"] });
+  } finally {
+    await client.close();
   }
 }
 

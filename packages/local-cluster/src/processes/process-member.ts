@@ -17,8 +17,8 @@ export interface ProcessMemberOptions {
 }
 
 /**
- * A server's own shutdown takes a few seconds at most. `runBinary` allows us twice this period: once for all DataNodes
- * and once for the SuperNode.
+ * A server shuts down within a few seconds. `runBinary` allows twice this period for the whole cluster: once for the
+ * DataNodes and once for the SuperNode.
  */
 const stopGraceMs = 6_000;
 
@@ -98,7 +98,7 @@ export class ProcessMember {
     this.#stopping = true;
     const child = this.#child;
     if (!child?.running) return;
-    // A paused process cannot handle SIGTERM.
+    // Resume first, because a paused process cannot handle SIGTERM.
     this.resume();
     await child.stop(stopGraceMs);
   }

@@ -1,6 +1,24 @@
 import type { CancelTimer, Clock } from "@quorumfs/core";
 import { type Party, partyName } from "../faults/party.js";
-import type { ProcessEvent } from "./events.js";
+
+/** An event in the life of the cluster's processes, for the progress display. */
+export type ProcessEvent =
+  | { readonly kind: "starting"; readonly member: Party }
+  | { readonly kind: "started"; readonly member: Party; readonly tookMs: number; readonly again: boolean }
+  /** All processes are up, and the launcher is waiting for the cluster to accept writes. */
+  | { readonly kind: "checking" }
+  /** A process exited on its own or was killed externally. */
+  | {
+      readonly kind: "ended";
+      readonly member: Party;
+      /** `SIGKILL`, or `code 5: the reason`. */
+      readonly how: string;
+      readonly next:
+        | { readonly kind: "restart"; readonly inMs: number }
+        /** The process failed to start, and a retry would not help. `command` starts it by hand. */
+        | { readonly kind: "left"; readonly command: string };
+    }
+  | { readonly kind: "stopping" };
 
 export interface ProgressOptions {
   readonly clock: Clock;
@@ -32,23 +50,23 @@ export class Progress {
     switch (event.kind) {
       case "starting":
         this.#starting.add(event.member);
-        this.#note(`starting ${partyName(event.member)} ...`);
+        this.#printWithoutSpinner(`starting ${partyName(event.member)} ...`);
         break;
       case "started":
         this.#starting.delete(event.member);
-        this.#say(`${partyName(event.member)} is ${event.again ? "back" : "up"} (${seconds(event.tookMs)})`);
+        this.#print(`${partyName(event.member)} is ${event.again ? "back" : "up"} (${seconds(event.tookMs)})`);
         break;
       case "checking":
         this.#checking = true;
-        this.#note("waiting for the cluster to accept writes ...");
+        this.#printWithoutSpinner("waiting for the cluster to accept writes ...");
         break;
       case "ended":
         this.#starting.delete(event.member);
-        this.#say(describeEnd(event));
+        this.#print(describeEnd(event));
         break;
       case "stopping":
         this.#stopping = true;
-        this.#note("stopping the DataNodes, then the SuperNode ...");
+        this.#printWithoutSpinner("stopping the DataNodes, then the SuperNode ...");
         break;
     }
     this.#refresh();
@@ -62,18 +80,18 @@ export class Progress {
   }
 
   /** The spinner's text. */
-  get #busyWith(): string | undefined {
+  get #activity(): string | undefined {
     if (this.#stopping) return "stopping the DataNodes, then the SuperNode";
     if (this.#starting.size > 0) return `starting ${describeParties([...this.#starting])}`;
     return this.#checking ? "waiting for the cluster to accept writes" : undefined;
   }
 
-  /** Prints only when there is no spinner. */
-  #note(line: string): void {
+  /** Prints a line, unless the output is a terminal, where the spinner says the same. */
+  #printWithoutSpinner(line: string): void {
     if (!this.#options.terminal) this.#options.write(`${line}\n`);
   }
 
-  #say(line: string): void {
+  #print(line: string): void {
     this.#options.write(`${this.#options.terminal ? clearLine : ""}${line}\n`);
   }
 
@@ -81,15 +99,15 @@ export class Progress {
     const { terminal, clock, write } = this.#options;
     if (!terminal) return;
     this.#cancelTimer?.();
-    const busyWith = this.#busyWith;
-    if (busyWith === undefined) {
+    const activity = this.#activity;
+    if (activity === undefined) {
       write(clearLine);
       this.#busySinceMs = undefined;
       return;
     }
     this.#busySinceMs ??= clock.nowMs();
     this.#frame = (this.#frame + 1) % frames.length;
-    write(`${clearLine}${frames[this.#frame] ?? ""} ${busyWith}  ${seconds(clock.nowMs() - this.#busySinceMs)}`);
+    write(`${clearLine}${frames[this.#frame] ?? ""} ${activity}  ${seconds(clock.nowMs() - this.#busySinceMs)}`);
     this.#cancelTimer = clock.after(frameMs, () => this.#refresh());
   }
 }

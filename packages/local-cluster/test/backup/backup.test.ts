@@ -15,7 +15,7 @@ const mebibyte = 1024 * 1024;
 const minuteMs = 60_000;
 
 let source: LocalCluster;
-/** Has a different replication factor. */
+/** The restore target. Its replication factor differs from the source's. */
 let target: LocalCluster;
 let fs: QuorumFs;
 let restored: QuorumFs;
@@ -49,7 +49,7 @@ interface RunOptions {
   readonly before?: (name: string) => unknown;
 }
 
-/** Runs `quorumfs backup COMMAND PLACE ...`, a second after the last one. */
+/** Runs `quorumfs backup COMMAND PLACE ...`. The clock advances by a second for each run. */
 async function backup(command: string, args: readonly string[] = [], { on = source, before }: RunOptions = {}) {
   nowMs += 1000;
   const clock = Object.assign(new VirtualClock(), { wallMs: () => nowMs });
@@ -83,7 +83,7 @@ async function filesOf(client: QuorumFs, name = bucket) {
   return files;
 }
 
-/** Paths of the objects of the backup. */
+/** The paths of the backup's objects in this folder. */
 function objects(folder: string): string[] {
   const found = readdirSync(join(place, folder), { recursive: true, withFileTypes: true });
   return found.filter((entry) => entry.isFile()).map((entry) => join(entry.parentPath, entry.name));
@@ -96,7 +96,7 @@ function flip(path: string, at: number): void {
 }
 
 describe("create and restore", () => {
-  test("restore any name, size and attribute, and store only what has changed", async () => {
+  test("restore any name, size and attribute, and back up only what has changed", async () => {
     const paths = ["report", "report/2026.txt", "a//b", "a/b", "/lead", "a/../b", "dir/", ".", "line\n\u0001\u2028"];
     paths.push("ü😀", "u\u0308", "\uffee", "A/B", "<'\"*>\\", "x".repeat(1024));
     const attributes = JSON.parse('{"__proto__": "p", "owner": "José\\n", "empty": ""}') as Record<string, string>;
@@ -121,7 +121,7 @@ describe("create and restore", () => {
     expect(objects(".").filter((path) => statSync(path).mode & 0o077)).toEqual([]);
   });
 
-  test("keep the settings of a bucket, but not quorums that were meant for another N", async () => {
+  test("keep a bucket's settings, except quorums that were meant for a different N", async () => {
     bucket += "-set";
     await fs.buckets.create(bucket, { readQuorum: 1, writeQuorum: 3, durability: "memory", audit: "writes" });
     await fs.buckets.setFeed(bucket, 60 * minuteMs);
@@ -139,7 +139,7 @@ describe("create and restore", () => {
     expect(await restored.buckets.info("files")).toMatchObject({ audit: "all" });
   });
 
-  test("continue after a failure, and change only one page for a new file", async () => {
+  test("resume after a failure, and rewrite only one page when a file is added", async () => {
     // With these names, the first page ends after 20 files, at file-3819.
     const paths = Array.from({ length: 40 }, (_, index) => `file-${3800 + index}`);
     await putAll(Object.fromEntries(paths.map((path) => [path, path])));
@@ -159,7 +159,7 @@ describe("create and restore", () => {
     expect(await filesOf(restored)).toEqual(await filesOf(fs));
   });
 
-  test("skip a file that is deleted meanwhile or unreadable, and keep its last good snapshot", async () => {
+  test("skip a file that is deleted during the run or is unreadable, and keep its last good snapshot", async () => {
     await putAll({ bad: "1", good: "1" });
     await create();
     await putAll({ bad: "2", gone: "2" });
@@ -195,7 +195,7 @@ describe("create and restore", () => {
 });
 
 describe("restore", () => {
-  test("replaces a changed file only with --overwrite, and never one that is written meanwhile", async () => {
+  test("replaces a changed file only with --overwrite, and never one written during the restore", async () => {
     await putAll({ changed: "old", tagged: "old", deleted: "old", raced: "old", recreated: "old" });
     await create();
     await putAll({ changed: "new", added: "new" });
@@ -307,7 +307,7 @@ describe("verify", () => {
     expect(await backup("verify")).toMatchObject({ code: 0, summary: { snapshots: 1 } });
   });
 
-  test("names only the damaged file; restore recovers the others, and --full repairs it", async () => {
+  test("reports only the damaged file; restore recovers the others, and --full repairs it", async () => {
     const [pack = ""] = objects("packs");
     flip(pack, readFileSync(pack).indexOf("b"));
     expect(await damaged()).toEqual(["b"]);
@@ -329,13 +329,16 @@ describe("verify", () => {
   test.each([
     ["packs", ["a", "b", "c"]],
     ["index", ["a"]],
-  ])("names the files hit by a lost object in %s, and the next snapshot recopies them", async (folder, names) => {
-    rmSync(objects(folder)[0] ?? "");
-    expect((await damaged()).sort()).toEqual(names);
-    expect(await backup("verify")).toMatchObject({ code: 7, summary: { damagedFiles: 3 } });
-    const { id } = await create();
-    expect(await backup("verify", ["--snapshot", id])).toMatchObject({ code: 0 });
-  });
+  ])(
+    "reports the files affected by a lost object in %s, and the next snapshot copies them again",
+    async (folder, names) => {
+      rmSync(objects(folder)[0] ?? "");
+      expect((await damaged()).sort()).toEqual(names);
+      expect(await backup("verify")).toMatchObject({ code: 7, summary: { damagedFiles: 3 } });
+      const { id } = await create();
+      expect(await backup("verify", ["--snapshot", id])).toMatchObject({ code: 0 });
+    },
+  );
 });
 
 describe("prune", () => {
@@ -356,7 +359,7 @@ describe("prune", () => {
     expect(await backup("prune", ["--keep-last", "0"])).toMatchObject({ code: 2 });
   });
 
-  test("removes nothing while it cannot tell what a snapshot needs", async () => {
+  test("removes nothing while it cannot determine which objects a snapshot needs", async () => {
     await putAll({ a: "a" });
     const { id } = await create();
     flip(objects("index")[0] ?? "", 20);
@@ -377,7 +380,7 @@ describe("concurrent runs", () => {
     expect(await backup("verify")).toMatchObject({ code: 0, summary: { snapshots: 2 } });
   });
 
-  test("a create that was paused until prune ignored its lock makes no snapshot", async () => {
+  test("a create makes no snapshot if it was paused so long that prune ignored its lock", async () => {
     await putAll({ a: "kept" });
     const { id } = await create();
     await putAll({ b: "new" });

@@ -31,9 +31,9 @@ test("a gateway sees each change within a second, and a SuperNode restart loses 
   await using keys = gateway("first");
   await keys.ready;
   const ci = await client.keys.create("ci", { allow: ["read,write:files/ci/"] });
-  await cluster.waitUntil("the key is known", () => keys.find(ci.accessKey)?.secretKey === ci.secretKey, 1000);
+  await cluster.waitUntil("the gateway knows the key", () => keys.find(ci.accessKey)?.secretKey === ci.secretKey, 1000);
   await client.keys.create("anonymous", { allow: ["read:files"] });
-  await cluster.waitUntil("requests without a key may read", () => keys.anonymousRules.length === 1);
+  await cluster.waitUntil("the gateway has the rule for anonymous requests", () => keys.anonymousRules.length === 1);
   await client.keys.disable("ci");
   await cluster.waitUntil("the key is refused", () => keys.find(ci.accessKey) === undefined);
 
@@ -45,7 +45,7 @@ test("a gateway sees each change within a second, and a SuperNode restart loses 
   await client.keys.enable("ci");
   await cluster.waitUntil("the key works again", () => keys.find(ci.accessKey)?.secretKey === ci.secretKey, 10_000);
   await client.keys.delete("ci");
-  await cluster.waitUntil("the key is gone", () => keys.find(ci.accessKey) === undefined);
+  await cluster.waitUntil("the gateway has dropped the key", () => keys.find(ci.accessKey) === undefined);
 });
 
 test("after a rotation, both key pairs work until the grace period ends", async () => {
@@ -64,15 +64,15 @@ test("after a rotation, both key pairs work until the grace period ends", async 
 test("a gateway starts while no SuperNode answers, and sees changes once one does", async () => {
   const key = await client.keys.create("late", { allow: ["read:files"] });
   const before = gateway("third");
-  await cluster.waitUntil("the key is known", () => before.find(key.accessKey) !== undefined, 5000);
+  await cluster.waitUntil("the gateway knows the key", () => before.find(key.accessKey) !== undefined, 5000);
   await before.close();
   await cluster.stop("supernode");
   await using keys = gateway("third");
   await keys.ready;
   expect(keys.find(key.accessKey)?.secretKey).toBe(key.secretKey);
   await cluster.restart("supernode");
-  // A list is retried until the SuperNode answers; a delete is not.
+  // Listing keys is retried until the SuperNode answers, but deleting one is not.
   expect((await client.keys.list()).map(({ name }) => name)).toContain("late");
   await client.keys.delete("late");
-  await cluster.waitUntil("the key is gone", () => keys.find(key.accessKey) === undefined, 15_000);
+  await cluster.waitUntil("the gateway has dropped the key", () => keys.find(key.accessKey) === undefined, 15_000);
 });

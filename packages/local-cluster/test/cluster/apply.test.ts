@@ -35,7 +35,7 @@ async function apply(text, flags = [], environment = undefined) {
 
 const secrets = async () => (await fs.keys.export()).flatMap(({ pairs }) => pairs.map(({ secretKey }) => secretKey));
 
-test("the manual's file is previewed, then applied, and changes nothing the second time", async () => {
+test("the manual's example can be previewed and applied, and applying it again changes nothing", async () => {
   const preview = await apply(example, ["--dry-run"]);
   expect((await fs.buckets.list()).map(({ name }) => name)).toEqual(["files"]);
   expect(await apply(example)).toBe(preview.replaceAll("would create", "created"));
@@ -53,7 +53,7 @@ test("a new secret in the environment replaces the old one", async () => {
   expect(await secrets()).toEqual(["another secret", "secret of backup"]);
 });
 
-test("an export brings every setting of a deleted bucket back", async () => {
+test("applying an export restores every setting of a deleted bucket", async () => {
   const all = `
 notificationTargets: [hook]
 buckets:
@@ -101,7 +101,7 @@ test.each([
   await expect(fs.buckets.info("new")).rejects.toMatchObject({ code: "not_found" });
 });
 
-test("only --prune deletes, and never a file, an administrator's key or a kind that the file leaves out", async () => {
+test("only --prune deletes, and it spares files, administrators' keys and sections that the file omits", async () => {
   await fs.keys.create("root", { allow: ["operate:*"] });
   await fs.put("vault/a", "kept");
   const keys = 'keys: [{name: app, allow: ["read:uploads"]}]';
@@ -114,7 +114,7 @@ test("only --prune deletes, and never a file, an administrator's key or a kind t
   expect((await fs.buckets.settings("uploads")).settings).toEqual({ versioning: "enabled" });
 });
 
-test("key create and key set take an expiry, which a backup without secrets keeps", async () => {
+test("key create and key set accept an expiry, and a backup without secrets keeps it", async () => {
   const key = async (line) => JSON.parse((await run(["key", ...line.split(" "), "-o", "json"])).out);
   const { expiresAt } = await key("create guest --allow read:uploads --expires 1h");
   expect((Date.parse(expiresAt) - Date.now()) / 3_600_000).toBeCloseTo(1, 1);

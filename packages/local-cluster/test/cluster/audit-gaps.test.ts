@@ -1,11 +1,11 @@
 import { expect, test } from "@jest/globals";
 import { startCluster } from "../../src/index.js";
 
-test("the log of a node that was lost is reported as missing, until an operator accepts that", async () => {
+test("a lost node's audit log is reported as missing until an operator accepts the gap", async () => {
   await using cluster = await startCluster({ nodes: 5, superNode: { partitions: 64 } });
   const client = await cluster.client();
   await client.buckets.create("builds", { audit: "writes" });
-  await cluster.waitUntil("all logs have begun", async () =>
+  await cluster.waitUntil("every node has started its log", async () =>
     (await client.audit.verify()).every((check) => !check.error && check.entries > 0),
   );
   const findings = async () =>
@@ -18,7 +18,8 @@ test("the log of a node that was lost is reported as missing, until an operator 
     await client.layout.apply([{ node, role: "lost" }]);
     await cluster.waitUntil(`node ${node} has left`, async () => !(await findings()).includes("no answer"), 60_000);
   };
-  // A node that is killed this early usually has not reported on its log. One that stops in order reports where its log ends.
+  // A node that is killed this early has usually not reported on its log. A node that stops gracefully reports where
+  // its log ends.
   await cluster.kill(5);
   await lose(5);
   await cluster.stop(4);

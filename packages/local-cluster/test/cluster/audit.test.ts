@@ -44,7 +44,7 @@ test("each bucket has its own audit level, which can be changed", async () => {
 
   expect(await client.buckets.setAudit("builds", "all")).toMatchObject({ audit: "all" });
   const told = async () => (await entries({ bucket: "builds" })).filter(({ note }) => note?.endsWith("to all"));
-  await cluster.waitUntil("all nodes know", async () => (await told()).length === 3);
+  await cluster.waitUntil("every node has logged the new audit level", async () => (await told()).length === 3);
   await client.put("builds/b", "two");
   await client.get("builds/b");
   for await (const _entry of client.list("builds"));
@@ -103,7 +103,7 @@ test("a proxy can name the user that it acts for", async () => {
   expect(hers.filter(({ operation }) => operation !== "note").map(briefly)).toEqual(["put for-alice ok"]);
 });
 
-test("a node that cannot write its log leaves audited buckets to the others; no operation fails, no entry is lost", async () => {
+test("if one node cannot write its log, the others serve audited buckets and no entry is lost", async () => {
   const directory = directoryOf(1);
   const count = 60;
   const putAll = (prefix: string) =>
@@ -116,7 +116,7 @@ test("a node that cannot write its log leaves audited buckets to the others; no 
   await entries();
   await putAll("after-");
   renameSync(`${directory}-away`, directory);
-  await cluster.waitUntil("all entries are there", async () => (await writtenBy("before-")).length === count);
+  await cluster.waitUntil("all entries have been written", async () => (await writtenBy("before-")).length === count);
   expect(await writtenBy("before-")).toContain(1);
   const after = await writtenBy("after-");
   expect(after).toHaveLength(count);

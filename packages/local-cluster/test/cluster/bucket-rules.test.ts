@@ -18,7 +18,9 @@ const ports = { clock: systemClock(), random: systemRandom(), log: silentLog };
 const closers = [];
 let cluster, fs, s3, bench;
 
-/** A cluster with a gateway. Its key `admin` has all rights, and `creator` only the right admin. */
+/**
+ * Starts a cluster with a gateway. The key `admin` has all rights, and the key `creator` has only the `admin` right.
+ */
 async function start(superNode = {}) {
   const started = await startCluster({ nodes: 1, superNode: { partitions: 8, ...superNode } });
   const client = await started.client();
@@ -80,7 +82,7 @@ const numbered = (count) => Array.from({ length: count }, (_, index) => `a/${Str
 const expired = { id: "old", expireAtMs: dayMs };
 
 describe("a lifecycle pass", () => {
-  test("removes what a dry run has shown, and reports it", async () => {
+  test("removes the files that a dry run listed, and reports them", async () => {
     const bucket = await newBucket(["logs/a", "logs/large", "other"]);
     const add = `lifecycle add ${bucket}/logs/ --expire 2020-01-01 --smaller-than 7`;
     expect((await cli(`${add} --dry-run`)).out).toMatch(/^due .*logs\/a .*\n.*would remove 1 file \(6 B\)/);
@@ -99,7 +101,7 @@ describe("a lifecycle pass", () => {
     expect((await cli(`lifecycle remove ${bucket} rule-1`)).out).toContain("no lifecycle rules");
   });
 
-  test("leaves a file that was written after it was listed", async () => {
+  test("keeps a file that was rewritten after it was listed", async () => {
     const bucket = await newBucket(numbered(70));
     await fs.buckets.setSettings(bucket, { lifecycle: [expired] });
     const onAction = async ({ name }) => void (name.endsWith("/000") && (await fs.put(`${bucket}/a/069`, "new")));
@@ -107,7 +109,7 @@ describe("a lifecycle pass", () => {
     expect(await pathsOf(bucket)).toEqual(["a/069"]);
   });
 
-  test("stops applying a rule that is removed meanwhile", async () => {
+  test("stops applying a rule that is removed during the pass", async () => {
     const bucket = await newBucket([...numbered(70), "b"]);
     const other = { ...expired, id: "b", prefix: "b" };
     await fs.buckets.setSettings(bucket, { lifecycle: [{ ...expired, prefix: "a" }, other] });
@@ -118,7 +120,7 @@ describe("a lifecycle pass", () => {
     expect(await pathsOf(bucket)).toEqual(numbered(70).slice(64));
   });
 
-  test("is not misled if the clocks of its caller and the SuperNode are ahead", async () => {
+  test("expires nothing early if the clocks of its caller and the SuperNode are ahead", async () => {
     const bucket = await newBucket(["a"]);
     await fs.buckets.setSettings(bucket, { lifecycle: [{ id: "a", expireDays: 1 }] });
     const clock = { ...systemClock(), wallMs: () => Date.now() + 9 * dayMs };
@@ -138,7 +140,10 @@ describe("a lifecycle pass", () => {
 });
 
 describe("in a versioned bucket, a lifecycle pass", () => {
-  /** Each word writes its path, or deletes it if it begins with a dash. A write's size is its position. */
+  /**
+   * Creates a versioned bucket. Each word of `steps` is a path to write, or to delete if it starts with a dash. A
+   * write's size is its position in `steps`.
+   */
   async function versioned(steps, settings) {
     const bucket = await newBucket(["null"]);
     await fs.buckets.setSettings(bucket, { versioning: "enabled", ...settings });
@@ -159,7 +164,7 @@ describe("in a versioned bucket, a lifecycle pass", () => {
   const historyOf = async (bucket) =>
     (await versionsOf(bucket)).map(({ path, size, isDeleteMarker }) => (isDeleteMarker ? `-${path}` : path + size));
 
-  test("keeps the newest older versions and the locked ones, and only lone markers go", async () => {
+  test("keeps the newest older versions and locked versions, and removes only markers that hide nothing", async () => {
     const lifecycle = [{ id: "a", keepOlder: 1, expireMarkers: true }];
     const bucket = await versioned("a a a -a a b -b null null", { lifecycle, objectLock: {} });
     await fs.delete(`${bucket}/lone`, { evenIfAbsent: true });
@@ -175,14 +180,14 @@ describe("in a versioned bucket, a lifecycle pass", () => {
     expect(await historyOf(bucket)).toEqual(["-a", "a0", "-null", "null4"]);
   });
 
-  test("leaves a version that has become current or locked meanwhile, but not one whose file was written", async () => {
+  test("spares a version that becomes current or locked mid-pass, but not one whose file is rewritten", async () => {
     const steps = "b b b c c c d d d";
     const lifecycle = [
       { ...expired, prefix: "a" },
       { id: "b", keepOlder: 1 },
     ];
     const bucket = await versioned(steps, { lifecycle, objectLock: {} });
-    // These fill the first batch.
+    // These files fill the first batch.
     await Promise.all(numbered(64).map((path) => fs.put(`${bucket}/${path}`, "")));
     const versions = await versionsOf(bucket);
     const idOf = (path, size) => ({
@@ -260,7 +265,7 @@ describe("S3's lifecycle configuration", () => {
     await expect(put("files", [{ ...rule, ...change }])).rejects.toMatchObject({ name });
   });
 
-  test("shows in the x-amz-expiration of the objects that it covers", async () => {
+  test("appears in the x-amz-expiration header of the objects that it covers", async () => {
     const Bucket = await newBucket(["untagged"]);
     const Expiration = { Date: new Date("2030-01-01") };
     await put(Bucket, [{ ...rule, ID: 'ä"', Filter: { Tag: { Key: "a b", Value: "c" } }, Expiration }]);
@@ -279,7 +284,7 @@ describe("notifications", () => {
     Filter: { Key: { FilterRules: [{ Name: "suffix", Value: ".jpg" }] } },
   };
 
-  test("are sent from the moment of the rule, also for changes while nobody served the target", async () => {
+  test("are sent for every change since the rule was added, even if the target was not being served", async () => {
     const received = [];
     const receive = async (request, response) => {
       for (const { eventName, s3: about } of (await json(request)).Records) {
@@ -330,7 +335,7 @@ describe("notifications", () => {
   });
 });
 
-test("a backup restores rules and their targets, but not for a copy under another name", async () => {
+test("a backup restores rules and their targets, except into a bucket with a different name", async () => {
   const bucket = await newBucket();
   await fs.notificationTargets.add("saved");
   const notifications = [{ id: "a", target: "saved", events: ["s3:ObjectRemoved:*"] }];

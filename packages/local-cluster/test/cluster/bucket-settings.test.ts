@@ -60,7 +60,7 @@ async function startGateway(config = {}, more = {}) {
     await started.close();
   };
   closers.push(close);
-  /** A request without a key, such as `GET /site/a`. */
+  /** Sends an anonymous request, such as `GET /site/a`. */
   const anonymous = async (line, init = {}) => {
     const [method, path] = line.split(" ");
     const response = await fetch(endpoint + path, { method, ...init });
@@ -72,7 +72,7 @@ async function startGateway(config = {}, more = {}) {
     anonymous,
     fs: options.fs,
     s3: (operation, input, key = "admin") => send(clients[key], operation, input),
-    /** Those of the requests that are not refused. */
+    /** Returns the anonymous requests that are not refused. */
     admitted: async (...lines) => {
       const answers = await Promise.all(lines.map((line) => anonymous(line)));
       return lines.filter((_line, index) => answers[index].status !== 403);
@@ -98,7 +98,7 @@ function policyOf(Bucket, Action, Principal = "*") {
 const denied = { name: "AccessDenied" };
 
 describe("a policy", () => {
-  test("for everybody opens its prefix for reading, and nothing else, until it is deleted", async () => {
+  test("for everyone allows only reads under its prefix, until it is deleted", async () => {
     const { s3, admitted } = gateway;
     const Bucket = await newBucket();
     const Policy = policyOf(Bucket, "s3:GetObject");
@@ -121,7 +121,7 @@ describe("a policy", () => {
     expect(await admitted(...reads)).toEqual([]);
   });
 
-  test("for a key covers copy sources, uploads in parts and each key of DeleteObjects", async () => {
+  test("for a key applies to copy sources, multipart uploads and each object in DeleteObjects", async () => {
     const Bucket = await newBucket();
     const actions = ["s3:GetObject", "s3:PutObject", "s3:DeleteObject"];
     await gateway.s3("PutBucketPolicy", { Bucket, Policy: policyOf(Bucket, actions, { AWS: "guest" }) });
@@ -138,7 +138,7 @@ describe("a policy", () => {
     expect(await gateway.admitted(`GET /${Bucket}/open/a`)).toEqual([]);
   });
 
-  test("can let everybody upload with a form, below its prefix", async () => {
+  test("can allow anonymous form uploads under its prefix", async () => {
     const Bucket = await newBucket();
     await gateway.s3("PutBucketPolicy", { Bucket, Policy: policyOf(Bucket, "s3:PutObject") });
     const post = async (fields) => {
@@ -150,7 +150,7 @@ describe("a policy", () => {
     expect(await Promise.all(forms.map(post))).toEqual([204, 403, 403]);
   });
 
-  test("is refused if it cannot be enforced, or the key lacks a right that it could give", async () => {
+  test("is refused if it cannot be enforced, or if the caller lacks a right that a policy could grant", async () => {
     const Bucket = await newBucket();
     const Policy = policyOf(Bucket, "s3:GetObject");
     const deny = gateway.s3("PutBucketPolicy", { Bucket, Policy: Policy.replace("Allow", "Deny") });
@@ -166,7 +166,7 @@ describe("a policy", () => {
 describe("a canned ACL", () => {
   const publish = (Bucket, Key = "open/a") => gateway.s3("PutObject", { Bucket, Key, Body: "a", ACL: "public-read" });
 
-  test("reads back, but opens nothing until the bucket allows it, and the log says so", async () => {
+  test("reads back, but grants nothing until the bucket allows it, and the log explains why", async () => {
     const { s3, admitted } = gateway;
     const Bucket = await newBucket();
     await publish(Bucket);
@@ -189,7 +189,7 @@ describe("a canned ACL", () => {
     await s3("HeadObject", { Bucket, Key: "open/a" }, "guest");
   });
 
-  test("does not pass to a copy or a new version, and cannot be added without the right to read", async () => {
+  test("is not inherited by a copy or a new version, and cannot be added without the read right", async () => {
     const { s3, admitted, clients } = honoring;
     const Bucket = await newBucket(honoring);
     await s3("PutObject", { Bucket, Key: "open/a", Body: "a", ACL: "public-read" });
@@ -205,7 +205,7 @@ describe("a canned ACL", () => {
     expect(await admitted(...reads)).toEqual([]);
   });
 
-  test("public-read-write lets everybody upload with an ACL, and shows which objects are missing", async () => {
+  test("public-read-write allows anonymous uploads with an ACL, and reveals which objects are missing", async () => {
     const { s3, anonymous } = honoring;
     const Bucket = await newBucket(honoring);
     await s3("PutBucketAcl", { Bucket, ACL: "public-read-write" });
@@ -219,7 +219,7 @@ describe("a canned ACL", () => {
     expect(answers.map(({ status }) => status)).toEqual([200, 403, 403, 200, 403, 404]);
   });
 
-  test("does not open a private version that replaces the public one during the request", async () => {
+  test("does not expose a private version that replaces the public one during the request", async () => {
     const Bucket = await newBucket();
     await publish(Bucket);
     const racing = await cluster.client();
@@ -231,7 +231,7 @@ describe("a canned ACL", () => {
   });
 });
 
-test("a public access block closes what was public, and refuses new public policies and ACLs", async () => {
+test("a public access block revokes public access, and refuses new public policies and ACLs", async () => {
   const { s3, admitted } = honoring;
   const Bucket = await newBucket(honoring);
   const opening = [
@@ -273,7 +273,7 @@ test("a bucket's CORS rules replace the gateway's, and its tags read back", asyn
   expect(await allowed(`${app}.org`)).toBe("*");
 });
 
-test("a cheaper storage class reads back, and encryption is refused where a DataNode lacks it", async () => {
+test("a cheaper storage class reads back, and encryption is refused if a DataNode does not encrypt", async () => {
   const { s3 } = gateway;
   const object = { Bucket: await newBucket(), Key: "a" };
   const StorageClass = "REDUCED_REDUNDANCY";
@@ -287,7 +287,7 @@ test("a cheaper storage class reads back, and encryption is refused where a Data
   await expect(s3("PutObject", { ...object, Body: "a", ServerSideEncryption: "AES256" })).rejects.toThrow("--encrypt");
 });
 
-test("a backup restores settings, but no public access under another name", async () => {
+test("a backup restores settings, but not public access if the bucket gets a different name", async () => {
   const bucket = await newBucket();
   await fs.buckets.setSettings(bucket, { policy: policyOf(bucket, "s3:GetObject"), tags: { a: "b" } });
   const { settings } = await fs.buckets.setSettings(bucket, { publicAccessBlock: publicAccessBlock(true) });
@@ -342,7 +342,7 @@ async function removeBucket(bucket) {
   await fs.buckets.delete(bucket);
 }
 
-test("a gateway without the SuperNode keeps a public bucket open, but not one that was closed or replaced", async () => {
+test("without the SuperNode, a gateway keeps a bucket public unless it was made private or replaced", async () => {
   const names = [await newBucket(), await newBucket(), await newBucket()];
   const [kept, closed, replaced] = names;
   for (const name of names) await fs.buckets.setSettings(name, { policy: policyOf(name, "s3:GetObject") });

@@ -1,4 +1,4 @@
-/** Schemes as operators and S3 clients see them: the command line and a gateway, all in this process. */
+/** Tests erasure coding schemes as operators and S3 clients use them, through the CLI and a gateway in this process. */
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
@@ -52,7 +52,7 @@ test("bucket set shows the cost, and converts nothing without confirmation", asy
   expect(await cli("bucket set files --store 4+2 --yes")).toMatchObject({
     err: expect.stringContaining("these would fit: 2+1, 2x"),
   });
-  // On a clock that stands still, counting the files never takes too long.
+  // The clock is frozen, so counting the files never times out.
   const unasked = await cli("bucket set files --store 2+1", { clock: new VirtualClock() });
   expect(unasked.out).toContain("store 2+1: 1.5x the size on disk; survives losing 1 disk, but not a machine");
   expect(unasked.out).toContain("will take about 450 KiB on the disks instead of 900 KiB");
@@ -71,7 +71,7 @@ test("bucket set shows the cost, and converts nothing without confirmation", asy
   expect((await cli("doctor --no-disk")).out).toMatch(/^ok +shards +0 B in shards/m);
 }, 300_000);
 
-test("objects of a storage class get its scheme, however they are written", async () => {
+test("objects get the scheme of their storage class, however they are written", async () => {
   await cli("bucket create media --class COLD=2+1 --after 0s");
   await cluster.waitUntil(
     "the gateway knows the bucket",

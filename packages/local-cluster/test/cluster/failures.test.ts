@@ -37,19 +37,19 @@ async function errorOf(operation: Promise<unknown>): Promise<QuorumError> {
 
 describe("one DataNode of three killed", () => {
   test.each(isSoak ? [1, 2, 3] : [1])(
-    "losing DataNode %d under load fails nothing, and it votes again later",
+    "no operation fails when DataNode %d is killed under load, and the node votes again after a restart",
     async (victim) => {
       const workers = new Workers({ client, count: 16 });
-      await cluster.waitUntil("the load runs", () => workers.operations > 200);
+      await cluster.waitUntil("the workload has started", () => workers.operations > 200);
       await cluster.kill(victim);
       const before = workers.operations;
-      await cluster.waitUntil("the load goes on", () => workers.operations > before + 500, 20_000);
+      await cluster.waitUntil("the workload has made progress", () => workers.operations > before + 500, 20_000);
       await cluster.restart(victim);
-      await cluster.waitUntil("it is up", async () => (await stateOf(victim)) === "up");
+      await cluster.waitUntil("the node is up", async () => (await stateOf(victim)) === "up");
       await workers.stop();
       expect(workers.failures).toEqual([]);
       expect(workers.longestMs).toBeLessThan(10_000);
-      await cluster.waitUntil("a write is acknowledged by it", async () => {
+      await cluster.waitUntil("the node acknowledges a write", async () => {
         const { acknowledged, replicas } = await client.put("files/votes-again", "x");
         expect(replicas).toContain(victim);
         return acknowledged.includes(victim);
@@ -57,11 +57,11 @@ describe("one DataNode of three killed", () => {
     },
   );
 
-  test("the failure is detected within 3 s, and the node is seen up after a restart", async () => {
+  test("the failure is detected within 3 s, and the node is reported up after a restart", async () => {
     await cluster.kill(2);
-    await cluster.waitUntil("it is down", async () => (await stateOf(2)) === "down", 3_500);
+    await cluster.waitUntil("node 2 is down", async () => (await stateOf(2)) === "down", 3_500);
     await cluster.restart(2);
-    await cluster.waitUntil("it is up", async () => (await stateOf(2)) === "up");
+    await cluster.waitUntil("node 2 is up", async () => (await stateOf(2)) === "up");
   });
 
   test("a graceful restart raises the node's incarnation", async () => {
@@ -70,7 +70,7 @@ describe("one DataNode of three killed", () => {
     await cluster.stop(1);
     await client.put("files/while-stopped", "x");
     await cluster.restart(1);
-    await cluster.waitUntil("it has joined anew", async () => (await incarnation()) > before);
+    await cluster.waitUntil("node 1 has a higher incarnation", async () => (await incarnation()) > before);
     expect(await text("files/while-stopped")).toBe("x");
   });
 
@@ -81,7 +81,7 @@ describe("one DataNode of three killed", () => {
     const refused = await errorOf(client.put("needs-all/a", "2", { timeoutMs: 1_500 }));
     expect(["quorum_unavailable", "unknown_outcome"]).toContain(refused.code);
     await cluster.restart(3);
-    await cluster.waitUntil("three vote again", async () => {
+    await cluster.waitUntil("all three nodes vote again", async () => {
       const { acknowledged } = await client.put("needs-all/a", "3", { timeoutMs: 2_000 });
       return acknowledged.length === 3;
     });
@@ -95,7 +95,7 @@ describe("two DataNodes of three killed", () => {
     await Promise.all([cluster.kill(1), cluster.kill(2)]);
     // Until the failures are detected, a put may go to a dead node and end with an unknown outcome.
     await cluster.waitUntil(
-      "both are down",
+      "both nodes are down",
       async () => (await stateOf(1)) === "down" && (await stateOf(2)) === "down",
     );
     for (const operation of [
@@ -127,10 +127,10 @@ describe("the SuperNode killed", () => {
     await client.buckets.create("remembered");
     const { clusterId } = await client.status();
     const workers = new Workers({ client, count: 16 });
-    await cluster.waitUntil("the load runs", () => workers.operations > 200);
+    await cluster.waitUntil("the workload has started", () => workers.operations > 200);
     await cluster.kill("supernode");
     const before = workers.operations;
-    await cluster.waitUntil("the load goes on", () => workers.operations > before + 2_000, 40_000);
+    await cluster.waitUntil("the workload has made progress", () => workers.operations > before + 2_000, 40_000);
     expect((await errorOf(client.status({ timeoutMs: 500 }))).code).toBe("unavailable");
     await cluster.restart("supernode");
     await cluster.ready();
@@ -140,13 +140,13 @@ describe("the SuperNode killed", () => {
     expect(await client.buckets.info("remembered")).toMatchObject({ name: "remembered" });
   });
 
-  test("a DataNode restarts and serves requests without it", async () => {
+  test("a DataNode restarts and serves requests while the SuperNode is down", async () => {
     await cluster.kill("supernode");
     await cluster.kill(2);
     await cluster.restart(2);
     await cluster.kill(3);
-    // Only 1 and 2 are left: a quorum needs the one that started without a SuperNode.
-    await cluster.waitUntil("two vote", async () => {
+    // Only nodes 1 and 2 are left, so a quorum needs the node that started without a SuperNode.
+    await cluster.waitUntil("two nodes vote", async () => {
       const { acknowledged } = await client.put("files/without-supernode", "x", { timeoutMs: 2_000 });
       return acknowledged.length === 2;
     });
@@ -155,16 +155,16 @@ describe("the SuperNode killed", () => {
 
   test("no operation fails if a DataNode dies at the same time", async () => {
     const workers = new Workers({ client, count: 8 });
-    await cluster.waitUntil("the load runs", () => workers.operations > 100);
+    await cluster.waitUntil("the workload has started", () => workers.operations > 100);
     await Promise.all([cluster.kill("supernode"), cluster.kill(1)]);
     const before = workers.operations;
-    await cluster.waitUntil("the load goes on", () => workers.operations > before + 500, 20_000);
+    await cluster.waitUntil("the workload has made progress", () => workers.operations > before + 500, 20_000);
     await workers.stop();
     expect(workers.failures).toEqual([]);
   });
 });
 
-describe("all killed", () => {
+describe("all nodes killed", () => {
   test("every acknowledged write survives", async () => {
     const acknowledged = new Map<string, string>();
     const writing = Array.from({ length: 32 }, async (_, index) => {

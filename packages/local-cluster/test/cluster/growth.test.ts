@@ -28,7 +28,7 @@ describe("snapshotDisk", () => {
     expect(existsSync(`${directory}/records`)).toBe(true);
     expect(cluster.nodes.map(({ running }) => running)).toEqual([true, true, true]);
     await cluster.ready();
-    await cluster.waitUntil("it votes again", async () =>
+    await cluster.waitUntil("node 2 votes again", async () =>
       (await client.put("files/kept", "y")).acknowledged.includes(2),
     );
   });

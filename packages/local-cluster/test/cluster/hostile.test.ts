@@ -157,7 +157,7 @@ describe("gRPC messages", () => {
   });
 });
 
-describe("requests that no client of ours would send", () => {
+describe("requests that our clients never send", () => {
   const timeoutMs = 5_000;
   const put = (request: Partial<PutRequest>) =>
     errorOf(reach(addressOf(1)).unary(FileServiceService.put, PutRequest.fromPartial(request), { timeoutMs }));
@@ -235,8 +235,8 @@ describe("requests that no client of ours would send", () => {
         FileRequest.fromPartial({ id: 3, operation: { $case: "stat", value: { bucket: "files", path: "none" } } }),
       ],
     });
-    await cluster.waitUntil("the good one is answered", () => answers.some(({ id }) => id === 3));
-    await cluster.waitUntil("the empty one is refused", () => answers.some(({ id }) => id === 1));
+    await cluster.waitUntil("the valid request is answered", () => answers.some(({ id }) => id === 3));
+    await cluster.waitUntil("the empty request is refused", () => answers.some(({ id }) => id === 1));
     expect(answers.find(({ id }) => id === 1)?.result).toMatchObject({ $case: "error" });
     session.cancel();
   });
@@ -272,17 +272,17 @@ describe("requests that no client of ours would send", () => {
       });
       return { session, requests };
     });
-    await cluster.waitUntil("all are connected", () => answered === sessions);
+    await cluster.waitUntil("all sessions are connected", () => answered === sessions);
     codes.clear();
     startedMs = performance.now();
     for (const { session, requests } of floods) session.write({ requests });
-    await cluster.waitUntil("all are answered", () => answered === sessions * (1 + putsOfEach), 30_000);
+    await cluster.waitUntil("all requests are answered", () => answered === sessions * (1 + putsOfEach), 30_000);
     for (const { session } of floods) session.cancel();
     // Admitted requests may still fail, since this machine runs three DataNodes and the clients.
     const possible = ["done", "resource_exhausted", "quorum_unavailable", "unknown_outcome"];
     expect(possible).toEqual(expect.arrayContaining([...codes.keys()]));
     expect(codes.get("resource_exhausted")).toBeGreaterThan(1_000);
-    // Mostly the time that it takes this one thread to write and read all of it.
+    // Most of this limit is the time that a single thread needs to send and receive all the requests.
     expect(firstRefusalMs).toBeLessThan(10_000);
   });
 
@@ -317,7 +317,7 @@ describe("requests that no client of ours would send", () => {
         await new Promise((resolve) => setImmediate(resolve));
       if (held) break;
     }
-    // Others are served meanwhile.
+    // Other clients are still served.
     await client.put("files/meanwhile", "x", { timeoutMs: 5_000 });
     expect(process.memoryUsage().rss - before).toBeLessThan(600 * 2 ** 20);
     expect(asked).toBeGreaterThan(0);
@@ -341,7 +341,7 @@ describe("votes", () => {
       error = thrown;
     });
     stream.write({ requests: [...requests] });
-    await cluster.waitUntil("they are answered", () => ended || answers.length >= requests.length);
+    await cluster.waitUntil("all votes are answered", () => ended || answers.length >= requests.length);
     stream.cancel();
     return { answers, error };
   }
@@ -438,7 +438,7 @@ describe("members", () => {
     expect(error.message).toContain(clusterId);
   });
 
-  test("a node id from another disk is refused", async () => {
+  test("a node id that belongs to another disk is refused", async () => {
     await cluster.stop(3);
     const { dataDir } = cluster.nodes[2] ?? { dataDir: "" };
     const disk = openLmdbDisk({ directory: `${dataDir}-elsewhere` });
@@ -472,9 +472,9 @@ describe("members", () => {
 });
 
 describe("a flipped bit", () => {
-  /** A node that has just come back may miss a write: two votes are enough. */
+  /** Repeats the put until all three nodes have it, since a node that has just restarted may miss a write. */
   const putOnAll = (name: string, content: Uint8Array) =>
-    cluster.waitUntil(`${name} is on all three`, async () => {
+    cluster.waitUntil(`${name} is on all three nodes`, async () => {
       await client.put(name, content);
       return (await cluster.replicaCount(name)) === 3;
     });

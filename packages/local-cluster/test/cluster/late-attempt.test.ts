@@ -32,7 +32,7 @@ describe("a delayed first attempt", () => {
 
     const before = await client.put("files/late", "first");
     cluster.partition([1], [2, 3]);
-    // These keep DataNode 1 busy with the file while its messages are lost.
+    // These puts keep DataNode 1 busy with the file while its messages are lost.
     const busy = Array.from({ length: 4 }, (_, index) => settled(put({ node: 1, content: `busy ${index}` })));
     const requestId = randomBytes(16);
     const firstAttempt = settled(put({ node: 1, content: "twice", requestId }));

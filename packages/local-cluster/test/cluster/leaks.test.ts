@@ -23,7 +23,7 @@ describe("after close", () => {
       cluster.heal();
       await cluster.restart(1);
       await cluster.restart("supernode");
-      // Still in flight when the cluster closes.
+      // This put is still in flight when the cluster closes.
       client.put("files/c", "x").catch(() => undefined);
     }
     await waitUntil({

@@ -26,16 +26,16 @@ const read = async (name: string, options = {}) =>
   new TextDecoder().decode((await client.get(name, { timeoutMs: 5_000, ...options })).content);
 
 describe("partition", () => {
-  test.each(isSoak ? [1, 2, 3] : [2])("isolating DataNode %d fails nothing, and it catches up", async (lonely) => {
+  test.each(isSoak ? [1, 2, 3] : [2])("no operation fails while DataNode %d is isolated", async (lonely) => {
     const others = [1, 2, 3].filter((id) => id !== lonely);
     const workers = new Workers({ client, count: 8 });
-    await cluster.waitUntil("the load runs", () => workers.operations > 100);
+    await cluster.waitUntil("the workload has started", () => workers.operations > 100);
     cluster.partition([lonely], [...others, "supernode"]);
     const before = workers.operations;
-    await cluster.waitUntil("it is taken for dead", async () => (await stateOf(lonely)) === "down");
-    await cluster.waitUntil("the load goes on", () => workers.operations > before + 300, 30_000);
+    await cluster.waitUntil("the isolated node is reported down", async () => (await stateOf(lonely)) === "down");
+    await cluster.waitUntil("the workload has made progress", () => workers.operations > before + 300, 30_000);
     cluster.heal();
-    await cluster.waitUntil("a write is acknowledged by it", async () =>
+    await cluster.waitUntil("the node acknowledges a write", async () =>
       (await client.put("files/healed", "x")).acknowledged.includes(lonely),
     );
     await workers.stop();
@@ -50,7 +50,7 @@ describe("partition", () => {
       const workers = new Workers({ client, count: 8 });
       const cut = cluster.partition(from, to, { oneWay: true });
       await cluster.waitUntil(
-        "messages are lost, and the load goes on",
+        "messages have been lost and the workload has made progress",
         () => cut.hits > 0 && workers.operations > 300,
       );
       cluster.heal();
@@ -62,7 +62,11 @@ describe("partition", () => {
   test("the minority side serves no stale read, except in relaxed mode", async () => {
     await client.put("files/both-sides", "old");
     // A lane may still be down from the test before. Its replica then has to catch up.
-    await cluster.waitUntil("all have it", async () => (await cluster.replicaCount("files/both-sides")) === 3, 30_000);
+    await cluster.waitUntil(
+      "all three nodes have the file",
+      async () => (await cluster.replicaCount("files/both-sides")) === 3,
+      30_000,
+    );
     // The client still reaches every node, so it may ask the one with stale data.
     cluster.partition([1], [2, 3]);
     await client.put("files/both-sides", "new", { timeoutMs: 10_000 });
@@ -95,7 +99,7 @@ describe("partition", () => {
     );
     expect(["quorum_unavailable", "unknown_outcome"]).toContain(error?.code);
     cluster.heal();
-    await cluster.waitUntil("it is written again", async () => {
+    await cluster.waitUntil("a write succeeds again", async () => {
       await client.put("files/split", "after", { timeoutMs: 3_000 });
       return true;
     });
@@ -105,7 +109,7 @@ describe("partition", () => {
   test("no operation fails while the SuperNode is isolated", async () => {
     cluster.partition(["supernode"], [1, 2, 3, "client"]);
     const workers = new Workers({ client, count: 8 });
-    await cluster.waitUntil("the load goes on", () => workers.operations > 2_000, 30_000);
+    await cluster.waitUntil("the workload has made progress", () => workers.operations > 2_000, 30_000);
     await workers.stop();
     expect(workers.failures).toEqual([]);
   });
@@ -115,7 +119,7 @@ describe("lost and delayed messages", () => {
   test("no operation fails when 2 % of all messages are lost", async () => {
     const fault = cluster.dropMessages({ fraction: 0.02 });
     const workers = new Workers({ client, count: 16 });
-    await cluster.waitUntil("messages were lost", () => fault.hits > 50 && workers.operations > 300, 30_000);
+    await cluster.waitUntil("messages have been lost", () => fault.hits > 50 && workers.operations > 300, 30_000);
     fault.end();
     await workers.stop();
     expect(workers.failures).toEqual([]);
@@ -130,10 +134,10 @@ describe("lost and delayed messages", () => {
     expect(await read("files/answered-late")).toBe("2");
   });
 
-  test("a delay of 30 ms each way slows operations down but fails none", async () => {
+  test("operations succeed with a delay of 30 ms in each direction", async () => {
     cluster.delayMessages({ delayMs: 30, jitterMs: 10 });
     const workers = new Workers({ client, count: 32 });
-    await cluster.waitUntil("the load goes on", () => workers.operations > 300, 30_000);
+    await cluster.waitUntil("the workload has made progress", () => workers.operations > 300, 30_000);
     cluster.heal();
     await workers.stop();
     expect(workers.failures).toEqual([]);

@@ -52,7 +52,7 @@ afterAll(async () => {
   await cluster.close();
 });
 
-/** A command closes its client. */
+/** Each command gets its own client, because it closes the client when it ends. */
 const run = (args: readonly string[]) => cli.run(args, { connectTo: () => cluster.client() });
 
 async function collect<T>(items: AsyncIterable<T>): Promise<T[]> {
@@ -63,7 +63,7 @@ async function collect<T>(items: AsyncIterable<T>): Promise<T[]> {
 
 const paths = (entries: readonly ListEntry[]) => entries.map(({ kind, path }) => (kind === "file" ? path : `${path}*`));
 
-/** What S3 would list. */
+/** The listing that S3 would return. */
 function expected({ prefix = "", delimiter = "", after = "" }: ListOptions): readonly string[] {
   const rolled = inOrder
     .filter((path) => path.startsWith(prefix))
@@ -102,7 +102,7 @@ describe("listings", () => {
       { prefix },
       { prefix, delimiter: "/" },
     ]),
-  ])("%j lists as S3 would, with or without paging", async (options) => {
+  ])("a listing with %j matches S3's, with or without paging", async (options) => {
     const wanted = expected(options);
     for (const pageSize of [1, 3, 1000]) {
       expect(paths(await collect(client.list(bucket, { ...options, pageSize })))).toEqual(wanted);

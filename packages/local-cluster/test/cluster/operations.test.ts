@@ -221,7 +221,7 @@ describe("buckets", () => {
     await expect(client.buckets.info("refused")).rejects.toMatchObject({ code: "not_found" });
   });
 
-  test("a bucket name cannot be used twice", async () => {
+  test("creating a bucket that already exists fails", async () => {
     await client.buckets.create("given-once");
     await expect(client.buckets.create("given-once")).rejects.toMatchObject({ code: "precondition_failed" });
   });
@@ -249,7 +249,7 @@ describe("buckets", () => {
     await client.buckets.delete("short-lived");
     await expect(client.buckets.delete("short-lived")).rejects.toMatchObject({ code: "not_found" });
     // On a busy machine an attempt may time out with an unknown outcome, which says nothing about the bucket.
-    await cluster.waitUntil("a put is told that there is no such bucket", async () => {
+    await cluster.waitUntil("a put fails because the bucket does not exist", async () => {
       const refusal = await client.put("short-lived/a", "x").then(
         () => undefined,
         (thrown: unknown) => QuorumError.from(thrown),
@@ -304,7 +304,10 @@ describe("state", () => {
 describe("relaxed", () => {
   test("a read needs only one replica", async () => {
     await client.put("files/relaxed", "x");
-    await cluster.waitUntil("all have it", async () => (await cluster.replicaCount("files/relaxed")) === 3);
+    await cluster.waitUntil(
+      "all three nodes have the file",
+      async () => (await cluster.replicaCount("files/relaxed")) === 3,
+    );
     const got = await client.get("files/relaxed", { consistency: "relaxed" });
     expect(text(got.content)).toBe("x");
     expect(got.acknowledged).toHaveLength(1);

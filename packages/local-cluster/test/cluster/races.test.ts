@@ -6,7 +6,7 @@ import { startCluster } from "../../src/index.js";
 
 const clients = 32;
 const files = isSoak ? 1_000 : 64;
-/** Files in flight at once. This makes 256 requests, few enough that none is refused for overload. */
+/** The number of files in flight at once. That makes 256 requests, few enough that none is refused for overload. */
 const batch = 8;
 
 type Outcome = "won" | "lost" | "unknown";
@@ -42,7 +42,7 @@ describe("races", () => {
       const got = await reader?.get(name);
       const winner = Number(new TextDecoder().decode(got?.content));
       const claimed = ofFile.flatMap((outcome, index) => (outcome === "won" ? [index] : []));
-      // A client with an unknown outcome may have won; otherwise, exactly the winner was told so.
+      // The winner may have got an unknown outcome. Otherwise, it is the only client that was told of success.
       expect([name, claimed]).toEqual([name, ofFile[winner] === "unknown" ? [] : [winner]]);
       unknown += ofFile.filter((outcome) => outcome === "unknown").length;
     }

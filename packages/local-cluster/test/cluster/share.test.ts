@@ -14,7 +14,7 @@ function startGateway(config = {}) {
   return startS3Gateway({ config: s3GatewayConfig(config), fs, credentials, ...ports });
 }
 
-/** Uses a link, once the gateway knows the current keys. */
+/** Requests a link, after waiting for the gateway to know the current keys. */
 async function follow({ url, method }, body = undefined) {
   for await (const keys of fs.keys.watch()) {
     credentials.install(keys);
@@ -36,13 +36,16 @@ afterAll(async () => {
   await cluster.close();
 });
 
-test.each(["plain.txt", "a b+c%20/ü?#&=(1)*'!.txt", "/two//slashes/"])("links upload and download %s", async (path) => {
-  const name = `files/${path}`;
-  expect(await follow(await fs.share(name, { upload: true }), "sent")).toMatchObject({ status: 200 });
-  expect(await follow(await fs.share(name))).toEqual({ status: 200, text: "sent" });
-});
+test.each(["plain.txt", "a b+c%20/ü?#&=(1)*'!.txt", "/two//slashes/"])(
+  "share links upload and download %s",
+  async (path) => {
+    const name = `files/${path}`;
+    expect(await follow(await fs.share(name, { upload: true }), "sent")).toMatchObject({ status: 200 });
+    expect(await follow(await fs.share(name))).toEqual({ status: 200, text: "sent" });
+  },
+);
 
-test("a link works for one method and one file, and ends when its key is disabled", async () => {
+test("a link works for one method and one file, and stops working when its key is disabled", async () => {
   const link = await fs.share("files/a", { validMs: 600_000 });
   expect(link.url).toContain("X-Amz-Expires=600&");
   expect(await follow({ ...link, method: "PUT" }, "other")).toMatchObject({ status: 403 });
@@ -53,7 +56,7 @@ test("a link works for one method and one file, and ends when its key is disable
   await fs.keys.enable(link.key);
 });
 
-test("the command line prints the link alone, and lists the gateway", async () => {
+test("the command line prints only the link, and lists the gateway", async () => {
   const bench = new CliBench(fs);
   const run = async (line) => (await bench.run(line.split(" "), { connectTo: () => cluster.client() })).out;
   const [link, gateways] = [await run("share files/a --expires 2h"), await run("gateway list")];
@@ -62,7 +65,7 @@ test("the command line prints the link alone, and lists the gateway", async () =
   expect(gateways).toMatch(new RegExp(`http://${gateway.address} +up`));
 });
 
-test("a link to a version keeps giving that version", async () => {
+test("a link to a version still returns that version after an overwrite", async () => {
   await fs.buckets.create("kept", { versioning: "enabled" });
   const { versionId } = (await fs.put("kept/a", "old")).file;
   await fs.put("kept/a", "new");

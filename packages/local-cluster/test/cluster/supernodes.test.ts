@@ -16,7 +16,7 @@ test("the control state survives growing from one SuperNode to three, a dead lea
   const directory = await temporaryDirectory("quorumfs-supernodes-");
   await using _removal = { [Symbol.asyncDispose]: () => directory.remove() };
   const options = { nodes: 1, dataDir: directory.path };
-  // Together larger than one page of a copy.
+  // Together, these reports exceed one page when the control state is copied.
   const reports = ["a", "b", "c"].map((letter) => letter.repeat(200_000));
   const stateOf = async (client: QuorumFs) => ({
     keys: await client.keys.list(),
@@ -55,8 +55,8 @@ test("the control state survives growing from one SuperNode to three, a dead lea
   expect(await last.buckets.info("later")).toMatchObject({ name: "later" });
 }, 120_000);
 
-// The store of a SuperNode that joined as the second one, and was left alone when the other two were removed.
-test("a stored member of a group opens with all its state", async () => {
+// The fixture is the store of a second SuperNode, which became the only member when the other two were removed.
+test("a SuperNode opens the saved store of a group member with all its state", async () => {
   const directory = await temporaryDirectory("quorumfs-supernodes-");
   await using _removal = { [Symbol.asyncDispose]: () => directory.remove() };
   execFileSync("tar", ["-xzf", fileURLToPath(new URL("group-member.tar.gz", import.meta.url)), "-C", directory.path]);

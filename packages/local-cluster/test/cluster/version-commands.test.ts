@@ -46,7 +46,7 @@ function now() {
   return time.toISOString();
 }
 
-test("one version can be read, restored and purged, and a deleted file comes back", async () => {
+test("a version can be read, restored and purged, and a deleted file can be recovered", async () => {
   await run("bucket create docs --versioning on");
   const { versionId } = (await fs.put("docs/a", "one")).file;
   await fs.put("docs/a", "two");
@@ -62,7 +62,7 @@ test("one version can be read, restored and purged, and a deleted file comes bac
   expect(await historyOf("docs")).toEqual(["a=one", "a=two", "a=", "a=two"]);
 });
 
-test("a directory can be read and restored as of a time, and repeating that changes nothing", async () => {
+test("a directory can be read and restored as of a past time, and a second restore changes nothing", async () => {
   await run("bucket create site --versioning on");
   for (const path of ["changed", "deleted", "same"]) await fs.put(`site/${path}`, "old");
   const then = now();

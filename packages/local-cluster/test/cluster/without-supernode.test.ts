@@ -1,9 +1,9 @@
-/** Programs that start while the SuperNode is down. */
+/** Tests clients that start while the SuperNode is down. */
 import { join } from "node:path";
 import { expect, test } from "@jest/globals";
 import { startCluster } from "../../src/index.js";
 
-test("a client with a cache file connects without a SuperNode, and works", async () => {
+test("a client with a cache file connects and works without a SuperNode", async () => {
   await using cluster = await startCluster({ nodes: 3 });
   const cacheFile = join(cluster.dataDir, "cluster-view");
   const before = await cluster.client({ cacheFile });

@@ -1,14 +1,14 @@
 import type { QuorumFs } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
 
-/** Writes and reads files of its own until it is stopped, and checks that each read sees the write before it. */
+/** Workers that write and read their own files until stopped, and check that each read sees the preceding write. */
 export class Workers {
   readonly #client: QuorumFs;
   readonly #stopped = new AbortController();
   readonly #running: Promise<void>[];
   readonly failures: string[] = [];
   operations = 0;
-  /** Longest time that one operation took. */
+  /** The duration of the slowest operation. */
   longestMs = 0;
 
   constructor(options: { readonly client: QuorumFs; readonly count: number; readonly bucket?: string }) {

@@ -11,7 +11,7 @@ test("a node whose large store lost keys to a flipped bit does not report them a
   const client = await cluster.client();
   const names = Array.from({ length: 9 }, (_, index) => `files/${index}`);
   const bucket = bucketId((await client.buckets.info("files")).id);
-  // Node 1 never gets the files, so an absent vote of node 2 would make a quorum with it.
+  // Node 1 never gets the files. If node 2 reported them absent, the two would form a quorum for that answer.
   await cluster.stop(1);
   for (const name of names) await client.put(name, name);
   await cluster.stop(2);

@@ -32,7 +32,7 @@ async function checkAll(directory: string): Promise<void> {
 }
 
 async function replaceNode(old: number, replacement: number): Promise<void> {
-  await cluster.waitUntil("the old one is down", async () =>
+  await cluster.waitUntil("the old node is down", async () =>
     (await client.nodes()).some(({ id, state }) => id === old && state === "down"),
   );
   await client.layout.replace(old, replacement, { lost: true });
@@ -60,7 +60,7 @@ describe("one of three disks, while clients write", () => {
     await cluster.ready();
   });
 
-  test("is an old copy, so it is set aside without voting and the node rejoins as a new one", async () => {
+  test("is rolled back, so the node sets it aside without voting and rejoins under a new id", async () => {
     const snapshot = await cluster.snapshotDisk(3);
     await cluster.ready();
     await fill("second");
@@ -81,16 +81,16 @@ describe("one of three disks, while clients write", () => {
     await cluster.ready();
   });
 
-  test("is an old copy, and is kept until the other nodes have all the data", async () => {
+  test("is rolled back, and the node keeps it until the other nodes have all the data", async () => {
     const snapshot = await cluster.snapshotDisk(2);
     await cluster.ready();
     await fill("third");
     await cluster.kill(1);
-    await cluster.waitUntil("it is seen", async () =>
+    await cluster.waitUntil("node 1 is no longer up", async () =>
       (await client.nodes()).some(({ id, state }) => id === 1 && state !== "up"),
     );
     const replaced = cluster.replaceDisk(2, { snapshot });
-    await cluster.waitUntil("it was refused", async () => {
+    await cluster.waitUntil("the old copy has been refused", async () => {
       const { events } = await client.events({ kinds: ["node.refused"], node: 4 });
       return events.length > 0;
     });
@@ -105,7 +105,7 @@ describe("one of three disks, while clients write", () => {
   test("a removed node exits on its own, and its store cannot rejoin", async () => {
     const id = nodeIdOf(2);
     await client.layout.remove(id);
-    await cluster.waitUntil("it has ended", () => !cluster.nodes[1]?.running);
+    await cluster.waitUntil("the node has exited", () => !cluster.nodes[1]?.running);
     expect(cluster.nodes[1]?.failure).toBeUndefined();
     await cluster.restart(2);
     expect(nodeIdOf(2)).toBe(id + 1);

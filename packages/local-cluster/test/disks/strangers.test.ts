@@ -70,7 +70,7 @@ describe("a disk that is", () => {
     expect(isStoreUseless(error)).toBe(true);
     expect(await stateOf(1)).toBe("up");
     await client.put("files/copy", "of all three");
-    await cluster.waitUntil("it votes", async () => (await client.put("files/copy", "x")).acknowledged.includes(1));
+    await cluster.waitUntil("node 1 votes", async () => (await client.put("files/copy", "x")).acknowledged.includes(1));
   });
 
   test("from another cluster is refused with advice, and left untouched", async () => {
@@ -95,7 +95,7 @@ describe("a disk that is", () => {
   });
 });
 
-test("an old SuperNode backup is ignored by the DataNodes, which keep serving and rebuild it", async () => {
+test("DataNodes ignore a SuperNode restored from an old backup, keep serving, and rebuild its state", async () => {
   await cluster.stop("supernode");
   await cp(superNodeStore(), join(scratch, "backup"), { recursive: true });
   await cluster.restart("supernode");
@@ -112,7 +112,10 @@ test("an old SuperNode backup is ignored by the DataNodes, which keep serving an
   await rm(superNodeStore(), { recursive: true });
   await cp(join(scratch, "backup"), superNodeStore(), { recursive: true });
   await cluster.restart("supernode");
-  await cluster.waitUntil("it answers", async () => (await client.status()).layout === 1);
+  await cluster.waitUntil(
+    "the SuperNode answers with the old layout",
+    async () => (await client.status()).layout === 1,
+  );
   // This also holds after a restart of the DataNodes that have the newer state.
   await cluster.restart(1);
   await client.put("late/notes", "without it");

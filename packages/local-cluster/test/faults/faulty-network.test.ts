@@ -110,14 +110,14 @@ class Conversation {
 }
 
 describe("without faults", () => {
-  test("calls and streams pass", async () => {
+  test("calls and streams pass through", async () => {
     expect(await ask()).toBe(3);
     const conversation = new Conversation();
     conversation.say(1);
     conversation.say(2);
-    await until("both are answered", () => conversation.answers.length === 2);
+    await until("both messages are answered", () => conversation.answers.length === 2);
     conversation.stream.cancel();
-    await until("the stream ended", () => conversation.ended);
+    await until("the stream has ended", () => conversation.ended);
   });
 
   test("a server stream ends when its reader leaves", async () => {
@@ -150,11 +150,11 @@ describe("lost messages", () => {
   test("a stream continues after a lost frame", async () => {
     const conversation = new Conversation();
     conversation.say(1);
-    await until("the first is answered", () => conversation.answers.length === 1);
+    await until("the first message is answered", () => conversation.answers.length === 1);
     faults.drop({ from: 2, count: 1 });
     conversation.say(2);
     conversation.say(3);
-    await until("the third is answered", () => conversation.answers.includes(3));
+    await until("the third message is answered", () => conversation.answers.includes(3));
     expect(conversation.answers).toEqual([1, 3]);
     expect(conversation.ended).toBe(false);
   });
@@ -163,7 +163,7 @@ describe("lost messages", () => {
     const fault = faults.drop({ to: 1, fraction: 0.5 });
     const conversation = new Conversation();
     for (let id = 1; id <= 400; id += 1) conversation.say(id);
-    await until("each is lost, or served and answered", () => {
+    await until("every message is either lost or answered", () => {
       return served + fault.hits === 400 && conversation.answers.length === served;
     });
     expect(Math.abs(fault.hits - 200)).toBeLessThan(80);
@@ -174,7 +174,7 @@ describe("lost messages", () => {
     const fault = faults.drop({ from: 1, fraction: 0.5 });
     const conversation = new Conversation();
     for (let id = 1; id <= 400; id += 1) conversation.say(id);
-    await until("each answer is lost or here", () => conversation.answers.length + fault.hits === 400);
+    await until("every answer is either lost or received", () => conversation.answers.length + fault.hits === 400);
     expect(served).toBe(400);
     expect(Math.abs(fault.hits - 200)).toBeLessThan(80);
     expect(conversation.answers).toEqual([...conversation.answers].sort((a, b) => a - b));
@@ -187,7 +187,7 @@ describe("delayed messages", () => {
     const startedMs = clock.nowMs();
     const conversation = new Conversation();
     for (let id = 1; id <= 50; id += 1) conversation.say(id);
-    await until("all are answered", () => conversation.answers.length === 50);
+    await until("all messages are answered", () => conversation.answers.length === 50);
     expect(clock.nowMs() - startedMs).toBeGreaterThanOrEqual(39);
     expect(conversation.answers).toEqual(Array.from({ length: 50 }, (_, index) => index + 1));
   });
@@ -195,10 +195,10 @@ describe("delayed messages", () => {
   test("are held while their stream is paused", async () => {
     const conversation = new Conversation();
     conversation.say(1);
-    await until("the first is answered", () => conversation.answers.length === 1);
+    await until("the first message is answered", () => conversation.answers.length === 1);
     const fault = faults.delay({ delayMs: 30 });
     conversation.say(2);
-    await until("the answer is on its way", () => fault.hits === 2);
+    await until("the answer is in flight", () => fault.hits === 2);
     conversation.stream.pause();
     await new Promise<void>((resolve) => clock.after(60, resolve));
     expect(conversation.answers).toEqual([1]);
@@ -207,7 +207,7 @@ describe("delayed messages", () => {
   });
 });
 
-describe("a cut", () => {
+describe("a network cut", () => {
   test("fails calls until it is healed", async () => {
     const fault = faults.cut({ from: 2, to: 1 });
     expect(await ask(100)).toMatchObject({ code: "unavailable" });
@@ -225,33 +225,33 @@ describe("a cut", () => {
   test("silences a stream, then breaks it", async () => {
     const conversation = new Conversation();
     conversation.say(1);
-    await until("the first is answered", () => conversation.answers.length === 1);
+    await until("the first message is answered", () => conversation.answers.length === 1);
     faults.cut({ from: 1, to: 2 });
     conversation.say(2);
     expect(conversation.ended).toBe(false);
-    await until("the stream is given up", () => conversation.ended);
+    await until("the stream has ended", () => conversation.ended);
     expect(conversation.error).toMatchObject({ code: "unavailable" });
     expect(conversation.answers).toEqual([1]);
   });
 
-  test("breaks a stream that lost data as soon as it ends", async () => {
+  test("breaks a stream that has lost data as soon as the cut is healed", async () => {
     const conversation = new Conversation();
     conversation.say(1);
-    await until("the first is answered", () => conversation.answers.length === 1);
+    await until("the first message is answered", () => conversation.answers.length === 1);
     faults.cut({ from: 2, to: 1 });
     conversation.say(2);
     faults.heal();
     expect(conversation.ended).toBe(true);
   });
 
-  test("that is short spares a stream that lost nothing", async () => {
+  test("does not break a stream if it is brief and no data was lost", async () => {
     const conversation = new Conversation();
     conversation.say(1);
-    await until("the first is answered", () => conversation.answers.length === 1);
+    await until("the first message is answered", () => conversation.answers.length === 1);
     faults.cut({ from: 2, to: 1 });
     faults.heal();
     conversation.say(2);
-    await until("the second is answered", () => conversation.answers.length === 2);
+    await until("the second message is answered", () => conversation.answers.length === 2);
   });
 
   test("breaks a server stream", async () => {
@@ -275,10 +275,10 @@ describe("power", () => {
   test("a cut at the server breaks streams, refuses calls and frees the port", async () => {
     const conversation = new Conversation();
     conversation.say(1);
-    await until("the first is answered", () => conversation.answers.length === 1);
+    await until("the first message is answered", () => conversation.answers.length === 1);
     powers[1].cut();
     conversation.say(2);
-    await until("the stream broke", () => conversation.ended);
+    await until("the stream has broken", () => conversation.ended);
     expect(conversation.answers).toEqual([1]);
     expect(await ask()).toMatchObject({ code: "unavailable" });
   });
@@ -287,7 +287,7 @@ describe("power", () => {
     let heard = false;
     const conversation = new Conversation();
     conversation.say(1);
-    await until("the first is answered", () => conversation.answers.length === 1);
+    await until("the first message is answered", () => conversation.answers.length === 1);
     void ask().then(() => {
       heard = true;
     });

@@ -101,7 +101,7 @@ async function startLink(serverPort: number) {
 
   afterAll(() => Promise.all([cluster.close(), ...servers.map((server) => server.close())]));
 
-  test("is not ready on a standby, and starts to write when that is promoted", async () => {
+  test("is not ready while its server is a standby, and starts writing when the standby is promoted", async () => {
     const { standbyPort, promote } = await addStandby();
     await using running = catalog(urlOf(standbyPort));
     await running.said("the server is a standby");
@@ -126,7 +126,7 @@ async function startLink(serverPort: number) {
     await untilListed("writable");
   });
 
-  test("leaves a primary that has gone silent, and replays what the new one missed", async () => {
+  test("abandons an unresponsive primary, and replays the changes that the new primary missed", async () => {
     const { standby, standbyPort, promote } = await addStandby();
     using link = await startLink(port);
     await using running = catalog(urlOf(standbyPort, link.port));

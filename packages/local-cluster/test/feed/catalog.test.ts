@@ -36,7 +36,7 @@ async function expectRows(select: string, expected: readonly unknown[]): Promise
   // Each query starts a process, so pause between them.
   const isSo = async () =>
     JSON.stringify(await postgres.rows(select)) === JSON.stringify(expected) || sleep(200, false);
-  // The comparison below shows the difference.
+  // Ignore a timeout, because the assertion below shows the difference.
   await cluster.waitUntil(select, isSo, patienceMs).catch(() => undefined);
   expect(await postgres.rows(select)).toEqual(expected);
 }
@@ -103,7 +103,7 @@ async function expectEqualToCluster(): Promise<void> {
     }
   });
 
-  test("follows odd names, attributes, appends, and buckets that come and go", async () => {
+  test("tracks odd names, attributes, appends, and the creation and deletion of buckets", async () => {
     await using running = catalog();
     await running.said("ready");
     for (const path of ["NULL", "a\\\"b',{}\n\t", "\uFEFF", "😀", "/..//", "x".repeat(1024)])
@@ -135,7 +135,7 @@ async function expectEqualToCluster(): Promise<void> {
   }, 300_000);
 
   test(
-    "matches the cluster without a rescan after crashes of every part and layout changes under load",
+    "matches the cluster without a rescan after each component crashes and the layout changes under load",
     async () => {
       const scanned = await postgres.rows("SELECT scanned_at FROM progress");
       await using first = catalog();
@@ -148,7 +148,7 @@ async function expectEqualToCluster(): Promise<void> {
       let [writes, isDone] = [0, false];
       const load = (async () => {
         for (; !isDone; writes += 1) {
-          // The window moves on, so that a later write does not cover up a missed one.
+          // The range of names keeps advancing, so that a later write cannot mask a missed one.
           const path = `load/${String(Math.floor(writes / 2 + random.fraction() * 5)).padStart(6, "0")}`;
           const isDelete = random.fraction() < 0.4 && sizes.delete(path);
           if (!isDelete) sizes.set(path, writes % 100);
@@ -167,7 +167,7 @@ async function expectEqualToCluster(): Promise<void> {
         }
       })();
       const someWrites = (target = writes + 15) =>
-        cluster.waitUntil("more was written", () => writes > target, patienceMs);
+        cluster.waitUntil("more writes have completed", () => writes > target, patienceMs);
       try {
         await cluster.kill(2);
         await someWrites();

@@ -1,6 +1,6 @@
 import type { FileChange, QuorumFs, WatchOptions } from "@quorumfs/client";
 
-/** Everything from a cursor up to now. */
+/** Collects all changes from a cursor up to now. */
 export async function changesSince(
   client: QuorumFs,
   bucket: string,

@@ -83,7 +83,7 @@ export class Postgres {
     });
   }
 
-  /** Without a checkpoint: the next start has to recover. */
+  /** Stops the server without a checkpoint, so that the next start has to recover. */
   async crash(): Promise<void> {
     if (this.#server?.kill("SIGQUIT")) await once(this.#server, "exit");
     this.#server = undefined;

@@ -50,7 +50,7 @@ test("a backlog shows the newest state of each file under the prefix", async () 
   expect(resumed.changes.map(({ path }) => path)).toContain(changes[1]?.path);
 });
 
-test("turning the feed off expires its cursors for good, and a watch does not turn it on again", async () => {
+test("turning the feed off expires its cursors permanently, and a watch does not turn it on again", async () => {
   await client.buckets.setFeed(bucket, 0);
   await cluster.waitUntil("the cursor has expired", () =>
     changesSince(client, bucket, { since }).then(() => false, isCursorExpired),
@@ -71,7 +71,7 @@ test("the audit log records a watch as a listing", async () => {
   since = await client.watchCursor("audited");
   await client.put("audited/in/a", "x");
   await changesSince(client, "audited", { since, prefix: "in/" });
-  await cluster.waitUntil("it is recorded", async () => {
+  await cluster.waitUntil("the watch is in the audit log", async () => {
     for await (const { operation, path } of client.audit.entries({ bucket: "audited" })) {
       if (operation === "list" && path === "in/") return true;
     }
@@ -100,8 +100,8 @@ test.each(["signal", "close"])("a waiting watch ends on %s", async (how) => {
   await ended;
 });
 
-test("one voter's log is enough after a crash, and too few logs are an error", async () => {
-  await cluster.waitUntil("every node has answered in time for a cursor", async () => {
+test("after a crash, one voter's log is enough to report a change, and too few logs cause an error", async () => {
+  await cluster.waitUntil("a new cursor includes every node's log", async () => {
     since = await client.watchCursor(bucket);
     return parseCursor(since).gaps.length === 0;
   });

@@ -7,7 +7,7 @@ let cluster: LocalCluster | undefined;
 afterEach(() => cluster?.close());
 
 describe("partitions that move under load", () => {
-  test("adding a fourth node and draining the first fails no operation and leaves no data behind", async () => {
+  test("adding a fourth node and draining the first causes no failure and leaves no data behind", async () => {
     cluster = await startCluster({ nodes: 3, superNode: { partitions: 64 } });
     const client = await cluster.client();
     await fill(client);
@@ -16,7 +16,7 @@ describe("partitions that move under load", () => {
     await cluster.addNode();
     await client.layout.apply();
     expect(await moved(client)).toMatchObject({ state: "done" });
-    // Its first chunks were placed according to the earlier layout.
+    // This upload's first chunks were placed according to the earlier layout.
     await slow.finish();
     await expectFilled(client);
     await client.layout.drain(1);

@@ -66,7 +66,7 @@ export async function recordsPlaced(cluster: LocalCluster, client: QuorumFs): Pr
   );
 }
 
-/** A large file whose second half is sent when the test says so. */
+/** Starts uploading a large file, and holds back its second half until `finish` is called. */
 export function slowUpload(client: QuorumFs, name: string) {
   const content = sample(2 * largeBytes, 77);
   let resume: () => void = () => undefined;

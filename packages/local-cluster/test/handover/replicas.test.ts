@@ -23,7 +23,7 @@ test("a cluster goes from one copy to three, five and three again, while clients
     const workers = new Workers({ client, count: 2 });
     await client.layout.apply([], { replicas });
     await client.put(`files/large-${replicas}`, large);
-    await cluster.waitUntil("the change has ended", async () => !(await client.layout.show()).change, 60_000);
+    await cluster.waitUntil("the layout change has finished", async () => !(await client.layout.show()).change, 60_000);
     await workers.stop();
     expect(workers.failures).toEqual([]);
     expect(new Set((await client.layout.partitions()).map(({ nodes }) => nodes.length))).toEqual(new Set([replicas]));
@@ -43,7 +43,7 @@ test("a cluster goes from one copy to three, five and three again, while clients
   await resize(5);
   expect([await quorums("files"), await quorums("reads")]).toEqual(["5/3/3", "5/1/5"]);
   await resize(3);
-  // The SuperNode is started with the N that the cluster was created with.
+  // The SuperNode restarts with the cluster's original N in its settings.
   await cluster.restart("supernode");
   await cluster.ready();
   expect([await quorums("files"), await quorums("reads")]).toEqual(["3/2/2", "3/1/3"]);
@@ -51,7 +51,7 @@ test("a cluster goes from one copy to three, five and three again, while clients
   const watched = [];
   for await (const { path } of client.watch("files", { since: cursor, follow: false })) watched.push(path);
   expect(watched).toContain("watched");
-  // The only copy was once here.
+  // Node 1 originally held the only copy.
   await cluster.kill(1);
   expect(same((await client.get("docs/a", { versionId })).content, large)).toBe("same");
   for (const size of [3, 5]) expect(same((await client.get(`files/large-${size}`)).content, large)).toBe("same");

@@ -1,4 +1,4 @@
-/** Unfinished uploads are listed and aborted, and no abort damages a file. */
+/** Tests listing and aborting unfinished uploads. An abort must never damage a file. */
 import { randomBytes } from "node:crypto";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
@@ -19,11 +19,11 @@ afterAll(() => cluster.close());
 const newId = () => randomBytes(16).toString("hex");
 const listed = async (prefix: string) => (await client.uploads.list("files", { prefix })).uploads;
 
-/** Fails once a chunk is stored. */
+/** Content that throws once its first chunk is stored. */
 async function* breakingOff(prefix: string) {
   yield sample(4 * mebibyte + 1, 2);
   await cluster.waitUntil(
-    "a chunk has its copies",
+    "the first chunk has all its copies",
     async () => (await listed(prefix))[0]?.storedBytes === 12 * mebibyte,
   );
   throw new Error("the source broke off");
@@ -66,7 +66,7 @@ test("a file survives the abort of its upload even if no DataNode knows that it 
   expect(same((await client.get("files/d")).content, content)).toBe("same");
 });
 
-test("copies that a layout change has handed over are not deleted", async () => {
+test("an abort does not delete copies that a layout change has handed over", async () => {
   const uploadId = newId();
   const part = (number: number) => client.uploads.part("files/e", { uploadId, number, content: "x".repeat(1000) });
   await Promise.all(Array.from({ length: 40 }, (_, index) => part(index + 1)));

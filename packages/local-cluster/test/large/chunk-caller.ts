@@ -20,7 +20,7 @@ export class ChunkCaller {
     return { owner, upload, index, size: content.byteLength, crc32c: crc32c(content) };
   }
 
-  /** Sends the header and, once allowed, the pieces. Returns `"stored"`, `"held"` or the error. */
+  /** Sends the header, and then the pieces if the node asks for them. Returns `"stored"`, `"held"` or the error. */
   async write(header: ChunkHeader, pieces: readonly Uint8Array[]): Promise<"stored" | "held" | QuorumError> {
     const writing = this.begin(header);
     try {
@@ -94,7 +94,7 @@ export class ChunkCaller {
 
 export interface Writing {
   readonly isBulk: boolean;
-  /** What the node says next; throws when it has ended. */
+  /** Waits for the node's next reply. Throws if the stream has ended. */
   next(): Promise<"proceed" | "stored">;
   send(message: WriteChunkRequest): void;
   end(): void;

@@ -21,7 +21,7 @@ beforeAll(async () => {
 
 afterAll(() => cluster.close());
 
-/** A client whose calls of these methods fail. */
+/** Connects a client on which calls to these methods fail. */
 function clientWithout(...methods: readonly { readonly path: string }[]): Promise<QuorumFs> {
   const real = grpcNetwork({ log: silentLog });
   const allowed = <Method extends { readonly path: string }>(method: Method): Method => {
@@ -48,7 +48,7 @@ async function expectContent(name: string, expected = content): Promise<void> {
   expect(expected.equals((await fs.get(name)).content)).toBe(true);
 }
 
-test("no content passes through the client, and the copy is a file of its own", async () => {
+test("no content passes through the client, and the copy is independent of its source", async () => {
   await using client = await clientWithout(readChunk, writeChunk);
   expect((await client.copy("files/source", "files/copy")).file.attributes).toEqual({ a: "1" });
   await fs.append("files/copy", "!");
@@ -70,7 +70,7 @@ test("a repeated copy takes effect once", async () => {
   );
 });
 
-test("a dead DataNode does not send the content through the client", async () => {
+test("no content passes through the client even if a DataNode is dead", async () => {
   await using client = await clientWithout(readChunk, writeChunk);
   await cluster.kill(2);
   await client.copy("files/source", "files/degraded");

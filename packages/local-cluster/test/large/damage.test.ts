@@ -27,7 +27,7 @@ const files = new Map([
   ["files/large", sample(4 * mebibyte + 5, 3)],
   ["files/larger", sample(4 * mebibyte + 300_000, 4)],
 ]);
-/** Each large file has a whole chunk and a short one. */
+/** Each large file has one full chunk and one short chunk. */
 const chunkCount = 4;
 
 beforeAll(async () => {
@@ -35,13 +35,13 @@ beforeAll(async () => {
   client = await cluster.client();
   bucket = (await client.buckets.info("files")).id;
   for (const [name, content] of files) {
-    // Two of three are enough for a put; a node that has just started may miss it.
-    await cluster.waitUntil(`${name} is on all three`, async () => {
+    // A put needs only two of three nodes, so one that has just started may miss it.
+    await cluster.waitUntil(`${name} is on all three nodes`, async () => {
       await client.put(name, content);
       return (await cluster.replicaCount(name)) === 3;
     });
   }
-  await cluster.waitUntil("every copy is where it belongs, and no other", isComplete, 60_000);
+  await cluster.waitUntil("every copy is in place and there are no extra copies", isComplete, 60_000);
 });
 
 afterAll(() => cluster.close());
@@ -75,7 +75,7 @@ async function scrub(): Promise<void> {
   const before = (await client.scrub.status({ nodes: [victim] }))[0]?.scrub?.passEndedAt;
   await client.scrub.start({ nodes: [victim], bytesPerSecond: 2 ** 30, restart: true });
   await cluster.waitUntil(
-    "the scrub is over, and all is repaired",
+    "the scrub has finished and repaired everything",
     async () => {
       const [answer] = await client.scrub.status({ nodes: [victim] });
       if (!answer?.scrub) return false;
@@ -190,7 +190,7 @@ describe("rows of the store, while it runs", () => {
     const needle = (files.get("files/small") ?? Buffer.alloc(0)).subarray(100, 200);
     const data = join(directory(), "records", "data.mdb");
     const places: number[] = [];
-    await cluster.waitUntil("the record has got from the journal into the tables", async () => {
+    await cluster.waitUntil("the record has moved from the journal to the tables", async () => {
       const bytes = await readFile(data);
       places.length = 0;
       for (let at = bytes.indexOf(needle); at >= 0; at = bytes.indexOf(needle, at + 1)) places.push(at);

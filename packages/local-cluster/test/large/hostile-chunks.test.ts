@@ -1,4 +1,4 @@
-/** Clients that lie about chunks, stop in the middle of them, or name some that do not exist. */
+/** Tests clients that describe chunks falsely, stop in the middle of one, or refer to chunks that do not exist. */
 import { randomBytes } from "node:crypto";
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
@@ -73,7 +73,7 @@ describe.each([
     (piece) => piece !== undefined,
   );
 
-  test("an honest one is stored, and then held already", async () => {
+  test("is stored if valid, and reported as already held when sent again", async () => {
     const caller = await connect(1);
     const upload = randomBytes(16);
     const header = caller.header(upload, 0, content);
@@ -99,7 +99,7 @@ describe.each([
       {},
       [content.subarray(0, messageBytesMax + 1), content.subarray(messageBytesMax + 1)],
     ],
-  ] as const)("%s: refused, and nothing is left of it", async (_what, change, sent) => {
+  ] as const)("is refused and leaves nothing behind: %s", async (_what, change, sent) => {
     const caller = await connect(2);
     const upload = randomBytes(16);
     const answer = await caller.write({ ...caller.header(upload, 0, content), eager, ...change }, sent);
@@ -109,7 +109,7 @@ describe.each([
     expect(await caller.sizes(upload, 1)).toEqual([0]);
   });
 
-  test("other content under the name of one that is there: refused, and that one stays", async () => {
+  test("is refused if a chunk of that name has different content, which stays unchanged", async () => {
     const caller = await connect(3);
     const upload = randomBytes(16);
     expect(await caller.write(caller.header(upload, 0, content), pieces)).toBe("stored");
@@ -121,7 +121,7 @@ describe.each([
     expect(same(await caller.read(upload, 0), content)).toBe("same");
   });
 
-  test("leaves nothing behind when its client disconnects midway, forty times over", async () => {
+  test("leaves nothing behind when forty clients disconnect midway", async () => {
     for (let round = 0; round < 40; round += 1) {
       const caller = await connect(1);
       const writing = caller.begin(caller.header(randomBytes(16), 0, content));

@@ -1,4 +1,4 @@
-/** Uploads and downloads while nodes die, stall, and files are overwritten. */
+/** Tests uploads and downloads while nodes die or stall and files are overwritten. */
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { isSoak } from "../../../../scripts/test-suite.mjs";
@@ -89,7 +89,7 @@ describe("upload", () => {
     await expect(put).rejects.toMatchObject({ code: "cancelled" });
     held.resolve(undefined);
     expect(same((await client.get(name)).content, old)).toBe("same");
-    await cluster.waitUntil("the nodes tell of an upload that nobody has named", async () =>
+    await cluster.waitUntil("the nodes report an unreferenced upload", async () =>
       (await client.nodes()).some(({ load }) => (load?.uploadingBytes ?? 0) > 0),
     );
   });

@@ -1,4 +1,4 @@
-/** Uploads in parts, by several clients, while nodes die and others write. */
+/** Tests multipart uploads by several clients, while nodes die and other clients write. */
 import { randomBytes } from "node:crypto";
 import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
 import type { QuorumFs, UploadedPart } from "@quorumfs/client";
@@ -31,7 +31,7 @@ async function contentOf(file: string): Promise<Uint8Array> {
 }
 
 describe("an upload in parts", () => {
-  test("can be sent by two clients, with one part twice, then completed by a third and again by a fourth", async () => {
+  test("can be sent by two clients, with a duplicate part, and completed twice by two other clients", async () => {
     const [one, two, three, four] = await Promise.all([1, 2, 3, 4].map(() => cluster.client()));
     if (!one || !two || !three || !four) throw new Error("there are four clients");
     const spoilt = await one.uploads.part(name, { uploadId, number: 2, content: sample(9 * mebibyte, 9) });
@@ -68,7 +68,7 @@ describe("an upload in parts", () => {
     expect(file.size).toBe(6 * mebibyte + 1);
   });
 
-  test("does not overwrite later writes if completed again after the first completion is forgotten", async () => {
+  test("does not overwrite later writes if it is completed again after its first completion is forgotten", async () => {
     const parts = [await part(1), await part(2)];
     await client.uploads.complete(name, { uploadId, parts });
     // More versions than a file's history records. DataNodes remember more, but only until they restart.

@@ -17,7 +17,7 @@ const timeoutMs = 300_000;
 // A mount namespace needs root, and containers often lack the device. file-system.test.ts covers the logic without them.
 const canMount = process.getuid?.() === 0 && existsSync("/dev/fuse");
 const hasProgram = (name) => process.env.PATH.split(":").some((folder) => existsSync(join(folder, name)));
-// These tests run other people's programs on the mount, which the project does not install.
+// These tests run third-party programs on the mount, and are skipped if the program is not installed.
 const testWith = (name) => (hasProgram(name) ? test : test.skip);
 let cluster, directory, namespace;
 
@@ -87,7 +87,7 @@ async function shell(script) {
     timeoutMs,
   );
 
-  test("the close of the second of two edits fails, and the log says where its bytes are", async () => {
+  test("closing the second of two conflicting edits fails, and the log says where its bytes were saved", async () => {
     const output = await shell(`
       echo old > a/both
       perl -e 'open A, "+<a/both"; open B, "+<b/both"; syswrite A, "AAA"; syswrite B, "BBB"; close A; close B or print "$!\\n"'
@@ -95,7 +95,7 @@ async function shell(script) {
     expect(output).toBe("Stale file handle\nAAA\nBBB");
   });
 
-  test("without a quorum a call can be interrupted, and another one waits until it is back", async () => {
+  test("without a quorum, one call can be interrupted and another waits until the quorum returns", async () => {
     await Promise.all([cluster.kill(1), cluster.kill(2)]);
     const waiting = shell("echo back > a/outage; cat b/outage");
     expect(await shell("timeout 1 cat b/f || echo $?")).toBe("124");
@@ -110,7 +110,7 @@ async function shell(script) {
     expect(output).toBe("one Onetwo");
   });
 
-  test("an open after a stat sees what was closed in between, in a run of new names", async () => {
+  test("in a sequence of new files, an open sees a write that was closed after the last stat", async () => {
     const output = await shell(`
       perl -e 'sub put { open my $f, ">a/run$_"; print $f @_; close $f or die }
         for (1..100) { put "old"; if ($_ % 2) { stat "b/run$_" or die; put "newer" } open F, "<b/run$_"; $seen{<F>}++ }
@@ -118,7 +118,7 @@ async function shell(script) {
     expect(output).toBe("50 50");
   });
 
-  test("writers that pause within large files do not hold up another one", async () => {
+  test("writers that pause in the middle of large files do not block another writer", async () => {
     await shell(`
       head -c 5M /dev/urandom > five
       perl -e 'undef $/; open F, "<five"; $five = <F>; for (0..8) { open $f[$_], ">a/paused$_"; syswrite $f[$_], $five }
@@ -148,14 +148,14 @@ async function shell(script) {
     timeoutMs,
   );
 
-  testWith("vim")("an editor saves", async () => {
+  testWith("vim")("vim can save a file", async () => {
     expect(
       await shell("echo old > a/note; vim -es -u NONE -c 'set backup' -c 's/old/new/' -c wq a/note; cat b/note"),
     ).toBe("new");
   });
 
   testWith("sqlite3")(
-    "SQLite works with local locks, and is refused without",
+    "SQLite works with local locks, and is refused without them",
     async () => {
       const output = await shell(`
       sqlite3 a/db 'create table t(x)'
@@ -167,7 +167,7 @@ async function shell(script) {
     timeoutMs,
   );
 
-  test("mount(8) can mount it read-only, and a new mount clears a dead one", async () => {
+  test("mount(8) can mount read-only, and a new mount cleans up a dead one", async () => {
     const output = await shell(`
       ${process.execPath} ${commandScript("quorumfs")} mount files c 2>/dev/null & until mountpoint -q c; do sleep 0.1; done
       kill -9 $!; wait

@@ -1,4 +1,4 @@
-/** The mount's logic, and the SDK's handle and cache under it, against a cluster in this process. */
+/** Tests the mount's logic, and the SDK's handle and cache that it uses, against a cluster in this process. */
 import { randomBytes } from "node:crypto";
 import * as local from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -43,7 +43,7 @@ function share(options = {}) {
   return { a: mount({ prefix, ...options }), b: mount({ prefix, ...options }), folder: `files/${prefix}` };
 }
 
-/** A client that notes which of its methods are called. */
+/** A client that records which of its methods are called. */
 function recording() {
   const calls = [];
   const get =
@@ -53,7 +53,7 @@ function recording() {
 }
 
 describe("two mounts of one folder", () => {
-  test("an open sees the last close, even of a file that it has looked up before", async () => {
+  test("an open sees the last closed write, even if the mount has looked the file up before", async () => {
     const { a, b } = share();
     await a.writeFile("f", "one");
     const inode = await b.inode("f");
@@ -62,7 +62,7 @@ describe("two mounts of one folder", () => {
     expect(String(await b.read(file))).toBe("second");
   });
 
-  test("in a run of files, a create costs a listing and a put, and a read one vote", async () => {
+  test("for files in sequence, a create costs one listing and one put, and a read costs one quorum read", async () => {
     const { calls, cluster } = recording();
     const { a, b } = share({ cluster });
     for (const name of ["f", "g"]) {
@@ -73,7 +73,7 @@ describe("two mounts of one folder", () => {
     expect(calls).toEqual(["list", "put", "open"]);
   });
 
-  test("an open does not use the vote of an earlier stat", async () => {
+  test("an open does not reuse the result of an earlier stat", async () => {
     const { a, b } = share();
     for (const name of ["first", "f", "g"]) await a.writeFile(name, "old");
     await b.text("first");
@@ -86,7 +86,7 @@ describe("two mounts of one folder", () => {
     expect(String(await b.read(await b.fs.files.open(cached, { reads: true, writes: false }, caller)))).toBe("new");
   });
 
-  test("in a run of reads, a file whose content cannot be read can still be deleted", async () => {
+  test("during sequential reads, a file with unreadable content can still be deleted", async () => {
     const open = (name, options) =>
       name.endsWith("/bad")
         ? Promise.reject(new QuorumError({ code: "unavailable", message: "no copy" }))
@@ -99,7 +99,7 @@ describe("two mounts of one folder", () => {
     expect(await a.readdir("")).toEqual(["good"]);
   });
 
-  test("in a run of missing names, files and directories are found, even behind similar names", async () => {
+  test("after a failed lookup, files and directories are found even if similar names sort before them", async () => {
     const { a, folder } = share();
     for (const path of ["d.txt", "d/f", "e/f", "f", "g0", "h.txt"]) await client.put(folder + path, "");
     const kinds = [];
@@ -110,7 +110,7 @@ describe("two mounts of one folder", () => {
     expect(kinds).toEqual(["directory", "directory", "file", "ENOENT", "ENOENT"]);
   });
 
-  describe("a large file that is written from start to end", () => {
+  describe("a large file that is written sequentially", () => {
     const content = randomBytes(4 * MiB + 9);
     const begin = async () => {
       const { calls, cluster } = recording();
@@ -120,7 +120,7 @@ describe("two mounts of one folder", () => {
       return { a, b, file, puts: () => calls.filter((name) => name === "put").length };
     };
 
-    test("is sent before its close, and appears at the close with its last metadata", async () => {
+    test("is uploaded before it is closed, and appears on close with its latest metadata", async () => {
       const { a, b, file, puts } = await begin();
       expect([puts(), await outcome(b.inode("f"))]).toEqual([1, "ENOENT"]);
       await a.write(file, content.length, "end");
@@ -152,7 +152,7 @@ describe("two mounts of one folder", () => {
     });
   });
 
-  test("a reader keeps its version while a later open gets the new one", async () => {
+  test("an open reader keeps its version, while a later open gets the new one", async () => {
     const { a, b } = share();
     const first = randomBytes(200_000);
     await a.writeFile("f", first);
@@ -163,7 +163,7 @@ describe("two mounts of one folder", () => {
     expect((await b.read(reader)).equals(first)).toBe(true);
   });
 
-  test("an exclusive create, a mkdir and a rename without replacing have one winner", async () => {
+  test("a race to create exclusively, mkdir, or rename without replacing has exactly one winner", async () => {
     const { a, b } = share();
     await Promise.all([a.writeFile("a", "a"), b.writeFile("b", "b")]);
     const races = [
@@ -174,7 +174,7 @@ describe("two mounts of one folder", () => {
     expect(await Promise.all(races)).toEqual(Array(3).fill(["EEXIST", "ok"]));
   });
 
-  test("all appends arrive", async () => {
+  test("concurrent appends from both mounts are all stored", async () => {
     const { a, b } = share();
     const lines = (who) => Array.from({ length: 10 }, (_, index) => `${who}${index}\n`);
     const append = async (machine, who) => {
@@ -187,7 +187,7 @@ describe("two mounts of one folder", () => {
   test.each([
     ["an existing file", "r+", "B-text"],
     ["a new file", "w", "B"],
-  ])("of two edits of %s the second fails, and its bytes are kept", async (_what, flags, kept) => {
+  ])("the second of two concurrent edits of %s fails, and its bytes are saved locally", async (_what, flags, kept) => {
     const { a, b } = share();
     if (flags === "r+") await a.writeFile("f", "--text");
     const [first, second] = [await a.open("f", flags), await b.open("f", flags)];
@@ -199,7 +199,7 @@ describe("two mounts of one folder", () => {
     expect(await local.readFile(b.errors[0].keptAt, "utf8")).toBe(kept);
   });
 
-  test("a chmod during another machine's edit is no conflict, and both take effect", async () => {
+  test("a chmod does not conflict with another machine's edit, and both take effect", async () => {
     const { a, b, folder } = share();
     await a.writeFile("f", "old");
     const file = await a.open("f", "r+");
@@ -224,18 +224,18 @@ describe("two mounts of one folder", () => {
     expect([await a.text("from"), await a.text("to")]).toEqual(["later", "first"]);
   });
 
-  test("the feed expires what another machine has changed", async () => {
+  test("the change feed invalidates a cached name that another machine has changed", async () => {
     const { a, b } = share();
     await a.writeFile("f", "one");
-    await cluster.waitUntil("b watches", async () => b.fs.inodes.validMs(await b.inode("f")) > 1000);
+    await cluster.waitUntil("mount b is watching the feed", async () => b.fs.inodes.validMs(await b.inode("f")) > 1000);
     b.expired.length = 0;
     await a.unlink("f");
-    await cluster.waitUntil("the name has expired", () => b.expired.includes("f"));
+    await cluster.waitUntil("the name has been invalidated", () => b.expired.includes("f"));
   });
 });
 
 describe("one mount", () => {
-  test("random operations agree with a local directory", async () => {
+  test("random operations give the same results as on a local directory", async () => {
     const seed = 1;
     const random = seededRandom(seed);
     const below = (limit) => Math.floor(random.fraction() * limit);
@@ -302,7 +302,7 @@ describe("one mount", () => {
     expect((await b.readFile("f")).equals(content)).toBe(true);
   });
 
-  test("the close of a duplicate does not publish a file that was only truncated", async () => {
+  test("closing a duplicated descriptor does not publish a file that was only truncated", async () => {
     const { a, b } = share({ isOpenIn: () => true });
     await a.writeFile("f", "old");
     const file = await a.open("f", "w");
@@ -312,7 +312,7 @@ describe("one mount", () => {
     expect(await b.text("f")).toBe("");
   });
 
-  test("a log that is deleted while it is open stays deleted, and its writer goes on", async () => {
+  test("a log that is deleted while open stays deleted, and its writer can keep writing", async () => {
     const { a } = share();
     const log = await a.open("log", "a+");
     await a.write(log, undefined, "one");
@@ -323,7 +323,7 @@ describe("one mount", () => {
     expect(await a.readdir("")).toEqual([]);
   });
 
-  test("files that are open when the mount ends are stored", async () => {
+  test("files that are still open at unmount are stored", async () => {
     const { a, b } = share();
     await a.write(await a.open("f", "w"), 0, "unsaved");
     await a.fs.close();
@@ -355,9 +355,10 @@ describe("one mount", () => {
     expect(await outcome(a.inode("n".repeat(256)))).toBe("ENAMETOOLONG");
   });
 
-  test("with asOf, it shows the files and directories of that time", async () => {
+  test("with asOf, shows the files and directories as they were at that time", async () => {
     await client.buckets.create("history", { versioning: "enabled" });
-    const after = ({ modifiedAt }) => cluster.waitUntil("the clock moves", () => Date.now() > modifiedAt.getTime());
+    const after = ({ modifiedAt }) =>
+      cluster.waitUntil("the clock has advanced", () => Date.now() > modifiedAt.getTime());
     await client.put("history/kept/deleted", "then");
     const { file } = await client.put("history/changed", "then");
     await after(file);
@@ -413,7 +414,7 @@ describe("the SDK's handle and cache", () => {
   });
 });
 
-test("while the cluster is down, calls wait and can be interrupted, and then they go on", async () => {
+test("while the cluster is down, calls wait and can be interrupted; they complete when it returns", async () => {
   const { a, b } = share({ timeoutMs: 200 });
   const file = await a.open("f", "w");
   await a.write(file, 0, "text");

@@ -1,4 +1,4 @@
-/** A mount without a device: system calls as the kernel would make them if it cached nothing. */
+/** Drives a mount without a FUSE device, by making the calls that a kernel without caches would make. */
 import { silentLog } from "@quorumfs/core";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { scratchDirectory } from "../../../mount/src/adapters/scratch-directory.js";

@@ -28,7 +28,7 @@ function sum(samples: readonly ActivitySample[], of: (sample: ActivitySample) =>
   return samples.reduce((total, sample) => total + of(sample), 0);
 }
 
-/** Oldest first: `node.down 2`. */
+/** The events of these kinds, oldest first, in the form `node.down 2`. */
 async function story(kinds: readonly string[]): Promise<readonly string[]> {
   const { events } = await client.events({ kinds, limit: 1000 });
   return events.map(({ kind, node }: ClusterEvent) => (node === undefined ? kind : `${kind} ${node}`)).reverse();
@@ -39,13 +39,16 @@ describe("activity", () => {
     "reports operation counts, plausible latencies, the bucket and the most requested file",
     async () => {
       const watching = collect((signal) => client.activity({ signal }));
-      await cluster.waitUntil("the watch has begun", () => watching.told.length > 0);
+      await cluster.waitUntil("the watch has started", () => watching.told.length > 0);
       for (let index = 0; index < 100; index += 1) await client.put(`files/number-${index}`, "x".repeat(1000));
       for (let round = 0; round < 60; round += 1) await client.get("files/number-7");
       await client.delete("files/number-99");
       await expect(client.get("files/never-written")).rejects.toMatchObject({ code: "not_found" });
       const of = (kind: "get" | "put" | "delete") => sum(watching.told, ({ total }) => total.kinds[kind].answered);
-      await cluster.waitUntil("all of it is told", () => of("put") >= 100 && of("get") >= 61 && of("delete") >= 1);
+      await cluster.waitUntil(
+        "all operations are reported",
+        () => of("put") >= 100 && of("get") >= 61 && of("delete") >= 1,
+      );
       // On a slow machine clients retry or ask a second node, and each attempt is counted.
       expect(of("put")).toBeLessThan(150);
       expect(of("get")).toBeLessThan(150);
@@ -58,7 +61,7 @@ describe("activity", () => {
       }
       const bucket = watching.told.flatMap(({ buckets }) => buckets).filter((one) => one.bucket === "files");
       expect(bucket.reduce((total, { writes }) => total + writes, 0)).toBe(of("put") + of("delete"));
-      await cluster.waitUntil("the hot file is told", () =>
+      await cluster.waitUntil("the hot file is reported", () =>
         watching.told.some(({ hotFiles }) => hotFiles[0]?.name === "files/number-7"),
       );
       await watching.end();
@@ -68,7 +71,9 @@ describe("activity", () => {
 
   test("keeps a history for later subscribers", async () => {
     const watching = collect((signal) => client.activity({ historySeconds: 900, signal }));
-    await cluster.waitUntil("history and a second have come", () => watching.told.some(({ isHistory }) => !isHistory));
+    await cluster.waitUntil("the history and one live sample have arrived", () =>
+      watching.told.some(({ isHistory }) => !isHistory),
+    );
     const history = watching.told.filter(({ isHistory }) => isHistory);
     const puts = sum(history, ({ total }) => total.kinds.put.answered);
     expect(puts).toBeGreaterThanOrEqual(100);
@@ -84,10 +89,10 @@ describe("events", () => {
       const watching = collect((signal) => client.watchEvents({ node: 2, signal }));
       await cluster.kill(2);
       const kinds = (): readonly string[] => watching.told.map(({ kind }) => kind);
-      await cluster.waitUntil("it is down", () => kinds().includes("node.down"));
+      await cluster.waitUntil("node 2 is reported down", () => kinds().includes("node.down"));
       await Promise.all(Array.from({ length: 20 }, (_, index) => client.put(`files/meanwhile-${index}`, "y")));
       await cluster.restart(2);
-      await cluster.waitUntil("it has what it lacked", () => kinds().includes("repair.completed"), 30_000);
+      await cluster.waitUntil("node 2 has been repaired", () => kinds().includes("repair.completed"), 30_000);
       // On a slow machine the node may be suspected and recover more than once.
       const down = kinds().indexOf("node.down");
       const after = kinds().slice(down + 1);
@@ -107,13 +112,13 @@ describe("events", () => {
       const before = await story(["node", "cluster", "repair"]);
       await cluster.kill("supernode");
       await client.scrub.start({ restart: true });
-      await cluster.waitUntil("they have looked at everything", async () =>
+      await cluster.waitUntil("all nodes have finished scrubbing", async () =>
         (await client.scrub.status()).every(({ scrub }) => scrub?.state === "idle"),
       );
       await cluster.restart("supernode");
       await cluster.ready();
       await cluster.waitUntil(
-        "all has been told",
+        "all three scrubs are reported",
         async () => (await story(["scrub"])).filter((event) => event.startsWith("scrub.completed")).length >= 3,
       );
       expect([...(await story(["scrub"]))].sort()).toEqual([

@@ -1,4 +1,4 @@
-/** What Helm can check without a cluster. chart.soak.test.ts in the testkit installs the chart. */
+/** Checks the chart as far as Helm can without a cluster. `chart.soak.test.ts` in the testkit installs it. */
 import { beforeAll, describe, expect, test } from "@jest/globals";
 import { readText, renderChart } from "../../../../deploy/src/services.js";
 import { run } from "../../../../deploy/src/settings-reference.js";
@@ -40,7 +40,7 @@ test("the chart has the package's version", () => {
     expect(peers[0]).toEqual(self);
   });
 
-  test("apply accepts the Job's file, and only keys without a Secret get one", async () => {
+  test("apply accepts the Job's file, and a secret is generated only for keys without a Secret", async () => {
     const objects = renderChart(everything);
     const { env } = containerOf(objects, "Job");
     const environment = Object.fromEntries(

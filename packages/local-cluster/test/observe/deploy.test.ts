@@ -22,7 +22,7 @@ const services: readonly Service[] = [
   unitService({ unit: "quorumfs-s3.service", settings: "s3.env" }),
 ];
 
-/** The script that a unit's command runs once installed. */
+/** The script that an installed unit's command runs. */
 function scriptOf(unit: string): string {
   const { bin } = JSON.parse(readText("package.json")) as { bin: Readonly<Record<string, string>> };
   return clone + (bin[valueIn(unit, "ExecStart")] ?? "no such command");
@@ -45,7 +45,7 @@ describe("deploy", () => {
     expect(variables.get(binary)).toEqual(expect.arrayContaining(Object.keys(environment)));
   });
 
-  test("compose: the server listens on all addresses in the image, and the health check asks its port", () => {
+  test("compose: the image's server listens on all addresses, and the health check uses its port", () => {
     const [{ binary, args, environment, healthPort }] = composeServices();
     const image = [...readText("deploy/docker/Dockerfile").matchAll(/(QUORUMFS_\w+)=(\S+)/g)].map(
       ([, ...pair]) => pair,
@@ -56,7 +56,7 @@ describe("deploy", () => {
     expect(config).toMatchObject({ listen: "0.0.0.0", self: { host: "quorumfs", port: healthPort - 90 } });
   });
 
-  test("compose: no command needs a variable that the shell may lack", () => {
+  test("compose: no command requires a variable that may be unset", () => {
     expect(readText("deploy/docker/compose.yaml")).not.toMatch(/\$\{\w+(:?\?[^}]*)?\}/);
   });
 
@@ -69,7 +69,7 @@ describe("deploy", () => {
   });
 
   // The data directory lock checks the process that holds it, which may belong to another user.
-  test.each(units)("%s: sees the processes of other users", (unit) => {
+  test.each(units)("%s lets the service see the processes of other users", (unit) => {
     expect(readText(`deploy/systemd/${unit}`)).not.toMatch(/^(ProtectProc|ProcSubset|PrivatePIDs)=/m);
   });
 
@@ -82,7 +82,7 @@ describe("deploy", () => {
         const text = readText(`deploy/systemd/${unit}`);
         await writeFile(path, text.replace(/(?<=^ExecStart=).*/m, scriptOf(text)));
         const { status, stderr } = spawnSync("systemd-analyze", ["verify", path], { encoding: "utf8" });
-        // It also looks at the units of this machine, about which it may complain.
+        // systemd-analyze also checks this machine's own units, so ignore its complaints about those.
         expect(stderr.split("\n").filter((line) => line.includes("quorumfs"))).toEqual([]);
         expect(status).toBe(0);
       }

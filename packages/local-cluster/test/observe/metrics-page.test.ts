@@ -52,14 +52,17 @@ describe("a DataNode's metrics page", () => {
     await using dataNode = new Program(binary("datanode"), node);
 
     // There is no SuperNode yet, so the node cannot join.
-    await until("the page is there", async () => (await page(metricsPort, "/healthz")) !== undefined);
+    await until("the page is served", async () => (await page(metricsPort, "/healthz")) !== undefined);
     expect(await page(metricsPort, "/healthz")).toEqual({ status: 503, text: '{"status":"starting"}' });
     expect((await page(metricsPort, "/metrics"))?.text).toContain('quorumfs_build_info{process="quorumfs-datanode"');
 
     const superNode = ["--port", String(superNodePort), "--replicas", "1", "--console-port", "off"];
     await using _superNode = new Program(binary("supernode"), [...superNode, ...ownDirectories("supernode")]);
     await dataNode.said("ready ");
-    await until("it serves", async () => (await page(metricsPort, "/healthz"))?.status === 200);
+    await until(
+      "the node reports that it is healthy",
+      async () => (await page(metricsPort, "/healthz"))?.status === 200,
+    );
     await using client = await connect({ endpoints: [`${host}:${superNodePort}`] });
     await until("the cluster serves files", async () => (await client.status()).ready);
     expect((await client.status()).nodes.map(({ metricsAddress }) => metricsAddress)).toEqual([
@@ -138,7 +141,7 @@ describe("an S3 gateway's metrics page", () => {
     leaving.abort();
 
     const text = async (): Promise<string> => (await page(metricsPort, "/metrics"))?.text ?? "";
-    /** All workers together. */
+    /** Sums a series over all workers. */
     const valueOf = async (series: string): Promise<number> => {
       const [name = "", labels = ""] = series.split("{");
       const lines = (await text()).split("\n").filter((line) => line.startsWith(`${name}{`) && line.includes(labels));
@@ -146,10 +149,7 @@ describe("an S3 gateway's metrics page", () => {
     };
     const requests = (operation: string, status: string): string =>
       `quorumfs_s3_requests_total{operation="${operation}",status="${status}"`;
-    await until(
-      "the download that was given up is over",
-      async () => (await valueOf(requests("GetObject", "gone"))) === 1,
-    );
+    await until("the aborted download is counted", async () => (await valueOf(requests("GetObject", "gone"))) === 1);
     expect(await valueOf(requests("GetObject", "2xx"))).toBe(11);
     expect(await valueOf(requests("GetObject", "4xx"))).toBe(1);
     expect(await valueOf(requests("PutObject", "4xx"))).toBe(1);
@@ -176,8 +176,8 @@ describe("an S3 gateway's metrics page", () => {
     const pids = [...gateway.stderr.matchAll(/s3-0-(\d+) +s3\.started/g)].map(([, pid]) => Number(pid));
     expect(pids).toHaveLength(2);
     for (const pid of pids) process.kill(pid, "SIGKILL");
-    await until("no worker serves", async () => (await page(metricsPort, "/healthz"))?.status === 503);
-    await until("they serve again", async () => (await workers()).length === 2);
+    await until("no worker is serving", async () => (await page(metricsPort, "/healthz"))?.status === 503);
+    await until("both workers are serving again", async () => (await workers()).length === 2);
     expect(await workers()).toEqual(["1", "2"]);
     expect(await page(metricsPort, "/healthz")).toEqual({ status: 200, text: '{"status":"serving"}' });
   }, 120_000);

@@ -1,7 +1,7 @@
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 
-/** A span as it arrived. */
+/** A span as the collector received it. */
 export interface ReceivedSpan {
   readonly service: string;
   readonly traceId: string;

@@ -1,4 +1,7 @@
-/** Prometheus 2 and 3: as installed here, or unpacked from Debian's packages, since installing those would start a service. */
+/**
+ * Provides Prometheus 2 and 3. A version that is not installed is unpacked from Debian's package, since installing the
+ * package would start a service.
+ */
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
@@ -61,7 +64,7 @@ function download(suite: (typeof suites)[number]): void {
   try {
     if (suite === "installed" && !apt("download", "prometheus") && apt("update")) apt("download", "prometheus");
     if (suite === "sid") {
-      // Only unstable has Prometheus 3. It comes from this machine's mirror, with package lists of its own.
+      // Only Debian unstable has Prometheus 3. Fetch it from this machine's mirror, with separate package lists.
       const mirrors = run("apt-get", "indextargets", "--format", "$(REPO_URI)", "Label: Debian").stdout ?? "";
       const keys = "signed-by=/usr/share/keyrings/debian-archive-keyring.gpg";
       writeFileSync(join(draft, "sources.list"), `deb [${keys}] ${mirrors.split("\n")[0]} sid main\n`);

@@ -87,7 +87,7 @@ describe("a real Prometheus scraping a real cluster", () => {
       .replaceAll(/(interval: )\d+s/g, "$11s");
     for (const { major, prometheus } of versions) servers.set(major, await Prometheus.start(prometheus, configuration));
     for (const prometheus of servers.values()) {
-      await prometheus.until("every process was scraped three times", async () => {
+      await prometheus.until("every process has been scraped three times", async () => {
         const seen = await prometheus.query("count_over_time(up[30s])");
         return seen.length === nodes + 3 && seen.every(({ value }) => value >= 3);
       });
@@ -159,7 +159,7 @@ describe("a real Prometheus scraping a real cluster", () => {
     const down = alerts.find(({ name }) => name === "NodeDown")?.expr ?? "";
     await cluster.dataNodes[1]?.kill();
     for (const prometheus of servers.values()) {
-      await prometheus.until("the alert was there", async () => {
+      await prometheus.until("the alert fires", async () => {
         const samples = await prometheus.query(down);
         return samples.length === 1 && samples[0]?.labels["node"] === "2";
       });
@@ -174,12 +174,12 @@ async function storeLarge(endpoint: string): Promise<void> {
   await client.get("files/large");
 }
 
-/** Often enough for the gateway to collect garbage, which the dashboard shows too. */
+/** Reads often enough for the gateway to collect garbage, which the dashboard also shows. */
 async function readByS3(endpoint: string, url: string): Promise<void> {
   await using client = await connect({ endpoints: [endpoint] });
   await client.keys.create("anonymous", { allow: ["read:files"] });
   await waitUntil({
-    what: "the gateway knew the key",
+    what: "the gateway knows the key",
     condition: async () => (await fetch(url, { method: "HEAD" })).ok,
     timeoutMs: 10_000,
     clock: systemClock(),

@@ -51,7 +51,7 @@ export class Prometheus implements AsyncDisposable {
     const child = spawn(program, args, { cwd: directory.path, stdio: ["ignore", "ignore", "pipe"] });
     const prometheus = new Prometheus(child, `${host}:${port}`, directory);
     try {
-      await prometheus.until("Prometheus was ready", async () => {
+      await prometheus.until("Prometheus is ready", async () => {
         if (!prometheus.#running) throw new Error(`Prometheus ended:\n${prometheus.#said}`);
         return (await fetch(`http://${prometheus.#address}/-/ready`)).ok;
       });

@@ -91,8 +91,8 @@ describe("the terminal tools, run as processes", () => {
     await cluster.restart("supernode");
     await cluster.restart(3);
     await events.said("node.back");
-    await cluster.waitUntil("top goes on", () => linesOf(top).length > before + 1);
-    await cluster.waitUntil("it shows the node", () => linesOf(top).at(-1)?.nodes[2]?.state === "up");
+    await cluster.waitUntil("top has printed more lines", () => linesOf(top).length > before + 1);
+    await cluster.waitUntil("top shows node 3 as up", () => linesOf(top).at(-1)?.nodes[2]?.state === "up");
 
     for (const program of [events, top]) program.signal("SIGTERM");
     await Promise.all([events.ended, top.ended]);

@@ -5,7 +5,7 @@ import { openTracing, type Tracing } from "@quorumfs/service/tracing";
 import { type LocalCluster, startCluster } from "../../src/index.js";
 import { type OtlpReceiver, otlpReceiver, type ReceivedSpan } from "./otlp-receiver.js";
 
-describe("traces and explanations of a real cluster (N=3 R=2 W=2)", () => {
+describe("traces and explanations in a real cluster (N=3 R=2 W=2)", () => {
   let receiver: OtlpReceiver;
   let ofClient: Tracing;
   let ofNodes: Tracing;
@@ -43,7 +43,7 @@ describe("traces and explanations of a real cluster (N=3 R=2 W=2)", () => {
     }
   });
 
-  test("results and errors both explain how they came about", async () => {
+  test("both results and errors carry an explanation", async () => {
     const client = await cluster.client();
     const put = await client.put("files/told", "1", { trace: true });
     expect(put.trace?.operationId).toMatch(/^[0-9a-f]{32}$/);

@@ -1,6 +1,6 @@
 /**
- * A DataNode's messages take seconds, yet the SuperNode considers it healthy. The tests count the operations that
- * waited for it instead of timing the others, since these delays far exceed what a slow machine adds.
+ * Tests a DataNode whose messages take seconds, although the SuperNode considers it healthy. The tests count the
+ * operations that waited for it instead of timing the others, since these delays far exceed what a slow machine adds.
  */
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
@@ -10,7 +10,7 @@ import { countOver, timedLoad } from "./timed-load.js";
 
 const files = 60;
 const inFlight = 8;
-// After a slow answer, a client waits up to about 3 s for that node. This must be clearly longer.
+// After a slow answer, a client waits up to about 3 s for that node. The delay must be clearly longer than that.
 const delayMs = 5_000;
 
 let cluster: LocalCluster;
@@ -30,7 +30,7 @@ async function useNewClient(): Promise<void> {
 /** Waits for delayed messages to arrive, and drops the client's memory of slow answers in earlier tests. */
 beforeEach(async () => {
   await cluster.waitUntil(
-    "everybody votes in time",
+    "all nodes vote without delay",
     async () => {
       const { readsMs, writesMs } = await timedLoad({ client, operations: 180, files, inFlight, writeEvery: 2 });
       const voted = new Set<number>();
@@ -69,7 +69,7 @@ describe.each(isSoak ? [1, 3] : [1])("DataNode %d takes seconds to answer", (slo
   });
 });
 
-describe("only some of its messages are late", () => {
+describe("only some of a DataNode's messages are delayed", () => {
   test("operations on other nodes do not wait for its delayed votes", async () => {
     delay(1, [2, 3]);
     const { readsMs, writesMs } = await timedLoad({ client, operations: 600, files, inFlight, writeEvery: 3 });
@@ -102,7 +102,7 @@ describe("a DataNode that was slow", () => {
     asked.end();
     const again = cluster.delayMessages({ from: "client", to: 3, delayMs: 0 });
     await cluster.waitUntil(
-      "writes go there",
+      "writes go to node 3 again",
       async () => {
         const before = again.hits;
         // Too large to be pinned: a pin would send all writes to one node, however healthy the others are.

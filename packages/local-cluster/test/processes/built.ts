@@ -5,7 +5,7 @@ export const clone = fileURLToPath(new URL("../../../../", import.meta.url));
 
 /** Builds the commands that the tests start, unless they are up to date. */
 export function buildOnce(): void {
-  // scripts/test.mjs has built them.
+  // Under scripts/test.mjs, the commands are already built.
   if (process.env["QUORUMFS_TEST_SUITE"] !== undefined) return;
   const { status, stderr } = spawnSync(process.execPath, [`${clone}scripts/setup.mjs`], {
     encoding: "utf8",

@@ -45,7 +45,9 @@ async function started(...dataNodeArgs: readonly string[]) {
   };
 }
 
-/** Small files in records, one in a row of its own, and two in chunks. */
+/**
+ * Several small files stored in their records, one file with a separate content row, and two files stored as chunks.
+ */
 const files = new Map([
   ...Array.from(
     { length: isSoak ? 300 : 60 },

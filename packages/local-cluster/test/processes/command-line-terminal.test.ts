@@ -14,7 +14,7 @@ import { canRun, Shell } from "./shell.js";
   let home: string;
   let shell: Shell;
 
-  /** The output of a line that succeeds. */
+  /** Runs a command line that must succeed, and returns its output. */
   async function output(line: string, on = shell): Promise<string> {
     const result = await on.run(line);
     expect(result).toEqual({ code: 0, out: result.out });
@@ -116,7 +116,7 @@ import { canRun, Shell } from "./shell.js";
     );
   }
 
-  test("starts with much less CPU time than its separate modules take", async () => {
+  test("the bundled command starts with much less CPU time than its separate modules", async () => {
     const cpuSeconds = async (script: string): Promise<number> => {
       const lines = await output(`TIMEFORMAT=%U; for _ in 1 2 3; do time node '${script}' -V >/dev/null; done`);
       return Math.min(...lines.trim().split("\n").map(Number));

@@ -146,7 +146,7 @@ describe("large files", () => {
       void program.ended.then(() => (ended = true));
       await waitUntil({
         // Six chunks are in flight at once and may be on three nodes before any counts as durable, so wait for more.
-        what: "21 copies of chunks are there, or all is over",
+        what: "21 chunk copies are stored, or the put has ended",
         condition: () => ended || chunkFiles() >= before + 21,
         timeoutMs: 60_000,
         clock: systemClock(),
@@ -183,7 +183,7 @@ describe("large files", () => {
       let ended = false;
       void program.ended.then(() => (ended = true));
       await waitUntil({
-        what: "something has come, or all is over",
+        what: "the download has started or ended",
         condition: () => ended || readdirSync(directory).length > 0,
         timeoutMs: 60_000,
         clock: systemClock(),
@@ -269,7 +269,7 @@ describe("directories", () => {
 });
 
 describe("maintenance", () => {
-  test("scrub can be paused, queried and started, and status shows disk space", async () => {
+  test("a scrub can be paused, queried and started, and status shows disk space", async () => {
     for (const [command, state] of [
       ["pause", "paused"],
       ["status", "paused"],

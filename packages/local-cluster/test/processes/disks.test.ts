@@ -66,7 +66,7 @@ async function nodesOn(disk: string) {
   return (await client.nodes()).filter((node) => node.disk === pathOf(disk));
 }
 
-/** The partitions of each node on a disk; undefined while files move. */
+/** The number of partitions of each node on a disk; undefined while partitions are moving. */
 async function sharesOn(disk: string): Promise<number[] | undefined> {
   const ids = (await nodesOn(disk)).map(({ id }) => id);
   const { change, shares } = await client.layout.show();
@@ -99,7 +99,7 @@ test("the service refuses to start without its disks", async () => {
   expect(without.stderr).toContain("last ran with --disks");
 });
 
-test("an emptied disk does not rejoin, and is rebuilt on its sibling, which keeps its port in another order", async () => {
+test("an emptied disk is rebuilt on the other one, which keeps its port although --disks is reordered", async () => {
   rmSync(pathOf("a"), { recursive: true });
   mkdirSync(pathOf("a"));
   service = launch(...disks("b", "a"));

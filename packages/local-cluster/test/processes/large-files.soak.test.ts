@@ -1,7 +1,8 @@
 /**
- * Real processes, killed in the middle of large uploads. `npm run test:soak` does a bounded version; for the whole one:
+ * Kills real processes in the middle of large uploads. `npm run test:soak` runs a shorter version. For the full one:
  *
- *     QUORUMFS_TEST_UPLOAD_BYTES=1073741824 QUORUMFS_TEST_KILLS=20 npm run jest -- packages/local-cluster/test/processes/large
+ * QUORUMFS_TEST_UPLOAD_BYTES=1073741824 QUORUMFS_TEST_KILLS=20 npm run jest --
+ * packages/local-cluster/test/processes/large
  */
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
@@ -81,7 +82,7 @@ function digestOfSample(size: number, sampleSeed: number): string {
 async function expectSwept(files: number, bytes: number): Promise<void> {
   const chunks = files * Math.ceil(bytes / chunkBytesMax);
   await until(
-    "orphans are swept, and what is needed is complete",
+    "orphaned chunks are deleted and all referenced chunks are present",
     async () => {
       const nodes = await client.nodes();
       for (const { directory: path } of cluster.dataNodes) if ((await chunkFiles(path)).length !== chunks) return false;
@@ -94,7 +95,7 @@ async function expectSwept(files: number, bytes: number): Promise<void> {
 }
 
 describe("kill -9 in the middle of an upload", () => {
-  test(`${kills} random kills leave the whole old or new version and no garbage (seed ${seed})`, async () => {
+  test(`${kills} random kills each leave a complete old or new version, and no garbage (seed ${seed})`, async () => {
     const name = "files/crash";
     const draw = (round: number, what: number, bound: number) => mix32(seed + round * 8 + what) % bound;
     const { replicas } = await client.put(name, "x");
@@ -180,7 +181,7 @@ describe("one flipped bit in a store of a DataNode that was killed", () => {
     for (let round = 0; round < 8; round += 1) {
       const digests = new Map<string, string>();
       for (const [index, size] of sizes.entries()) {
-        // The last of these are in the journal alone when the node is killed.
+        // The last of these writes are only in the journal when the node is killed.
         for (const copy of [0, 1, 2]) {
           const name = `files/${index}-${copy}`;
           await client.put(name, sample(size, seed + round + copy));

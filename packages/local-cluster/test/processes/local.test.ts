@@ -33,7 +33,7 @@ const local = (...args: string[]) => {
 const oneNode = (name: string) => ["--nodes", "1", "--data-dir", join(directory.path, name)];
 const noGateway = ["--s3-port", "off"];
 
-/** Process ids of the SuperNode and the DataNodes, from what it printed. */
+/** The process ids of the SuperNode and the DataNodes, parsed from the program's output. */
 function pidsOf(program: Program): number[] {
   const rows = program.stdout.matchAll(/(?:SuperNode|DataNode \d+)\D+127\.0\.0\.1:\d+\D+(\d+)/g);
   return [...rows].map(([, pid]) => Number(pid));
@@ -92,7 +92,7 @@ describe("quorumfs-local", () => {
     await portsAreFree();
   });
 
-  test("starts although another program has the port of the gateway's metrics", async () => {
+  test("starts even if the gateway's metrics port is in use", async () => {
     const s3Port = await freePorts({ host, count: 101, random: systemRandom() });
     const server = createServer();
     await new Promise<void>((resolve) => server.listen(s3Port + 100, host, resolve));
@@ -106,7 +106,7 @@ describe("quorumfs-local", () => {
     }
   });
 
-  test("a second start finds the data of the first", async () => {
+  test("keeps its data across a restart", async () => {
     await using program = local("--data-dir", join(directory.path, "main"));
     await program.said(/^ready /m);
     const content = await withClient(async (client) => (await client.get("files/kept")).content);
@@ -124,12 +124,14 @@ describe("quorumfs-local", () => {
     await program.said(/DataNode 2 is back/);
     await withClient(async (client) => {
       let file = 0;
-      await until("it votes", async () => (await client.put(`files/a-${file++}`, "x")).acknowledged.includes(2));
+      await until("the restarted DataNode votes", async () =>
+        (await client.put(`files/a-${file++}`, "x")).acknowledged.includes(2),
+      );
     });
     process.kill(pids[0] ?? 0, "SIGKILL");
     await program.said(/the SuperNode exited \(SIGKILL\); restarting it/);
     await program.said(/the SuperNode is back/);
-    await until("it knows all", () =>
+    await until("the SuperNode sees all nodes as up", () =>
       withClient(async (client) => (await client.nodes()).every(({ state }) => state === "up")),
     );
   });
@@ -143,7 +145,7 @@ describe("quorumfs-local", () => {
     await portsAreFree();
   });
 
-  test("a second signal ends it at once, with all of its children", async () => {
+  test("a second signal stops it and all its children at once", async () => {
     await using program = local(...oneNode("small"), ...noGateway);
     await program.said(/^ready /m);
     const pids = pidsOf(program);
@@ -156,7 +158,7 @@ describe("quorumfs-local", () => {
     await allGone(pids);
   });
 
-  test("a signal during the start ends it with all of its children", async () => {
+  test("a signal during startup stops it and all its children", async () => {
     await using program = local("--data-dir", join(directory.path, "interrupted"));
     await program.said(/starting/);
     program.signal("SIGTERM");

@@ -111,10 +111,10 @@ test("a process that is killed is restarted", async () => {
   expect(pidsOf(a).map(isAlive)).toEqual([true, false, true]);
 });
 
-test("the processes exit when the main one is killed, and all restart without the flag", async () => {
+test("the child processes exit when the main one is killed, and all restart without --processes", async () => {
   const machine = generatedName();
   b.signal("SIGKILL");
-  // They share its stderr, so this waits for them too.
+  // The child processes share the parent's stderr, so this waits for them too.
   await b.ended;
   const fewer = launch("b", "--processes", "1");
   expect(await fewer.ended).toMatchObject({ code: 2 });
@@ -130,7 +130,7 @@ test("a second service on the same directory fails before it adds a store", asyn
   expect(existsSync(join(cluster.directory, "a/process-3"))).toBe(false);
 });
 
-test("a machine cannot be drained onto the processes of the only other one", async () => {
+test("a drain is refused if only one machine would be left, however many processes it runs", async () => {
   await expect(quorumfs("node", "drain", "a", "--yes")).rejects.toThrow("needs 2 machines, and only 1 would be left");
 });
 
@@ -141,7 +141,7 @@ test("a machine is replaced by a smaller one, and its service exits", async () =
   await expectFilesOn("c", generatedName());
 });
 
-test("a machine gives up a process", async () => {
+test("one of a machine's processes can be removed", async () => {
   await quorumfs("node", "remove", "4", "--yes");
   await b.said("datanode.left");
   b.signal("SIGTERM");

@@ -38,7 +38,8 @@ const memberOf = (victim: number | "supernode") => {
   return member;
 };
 
-// Only in `npm run test:soak`, to save time: in CI, the nemesis test kills both kinds of process under a verified load.
+// Runs only in `npm run test:soak`, to save time. In CI, the nemesis test kills both kinds of process under a verified
+// load.
 (isSoak ? describe : describe.skip)("kill -9 during a verified workload", () => {
   test.each([[1], ["supernode" as const]])(
     "killing %s causes no failed operation and no consistency violation",
@@ -49,7 +50,7 @@ const memberOf = (victim: number | "supernode") => {
       await member.kill();
       await cluster.start(member);
       if (typeof victim === "number") {
-        await until("it votes again", async () =>
+        await until("the node votes again", async () =>
           (await client.put(`files/votes-again-${performance.now()}`, "x")).acknowledged.includes(victim),
         );
       }
@@ -61,8 +62,8 @@ const memberOf = (victim: number | "supernode") => {
   );
 });
 
-describe("kill -9 of all four", () => {
-  test("every acknowledged write is there after the restart", async () => {
+describe("kill -9 of all four processes", () => {
+  test("every acknowledged write survives the restart", async () => {
     const acknowledged = new Map<string, string>();
     const writing = Array.from({ length: 32 }, async (_, index) => {
       for (let round = 0; ; round += 1) {

@@ -29,7 +29,7 @@ afterAll(async () => {
   await directory.remove();
 });
 
-/** In the clone, where Node.js finds `quorumfs` as in a project that has installed it. */
+/** Runs an example inside the clone, where Node.js resolves `quorumfs` as in a project that has installed it. */
 async function run(code: string): Promise<{ readonly exitCode: number | null; readonly errors: string }> {
   const program = code
     .replace("127.0.0.1:7000", cluster.endpoints[0] ?? "")
@@ -41,6 +41,6 @@ async function run(code: string): Promise<{ readonly exitCode: number | null; re
   return { exitCode: await ended, errors };
 }
 
-test.each(examples)("runs as printed: $title", async ({ code }) => {
+test.each(examples)("the example runs as printed: $title", async ({ code }) => {
   expect(await run(`${connecting?.code}\n${code}\nawait client.close();`)).toEqual({ exitCode: 0, errors: "" });
 });

@@ -42,7 +42,7 @@ export class Shell implements AsyncDisposable {
     return { code: Number(code), out };
   }
 
-  /** Waits until what has appeared since the last call matches. */
+  /** Waits until the output since the last call matches the pattern. */
   async sees(pattern: RegExp): Promise<RegExpExecArray> {
     for (;;) {
       const screen = stripVTControlCharacters(this.#unread.replaceAll("\x07", "")).replaceAll("\r", "");

@@ -17,7 +17,7 @@ const service = `
   });
 `;
 
-test("a signal that comes while a service goes from starting to serving is not lost", async () => {
+test("a signal that arrives just as a service finishes starting is not lost", async () => {
   const child = spawn(process.execPath, ["--input-type=module", "--eval", service], {
     timeout: 10_000,
     killSignal: "SIGKILL",

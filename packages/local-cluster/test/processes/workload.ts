@@ -19,7 +19,7 @@ export class VerifiedWorkload extends Program {
     await waitUntil({ what, condition: () => this.#done() >= goal, timeoutMs: 60_000, clock: systemClock() });
   }
 
-  /** Stops it, and checks that no operation failed and that nothing was lost or stale. */
+  /** Stops the workload, and checks that no operation failed and that nothing was lost or stale. */
   async expectNoFailure(): Promise<void> {
     this.signal("SIGINT");
     const { code } = await this.ended;

@@ -25,7 +25,7 @@ import { S3Cluster, startTimeoutMs } from "./s3-cluster.js";
 const Bucket = "files";
 let cluster: S3Cluster;
 let owner: S3Client;
-/** May do everything below `mine/`, and nothing else. */
+/** A client with all rights under `mine/`, and none elsewhere. */
 let guest: S3Client;
 let guestKey: Promise<KeyPair>;
 
@@ -46,8 +46,8 @@ const denied = { name: "AccessDenied", $metadata: { httpStatusCode: 403 } };
 /** Existing and missing sources must be refused in the same way. */
 const sources = [`${Bucket}/theirs/a`, `${Bucket}/theirs/none`, "secrets/a", "no-such-bucket/a", ".s3-uploads/parts/a"];
 
-describe("a key with a prefix", () => {
-  test.each(sources)("copies nothing from %s", async (CopySource) => {
+describe("a key that is limited to a prefix", () => {
+  test.each(sources)("cannot copy from %s", async (CopySource) => {
     const target = { Bucket, Key: "mine/copy" };
     await expect(guest.send(new CopyObjectCommand({ ...target, CopySource }))).rejects.toMatchObject(denied);
     const { UploadId } = await guest.send(new CreateMultipartUploadCommand(target));
@@ -83,7 +83,7 @@ describe("a key with a prefix", () => {
     expect((await guest.send(new ListObjectsV2Command({ Bucket, Prefix: "mine/" }))).KeyCount).toBe(1);
   });
 
-  test("does not reach the upload of another object by its ID", async () => {
+  test("cannot access another object's upload by its ID", async () => {
     const { UploadId } = await owner.send(new CreateMultipartUploadCommand({ Bucket, Key: "theirs/upload" }));
     await expect(guest.send(new ListPartsCommand({ Bucket, Key: "mine/a", UploadId }))).rejects.toMatchObject({
       name: "NoSuchUpload",
@@ -122,7 +122,7 @@ describe("a browser form upload", () => {
     return status;
   };
 
-  test("stores what its signer may write, and nothing else", async () => {
+  test("stores only what its signer may write", async () => {
     expect(await send(Bucket, "mine/${filename}")).toBe(204);
     const { Body } = await owner.send(new GetObjectCommand({ Bucket, Key: "mine/a.txt" }));
     expect(await Body?.transformToString()).toBe("from a form");

@@ -1,4 +1,4 @@
-/** PutObject with `WriteOffsetBytes`. */
+/** Tests appending through PutObject with `WriteOffsetBytes`. */
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { HeadObjectCommand, PutObjectCommand, type PutObjectCommandInput, type S3Client } from "@aws-sdk/client-s3";
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
@@ -33,7 +33,7 @@ test("adds to the end, keeps metadata and tags, and gives the object a new ETag"
   expect(String(await stored("log"))).toBe("0123456789abcd");
 });
 
-test("offset 0 creates an object, and appends of all sizes follow", async () => {
+test("offset 0 creates an object, which then accepts appends of any size", async () => {
   const pieces = [0, 5, 200_000, 0, 7, 5 * mebibyte, 300_000].map((size, seed) => sample(size, seed));
   let size = 0;
   for (const piece of pieces) {
@@ -63,21 +63,24 @@ test.each<[string, number, Partial<PutObjectCommandInput>]>([
   expect(String(await stored("kept"))).toBe("0123456789");
 });
 
-test.each([3, 200_000])("of racing appends of %d bytes through two gateways, exactly one succeeds", async (size) => {
-  const other = cluster.client({ endpoint: (await cluster.startGateway(`other-${size}`)).url });
-  await put("raced", "start");
-  const bodies = [..."abcdef"].map((letter) => letter.repeat(size));
-  const outcomes = await Promise.all(
-    bodies.map((body, index) =>
-      put("raced", body, { WriteOffsetBytes: 5 }, index % 2 === 0 ? client : other).then(
-        () => "won",
-        (error: Error) => error.name,
+test.each([3, 200_000])(
+  "exactly one of several racing appends of %d bytes through two gateways succeeds",
+  async (size) => {
+    const other = cluster.client({ endpoint: (await cluster.startGateway(`other-${size}`)).url });
+    await put("raced", "start");
+    const bodies = [..."abcdef"].map((letter) => letter.repeat(size));
+    const outcomes = await Promise.all(
+      bodies.map((body, index) =>
+        put("raced", body, { WriteOffsetBytes: 5 }, index % 2 === 0 ? client : other).then(
+          () => "won",
+          (error: Error) => error.name,
+        ),
       ),
-    ),
-  );
-  expect([...outcomes].sort()).toEqual([...bodies.slice(1).map(() => "InvalidWriteOffset"), "won"]);
-  expect(String(await stored("raced"))).toBe(`start${bodies[outcomes.indexOf("won")]}`);
-});
+    );
+    expect([...outcomes].sort()).toEqual([...bodies.slice(1).map(() => "InvalidWriteOffset"), "won"]);
+    expect(String(await stored("raced"))).toBe(`start${bodies[outcomes.indexOf("won")]}`);
+  },
+);
 
 test.each([3, 200_000])("a repeated append of %d bytes reports the success of its first attempt", async (size) => {
   let attempts = 0;
@@ -95,7 +98,7 @@ test.each([3, 200_000])("a repeated append of %d bytes reports the success of it
   expect(String(await stored("repeated"))).toBe(`start${body}end`);
 });
 
-test("a presigned URL appends too", async () => {
+test("works through a presigned URL", async () => {
   await put("presigned", "one");
   const url = await getSignedUrl(client, new PutObjectCommand({ Bucket, Key: "presigned", WriteOffsetBytes: 3 }));
   const status = async () => (await fetch(url, { method: "PUT", body: "two" })).status;

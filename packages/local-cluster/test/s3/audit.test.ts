@@ -45,7 +45,7 @@ async function entriesOf(bucket: string): Promise<readonly AuditEntry[]> {
   return entries;
 }
 
-test("each request that the gateway refuses leaves one entry", async () => {
+test("each request that the gateway refuses is logged once", async () => {
   const owner = await cluster.clientThatMay("owner", "all:vault");
   await owner.send(new CreateBucketCommand({ Bucket: "vault" }));
   await cluster.fs.buckets.setAudit("vault", "writes");

@@ -1,4 +1,7 @@
-/** The command, as a process, between two clusters with TLS and keys, with the backup in real S3 stores. */
+/**
+ * Runs the backup command as a process, between two clusters with TLS and keys, and stores the backup in real S3
+ * stores.
+ */
 import { execFile } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -115,7 +118,7 @@ async function etagsOf(fs: QuorumFs, bucket: string): Promise<string[]> {
   return lines;
 }
 
-/** Everything that an S3 client can see of an object, except its time. */
+/** Everything that an S3 client can see of an object, except its modification time. */
 async function describeObject(s3: S3, Key: string) {
   const object = { Bucket: "photos", Key };
   const {
@@ -129,7 +132,7 @@ async function describeObject(s3: S3, Key: string) {
   return { ...headers, content, ObjectParts, tags: (await s3.getObjectTagging(object)).TagSet };
 }
 
-test("S3 clients find the same objects in a new cluster, with their old keys", async () => {
+test("after a restore, S3 clients find the same objects in the new cluster with their old keys", async () => {
   const before = await old.s3(app);
   const details = {
     Bucket: "photos",
@@ -176,7 +179,7 @@ test("refuses to back a bucket up into itself", async () => {
   expect(outcome).toMatchObject({ code: 2, stderr: expect.stringContaining("this very cluster") });
 });
 
-test("a key for one bucket can back that up, but not the secrets", async () => {
+test("a key that is limited to one bucket can back up that bucket, but not the secrets", async () => {
   const login = join(old.directory, "app-login.json");
   writeFileSync(login, formatLogin({ ...old.login, key: app }), { mode: 0o600 });
   const create = (...args: string[]) =>
@@ -186,7 +189,7 @@ test("a key for one bucket can back that up, but not the secrets", async () => {
 });
 
 describeProgram("jq")("docs/BACKUP.md", () => {
-  test("works as typed, and gets a file back with standard tools", async () => {
+  test("works as typed, and recovers a file with standard tools", async () => {
     await Promise.all(["a", "index.html", "z"].map((name) => fresh.fs.put(`files/www/${name}`, `in ${name}`)));
     const manual = readFileSync(join(clone, "docs/BACKUP.md"), "utf8");
     const blocks = [...manual.matchAll(/```sh\n([^]*?)```/g)].map(([, block]) => block);
@@ -198,7 +201,7 @@ describeProgram("jq")("docs/BACKUP.md", () => {
 });
 
 describeProgram("minio")("in MinIO", () => {
-  test("after kill -9 the next run stores only the rest, even if an answer is lost", async () => {
+  test("after kill -9, the next run stores only the remainder, even if a response is lost", async () => {
     await using store = await startOtherStore("minio");
     await old.fs.buckets.create("logs");
     const paths = ["a", "a/b", "a/b/c", "a//b"];

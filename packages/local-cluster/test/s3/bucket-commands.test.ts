@@ -1,4 +1,4 @@
-/** The commands of docs/S3.md for public access and encryption, on a cluster that `npm start` would run. */
+/** Runs the commands of docs/S3.md for public access and encryption, on a cluster like that of `npm start`. */
 import { isDeepStrictEqual } from "node:util";
 import { S3Client } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
@@ -38,7 +38,7 @@ async function bucket(command, ...flags) {
   return { code, stdout: program.stdout, stderr: program.stderr };
 }
 
-/** Waits until the gateway answers requests without a key with these statuses. */
+/** Waits until the gateway answers anonymous requests with these statuses. */
 async function untilAnonymous(expected) {
   const statusOf = async (path) => [path, (await fetch(`${endpoint}/${Bucket}${path}`, { method: "HEAD" })).status];
   const statuses = async () => Object.fromEntries(await Promise.all(Object.keys(expected).map(statusOf)));
@@ -46,7 +46,7 @@ async function untilAnonymous(expected) {
   await waitUntil({ what: JSON.stringify(expected), condition, timeoutMs: 30_000, clock: systemClock() });
 }
 
-test("bucket set opens a prefix, bucket settings shows it, and --public none closes it", async () => {
+test("bucket set makes a prefix public, bucket settings shows it, and --public none reverts it", async () => {
   const flags = ["--public", "read", "--prefix", "avatars/", "--tag", "team=web", "--cors-origin", "https://a.example"];
   expect(await bucket("set", ...flags)).toMatchObject({ code: 0 });
   await untilAnonymous({ "/avatars/a": 200, "/secret": 403, "": 403 });

@@ -1,4 +1,4 @@
-/** Requests that the SDK would not send by itself, signed like all others. */
+/** Builds correctly signed requests that the SDK would not send by itself. */
 import type { S3Client } from "@aws-sdk/client-s3";
 
 export interface ChangeableRequest {

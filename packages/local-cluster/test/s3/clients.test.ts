@@ -29,7 +29,7 @@ describeProgram("aws")("aws", () => {
     aws = new S3Program(cluster, "aws", { args: ["--endpoint-url", cluster.url] });
   });
 
-  test("mb, sync up, ls, sync down", async () => {
+  test("mb, ls, and sync in both directions work", async () => {
     await s3("mb", "s3://aws-cli");
     expect(await s3("ls")).toContain("aws-cli");
     await s3("sync", source, "s3://aws-cli/tree", "--only-show-errors");
@@ -46,7 +46,7 @@ describeProgram("aws")("aws", () => {
     expect(await readTree(copy)).toEqual(tree);
   });
 
-  test("cp, mv, presign, rm, rb", async () => {
+  test("cp, mv, presign, rm and rb work", async () => {
     const notes = join(source, "notes.txt");
     await s3("cp", notes, "s3://aws-cli/notes.txt", "--only-show-errors", "--metadata", "owner=Zoe");
     await s3("mv", "s3://aws-cli/notes.txt", "s3://aws-cli/moved.txt", "--only-show-errors");
@@ -80,7 +80,7 @@ describeProgram("rclone")("rclone", () => {
     });
   });
 
-  test("sync and check both ways, with modification times", async () => {
+  test("sync and check work in both directions, and keep modification times", async () => {
     const copy = join(cluster.directory, "rclone-copy");
     await rclone.run("mkdir", "q:rclone");
     await rclone.run("sync", source, "q:rclone/tree");
@@ -90,7 +90,7 @@ describeProgram("rclone")("rclone", () => {
     expect((await stat(join(copy, "deep/large.bin"))).mtime).toEqual(modifiedAt);
   });
 
-  test("sync sends what has changed, and deletes what has gone", async () => {
+  test("sync uploads changed files and deletes removed ones", async () => {
     const changed = join(cluster.directory, "rclone-changed");
     await rclone.run("copy", "q:rclone/tree", changed);
     await rm(join(changed, "empty"));
@@ -101,7 +101,7 @@ describeProgram("rclone")("rclone", () => {
     await expect(rclone.run("check", source, "q:rclone/tree")).rejects.toThrow("2 differences");
   });
 
-  test("moveto, link, purge", async () => {
+  test("moveto, link and purge work", async () => {
     await rclone.run("moveto", "q:rclone/tree/deep/large.bin", "q:rclone/larger.bin");
     expect(await rclone.run("lsf", "-R", "--files-only", "q:rclone")).toMatch(/^larger\.bin\n(?!.*large\.bin)/s);
     const answer = await fetch((await rclone.run("link", "--expire", "1m", "q:rclone/tree/notes.txt")).trim());
@@ -121,7 +121,7 @@ describeProgram("s3cmd")("s3cmd", () => {
     s3cmd = new S3Program(cluster, "s3cmd", { args: ["--config", config, "--no-progress"] });
   });
 
-  test("mb, put, info, sync, get, mv, signurl, del, rb", async () => {
+  test("mb, put, info, sync, get, mv, signurl, del and rb work", async () => {
     await s3cmd.run("mb", "s3://s3cmd");
     await s3cmd.run("put", join(source, "notes.txt"), "s3://s3cmd/notes.txt");
     expect(await s3cmd.run("info", "s3://s3cmd")).toMatch(/Location: +us-east-1/);
@@ -139,7 +139,7 @@ describeProgram("s3cmd")("s3cmd", () => {
 });
 
 describeProgram("restic")("restic", () => {
-  test("init, backup, a second backup, check of all data, restore, forget and prune", async () => {
+  test("init, two backups, a check of all data, restore, forget and prune work", async () => {
     const restic = new S3Program(cluster, "restic", {
       args: ["--repo", `s3:${cluster.url}/restic/repository`],
       environment: { RESTIC_PASSWORD: "of this test" },

@@ -4,7 +4,7 @@ import { connect, createServer, type Server, type Socket } from "node:net";
 export class CuttingProxy implements AsyncDisposable {
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
-  /** Requests whose answer was lost. */
+  /** The number of responses dropped so far. */
   lost = 0;
   #toLose = 0;
 

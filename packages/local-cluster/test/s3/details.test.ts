@@ -1,4 +1,4 @@
-/** Details of S3 that only some clients depend on, tried with those clients. */
+/** Tests details of S3 that only some clients depend on, using those clients. */
 import { createHash, createHmac } from "node:crypto";
 import { once } from "node:events";
 import { createServer } from "node:http";
@@ -34,7 +34,7 @@ const stored = async (key: string) => Buffer.from((await cluster.fs.get(`${Bucke
 const urlOf = (key: string) => `${cluster.url}/${Bucket}/${key}`;
 
 describe("reads", () => {
-  test("304 has the headers with which a cache renews its copy", async () => {
+  test("a 304 response has the headers that a cache needs to renew its copy", async () => {
     const Expires = new Date("2101-01-01");
     const { ETag } = await put("cached", "a", { CacheControl: "max-age=60", Expires });
     const headers = { "If-None-Match": String(ETag) };
@@ -123,7 +123,7 @@ describe("checksums", () => {
     ["XXHASH64", hex("44bc2cf5ad770999")],
     ["XXHASH3", hex("78af5f94892f3950")],
     ["XXHASH128", hex("06b05ab6733a618578af5f94892f3950")],
-  ])("%s is checked and kept", async (algorithm, value) => {
+  ])("a %s checksum is verified and stored", async (algorithm, value) => {
     const sum = { [`Checksum${algorithm}`]: value };
     await put("summed", "abc", sum);
     expect(await s3("HeadObject", { Key: "summed", ChecksumMode: "ENABLED" })).toMatchObject(sum);
@@ -144,7 +144,7 @@ describe("checksums", () => {
     });
   });
 
-  test("an upload that named no algorithm is checked against the checksums of its parts", async () => {
+  test("an upload without a checksum algorithm is verified against the checksums of its parts", async () => {
     const upload = { Key: "parts", UploadId: (await s3("CreateMultipartUpload", { Key: "parts" }))["UploadId"] };
     const { ETag, ChecksumCRC32 } = await s3("UploadPart", { ...upload, PartNumber: 1, Body: "abc" });
     const complete = (sum: object) =>
@@ -155,7 +155,7 @@ describe("checksums", () => {
   });
 });
 
-describe("an early refusal of 50 MB", () => {
+describe("the early refusal of a 50 MB request", () => {
   const body = Buffer.alloc(50_000_000, " ");
 
   /** Adds a signature of version 2, which covers neither the host nor the body. */
@@ -168,7 +168,7 @@ describe("an early refusal of 50 MB", () => {
     return [...headers, `Date: ${date}`, `Authorization: AWS ${cluster.key.accessKey}:${signature}`];
   }
 
-  /** Sends all of the request before it reads, as Python's clients do. */
+  /** Sends the whole request before reading the response, as Python's clients do. */
   async function answerAfterSending(start: string, headers: readonly string[], pieces: readonly (string | Buffer)[]) {
     const socket = connect({ host: "127.0.0.1", port: Number(new URL(cluster.url).port) }).pause();
     socket.on("error", () => undefined);
@@ -201,7 +201,7 @@ describe("an early refusal of 50 MB", () => {
     expect(answer).toMatch(new RegExp(`^HTTP/1.1 [45][^]*<Code>${code}<`));
   });
 
-  test("is the same if the body does not announce its length", async () => {
+  test("also reaches the client if the body has no declared length", async () => {
     const chunks = [`${body.length.toString(16)}\r\n`, body, "\r\n0\r\n\r\n"];
     const answer = await answerAfterSending(`POST /${Bucket}?delete`, ["Transfer-Encoding: chunked"], chunks);
     expect(answer).toContain("this operation accepts up to 8388608 bytes");
@@ -229,7 +229,7 @@ describeProgram("aws")("aws", () => {
     expect(await sync()).toBe("");
   });
 
-  test("the largest max-keys gives a page of up to 1,000 keys", async () => {
+  test("the largest max-keys value returns a page of up to 1,000 keys", async () => {
     await put("page", "a");
     const page = await aws(
       "s3api",
@@ -251,7 +251,7 @@ describeProgram("aws")("aws", () => {
 });
 
 describeProgram("s5cmd")("s5cmd", () => {
-  test("mv moves the object with the space, and not the one with the plus sign", async () => {
+  test("mv moves the object whose key has a space, not the one with a plus sign", async () => {
     const s5cmd = new S3Program(cluster, "s5cmd", { args: ["--endpoint-url", cluster.url] });
     await Promise.all([put("a b", "space"), put("a+b", "plus"), put("a c", "alone")]);
     for (const [index, key] of ["a b", "a+b", "a c"].entries()) {
@@ -272,7 +272,7 @@ describeProgram("mc")("mc", () => {
     expect(await mc.run("ready", "q")).toContain("is ready");
   });
 
-  test("watch, which repeats a query parameter, is told that there are no events", async () => {
+  test("watch, which repeats a query parameter, is told that it is not supported", async () => {
     const said = await mc.run("--json", "watch", `q/${Bucket}`).catch(String);
     expect(said).toMatch(/NotImplemented|not supported|not implemented/);
   });
@@ -312,11 +312,11 @@ describeProgram("chromium")("Chromium", () => {
   });
 });
 
-// Last, because it stops DataNodes.
+// These tests come last, because they stop DataNodes.
 describe("health", () => {
   const status = async (path: string) => (await fetch(`${cluster.url}/minio/health/${path}`)).status;
 
-  test("a signed request reaches a bucket that is called minio", async () => {
+  test("a signed request reaches a bucket named minio", async () => {
     await s3("CreateBucket", { Bucket: "minio" });
     await put("health/live", "mine", { Bucket: "minio" });
     expect(await s3("HeadObject", { Bucket: "minio", Key: "health/live" })).toMatchObject({ ContentLength: 4 });
@@ -328,6 +328,10 @@ describe("health", () => {
     await cluster.until("the cluster is unhealthy", async () => (await status("cluster")) === 503);
     expect(await status("live")).toBe(200);
     await cluster.dataNode(1).start();
-    await cluster.until("two of three DataNodes are enough", async () => (await status("cluster")) === 200, 60_000);
+    await cluster.until(
+      "the cluster is healthy with two of three DataNodes",
+      async () => (await status("cluster")) === 200,
+      60_000,
+    );
   });
 });

@@ -1,4 +1,4 @@
-/** How crashed processes and lost responses appear to S3 clients. */
+/** Tests how crashed processes and lost responses appear to S3 clients. */
 import { createHash } from "node:crypto";
 import { Readable } from "node:stream";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
@@ -131,7 +131,7 @@ describe("two gateways, one of them with two processes", () => {
     expect((await get("counter", second)).toString()).toBe("64");
   });
 
-  test("a write through one is immediately visible through the other", async () => {
+  test("a write through one gateway is immediately visible through the other", async () => {
     for (let round = 0; round < 50; round += 1) {
       await put("in-turn", String(round), {}, round % 2 === 0 ? client : second);
       expect((await get("in-turn", round % 2 === 0 ? second : client)).toString()).toBe(String(round));

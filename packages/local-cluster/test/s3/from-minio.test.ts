@@ -46,11 +46,11 @@ describeProgram(isInstalled("minio") ? "rclone" : "minio")("docs/FROM-MINIO.md",
     return new S3Program(cluster, "bash", { environment }).run("-ec", `${setUp}\n${script}`);
   }
 
-  test("every block has a test", () => {
+  test("every shell block of the guide has a test", () => {
     expect(untested).toEqual([]);
   });
 
-  test("rclone copies buckets, objects and metadata, and then what has changed since", async () => {
+  test("rclone copies buckets, objects and metadata, and a second run copies the changes", async () => {
     const object = { Bucket: "photos", Key: "2026/große Katze +1.jpg" };
     const headers = { ContentType: "image/jpeg", CacheControl: "max-age=60", Metadata: { owner: "zoe" } };
     const content = randomBytes(300_000);

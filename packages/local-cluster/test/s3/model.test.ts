@@ -1,6 +1,7 @@
 /**
- * Walks every operation, header and query parameter in the model of the AWS SDK. Each one is either listed here, with the effect
- * that shows that it is honored, or must be answered with 501 and change nothing. A newer SDK brings its additions with it.
+ * Tests every operation, header and query parameter in the AWS SDK's model. Each must either be listed here, with an
+ * effect that shows that it is honored, or be answered with 501 and change nothing. Additions in a newer SDK are
+ * covered automatically.
  */
 import { createHash } from "node:crypto";
 import { text } from "node:stream/consumers";
@@ -94,7 +95,7 @@ const supported: Record<string, object> = {
 const absentConfiguration =
   /^(Get|Delete)(Bucket(Cors|Encryption|Lifecycle(Configuration)?|OwnershipControls|Policy(Status)?|Replication|Tagging|Website)|PublicAccessBlock|ObjectLockConfiguration)$/;
 
-/** These need Object Lock or encrypting DataNodes, and are tested where there are such. */
+/** These operations need Object Lock or encrypting DataNodes, and are tested on clusters that have them. */
 const unavailable: Record<string, object> = {
   GetObjectLegalHold: {},
   GetObjectRetention: {},
@@ -126,7 +127,7 @@ const listed = (...Keys: string[]) => Keys.map((Key) => ({ Key }));
 const standardHeaders = ["CacheControl", "ContentDisposition", "ContentEncoding", "ContentLanguage", "ContentType"];
 const sha256 = (of: string) => createHash("sha256").update(of).digest("base64");
 
-/** By `Operation.Member`, or else by `Member`. */
+/** Keyed by `Operation.Member`, or else by `Member`. */
 const effects: Record<string, Effect> = {
   ...Object.fromEntries<Effect>([
     ...standardHeaders.map((name) => stores(name, "a/b")),
@@ -212,7 +213,7 @@ const effects: Record<string, Effect> = {
   BypassGovernanceRetention: holds(true),
 };
 
-/** These are honored with this value, and fail with others. */
+/** These members are honored with the given value, and rejected with any other. */
 const onlyValues: Record<string, unknown> = {
   ACL: "private",
   AnnotationDirective: "EXCLUDE",

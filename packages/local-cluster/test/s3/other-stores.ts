@@ -1,4 +1,4 @@
-/** Real S3 stores of other projects, each on loopback with an empty bucket. */
+/** Starts real third-party S3 stores, each on loopback with an empty bucket. */
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { writeFile } from "node:fs/promises";
@@ -21,18 +21,18 @@ export interface OtherStore extends AsyncDisposable {
   readonly url: string;
   readonly bucket: string;
   readonly s3: S3Client;
-  /** What `quorumfs` needs to reach it. */
+  /** The environment that `quorumfs` needs to reach the store. */
   readonly environment: Readonly<Record<string, string>>;
 }
 
 interface Recipe {
   readonly args: readonly string[];
   readonly files?: Readonly<Record<string, string>>;
-  /** Runs the program again with these arguments, once the server is up. */
+  /** Sets the store up once its server is running. `run` runs the program with other arguments. */
   readonly setUp?: (run: (...args: string[]) => Promise<string>) => Promise<void>;
 }
 
-/** By the name of the program. It serves S3 on `port`, and may use the next seven. */
+/** How to start each store, keyed by program name. A store serves S3 on `port`, and may use the next seven ports. */
 const recipes = {
   minio: (port: number): Recipe => ({ args: ["server", "data", "--quiet", "--address", `${host}:${port}`] }),
   weed: (port: number): Recipe => ({
@@ -120,8 +120,10 @@ export async function startOtherStore(name: StoreName): Promise<OtherStore> {
   try {
     await until("answered", async () => (await fetch(url)).arrayBuffer());
     await setUp?.(async (...command) => (await promisify(execFile)(name, command, options)).stdout);
-    await until("created the bucket", () => s3.send(new CreateBucketCommand({ Bucket: bucket })));
-    await until("stored an object", () => s3.send(new PutObjectCommand({ Bucket: bucket, Key: "up", Body: "up" })));
+    await until("the bucket is created", () => s3.send(new CreateBucketCommand({ Bucket: bucket })));
+    await until("the store accepts an object", () =>
+      s3.send(new PutObjectCommand({ Bucket: bucket, Key: "up", Body: "up" })),
+    );
     await s3.send(new DeleteObjectCommand({ Bucket: bucket, Key: "up" }));
   } catch (error) {
     await close();

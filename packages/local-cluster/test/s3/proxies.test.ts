@@ -1,4 +1,4 @@
-/** The configurations for nginx and Caddy in docs/S3.md, run by these programs. Only addresses and files are changed. */
+/** Runs nginx and Caddy with the configurations from docs/S3.md. Only addresses and file names are changed. */
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -25,7 +25,7 @@ let cluster: S3Cluster;
 let certificate: string;
 let privateKey: string;
 let agent: Agent;
-/** It has the certificate too, and serves HTTP beside HTTPS. */
+/** A second gateway, which has the certificate too and serves both HTTP and HTTPS. */
 let secondGateway: string;
 
 beforeAll(async () => {
@@ -42,7 +42,7 @@ beforeAll(async () => {
 
 afterAll(() => cluster[Symbol.asyncDispose]());
 
-/** The code block of that language, with each text replaced. */
+/** The manual's code block in this language, with the replacements applied. */
 function documented(language: string, replacements: Record<string, string>): string {
   const page = readFileSync(join(clone, "docs/S3.md"), "utf8");
   let block = new RegExp(`\`\`\`${language}\n([^]*?)\`\`\``).exec(page)?.[1] ?? "";
@@ -54,7 +54,7 @@ function documented(language: string, replacements: Record<string, string>): str
   return block;
 }
 
-/** Each writes its configuration, and returns the arguments of the program. */
+/** Each function writes a proxy's configuration and returns the proxy's arguments. */
 const proxies: Record<string, (file: string, port: number) => readonly string[]> = {
   nginx: (file, port) => {
     const site = documented("nginx", {
@@ -78,7 +78,7 @@ const proxies: Record<string, (file: string, port: number) => readonly string[]>
   },
 };
 
-/** Sends the path as it is, where `fetch` would resolve its dots. */
+/** Sends the path unchanged. `fetch` would resolve its dot segments. */
 async function plainRequest(url: string, { method = "GET", body = "" } = {}) {
   const { origin, port } = new URL(url);
   const sent = request({ host: "localhost", port, path: url.slice(origin.length), method, agent }).end(body);
@@ -120,7 +120,7 @@ for (const [name, configure] of Object.entries(proxies)) {
       let log = "";
       proxy.stderr?.on("data", (piece) => (log += String(piece)));
       endpoint = `https://localhost:${port}`;
-      await cluster.until(`${name} serves`, async () => {
+      await cluster.until(`${name} is serving`, async () => {
         if (proxy.exitCode !== null) throw new Error(`${name} has ended:\n${log}`);
         return (await plainRequest(`${endpoint}/minio/health/live`).catch(() => undefined))?.status === 200;
       });
@@ -148,14 +148,14 @@ for (const [name, configure] of Object.entries(proxies)) {
       },
     );
 
-    test("metadata passes with underscores and dots in its names, and at its largest", async () => {
+    test("metadata passes through with underscores and dots in its names, and at its maximum size", async () => {
       const many = Array.from({ length: 120 }, (_, index) => [`key${index}`, "a".repeat(10)] as const);
       const Metadata = { file_name: "a", "app.version": "b", ...Object.fromEntries(many) };
       await s3("PutObject", { Key: name, Body: "a", Metadata });
       expect(await s3("HeadObject", { Key: name })).toMatchObject({ Metadata, ContentLength: 1 });
     });
 
-    test("a compressed object is not unpacked on the way", async () => {
+    test("the proxy does not decompress a compressed object", async () => {
       const Body = gzipSync("a".repeat(1000));
       await s3("PutObject", { Key: name, Body, ContentEncoding: "gzip" });
       expect(await get(name)).toEqual(Body);

@@ -53,7 +53,7 @@ test("racing writes and tag changes keep the ETag correct, and never bring old c
   await client.send(new GetObjectTaggingCommand({ Bucket, Key }));
 });
 
-test("one of several concurrent self-copies with different metadata wins in full", async () => {
+test("exactly one of several concurrent self-copies wins, and their metadata is not mixed", async () => {
   const Key = "itself";
   await client.send(new PutObjectCommand({ Bucket, Key, Body: "content" }));
   const copy = (value: string) =>

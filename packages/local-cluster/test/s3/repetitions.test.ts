@@ -114,20 +114,20 @@ describe("a multipart upload", () => {
     await expect(text("replaced")).rejects.toMatchObject({ name: "NoSuchKey" });
   });
 
-  test("that was aborted cannot be completed, nor aborted again", async () => {
+  test("cannot be completed or aborted again after an abort", async () => {
     const { target, complete } = await begin("aborted");
     await client.send(new AbortMultipartUploadCommand(target));
     await expect(complete()).rejects.toMatchObject(gone);
     await expect(client.send(new AbortMultipartUploadCommand(target))).rejects.toMatchObject(gone);
   });
 
-  test("that is started twice with one invocation ID becomes two uploads", async () => {
+  test("becomes two uploads if it is started twice with one invocation ID", async () => {
     const by = repeating("four");
     const create = () => by.send(new CreateMultipartUploadCommand({ Bucket, Key: "begun-twice" }));
     expect((await create()).UploadId).not.toBe((await create()).UploadId);
   });
 
-  test("ends with its bucket, even if a new bucket takes the same name", async () => {
+  test("is deleted with its bucket, even if a new bucket takes the same name", async () => {
     const target = { Bucket: "made-anew", Key: "x" };
     await client.send(new CreateBucketCommand(target));
     const { UploadId } = await client.send(new CreateMultipartUploadCommand(target));

@@ -1,4 +1,7 @@
-/** Replication to the stores of other projects. Only the soak tests use all of them. One that is not installed is skipped. */
+/**
+ * Tests replication to third-party stores. Only the soak tests use all of them. A store that is not installed is
+ * skipped.
+ */
 import { createHash } from "node:crypto";
 import { GetObjectCommand, HeadObjectCommand, paginateListObjectsV2, PutObjectCommand } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
@@ -49,7 +52,10 @@ function start(...flags: string[]): Program {
   });
 }
 
-/** @returns its last status, and the paths that it has reported as failed */
+/**
+ * Replicates once.
+ * @returns the last status, and the paths that were reported as failed
+ */
 async function catchUp(...flags: string[]) {
   const program = start("--once", "-o", "json", ...flags);
   const { code } = await program.ended;
@@ -105,7 +111,7 @@ for (const { name, refused } of isSoak ? stores : stores.slice(0, 1)) {
     });
     afterAll(async () => store[Symbol.asyncDispose]());
 
-    test("a name is stored as it is or reported, and never overwrites, hides or deletes another file", async () => {
+    test("each name is stored unchanged or reported, and never overwrites, hides or deletes another", async () => {
       const later = [...clashing, "x".repeat(300), "a\\b"];
       await createSource(first);
       // SeaweedFS may answer 500 while it creates the volumes of a new bucket; that is logged and retried.
@@ -133,7 +139,7 @@ for (const { name, refused } of isSoak ? stores : stores.slice(0, 1)) {
       expect(failed.length).toBeLessThanOrEqual(name === "garage" ? 0 : 3);
     });
 
-    test("text in attributes arrives intact, also on a file in parts, and --verify repairs what is wrong", async () => {
+    test("text in attributes arrives intact, even on a multipart file, and --verify repairs it", async () => {
       const disposition = 'attachment; filename="é.pdf"';
       const attributes = { "content-disposition": disposition, owner: "José", note: "a  b", "s3:tags": "a=b" };
       await createSource(["forged"]);

@@ -99,11 +99,11 @@ function until(what: string, condition: () => boolean | Promise<boolean>, timeou
   return remote.until(what, condition, timeoutMs);
 }
 
-describe.each(kinds)("to %s", (kind) => {
+describe.each(kinds)("replication to %s", (kind) => {
   const bucket = `odd-${kind}`;
   const copy = `files/${kind}/${bucket}`;
 
-  test("copies odd names, empty files and files made of parts; later only what has changed", async () => {
+  test("copies odd names, empty files and multipart files, and later only what has changed", async () => {
     await createBucket(bucket, oddPaths);
     await fs.put(`${bucket}/empty`, "");
     const uploadId = "12".repeat(16);
@@ -151,7 +151,7 @@ test("a file that the target rejects does not block others, and shows in the met
   await createBucket("rejected", [tooLong, "b"]);
   expect(await catchUp("s3", "rejected")).toMatchObject({ code: 9, copied: 1, failing: 1 });
   await using running = replicate("s3", "rejected", "--metrics-port", "0", "--compare-every", "1s", "-v");
-  await until("it fails again", () => statusOf(running).failing === 1);
+  await until("the file fails again", () => statusOf(running).failing === 1);
   const metrics = await fetch(/http:\S+\/metrics/.exec(running.stderr)?.[0] ?? "");
   expect(await metrics.text()).toContain("\nquorumfs_replicate_failing_files 1\n");
   expect(await catchUp("s3", "rejected")).toMatchObject({
@@ -161,7 +161,7 @@ test("a file that the target rejects does not block others, and shows in the met
   await fs.delete(`rejected/${tooLong}`);
   await remote.fs.delete("files/s3/rejected/b");
   await running.said("copied rejected/b");
-  await until("nothing fails", () => statusOf(running).failing === 0);
+  await until("no file is failing", () => statusOf(running).failing === 0);
 });
 
 test("does not touch a target that has other files, or whose source was replaced", async () => {
@@ -239,7 +239,7 @@ test("replicates to and from a cluster with TLS, using a key for one prefix", as
   await expectEqual("s3", "plain");
 });
 
-test("both copies equal the source after kills of every party under load", async () => {
+test("both copies equal the source after every process has been killed under load", async () => {
   await createBucket("busy", oddPaths);
   const start = () => kinds.map((kind) => replicate(kind, "busy"));
   let programs = start();
@@ -247,7 +247,7 @@ test("both copies equal the source after kills of every party under load", async
     programs.every((program) => fits(statusOf(program).lagSeconds ?? NaN));
   let [writes, isWriting] = [0, true];
   const writing = (async () => {
-    // The range of names moves on, so that a later write cannot make up for a change that was lost.
+    // The range of names keeps advancing, so that a later write cannot mask a lost change.
     for (; isWriting; writes += 1) {
       const name = `busy/${(writes >> 2) + (mix32(writes) & 7)}`;
       const content = Buffer.alloc(writes % 23 === 0 ? 200_000 : 100, `${writes} `);
@@ -255,7 +255,7 @@ test("both copies equal the source after kills of every party under load", async
       await pause(systemClock(), 20);
     }
   })();
-  const moreWrites = (goal = writes + 30) => until("more was written", () => writes >= goal);
+  const moreWrites = (goal = writes + 30) => until("more writes have completed", () => writes >= goal);
   try {
     await Promise.all(programs.map((program) => program.said(/"copied":[1-9]/)));
     await source.kill(2);
@@ -274,14 +274,14 @@ test("both copies equal the source after kills of every party under load", async
     programs = start();
     await Promise.all(targets.map((member) => member.start()));
 
-    // In CI, the tests of the feed and of the catalog follow a source through these.
+    // CI skips this layout change, because the tests of the feed and the catalog cover it.
     if (isSoak) {
       await source.addNode();
       await source.ready(patienceMs);
       await fs.layout.drain(1);
       for await (const change of fs.layout.watch()) expect(change.state).not.toBe("stopped");
       await until(
-        "the lag is gone",
+        "the lag is below two seconds",
         allLag((seconds) => seconds < 2),
       );
 
@@ -302,11 +302,13 @@ test("both copies equal the source after kills of every party under load", async
     const expected = (await contentsOf(fs, "busy")).join();
     for (const kind of kinds) {
       await until(
-        `the copy in ${kind} is equal`,
+        `the copy in ${kind} equals the source`,
         async () => (await contentsOf(remote.fs, "files", `${kind}/busy/`).catch(() => [])).join() === expected,
       );
     }
-    await until("both say so", () => programs.every((program) => statusOf(program).state === "in sync"));
+    await until("both replicators report that they are in sync", () =>
+      programs.every((program) => statusOf(program).state === "in sync"),
+    );
   } finally {
     isWriting = false;
     await Promise.all([writing, ...programs.map((program) => program[Symbol.asyncDispose]())]);

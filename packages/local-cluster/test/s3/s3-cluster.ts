@@ -97,7 +97,7 @@ export class S3Cluster implements AsyncDisposable {
     return client;
   }
 
-  /** A client with a new access key, which works by the time that this resolves. */
+  /** Creates a client with a new access key, and resolves once the gateway accepts the key. */
   async clientThatMay(name: string, ...allow: readonly string[]): Promise<S3Client> {
     const { accessKey: accessKeyId, secretKey: secretAccessKey } = await this.fs.keys.create(name, { allow });
     return this.client({ credentials: { accessKeyId, secretAccessKey } });

@@ -5,7 +5,7 @@ import { delimiter, join } from "node:path";
 import { describe } from "@jest/globals";
 import type { S3Cluster } from "./s3-cluster.js";
 
-/** Returns `describe` if the program is installed. Otherwise it says so and returns `describe.skip`. */
+/** Returns `describe` if the program is installed. Otherwise prints a notice and returns `describe.skip`. */
 export function describeProgram(name: string): typeof describe | typeof describe.skip {
   if (pathsOf(name).length > 0) return describe;
   console.warn(`SKIPPED: ${name} is not installed, so nothing here tests it; on Debian, npm run test:long installs it`);

@@ -6,7 +6,7 @@ export interface ModelMember {
   /** The header name, or `?name` for a query parameter. Undefined if it is in the path or the body. */
   readonly wire: string | undefined;
   readonly isRequired: boolean;
-  /** Some value of its type. */
+  /** A sample value of the member's type. */
   readonly sample: unknown;
 }
 
@@ -37,7 +37,7 @@ export const modelOperations: readonly ModelOperation[] = Object.values(exported
   };
 });
 
-/** Simple types are numbers; all others are lists that begin with their kind. */
+/** In the SDK's schemas, a simple type is a number, and any other type is a list that starts with its kind. */
 function sampleOf(type: unknown): unknown {
   if (Array.isArray(type)) return type[0] === 0 ? sampleOf(type[4]) : type[0] === 1 ? [] : {};
   if (type === 1) return 1;

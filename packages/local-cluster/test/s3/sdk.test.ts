@@ -42,7 +42,7 @@ const keys = async (Prefix: string, by = client) => {
 
 const refusedWith = (httpStatusCode: number) => ({ $metadata: { httpStatusCode } });
 
-describe("one namespace", () => {
+describe("S3 and the native SDK share one namespace", () => {
   test("a native file appears as an object with its size, time, type, metadata and a non-MD5 ETag", async () => {
     const content = sample(200_000, 1);
     const attributes = { "content-type": "text/html", owner: "ann" };
@@ -95,7 +95,10 @@ describe("one namespace", () => {
 });
 
 describe("conditions", () => {
-  /** As Terraform's `use_lockfile`: the client that creates the object has the lock, and deletes it in the end. */
+  /**
+   * Works like Terraform's `use_lockfile`: the client that creates the object holds the lock, and deletes the object to
+   * release it.
+   */
   const lock = (by: string) => put("state.tflock", by, { IfNoneMatch: "*", ContentType: "application/json" });
 
   test("only one client holds a lock at a time", async () => {
@@ -117,7 +120,7 @@ describe("conditions", () => {
     await expect(put("lease", "4", { IfMatch: second })).rejects.toMatchObject(refusedWith(404));
   });
 
-  test("a delete that names another size or time leaves the object alone", async () => {
+  test("a delete conditional on a different size or time leaves the object unchanged", async () => {
     const Key = "sized";
     await put(Key, "four");
     const remove = (conditions: object) => client.send(new DeleteObjectCommand({ Bucket, Key, ...conditions }));
@@ -140,7 +143,7 @@ describe("conditions", () => {
 describe("access keys", () => {
   const refused = { name: "AccessDenied", ...refusedWith(403) };
 
-  test("a key for a prefix reads and lists there, and nothing else", async () => {
+  test("a key that is limited to a prefix can read and list only there", async () => {
     await Promise.all([put("public/a", "a"), put("private/a", "secret")]);
     const reader = await cluster.clientThatMay("reader", "read,list:files/public/");
     expect((await get("public/a", reader)).toString()).toBe("a");
@@ -175,7 +178,7 @@ describe("access keys", () => {
     const read = (key: string) => fetch(`${cluster.url}/${Bucket}/${key}`);
     expect((await read("site/index.html")).status).toBe(403);
     await cluster.fs.keys.create("anonymous", { allow: ["read:files/site/"] });
-    await cluster.until("it may be read", async () => (await read("site/index.html")).ok);
+    await cluster.until("the page is publicly readable", async () => (await read("site/index.html")).ok);
     const page = await read("site/index.html");
     expect([page.headers.get("content-type"), await page.text()]).toEqual(["text/html", "<h1>"]);
     expect((await read("drafts/1")).status).toBe(403);
@@ -206,7 +209,7 @@ describe("transfers", () => {
     expect((await fetch(url.replace("signed", "stream"))).status).toBe(403);
   });
 
-  test("others are served while eight clients stop reading and one stops sending", async () => {
+  test("other clients are served while eight stop reading and one stops sending", async () => {
     const content = sample(32 * mebibyte, 4);
     await put("slow", content);
     const bodies = await Promise.all(

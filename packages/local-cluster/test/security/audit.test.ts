@@ -55,7 +55,7 @@ test("the log records who wrote, who deleted and who was refused", async () => {
   ]);
 });
 
-test("the administrator of a bucket can neither stop its audit nor read it", async () => {
+test("a bucket's administrator can neither turn off nor read its audit log", async () => {
   const owner = await clientOf("owner", "all:builds");
   expect(await codeOf(owner.buckets.setAudit("builds", "off"))).toBe("permission_denied");
   const read = async (): Promise<void> => {
@@ -65,7 +65,7 @@ test("the administrator of a bucket can neither stop its audit nor read it", asy
   expect(await codeOf(owner.audit.verify())).toBe("permission_denied");
 });
 
-test("the event of each change names the key that has made it", async () => {
+test("the event for each change names the key that made it", async () => {
   const ada = await clientOf("ada", "all,operate:*");
   await ada.keys.create("temporary", { allow: ["read:files"] });
   await ada.keys.disable("temporary");

@@ -43,7 +43,7 @@ function strictVerdict(pem: string): string {
   return `${stdout}${stderr}`.trim();
 }
 
-/** Gives a stopped process the same certificate without key identifiers, as earlier releases issued it. */
+/** Replaces a stopped process's certificate by one without key identifiers, as earlier releases issued them. */
 async function downgradeCertificate(name: string): Promise<string> {
   const files = certificateFiles(join(cluster.directory, name, "tls"));
   const { chain = "", privateKey = "", authority = "" } = (await files.read()) ?? {};
@@ -87,7 +87,7 @@ test("the certificates of the authority, the SuperNode and clients pass OpenSSL'
 });
 
 (hasPython ? test : test.skip)(
-  "Python 3.13 accepts a gateway with its default settings",
+  "Python 3.13, with its default settings, accepts a gateway's certificate",
   async () => {
     await using gateway = start("gateway", "python");
     const program = `
@@ -105,7 +105,7 @@ test.each([
   ["datanode", []],
   ["gateway", ["--tls-name", "new.example"]],
 ] as const)(
-  "a %s that is started with other hosts serves a certificate for them",
+  "a %s that is restarted with different host names serves a certificate for them",
   async (kind, names) => {
     await using first = start(
       kind,
@@ -124,7 +124,7 @@ test.each([
   60_000,
 );
 
-test("a gateway that cannot get its new certificate says so, serves with the old one, and gets it later", async () => {
+test("a gateway that cannot get a new certificate reports it, keeps serving the old one, and retries", async () => {
   cluster.refused.add("IssueCertificate");
   await using gateway = start("gateway", "moved-gateway", "--tls-name", "later.example");
   const address = await ready(gateway);
@@ -132,7 +132,7 @@ test("a gateway that cannot get its new certificate says so, serves with the old
   expect(gateway.stderr).toContain("tls.certificate-outdated");
   cluster.refused.clear();
   const condition = async () => (await certificateAt(address)).checkHost("later.example") !== undefined;
-  await waitUntil({ what: "it has the new name", condition, timeoutMs: 50_000, clock: systemClock() });
+  await waitUntil({ what: "the certificate has the new name", condition, timeoutMs: 50_000, clock: systemClock() });
 }, 90_000);
 
 test("a SuperNode's certificate names its --advertise and --tls-name", async () => {

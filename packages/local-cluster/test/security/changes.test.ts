@@ -108,7 +108,7 @@ describe("the certificate authority", () => {
     openssl("req", "-new", ...key, "-keyout", "private-key.pem", "-out", "request.pem", "-subj", "/CN=Files");
     const signing = ["-CA", "root.pem", "-CAkey", "root-key.pem", "-CAcreateserial", "-days", "5"];
     openssl("x509", "-req", "-in", "request.pem", ...signing, "-copy_extensions", "none", "-out", "leaf.pem");
-    // A certificate that may sign others.
+    // Make a CA certificate, which may sign others.
     const extensions = privateFile(join(directory, "extensions.txt"));
     await extensions.write("basicConstraints=critical,CA:true\nkeyUsage=critical,keyCertSign\n");
     openssl("x509", "-req", "-in", "request.pem", ...signing, "-extfile", "extensions.txt", "-out", "certificate.pem");
@@ -147,7 +147,7 @@ describe("the certificate authority", () => {
     await after.put("files/kept", "by key");
   }, 180_000);
 
-  test("lets a lost SuperNode be rebuilt; without it, DataNodes can be opened again", async () => {
+  test("lets a lost SuperNode be rebuilt; if it is lost too, DataNodes can restart with --insecure", async () => {
     await using cluster = await SecureCluster.start({ nodes: 1 });
     const before = await cluster.client(await cluster.login());
     await before.put("files/kept", "for ever");
@@ -166,7 +166,7 @@ describe("the certificate authority", () => {
     await cluster.stop("supernode", "SIGKILL");
     await rename(directory, `${directory}-lost`);
     await cluster.stop(1);
-    // It can start without a SuperNode, since it has the layout.
+    // The DataNode can start without a SuperNode, since it has the layout.
     await cluster.startNode(1, "--insecure");
     await cluster.startSuperNode(...reseed);
     await cluster.ready(false);

@@ -45,11 +45,11 @@ test.each([
   ["kept/medium", "m".repeat(5000)],
   ["kept/parts", "a".repeat(70_000) + "b".repeat(70_000)],
   ["files/in-journal", "last"],
-])("%s has its content", async (name, content) => {
+])("%s has the expected content", async (name, content) => {
   expect(Buffer.from((await client.get(name)).content).toString()).toBe(content);
 });
 
-test("the access key is there", async () => {
+test("the access key is preserved", async () => {
   expect(await client.keys.list()).toMatchObject([{ name: "reader" }]);
 });
 

@@ -58,7 +58,7 @@ test("a node enrols at a later address of its token if nothing answers at the fi
   await ready(program);
 }, 60_000);
 
-test("a gateway that starts with an empty data directory disables its old key, and no other", async () => {
+test("a gateway that starts with an empty data directory disables only its own old key", async () => {
   const enabled = async () => (await cluster.admin.keys.list()).filter((key) => key.enabled).map(({ name }) => name);
   const others = await enabled();
   const start = (name: string, ...args: readonly string[]) =>
@@ -68,7 +68,7 @@ test("a gateway that starts with an empty data directory disables its old key, a
   await ready(first);
   const [old] = (await enabled()).filter((name) => !others.includes(name));
 
-  // A second start by mistake finds the port taken, and must not lock the running gateway out.
+  // An accidental second start finds the port in use, and must not lock the running gateway out.
   await using mistake = start("mistake", "--port", port);
   expect((await mistake.ended).code).not.toBe(0);
   expect(await enabled()).toContain(old);

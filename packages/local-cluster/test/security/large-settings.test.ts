@@ -1,4 +1,4 @@
-/** A wrong file given in place of a small settings file is refused at once, whatever its size. */
+/** A large file that is passed by mistake as a settings file must be refused at once. */
 import { execFile } from "node:child_process";
 import { mkdtempSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -25,7 +25,7 @@ test.each<[CommandName, string, Record<string, string>]>([
   ["quorumfs-datanode", "--config large", {}],
   ["quorumfs-supernode", "--console-token-file /dev/zero", {}],
   ["quorumfs-s3", "--tls-cert /dev/zero --tls-key large", {}],
-])("%s %s %j", async (name, args, variables) => {
+])("%s rejects a huge settings file: %s %j", async (name, args, variables) => {
   const options = {
     cwd,
     env: { XDG_CONFIG_HOME: cwd, QUORUMFS_ENDPOINT: "127.0.0.1:1", ...variables },

@@ -58,7 +58,7 @@ export async function startLossySuperNode() {
     address,
     directory,
     admin,
-    /** Methods that are not executed for now. */
+    /** The methods that are currently refused. */
     refused,
     /** Executes the next call of a method, then `onLoss`, and withholds the answer. Resolves when that has happened. */
     loseAnswer: (method: string, onLoss?: () => Promise<void>) =>

@@ -20,7 +20,7 @@ afterAll(() => cluster[Symbol.asyncDispose]());
 
 const ids = async () => (await admin.status()).nodes.map(({ id }) => id);
 
-test("the disk of a node that was declared lost cannot join again", async () => {
+test("a node that was declared lost cannot rejoin with its old disk", async () => {
   await cluster.startNode(9, "--join", cluster.joinToken);
   await cluster.stop(9);
   await admin.layout.apply([{ node: 9, role: "lost" }]);
@@ -43,6 +43,6 @@ test("a node that starts on an old copy of its disk joins as a new one, without 
   await rename(`${directory}-copy`, directory);
   await cluster.startNode(3);
   const condition = async () => (await admin.status()).nodes.some(({ id, state }) => id === 4 && state === "up");
-  await waitUntil({ what: "it is up as node 4", condition, timeoutMs: 60_000, clock: systemClock() });
+  await waitUntil({ what: "the node is up as node 4", condition, timeoutMs: 60_000, clock: systemClock() });
   expect(cluster.program(3).stderr).toContain("datanode.store-set-aside");
 }, 120_000);

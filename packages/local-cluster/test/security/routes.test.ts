@@ -141,7 +141,7 @@ const isRefused = (answer: string): boolean => answer.startsWith("permission_den
 const letIn = (answers: ReadonlyMap<string, string>): readonly string[] =>
   [...answers].flatMap(([route, answer]) => (isRefused(answer) ? [] : [route])).sort();
 
-/** A caller without credentials needs these to get started. They ask for a token or a key themselves. */
+/** A caller without credentials needs these routes to get started. They check a token or a key themselves. */
 const forEverybody = ["supernode TrustService/IssueCertificate", "supernode TrustService/ProveAuthority"];
 
 describe("every route of every service", () => {
@@ -178,7 +178,7 @@ describe("every route of every service", () => {
     expect(letIn(new Map([...answers].filter(([, answer]) => answer !== "not offered")))).toEqual([]);
   }, 60_000);
 
-  test("shows a reader of another prefix the cluster, but no forbidden names", async () => {
+  test("lets a key for another prefix see the cluster, but no forbidden names", async () => {
     const answers = await walk(reader);
     expect(letIn(answers)).toEqual([
       "supernode AccessService/ListGateways",
@@ -207,7 +207,7 @@ describe("every route of every service", () => {
       },
     ],
   ])(
-    "keeps out a fake DataNode: %s",
+    "refuses a fake DataNode: %s",
     async (_what, whoOf) => {
       const identity = { "quorumfs-cluster": login.clusterId, "quorumfs-node": "2", "quorumfs-incarnation": "1" };
       const answers = await walk(await whoOf(), identity);
@@ -267,7 +267,7 @@ test.each(["key", "certificate"])("a revoked %s is refused on a bulk connection 
 
     const refusal = { code: "permission_denied", message: expect.stringContaining("revoked") };
     await expect(running.next()).rejects.toMatchObject(refusal);
-    // It reuses the connection of the call that was cut off.
+    // This call reuses the connection of the call that was cut off.
     const later = caller.begin(header());
     await expect(later.next()).rejects.toMatchObject(refusal);
     expect([running.isBulk, later.isBulk]).toEqual([true, true]);
@@ -276,7 +276,7 @@ test.each(["key", "certificate"])("a revoked %s is refused on a bulk connection 
   }
 });
 
-// Last, because it stops a DataNode.
+// This test comes late, because it stops a DataNode.
 test("the status names a bucket without a quorum only to callers that may see it", async () => {
   await admin.buckets.create("hidden", { readQuorum: 1, writeQuorum: 3 });
   const client = await cluster.client(reader);
@@ -286,7 +286,7 @@ test("the status names a bucket without a quorum only to callers that may see it
   expect((await client.status()).condition).toContain("of a bucket have no quorum");
 });
 
-test("a key that expires ends its open connections, and works again once it is extended", async () => {
+test("a key's open connections are closed when it expires, and it works again once it is extended", async () => {
   await admin.buckets.create("lent");
   await admin.put("lent/plans", "for a while");
   const { accessKey, secretKey } = await admin.keys.create("brief", { allow: ["read:lent"] });

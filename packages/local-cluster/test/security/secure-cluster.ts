@@ -5,7 +5,7 @@ import { connect, type Login, parseLogin, type QuorumFs } from "@quorumfs/client
 import { binary } from "../processes/built.js";
 import { Program } from "../processes/program.js";
 
-/** A cluster of real processes that a test secures, on ports of its own. */
+/** A cluster of real processes on its own ports, for tests of TLS and access keys. */
 export class SecureCluster implements AsyncDisposable {
   readonly directory: string;
   readonly #programs = new Map<number | "supernode", Program>();
@@ -81,7 +81,7 @@ export class SecureCluster implements AsyncDisposable {
     await program.ended;
   }
 
-  /** Closed with the cluster. */
+  /** Connects a client that is closed with the cluster. */
   async client(login: Login | false): Promise<QuorumFs> {
     const client = await connect({ endpoints: [this.endpoint], login });
     this.#clients.push(client);

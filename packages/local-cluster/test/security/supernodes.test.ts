@@ -42,7 +42,7 @@ test("a SuperNode cannot join with a DataNode's token or without a token", async
   expect(wrong.stderr).toContain("quorumfs supernode token");
 });
 
-test("with TLS, SuperNodes join, take over, let nodes and users in, and are replaced and removed", async () => {
+test("with TLS, SuperNodes can join, take over, admit nodes and users, and be replaced and removed", async () => {
   const admin = await cluster.client(await cluster.login());
   const token = await command(cluster.endpoint, "token");
   await using second = superNode("second", "--join", token);

@@ -56,7 +56,7 @@ describe("a DataNode that was down", () => {
 
     await cluster.restart(3);
     await cluster.waitUntil(
-      "it says that it lacks nothing",
+      "node 3 reports that it is in sync",
       async () => (await syncOf(3))?.state === "in_sync" && (await syncOf(3))?.inSyncAt !== undefined,
       patienceMs,
     );

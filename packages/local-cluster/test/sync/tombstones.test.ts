@@ -23,7 +23,7 @@ const name = (index: number) => `files/file-${index}`;
 const all = <T>(action: (index: number) => Promise<T>) =>
   Promise.all(Array.from({ length: files }, (_, index) => action(index)));
 
-/** How many records each node that is up has, tombstones included. */
+/** The number of records on each running node, including tombstones. */
 async function recordCounts(): Promise<readonly (number | undefined)[]> {
   const up = (await client.nodes()).filter(({ state }) => state === "up");
   return up.map(({ load }) => load?.records);
@@ -34,16 +34,16 @@ test("tombstones are collected only when all nodes are up; deletes persist and n
   await cluster.kill(3);
   const versions = await all(async (index) => (await client.delete(name(index))).version);
   await cluster.waitUntil(
-    "node 3 is seen to be down",
+    "node 3 is reported down",
     async () => (await client.nodes()).find(({ id }) => id === 3)?.state === "down",
   );
   await client.put("files/kept", "x");
-  await cluster.waitUntil("the others have counted", async () =>
+  await cluster.waitUntil("the other nodes report their record counts", async () =>
     (await recordCounts()).every((count) => count === files + 1),
   );
   await cluster.restart(3);
   await cluster.waitUntil(
-    "nothing is left of them anywhere",
+    "the tombstones are gone from all nodes",
     async () => {
       const counts = await recordCounts();
       return counts.length === 3 && counts.every((count) => count === 1);

@@ -9,7 +9,7 @@ const filesPerGeneration = 1.5 * partitions;
 
 let cluster: LocalCluster;
 
-// Every partition has had files that were deleted and collected, several times over.
+// Deletes and collects files in every partition, several times over.
 beforeAll(async () => {
   cluster = await startCluster({
     nodes: 3,
@@ -67,7 +67,7 @@ describe("a cluster with a history of deletes", () => {
     for (const node of [1, 2, 3, 1, 2, 3]) {
       await cluster.kill(node);
       await cluster.restart(node);
-      await cluster.waitUntil(`node ${node} is back`, async () =>
+      await cluster.waitUntil(`node ${node} is up again`, async () =>
         (await client.nodes()).every(({ state }) => state === "up"),
       );
     }

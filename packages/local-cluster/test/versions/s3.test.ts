@@ -1,4 +1,4 @@
-/** Versions and locks of objects, through a gateway in this process. */
+/** Tests object versions and locks through a gateway in this process. */
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { S3Client } from "@aws-sdk/client-s3";
 import { AccessKeys, silentLog } from "@quorumfs/core";
@@ -133,7 +133,7 @@ describe("in a versioned bucket", () => {
     expect((await history(object)).versions).toEqual([later, VersionId]);
   });
 
-  test("a client can delete each page of a listing before it asks for the next", async () => {
+  test("a client can delete each page of a listing before it requests the next", async () => {
     const Bucket = "paged";
     const object = { Bucket, Key: "a" };
     await s3("CreateBucket", { Bucket });
@@ -173,7 +173,7 @@ describe("in a versioned bucket", () => {
   test("one request deletes many versions of a key, also from a client that sends no invocation id", async () => {
     const object = { Bucket: "docs", Key: "many" };
     const Objects = [];
-    // More than a DataNode lets wait for one file.
+    // More versions than a DataNode queues for one file.
     while (Objects.length < 70)
       Objects.unshift({ Key: "many", VersionId: (await fs.put("docs/many", "x")).file.versionId });
     changing(clients.minio, ({ headers }) => delete headers["amz-sdk-invocation-id"]);
@@ -184,7 +184,7 @@ describe("in a versioned bucket", () => {
     expect(await history(object)).toEqual({ versions: [], markers: [] });
   });
 
-  test("deleting a version needs the right purge", async () => {
+  test("deleting a version needs the `purge` right", async () => {
     const object = { Bucket: "docs", Key: "kept" };
     const VersionId = await put(object, "one");
     await expect(s3("DeleteObject", { ...object, VersionId }, "app")).rejects.toMatchObject(denied);
@@ -196,7 +196,7 @@ describe("in a versioned bucket", () => {
     expect(await text(object, VersionId)).toBe("one");
   });
 
-  test("policies and ACLs open only current versions", async () => {
+  test("policies and ACLs grant access only to current versions", async () => {
     const Bucket = "public";
     const object = { Bucket, Key: "a" };
     await s3("CreateBucket", { Bucket, ObjectLockEnabledForBucket: true });
@@ -224,7 +224,7 @@ describe("in a versioned bucket", () => {
   });
 });
 
-test("where versioning was never enabled, deleting the version null needs only the right delete", async () => {
+test("if versioning was never enabled, deleting the null version needs only the `delete` right", async () => {
   const object = { Bucket: "files", Key: "plain" };
   expect(await put(object, "one")).toBeUndefined();
   await s3("DeleteObject", { ...object, VersionId: "null" }, "app");
@@ -235,7 +235,7 @@ describe("in a bucket with Object Lock", () => {
   const until = new Date("2101-01-01");
   const retained = (ObjectLockMode) => ({ ObjectLockMode, ObjectLockRetainUntilDate: until });
 
-  test("uploads and copies store the lock that they name", async () => {
+  test("uploads and copies store the requested lock", async () => {
     const object = { Bucket: "vault", Key: "stored" };
     const lock = { ...retained("COMPLIANCE"), ObjectLockLegalHoldStatus: "ON" };
     const ids = [
@@ -257,7 +257,7 @@ describe("in a bucket with Object Lock", () => {
     await expect(put({ Bucket: "vault", Key: "refused" }, "one", input)).rejects.toMatchObject({ name });
   });
 
-  test("governance yields only to a key with the right bypass that asks for it, and compliance to nobody", async () => {
+  test("governance mode can be overridden on request with the `bypass` right, and compliance mode never", async () => {
     const object = { Bucket: "vault", Key: "retained" };
     const governed = { ...object, VersionId: await put(object, "one", retained("GOVERNANCE")) };
     const compliant = { ...object, VersionId: await put(object, "two", retained("COMPLIANCE")) };
@@ -275,7 +275,7 @@ describe("in a bucket with Object Lock", () => {
     expect((await history(object)).versions).toEqual([compliant.VersionId]);
   });
 
-  test("a legal hold lasts until a key with the right purge lifts it", async () => {
+  test("a legal hold lasts until a key with the `purge` right lifts it", async () => {
     const object = { Bucket: "vault", Key: "held" };
     const version = { ...object, VersionId: await put(object, "one") };
     const hold = (Status, key) => s3("PutObjectLegalHold", { ...version, LegalHold: { Status } }, key);

@@ -1,4 +1,4 @@
-/** Versions and locks through the SDK, on a cluster that collects tombstones and chunks at once. */
+/** Tests versions and locks through the SDK, on a cluster that collects tombstones and chunks at once. */
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { Coordinator } from "../../../datanode/src/vote/coordinator/coordinator.js";
@@ -54,7 +54,7 @@ test("an overwrite and a delete keep every earlier version", async () => {
   for await (const file of client.list("docs", { prefix: "a" })) expect(file.attributes).toEqual({});
 });
 
-test("purging the current version brings back the one before, marker or not", async () => {
+test("purging the current version makes the previous one current, even if that is a delete marker", async () => {
   const first = await put("docs/b", "one");
   const { versionId: marker } = await client.delete("docs/b");
   const second = await put("docs/b", "two");
@@ -68,7 +68,7 @@ test("purging the current version brings back the one before, marker or not", as
   await expect(purge("docs/b", first)).rejects.toMatchObject({ code: "not_found" });
 });
 
-test("changes to an older version do not disturb a condition on the current one", async () => {
+test("changing an older version does not fail a condition on the current one", async () => {
   const [first, second] = [await put("docs/c", "one"), await put("docs/c", "two")];
   const { file } = await client.put("docs/c", "three");
   await purge("docs/c", first);
@@ -79,7 +79,7 @@ test("changes to an older version do not disturb a condition on the current one"
   expect(await idsOf("docs/c")).toEqual([fourth, file.versionId, second]);
 });
 
-test("a repeated request makes one version, and a repeated purge reports success", async () => {
+test("a repeated request creates one version, and a repeated purge reports success", async () => {
   const requestId = "ab".repeat(16);
   const first = await put("docs/d", "one", { requestId });
   const second = await put("docs/d", "two");
@@ -92,7 +92,7 @@ test("a repeated request makes one version, and a repeated purge reports success
   });
 });
 
-test("a file from before versioning is the null version, which a write replaces only while versioning is suspended", async () => {
+test("a file that predates versioning is the null version, replaced only while versioning is suspended", async () => {
   await client.buckets.create("late");
   await client.put("late/a", "before");
   expect(await idsOf("late/a")).toEqual(["null"]);
@@ -109,7 +109,7 @@ test("a file from before versioning is the null version, which a write replaces 
 
 test("a file can be read and restored as of a time", async () => {
   const { file } = await client.put("docs/e", "one");
-  await cluster.waitUntil("the clock has moved on", () => Date.now() > file.modifiedAt.getTime() + 1);
+  await cluster.waitUntil("the clock has advanced", () => Date.now() > file.modifiedAt.getTime() + 1);
   await client.put("docs/e", "two");
 
   expect(await text("docs/e", { asOf: file.modifiedAt })).toBe("one");
@@ -162,7 +162,7 @@ test("a purge whose coordinator stopped after the vote is hidden at once, and co
   await client.buckets.delete("crash");
 });
 
-test("concurrent writers and purgers lose no version, and revive none", async () => {
+test("concurrent writes and purges neither lose nor resurrect a version", async () => {
   const clients = [client, await cluster.client(), await cluster.client()];
   const kept = [];
   await Promise.all(
@@ -177,7 +177,7 @@ test("concurrent writers and purgers lose no version, and revive none", async ()
   expect(await idsOf("docs/hot")).toEqual(kept.sort((a, b) => b - a));
 });
 
-test("chunks stay while any version names them, and go with the last one", async () => {
+test("chunks are kept while any version references them, and deleted with the last one", async () => {
   const stored = (count) =>
     cluster.waitUntil(`each node has ${count} chunks`, async () => {
       const files = await Promise.all(cluster.nodes.map(({ dataDir }) => chunkFiles(dataDir).catch(() => undefined)));
@@ -221,7 +221,7 @@ describe("Object Lock", () => {
     expect((await client.stat(name, { versionId })).file.lock).toEqual({ retention, legalHold: false });
   });
 
-  test("governance mode yields to a bypass, and a legal hold only to being lifted", async () => {
+  test("governance mode can be bypassed, but a legal hold must be lifted", async () => {
     const name = "vault/governance";
     const versionId = await put(name, "one", { lock: { retention: { mode: "governance", until: inDays(1) } } });
     await expect(purge(name, versionId)).rejects.toMatchObject(locked);
@@ -231,13 +231,13 @@ describe("Object Lock", () => {
     await purge(name, versionId, { bypassGovernance });
   });
 
-  test("a retention that has ended protects nothing", async () => {
+  test("an expired retention does not prevent a purge", async () => {
     const lock = { retention: { mode: "compliance", until: inDays(-1) } };
     await purge("vault/ended", await put("vault/ended", "one", { lock }));
     expect(await idsOf("vault/ended")).toEqual([]);
   });
 
-  test("the bucket's default applies to every writer", async () => {
+  test("the bucket's default retention applies to every writer", async () => {
     await client.buckets.create("preset", { objectLock: { defaultRetention: { mode: "governance", days: 3 } } });
     const { file } = await client.append("preset/log", sample(200_000, 3));
     expect(Math.abs(file.lock.retention.until - inDays(3))).toBeLessThan(600_000);
