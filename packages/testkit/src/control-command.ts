@@ -4,13 +4,13 @@ import { runControl, type ScenarioName, scenarioNames } from "./system/control/r
 export interface ControlOptions {
   readonly seed: number;
   readonly seeds: number;
-  /** Undefined: all. */
+  /** If undefined, all scenarios run. */
   readonly scenario: ScenarioName | undefined;
   readonly trace: boolean;
 }
 
 /** Runs scenarios with several SuperNodes and prints their coverage. Returns false if any failed. */
-export async function playControl({ seed: first, seeds, scenario, trace }: ControlOptions): Promise<boolean> {
+export async function controlCommand({ seed: first, seeds, scenario, trace }: ControlOptions): Promise<boolean> {
   const coverage = new Coverage();
   let longestTakeoverMs = 0;
   for (let seed = first; seed < first + seeds; seed += 1) {

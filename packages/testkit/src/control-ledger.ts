@@ -8,11 +8,11 @@ import type { Cluster } from "@quorumfs/proto";
  */
 export class ControlLedger {
   readonly violations: string[] = [];
-  /** Whether each bucket must exist. One whose last change has an unknown outcome is left out. */
+  /** Maps each bucket to whether it must exist. A bucket is left out if the outcome of its last change is unknown. */
   readonly #buckets = new Map<string, boolean>();
-  readonly #meanings = new Map<string, string>();
+  readonly #contentById = new Map<string, string>();
   readonly #layouts = new Set<number>();
-  #named = 0;
+  #bucketsCreated = 0;
   #acknowledged = 0;
 
   get acknowledged(): number {
@@ -28,9 +28,9 @@ export class ControlLedger {
     return [...this.#buckets].flatMap(([name, exists]) => (exists ? name : []));
   }
 
-  /** Creates a bucket under a new name. @throws what `create` throws */
+  /** Creates a bucket with a new name. Errors from `create` are rethrown. */
   async create(create: (name: string) => Promise<unknown>): Promise<string> {
-    const name = `change-${(this.#named += 1)}`;
+    const name = `change-${(this.#bucketsCreated += 1)}`;
     await create(name).catch((thrown: unknown) => {
       const { code, message } = QuorumError.from(thrown);
       if (code === "precondition_failed") this.violations.push(`a request ran twice: ${message}`);
@@ -58,18 +58,22 @@ export class ControlLedger {
   see({ clusterId, revision, layout, buckets, nodes }: Cluster): void {
     if (layout) {
       this.#layouts.add(layout.number);
-      this.means(`layout ${layout.number}`, layout.partitions);
+      this.expectUnchanged(`layout ${layout.number}`, layout.partitions);
     }
-    for (const { id, name } of buckets) this.means(`bucket id ${id}`, name);
+    for (const { id, name } of buckets) this.expectUnchanged(`bucket id ${id}`, name);
     const members = nodes.map(({ id, state, role }) => [id, state, role]);
-    this.means(`revision ${revision} of ${clusterId}`, [layout?.number, buckets.map(({ id }) => id), members]);
+    this.expectUnchanged(`revision ${revision} of ${clusterId}`, [
+      layout?.number,
+      buckets.map(({ id }) => id),
+      members,
+    ]);
   }
 
   /** Checks that a revision or layout number always identifies the same content. */
-  means(number: string, content: unknown): void {
+  expectUnchanged(id: string, content: unknown): void {
     const text = JSON.stringify(content);
-    if ((this.#meanings.get(number) ?? text) !== text) this.violations.push(`${number} was given out twice`);
-    this.#meanings.set(number, text);
+    if ((this.#contentById.get(id) ?? text) !== text) this.violations.push(`${id} was given out twice`);
+    this.#contentById.set(id, text);
   }
 
   /** Checks that every acknowledged change is still in force. */

@@ -11,7 +11,7 @@ import { runHistory } from "./simulation/run-history.js";
 import { shrinkPlan } from "./simulation/shrink-plan.js";
 
 export interface RegisterOptions {
-  /** Seed of the first history; the next ones follow on. */
+  /** The seed of the first history. Later histories use the following seeds. */
   readonly seed: number;
   /** Number of histories per quorum setting. */
   readonly histories: number;
@@ -25,7 +25,7 @@ export function parseQuorum(text: string): QuorumSettings {
 }
 
 /** Runs histories with one quorum setting. Returns false if one failed. */
-export function playRegister(quorum: QuorumSettings, { seed, histories, trace }: RegisterOptions): boolean {
+export function registerCommand(quorum: QuorumSettings, { seed, histories, trace }: RegisterOptions): boolean {
   const coverage = new Coverage();
   const elapsedMs = startStopwatch();
   for (let index = 0; index < histories; index += 1) {

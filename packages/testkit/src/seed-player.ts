@@ -1,5 +1,5 @@
 /** A worker process of `npm run sim -- --jobs`. */
-import { answerBatches } from "./adapters/seed-processes.js";
-import { playBatch } from "./system-command.js";
+import { serveBatches } from "./adapters/seed-processes.js";
+import { runBatch } from "./system-command.js";
 
-answerBatches(({ from, count }) => playBatch(from, count));
+serveBatches(({ from, count }) => runBatch(from, count));

@@ -5,15 +5,15 @@
 import { availableParallelism } from "node:os";
 import yargs from "yargs";
 import { hideBin } from "yargs/helpers";
-import { playControl } from "./control-command.js";
-import { parseQuorum, playRegister } from "./register-command.js";
+import { controlCommand } from "./control-command.js";
+import { parseQuorum, registerCommand } from "./register-command.js";
 import { scenarioNames } from "./system/control/run-control.js";
-import { playSystem, traceSystem } from "./system-command.js";
+import { systemCommand, traceSystem } from "./system-command.js";
 
 const seedOption = { type: "number", default: 1, describe: "the first seed; the next ones follow on" } as const;
 
 /** A yargs check that these options are positive integers. */
-function areCounts<Name extends string>(...names: readonly Name[]) {
+function positiveIntegers<Name extends string>(...names: readonly Name[]) {
   return (options: Readonly<Record<Name, number>>): true => {
     const wrong = names.find((name) => !Number.isSafeInteger(options[name]) || options[name] < 1);
     if (wrong !== undefined) throw new Error(`--${wrong} must be a whole number, and at least 1`);
@@ -40,12 +40,12 @@ await yargs(hideBin(process.argv))
         .option("shrink", { type: "boolean", default: true, describe: "cut a failing plan down" })
         .example("$0 --seeds 20000", "look for trouble; Ctrl-C ends early, with what was covered")
         .example("$0 --seed 4711 --trace", "watch one run")
-        .check(areCounts("seed", "seeds", "jobs")),
+        .check(positiveIntegers("seed", "seeds", "jobs")),
     async ({ seed, trace, ...options }) => {
       const interrupt = new AbortController();
       if (!trace) process.once("SIGINT", () => interrupt.abort());
-      const isFine = trace ? await traceSystem(seed) : await playSystem({ seed, ...options }, interrupt.signal);
-      if (!isFine) process.exitCode = 1;
+      const passed = trace ? await traceSystem(seed) : await systemCommand({ seed, ...options }, interrupt.signal);
+      if (!passed) process.exitCode = 1;
       else if (interrupt.signal.aborted) process.exitCode = 130;
     },
   )
@@ -65,10 +65,10 @@ await yargs(hideBin(process.argv))
         .option("trace", { type: "boolean", default: false, describe: "print every message of every history" })
         .example("$0 register --histories 100000", "look for trouble")
         .example("$0 register --seed 4711 --histories 1 --quorum 5/3/3 --trace", "watch one history")
-        .check(areCounts("seed", "histories"))
+        .check(positiveIntegers("seed", "histories"))
         .check(({ quorum }) => quorum.map(parseQuorum).length > 0),
     ({ quorum, ...options }) => {
-      for (const one of quorum.map(parseQuorum)) if (!playRegister(one, options)) process.exitCode = 1;
+      for (const one of quorum.map(parseQuorum)) if (!registerCommand(one, options)) process.exitCode = 1;
     },
   )
   .command(
@@ -81,9 +81,9 @@ await yargs(hideBin(process.argv))
         .option("scenario", { choices: scenarioNames, describe: "only this one" })
         .option("trace", { type: "boolean", default: false, describe: "print all that happens" })
         .example("$0 control --scenario chaos --seeds 1000", "look for trouble")
-        .check(areCounts("seed", "seeds")),
+        .check(positiveIntegers("seed", "seeds")),
     async (options) => {
-      if (!(await playControl(options))) process.exitCode = 1;
+      if (!(await controlCommand(options))) process.exitCode = 1;
     },
   )
   .strict()

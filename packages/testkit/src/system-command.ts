@@ -1,11 +1,14 @@
 import { startStopwatch } from "./adapters/stopwatch.js";
-import { type Batch, playInProcesses } from "./adapters/seed-processes.js";
+import { type Batch, runInProcesses } from "./adapters/seed-processes.js";
 import { Coverage } from "./simulation/coverage.js";
 import { drawSystemPlan } from "./system/plan/system-plan.js";
 import { runSystem } from "./system/run-system.js";
 import { shrinkSystemPlan } from "./system/shrink-system-plan.js";
 
-/** Seeds that a worker runs before it reports. Few, so that all workers get a share and Ctrl-C takes effect soon. */
+/**
+ * The number of seeds that a worker runs before it reports. It is small, so that all workers get work and Ctrl-C takes
+ * effect soon.
+ */
 const batchSeeds = 2;
 
 const progressEveryMs = 5_000;
@@ -21,11 +24,11 @@ export interface SystemOptions {
  * Runs many seeds and prints their coverage, even if interrupted. Returns false if one failed.
  * @throws Error if a worker exits before finishing
  */
-export async function playSystem(options: SystemOptions, signal: AbortSignal): Promise<boolean> {
+export async function systemCommand(options: SystemOptions, signal: AbortSignal): Promise<boolean> {
   const { seed, seeds, jobs, shrink } = options;
   const coverage = new Coverage();
   const elapsedMs = startStopwatch();
-  let toldAtMs = 0;
+  let reportedAtMs = 0;
   const failures: { readonly seed: number; readonly violation: string }[] = [];
   const onBatch = (batch: Batch, done: number): void => {
     for (const [what, count] of batch.coverage) coverage.count(what, count);
@@ -34,15 +37,15 @@ export async function playSystem(options: SystemOptions, signal: AbortSignal): P
       console.log(`seed ${failure.seed}: ${failure.violation}\nagain: npm run sim -- --seed ${failure.seed} --trace\n`);
     }
     const nowMs = elapsedMs();
-    if (done < seeds && nowMs - toldAtMs < progressEveryMs && !signal.aborted) return;
-    toldAtMs = nowMs;
+    if (done < seeds && nowMs - reportedAtMs < progressEveryMs && !signal.aborted) return;
+    reportedAtMs = nowMs;
     const perSecond = (done * 1000) / nowMs;
     const left = done < seeds ? `, ${Math.ceil((seeds - done) / perSecond / 60)} min to go` : "";
     console.log(
       `${done} of ${seeds} seeds, ${failures.length} went wrong, ${perSecond.toFixed(1)}/s${signal.aborted ? "" : left}`,
     );
   };
-  await playInProcesses({ seed, seeds, jobs, batchSeeds, signal, onBatch });
+  await runInProcesses({ seed, seeds, jobs, batchSeeds, signal, onBatch });
   for (const [what, count] of coverage.entries()) console.log(`${String(count).padStart(12)}  ${what}`);
   const [first] = failures;
   if (first && shrink && !signal.aborted) await showSmallest(first.seed);
@@ -50,7 +53,7 @@ export async function playSystem(options: SystemOptions, signal: AbortSignal): P
 }
 
 /** Runs one batch of seeds in a worker. */
-export async function playBatch(from: number, count: number): Promise<Batch> {
+export async function runBatch(from: number, count: number): Promise<Batch> {
   const coverage = new Coverage();
   const failures: { seed: number; violation: string }[] = [];
   for (let seed = from; seed < from + count; seed += 1) {

@@ -11,7 +11,7 @@ export interface Batch {
   readonly failures: readonly { readonly seed: number; readonly violation: string }[];
 }
 
-/** The seeds that a worker process should run. */
+/** A request to a worker process to run a range of seeds. */
 export interface BatchRequest {
   readonly from: number;
   readonly count: number;
@@ -21,7 +21,7 @@ export interface BatchRequest {
  * Distributes seeds over worker processes in batches. Once the signal is aborted, no new batch starts.
  * @throws Error if a worker exits before finishing
  */
-export async function playInProcesses(options: {
+export async function runInProcesses(options: {
   readonly seed: number;
   readonly seeds: number;
   readonly jobs: number;
@@ -33,11 +33,11 @@ export async function playInProcesses(options: {
   let next = seed;
   let done = 0;
   /** Resolves when no seeds are left or the worker has reached its batch limit. */
-  const playSome = (): Promise<void> =>
+  const runWorker = (): Promise<void> =>
     new Promise((resolve, reject) => {
       const child = fork(new URL("../seed-player.js", import.meta.url));
       let batches = 0;
-      const ask = (): void => {
+      const sendNextBatch = (): void => {
         const count = Math.min(batchSeeds, seed + seeds - next);
         if (count <= 0 || batches === batchesPerProcess || signal.aborted) {
           child.disconnect();
@@ -50,24 +50,24 @@ export async function playInProcesses(options: {
       child.on("message", (batch: Batch) => {
         done += batch.count;
         onBatch(batch, done);
-        ask();
+        sendNextBatch();
       });
       child.on("error", reject);
       child.on("exit", (code) => {
         if (code === 0) resolve();
         else reject(new Error(`a playing process ended with code ${code}`));
       });
-      ask();
+      sendNextBatch();
     });
-  const playAll = async (): Promise<void> => {
-    while (next < seed + seeds && !signal.aborted) await playSome();
+  const runWorkers = async (): Promise<void> => {
+    while (next < seed + seeds && !signal.aborted) await runWorker();
   };
-  await Promise.all(Array.from({ length: jobs }, playAll));
+  await Promise.all(Array.from({ length: jobs }, runWorkers));
 }
 
-/** Answers the requests of {@link playInProcesses} in the process that it started. */
-export function answerBatches(play: (request: BatchRequest) => Promise<Batch>): void {
-  // Ctrl-C reaches the whole group; the parent decides what happens to this process.
+/** In a worker process, runs the batches that {@link runInProcesses} sends. */
+export function serveBatches(play: (request: BatchRequest) => Promise<Batch>): void {
+  // Ctrl-C reaches the whole process group. Workers ignore it and leave the shutdown to the parent.
   process.on("SIGINT", () => undefined);
   process.on("message", (request: BatchRequest) => {
     play(request).then(

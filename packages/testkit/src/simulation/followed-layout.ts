@@ -16,7 +16,7 @@ export interface FollowedLayoutOptions {
   readonly queue: EventQueue;
   readonly prng: Prng;
   readonly syncMs: number;
-  /** Requests the newest layout from the SuperNode. The reply is passed to `offer`. */
+  /** Requests the newest layout from the SuperNode. The caller passes the reply to `offer`. */
   readonly ask: () => void;
 }
 
@@ -30,7 +30,7 @@ export class FollowedLayout {
   readonly #listeners: (() => void)[] = [];
   #waiting: { readonly layout: number; readonly then: () => void }[] = [];
   /** Counts crashes, so that callbacks from before a crash are ignored. */
-  #life = 0;
+  #crashes = 0;
 
   constructor(options: FollowedLayoutOptions) {
     this.#options = options;
@@ -51,10 +51,10 @@ export class FollowedLayout {
     if (view.layout <= this.#newest) return;
     this.#newest = view.layout;
     const { rules, queue, prng, syncMs } = this.#options;
-    const life = this.#life;
+    const crashes = this.#crashes;
     if (!rules.followsWhenDurable) this.#follow(view);
     queue.after(syncMs * prng.fraction(), () => {
-      if (life !== this.#life) return;
+      if (crashes !== this.#crashes) return;
       if (view.layout > this.#durable.layout) this.#durable = view;
       this.#follow(view);
     });
@@ -69,8 +69,8 @@ export class FollowedLayout {
     for (const { then } of ready) then();
   }
 
-  /** Waits for a layout with at least this number. Calls exactly one of `then` and `inVain`. */
-  await(layout: number, waitMs: number, then: () => void, inVain: () => void): void {
+  /** Waits for a layout with at least this number. Calls exactly one of `then` and `onTimeout`. */
+  await(layout: number, waitMs: number, then: () => void, onTimeout: () => void): void {
     if (this.#view.layout >= layout) {
       then();
       return;
@@ -81,13 +81,13 @@ export class FollowedLayout {
       const index = this.#waiting.indexOf(waiter);
       if (index < 0) return;
       this.#waiting.splice(index, 1);
-      inVain();
+      onTimeout();
     });
     this.#options.ask();
   }
 
   crash(): void {
-    this.#life += 1;
+    this.#crashes += 1;
     this.#view = this.#durable;
     this.#newest = this.#durable.layout;
   }

@@ -69,7 +69,7 @@ function formatHint(name: string, ballot: Ballot): string {
   return isZeroBallot(ballot) ? "" : ` ${name} ${formatBallot(ballot)}`;
 }
 
-/** Ids and contents of simulated operations are text. */
+/** Decodes an id or a content, both of which are text in the simulation. */
 export function formatId(bytes: Uint8Array): string {
   return String.fromCharCode(...bytes);
 }

@@ -40,7 +40,7 @@ export class Network {
     const fate = prng.fraction();
     const delayMs = network.delayMs * (0.5 + prng.fraction());
     const lateMs = prng.fraction() < network.reordering ? prng.fraction() * network.lateMs : 0;
-    const twiceMs = prng.fraction() < network.duplication ? prng.fraction() * network.lateMs : undefined;
+    const duplicateMs = prng.fraction() < network.duplication ? prng.fraction() * network.lateMs : undefined;
     const noticeMs = prng.fraction() * 40;
     const notices = prng.fraction() < 0.7;
     if (this.isCut(from, to) || (!this.#healed && fate < network.loss)) {
@@ -54,9 +54,9 @@ export class Network {
     }
     if (lateMs > 0) this.#coverage.count("message delayed");
     this.#queue.after(delayMs + lateMs, deliver);
-    if (twiceMs !== undefined) {
+    if (duplicateMs !== undefined) {
       this.#coverage.count("message duplicated");
-      this.#queue.after(delayMs + twiceMs, deliver);
+      this.#queue.after(delayMs + duplicateMs, deliver);
     }
     // Sometimes the sender gives up although the message is only late.
     if (lateMs > noticeMs && notices) this.#queue.after(noticeMs, lost);

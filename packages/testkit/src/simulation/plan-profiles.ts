@@ -6,7 +6,7 @@ import type { QuorumSettings } from "@quorumfs/core";
 import { type HistoryPlan, type PlanRanges, drawPlan, someOf } from "./plan.js";
 import { Prng } from "./prng.js";
 
-/** The usual ranges that a profile overrides. */
+/** A profile overrides some of the usual ranges. */
 export type PlanProfile = Partial<Omit<PlanRanges, "quorum">>;
 
 export const usualRanges: Omit<PlanRanges, "quorum"> = {
@@ -45,7 +45,7 @@ export const noFaults = Object.fromEntries(
 ) as PlanRanges["faults"];
 
 /** A few writes and reads, many of which are lost halfway. */
-const fleeting: PlanProfile = {
+const lossy: PlanProfile = {
   kinds: { put: 1, delete: 0, read: 1, stat: 0 },
   conditions: { none: 1, absent: 0, version: 0, etag: 0 },
   faults: noFaults,
@@ -71,7 +71,7 @@ const crashing: PlanProfile = {
   calm: 0.1,
 };
 
-/** Writers that overtake each other and give up early. */
+/** Writers that preempt each other and time out early. */
 const duelling: PlanProfile = {
   kinds: { put: 5, delete: 2, read: 3, stat: 0 },
   operationsPerClient: [2, 6],
@@ -87,7 +87,8 @@ const retrying: PlanProfile = {
   timeoutMs: [6, 40],
 };
 
-const forgetting: PlanProfile = {
+/** Retries amid so many writes that their marks are pushed out of the ring. */
+const overflowingRing: PlanProfile = {
   ...retrying,
   kinds: { put: 12, delete: 0, read: 1, stat: 0 },
   conditions: { none: 1, absent: 0, version: 0, etag: 0 },
@@ -97,7 +98,7 @@ const forgetting: PlanProfile = {
 };
 
 /** Tombstone collections with very late messages. */
-const lingering: PlanProfile = {
+const lateCollections: PlanProfile = {
   ...collecting,
   kinds: { put: 4, delete: 3, read: 6, stat: 0 },
   operationsPerClient: [1, 4],
@@ -108,7 +109,7 @@ const lingering: PlanProfile = {
 };
 
 /** Damaged and repaired records, with late messages and paused coordinators that resume. */
-const decaying: PlanProfile = {
+const corrupting: PlanProfile = {
   ...duelling,
   operationsPerClient: [2, 5],
   restMs: 10,
@@ -119,7 +120,7 @@ const decaying: PlanProfile = {
   calm: 0.1,
 };
 
-/** A file that moves from node to node. */
+/** The file moves from node to node. */
 const moving: PlanProfile = {
   operationsPerClient: [2, 6],
   restMs: 25,
@@ -127,8 +128,8 @@ const moving: PlanProfile = {
     spares: [1, 3],
     moves: [1, 4],
     catchUps: [0, 4],
-    ignorance: [0, 4],
-    ignorantForMs: 150,
+    isolations: [0, 4],
+    isolatedForMs: 150,
     halfRounds: [0, 2],
     superNodeCrashes: [0, 1],
     loss: 0.15,
@@ -136,7 +137,7 @@ const moving: PlanProfile = {
 };
 
 /** Moves with late messages, paused coordinators that resume, and writes that are lost halfway. */
-const haunted: PlanProfile = {
+const movingWithLateMessages: PlanProfile = {
   ...moving,
   kinds: { put: 5, delete: 1, read: 4, stat: 0 },
   conditions: { none: 4, absent: 1, version: 1, etag: 0 },
@@ -150,7 +151,7 @@ const haunted: PlanProfile = {
 };
 
 /** Moves during deletes and tombstone collections. */
-const sweeping: PlanProfile = {
+const movingWithCollections: PlanProfile = {
   ...collecting,
   operationsPerClient: [2, 6],
   restMs: 25,
@@ -159,8 +160,8 @@ const sweeping: PlanProfile = {
     spares: [1, 2],
     moves: [2, 5],
     catchUps: [0, 2],
-    ignorance: [0, 3],
-    ignorantForMs: 100,
+    isolations: [0, 3],
+    isolatedForMs: 100,
     halfRounds: [0, 1],
     superNodeCrashes: [0, 0],
     loss: 0,
@@ -168,7 +169,7 @@ const sweeping: PlanProfile = {
 };
 
 /** Moves during crashes and damage. */
-const failing: PlanProfile = {
+const movingWithCrashes: PlanProfile = {
   ...moving,
   faults: { ...noFaults, replica_crash: 4, coordinator_crash: 2, corruption: 3, partition: 1, collection: 1 },
   faultsPerHistory: [3, 9],
@@ -178,7 +179,7 @@ const failing: PlanProfile = {
 };
 
 /** Puts and reads while some nodes have not learned of the move, with no other faults. */
-const ignorant: PlanProfile = {
+const movingWithStaleLayouts: PlanProfile = {
   kinds: { put: 3, delete: 0, read: 3, stat: 0 },
   conditions: { none: 1, absent: 0, version: 0, etag: 0 },
   clients: [3, 4],
@@ -192,8 +193,8 @@ const ignorant: PlanProfile = {
     spares: [2, 3],
     moves: [1, 2],
     catchUps: [0, 2],
-    ignorance: [3, 6],
-    ignorantForMs: 400,
+    isolations: [3, 6],
+    isolatedForMs: 400,
     halfRounds: [0, 2],
     superNodeCrashes: [0, 0],
     loss: 0,
@@ -201,8 +202,8 @@ const ignorant: PlanProfile = {
 };
 
 /** Moves of half-written values, with coordinators that must raise their ballots many times. */
-const escalating: PlanProfile = {
-  ...ignorant,
+const movingWithRisingBallots: PlanProfile = {
+  ...movingWithStaleLayouts,
   kinds: { put: 5, delete: 0, read: 2, stat: 0 },
   clients: [2, 4],
   operationsPerClient: [1, 3],
@@ -215,8 +216,8 @@ const escalating: PlanProfile = {
     spares: [2, 3],
     moves: [1, 2],
     catchUps: [0, 3],
-    ignorance: [0, 0],
-    ignorantForMs: 0,
+    isolations: [0, 0],
+    isolatedForMs: 0,
     halfRounds: [1, 4],
     superNodeCrashes: [0, 0],
     loss: 0,
@@ -224,23 +225,30 @@ const escalating: PlanProfile = {
 };
 
 /** The profiles in which the file moves. */
-export const movingProfiles = { moving, haunted, sweeping, failing, ignorant, escalating } as const;
+export const movingProfiles = {
+  moving,
+  movingWithLateMessages,
+  movingWithCollections,
+  movingWithCrashes,
+  movingWithStaleLayouts,
+  movingWithRisingBallots,
+} as const;
 
 export const planProfiles = {
-  fleeting,
+  lossy,
   collecting,
   crashing,
   duelling,
   retrying,
-  forgetting,
-  lingering,
-  decaying,
+  overflowingRing,
+  lateCollections,
+  corrupting,
 } as const;
 
 /** A plan in which the file moves from node to node. */
 export function drawMovingPlan(seed: number, quorum: QuorumSettings): HistoryPlan {
   const profile = new Prng(seed ^ 0x3c6ef372).pick(Object.values<PlanProfile>(movingProfiles));
-  return withGuesses(drawPlan(seed, { ...usualRanges, ...profile, quorum }));
+  return withCreateMode(drawPlan(seed, { ...usualRanges, ...profile, quorum }));
 }
 
 /**
@@ -264,10 +272,10 @@ export function drawResizingPlan(seed: number, quorum: QuorumSettings): HistoryP
 export function drawAnyPlan(seed: number, quorum: QuorumSettings): HistoryPlan {
   const prng = new Prng(seed ^ 0x5bd1e995);
   const profile = prng.chance(0.5) ? {} : prng.pick(Object.values<PlanProfile>(planProfiles));
-  return withGuesses(drawPlan(seed, { ...usualRanges, ...profile, quorum }));
+  return withCreateMode(drawPlan(seed, { ...usualRanges, ...profile, quorum }));
 }
 
-/** Real clusters create files in two ways: with CREATE when healthy, and with a full PREPARE round otherwise. */
-function withGuesses(plan: HistoryPlan): HistoryPlan {
+/** Makes half of the plans create files with CREATE, as a healthy cluster does. The rest use a full PREPARE round. */
+function withCreateMode(plan: HistoryPlan): HistoryPlan {
   return { ...plan, guessesNew: plan.seed % 2 === 0 };
 }

@@ -37,7 +37,7 @@ export type PlannedFault = { readonly atMs: number } & (
   | { readonly kind: "replica_crash"; readonly node: number; readonly forMs: number }
   | { readonly kind: "coordinator_crash"; readonly node: number; readonly forMs: number }
   | { readonly kind: "coordinator_pause"; readonly node: number; readonly forMs: number }
-  /** Nothing passes between the two, in either direction. */
+  /** Blocks all messages between nodes `a` and `b`, in both directions. */
   | { readonly kind: "partition"; readonly a: number; readonly b: number; readonly forMs: number }
   /** A bit of the stored record flips, and the node starts repairing it `forMs` later. */
   | { readonly kind: "corruption"; readonly node: number; readonly forMs: number; readonly damage: Damage }
@@ -59,10 +59,10 @@ export type PlannedFault = { readonly atMs: number } & (
 );
 
 export interface NetworkPlan {
-  /** Fractions of all messages. */
+  /** `loss` and `duplication` are fractions of all messages. */
   readonly loss: number;
   readonly duplication: number;
-  /** Held back for up to `lateMs`, so that later ones overtake them. */
+  /** The fraction of messages that are held back for up to `lateMs`, so that later ones overtake them. */
   readonly reordering: number;
   readonly lateMs: number;
   readonly delayMs: number;
@@ -74,9 +74,9 @@ export type CounterHints = "none" | "own replica" | "highest seen";
 export interface HistoryPlan {
   readonly seed: number;
   readonly quorum: QuorumSettings;
-  /** DataNodes that can hold the file. Initially, N of them do. */
+  /** The number of DataNodes that can hold the file. Initially, N of them do. */
   readonly nodes: number;
-  /** DataNodes that can coordinate: all of `nodes`, and possibly more. */
+  /** The number of DataNodes that can coordinate: all of `nodes`, and possibly more. */
   readonly coordinators: number;
   readonly clients: readonly PlannedClient[];
   readonly faults: readonly PlannedFault[];
@@ -92,13 +92,13 @@ type DrawnFault = Exclude<PlannedFault["kind"], "move" | "loss" | "half_round" |
 
 /** How the file moves from node to node. */
 export interface MoveRanges {
-  /** Nodes beyond the replicas. */
+  /** The number of nodes in addition to the N replicas. */
   readonly spares: readonly [low: number, high: number];
   readonly moves: readonly [low: number, high: number];
   readonly catchUps: readonly [low: number, high: number];
   /** How often a node is cut off from the SuperNode for a while, and so misses new layouts. */
-  readonly ignorance: readonly [low: number, high: number];
-  readonly ignorantForMs: number;
+  readonly isolations: readonly [low: number, high: number];
+  readonly isolatedForMs: number;
   readonly halfRounds: readonly [low: number, high: number];
   readonly superNodeCrashes: readonly [low: number, high: number];
   /** The share of histories in which a node is lost for good. */
@@ -121,7 +121,7 @@ export interface PlanRanges {
   readonly faults: Readonly<Record<DrawnFault, number>>;
   readonly faultsPerHistory: readonly [low: number, high: number];
   readonly faultForMs: number;
-  /** The share of histories in which a class of faults is left out altogether. */
+  /** The probability that a history omits a given class of faults. */
   readonly calm: number;
   readonly loss: number;
   readonly duplication: number;
@@ -180,8 +180,8 @@ function within(prng: Prng, [low, high]: readonly [low: number, high: number]): 
 
 function drawClient(prng: Prng, ranges: PlanRanges, coordinators: number): PlannedClient {
   // Most clients stay with one coordinator, as with real routing. Kept promises are only used then.
-  const favourite = prng.below(coordinators);
-  const loyalty = prng.pick([0, 0.5, 0.9]);
+  const preferred = prng.below(coordinators);
+  const affinity = prng.pick([0, 0.5, 0.9]);
   const operations = Array.from({ length: within(prng, ranges.operationsPerClient) }, (): PlannedOperation => {
     const kind = prng.weighted(ranges.kinds);
     const timeoutMs = prng.between(ranges.timeoutMs[0], ranges.timeoutMs[1]);
@@ -191,7 +191,7 @@ function drawClient(prng: Prng, ranges: PlanRanges, coordinators: number): Plann
       condition: kind === "delete" && condition === "absent" ? "none" : condition,
       restMs: prng.chance(0.3) ? 0 : prng.between(0, ranges.restMs),
       coordinators: Array.from({ length: within(prng, ranges.attempts) }, () =>
-        prng.chance(loyalty) ? favourite : prng.below(coordinators),
+        prng.chance(affinity) ? preferred : prng.below(coordinators),
       ),
       timeoutMs,
       deadlineMs: timeoutMs * (1 + (prng.chance(0.5) ? 0 : prng.between(0, ranges.overrun))),
@@ -264,12 +264,12 @@ function drawMoves(
       node: prng.below(nodes),
       other: prng.below(nodes),
     })),
-    ...each(layout.ignorance, () => ({
+    ...each(layout.isolations, () => ({
       kind: "partition",
       atMs: atMs(),
       a: prng.below(coordinators),
       b: superNodeIndex,
-      forMs: prng.between(0, layout.ignorantForMs),
+      forMs: prng.between(0, layout.isolatedForMs),
     })),
     ...each(layout.superNodeCrashes, () => ({
       kind: "super_node_crash",

@@ -1,6 +1,6 @@
 /**
- * Seeded randomness: xoshiro128** 1.1 (Blackman and Vigna 2018, public domain), its state filled by splitmix32. Fast, and
- * the same on every machine: only 32-bit integer arithmetic.
+ * A seeded random generator: xoshiro128** 1.1 (Blackman and Vigna 2018, public domain), initialized by splitmix32. It
+ * is fast, and gives the same results on every machine because it uses only 32-bit integer arithmetic.
  */
 export class Prng {
   #a: number;

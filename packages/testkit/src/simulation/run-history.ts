@@ -16,11 +16,11 @@ export interface SimulationOptions extends ClusterRules {
 }
 
 export interface HistoryResult {
-  /** What went wrong; undefined if nothing did. */
+  /** The violation that was found, if any. */
   readonly violation: string | undefined;
   readonly operations: readonly Operation[];
   readonly coverage: Coverage;
-  /** Empty unless asked for. */
+  /** Empty unless `traced` is set. */
   readonly trace: readonly string[];
 }
 
@@ -30,7 +30,7 @@ export function runHistory(plan: HistoryPlan, options: SimulationOptions = {}): 
   let violation: string | undefined;
   try {
     simulation.run();
-    violation = judge(simulation.operations);
+    violation = linearizabilityViolation(simulation.operations);
   } catch (error) {
     if (!(error instanceof Violation) && !(error instanceof Error && error.name === AssertionError.name)) throw error;
     violation = error.message;
@@ -38,17 +38,17 @@ export function runHistory(plan: HistoryPlan, options: SimulationOptions = {}): 
   return { violation, operations: simulation.operations, coverage: simulation.coverage, trace: simulation.trace };
 }
 
-function judge(operations: readonly Operation[]): string | undefined {
+function linearizabilityViolation(operations: readonly Operation[]): string | undefined {
   const verdict = checkLinearizable(operations);
   return verdict.ok ? undefined : `not linearizable:\n${formatTimeline(verdict.minimal)}`;
 }
 
-// Clients time out by themselves, and the longest plan takes far less than this.
+// A limit on the clients' run time. The longest plan takes far less, because operations time out.
 const clientsMs = 60_000;
 // Longer than any operation deadline or message delay, both of which plans keep below 1 s.
 const settlingMs = 3_000;
 const clientIndex = 40;
-// An undisturbed round takes a fraction of this.
+// The deadline of a repair round. Without faults, a round takes a fraction of this.
 const repairMs = 100;
 
 class Simulation {
@@ -84,7 +84,7 @@ class Simulation {
   run(): void {
     const clients = this.#plan.clients.map((_, index) => this.#client(`c${index + 1}`, clientIndex + index));
     for (const [index, client] of clients.entries()) client.run(this.#plan.clients[index] ?? { operations: [] });
-    for (const fault of this.#plan.faults) this.#queue.after(fault.atMs, () => this.#strike(fault));
+    for (const fault of this.#plan.faults) this.#queue.after(fault.atMs, () => this.#inject(fault));
     const done = () => clients.every((client) => client.isDone);
     this.#runUntil(done, "the clients gave up or were served", clientsMs);
     this.#heal();
@@ -109,7 +109,7 @@ class Simulation {
     });
   }
 
-  #strike(fault: PlannedFault): void {
+  #inject(fault: PlannedFault): void {
     if (this.#healed) return;
     this.#trace?.(() => `FAULT ${JSON.stringify(fault)}`);
     switch (fault.kind) {
@@ -168,7 +168,7 @@ class Simulation {
 
   #corrupt({ node, damage, forMs }: Extract<PlannedFault, { kind: "corruption" }>): void {
     const replica = this.#cluster.replicas[node];
-    if (!replica?.holds || !this.#canBear(damage) || !replica.corrupt(damage)) return;
+    if (!replica?.holds || !this.#canTolerate(damage) || !replica.corrupt(damage)) return;
     this.coverage.count(`corrupt ${damage}`);
     this.#queue.after(forMs, () => this.#repair(node, forMs));
   }
@@ -177,7 +177,7 @@ class Simulation {
    * Allows only repairable damage: the intact records must still form a promise quorum, and one copy of a chosen value
    * must remain. A value that is not chosen may have only two copies, so content is damaged on at most one node.
    */
-  #canBear(damage: Damage): boolean {
+  #canTolerate(damage: Damage): boolean {
     const { replicas, read, write } = this.#plan.quorum;
     if (this.#cluster.hasLost) return false;
     const damages = this.#damages;
@@ -190,7 +190,7 @@ class Simulation {
     return this.#cluster.replicas.flatMap((replica) => (replica.holds ? (replica.damage ?? []) : []));
   }
 
-  /** At most one node may be lost, and only if the others can do without it. */
+  /** At most one node may be lost, and only if the others still form a quorum. */
   #canLose(node: number): boolean {
     const { replicas, read } = this.#plan.quorum;
     if (this.#cluster.hasLost || this.#damages.length > 0 || node >= this.#plan.nodes) return false;

@@ -111,8 +111,8 @@ export class SimulatedClient {
     const id = `${name}.${this.#count}`;
     this.#count += 1;
     const { condition, seen } = this.#condition(plan);
-    const told = plan.tellsFloorOf === undefined ? 0 : (this.#options.coordinators[plan.tellsFloorOf]?.floor ?? 0);
-    let seenVersion = Math.max(told, plan.tellsSeenVersion ? this.#highestVersion : 0);
+    const floor = plan.tellsFloorOf === undefined ? 0 : (this.#options.coordinators[plan.tellsFloorOf]?.floor ?? 0);
+    let seenVersion = Math.max(floor, plan.tellsSeenVersion ? this.#highestVersion : 0);
     let mayHaveRun = false;
     this.#trace(() => `${id} starts ${plan.kind} if ${condition.kind}`);
 

@@ -12,7 +12,7 @@ import { SimulatedSuperNode, type SuperNodeRules, superNodeRules } from "./simul
 import { SimulatedTakeover, type TakeoverRules, takeoverRules } from "./simulated-takeover.js";
 import { VoteLedger } from "./vote-ledger.js";
 
-/** What a mutation test changes. */
+/** The parts of the simulation that a mutation test can replace. */
 export interface ClusterRules {
   readonly protocol?: Protocol;
   readonly replicaRules?: ReplicaRules;
@@ -31,7 +31,7 @@ export interface SimulatedClusterOptions {
   readonly trace: Trace | undefined;
 }
 
-// A heartbeat, in virtual time.
+// The heartbeat interval, in virtual time.
 const tickMs = 12;
 
 /** The DataNodes, which hold one file and coordinate operations on it, and the SuperNode, which moves it between them. */
@@ -42,7 +42,7 @@ export class SimulatedCluster {
   readonly #options: SimulatedClusterOptions;
   readonly #followed: readonly FollowedLayout[];
   readonly #takeovers: readonly SimulatedTakeover[];
-  /** By index: nodes that never run again. */
+  /** The indices of the nodes that are permanently lost. */
   readonly #lost = new Set<number>();
 
   constructor(options: SimulatedClusterOptions) {
@@ -51,15 +51,15 @@ export class SimulatedCluster {
     const ids = (count: number) => Array.from({ length: count }, (_, index) => nodeId(index + 1));
     const first: PartitionAssignment = { nodes: ids(plan.quorum.replicas), joining: [], layout: 1 };
     const ledger = new VoteLedger(plan.quorum, first);
-    const everybody = ids(plan.coordinators);
-    this.superNode = this.#makeSuperNode(first, everybody, ledger);
-    this.#followed = everybody.map((_, index) => this.#makeFollowed(first, index));
+    const allNodes = ids(plan.coordinators);
+    this.superNode = this.#makeSuperNode(first, allNodes, ledger);
+    this.#followed = allNodes.map((_, index) => this.#makeFollowed(first, index));
     this.replicas = ids(plan.nodes).map((node, index) => this.#makeReplica(node, this.#followedBy(index), ledger));
-    this.coordinators = everybody.map((node, index) => this.#makeCoordinator(node, index, ledger));
+    this.coordinators = allNodes.map((node, index) => this.#makeCoordinator(node, index, ledger));
     this.#takeovers = this.replicas.map((replica, index) => this.#makeTakeover(replica, index));
   }
 
-  #makeSuperNode(first: PartitionAssignment, everybody: readonly NodeId[], ledger: VoteLedger): SimulatedSuperNode {
+  #makeSuperNode(first: PartitionAssignment, allNodes: readonly NodeId[], ledger: VoteLedger): SimulatedSuperNode {
     const { plan, rules, queue, coverage, trace } = this.#options;
     return new SimulatedSuperNode({
       first,
@@ -68,9 +68,9 @@ export class SimulatedCluster {
       queue,
       coverage,
       tickMs,
-      nodes: everybody.slice(0, plan.nodes),
-      others: everybody.slice(plan.nodes),
-      tell: (node) => this.#tell(node - 1),
+      nodes: allNodes.slice(0, plan.nodes),
+      others: allNodes.slice(plan.nodes),
+      sendLayout: (node) => this.#sendLayout(node - 1),
       onPublished: (assignment) => {
         const { layout, nodes, joining } = assignment;
         trace?.(
@@ -92,7 +92,7 @@ export class SimulatedCluster {
       syncMs: plan.syncMs,
       ask: () => {
         const deliver = () => {
-          if (!this.superNode.isAway) this.#tell(index);
+          if (!this.superNode.isDown) this.#sendLayout(index);
         };
         network.send({ from: index, to: superNodeIndex, deliver, lost: noop });
       },
@@ -159,7 +159,7 @@ export class SimulatedCluster {
   }
 
   /** Sends the newest layout to a node, which replies with its report. */
-  #tell(index: number): void {
+  #sendLayout(index: number): void {
     const { network } = this.#options;
     const { published } = this.superNode;
     const deliver = () => {
@@ -169,7 +169,7 @@ export class SimulatedCluster {
       followed.offer(published);
       const synced = this.#takeovers[index]?.synced;
       const report = { node: nodeId(index + 1), follows: followed.view.layout, synced };
-      network.send({ from: index, to: superNodeIndex, deliver: () => this.superNode.hear(report), lost: noop });
+      network.send({ from: index, to: superNodeIndex, deliver: () => this.superNode.onReport(report), lost: noop });
     };
     network.send({ from: superNodeIndex, to: index, deliver, lost: noop });
   }
@@ -191,7 +191,7 @@ export class SimulatedCluster {
     return this.#lost.size > 0;
   }
 
-  /** @returns whether it was up */
+  /** @returns whether the replica was up */
   crashReplica(index: number): boolean {
     const replica = this.replicas[index];
     if (!replica?.isUp) return false;
@@ -206,7 +206,7 @@ export class SimulatedCluster {
     this.#takeovers[index]?.begin();
   }
 
-  /** @returns whether it was up */
+  /** @returns whether the coordinator was up */
   crashCoordinator(index: number): boolean {
     const coordinator = this.coordinators[index];
     if (!coordinator?.isUp) return false;
@@ -221,7 +221,7 @@ export class SimulatedCluster {
     this.#takeovers[index]?.begin();
   }
 
-  /** The node never runs again, and the SuperNode is told so. */
+  /** Stops a node permanently, and declares it lost to the SuperNode. */
   lose(index: number): void {
     this.crashReplica(index);
     this.crashCoordinator(index);

@@ -30,15 +30,15 @@ import type { VoteLedger } from "./vote-ledger.js";
 export interface CoordinatorRules {
   readonly countsIncarnations: boolean;
   /** Kept promises are dropped when the layout changes. */
-  readonly keepsWithinLayout: boolean;
+  readonly dropsPromisesOnLayoutChange: boolean;
   /** An unknown outcome under an older layout stays unknown, even if a later attempt under a newer one fails. */
-  readonly doubtsOutlastLayouts: boolean;
+  readonly staysInDoubtAcrossLayouts: boolean;
 }
 
 export const coordinatorRules: CoordinatorRules = {
   countsIncarnations: true,
-  keepsWithinLayout: true,
-  doubtsOutlastLayouts: true,
+  dropsPromisesOnLayoutChange: true,
+  staysInDoubtAcrossLayouts: true,
 };
 
 export type Trace = (line: () => string) => void;
@@ -83,14 +83,14 @@ interface Attempt<Outcome> {
   readonly inDoubt: () => void;
 }
 
-// As in the real coordinator, an operation that meets this many layouts fails.
+// As in the real coordinator, an operation fails after this many attempts under stale layouts.
 const attemptsMax = 3;
 
 interface Run {
   readonly layout: number;
   readonly deadlineMs: number;
   readonly gone: Gone;
-  /** The phases it went through, named by request kind. */
+  /** The phases that the run went through, named by request kind. */
   readonly phases: Set<string>;
   ended: boolean;
 }
@@ -106,7 +106,7 @@ export class SimulatedCoordinator {
   #up = true;
   #paused = false;
   /** Counts crashes, so that callbacks from before a crash are ignored. */
-  #life = 0;
+  #crashes = 0;
   #highestSeen = 0;
   #kept: Kept | undefined;
   #mutating = false;
@@ -119,7 +119,7 @@ export class SimulatedCoordinator {
     this.#options = options;
     this.index = options.index;
     options.followed.onFollowed(() => {
-      if (options.rules.keepsWithinLayout) this.#kept = undefined;
+      if (options.rules.dropsPromisesOnLayoutChange) this.#kept = undefined;
     });
   }
 
@@ -137,7 +137,7 @@ export class SimulatedCoordinator {
   }
 
   mutate(request: MutateRequest, end: (outcome: MutationOutcome) => void, gone: Gone): void {
-    this.#whenAwake(this.#life, () => {
+    this.#whenRunning(this.#crashes, () => {
       const start = () => this.#startMutation(request, end, gone);
       if (this.#mutating) this.#waiting.push(start);
       else start();
@@ -180,7 +180,7 @@ export class SimulatedCoordinator {
       if (outcome.kind === "condition_failed" && outcome.current) ledger.expectChosen(outcome.current);
       if (outcome.kind === "applied") {
         ledger.expectChosen(outcome.value);
-        if (run.layout === followed.view.layout || !rules.keepsWithinLayout) this.#kept = outcome.kept;
+        if (run.layout === followed.view.layout || !rules.dropsPromisesOnLayoutChange) this.#kept = outcome.kept;
         const path = run.phases.has("prepare") ? "two round trips or more" : "one round trip";
         coverage.count(`mutation applied, ${path}`);
         if (usesKept) coverage.count(`mutation with a kept promise, ${path}`);
@@ -194,7 +194,7 @@ export class SimulatedCoordinator {
     end: (outcome: ReadingOutcome) => void,
     gone: Gone,
   ): void {
-    this.#whenAwake(this.#life, () => {
+    this.#whenRunning(this.#crashes, () => {
       const { protocol, queue, coverage, ledger } = this.#options;
       const { deadlineMs } = request;
       if (queue.nowMs > deadlineMs) {
@@ -230,7 +230,7 @@ export class SimulatedCoordinator {
 
   collect(deadlineMs: number): void {
     if (!this.#up) return;
-    this.#whenAwake(this.#life, () => {
+    this.#whenRunning(this.#crashes, () => {
       const { protocol, queue, coverage } = this.#options;
       if (queue.nowMs > deadlineMs) return;
       const machineFor = (voters: Electorate) =>
@@ -250,10 +250,10 @@ export class SimulatedCoordinator {
     });
   }
 
-  /** An identity round; `end` is called unless the coordinator crashes before. */
+  /** Runs an identity round. Calls `end` unless the coordinator crashes first. */
   settle(options: SettleOptions, end: (outcome: MutationOutcome) => void): void {
     const { what, deadlineMs, orTombstone = false } = options;
-    this.#whenAwake(this.#life, () => {
+    this.#whenRunning(this.#crashes, () => {
       const { queue } = this.#options;
       if (queue.nowMs > deadlineMs) return;
       const machineFor = (voters: Electorate) => this.#identity(voters, { what, orTombstone });
@@ -267,9 +267,9 @@ export class SimulatedCoordinator {
     });
   }
 
-  /** An identity round that sends its vote to only one node, as if the coordinator had died halfway. */
+  /** Runs an identity round that sends its ACCEPT to only one node, as if the coordinator had died halfway. */
   halfRound(options: { readonly to: NodeId; readonly counterHint: number; readonly deadlineMs: number }): void {
-    this.#whenAwake(this.#life, () => {
+    this.#whenRunning(this.#crashes, () => {
       const { protocol, plan, followed } = this.#options;
       const { to, counterHint, deadlineMs } = options;
       const { view } = followed;
@@ -279,10 +279,11 @@ export class SimulatedCoordinator {
   }
 
   /**
-   * A transfer round under this joint layout. `end` is called unless the layout has changed or the coordinator crashes.
+   * Runs a transfer round under this joint layout. Calls `end` unless the layout has changed or the coordinator
+   * crashes.
    */
   transfer(layout: number, deadlineMs: number, end: (outcome: MutationOutcome) => void): void {
-    this.#whenAwake(this.#life, () => {
+    this.#whenRunning(this.#crashes, () => {
       const { protocol, plan, followed } = this.#options;
       if (followed.view.layout !== layout) return;
       const voters = protocol.transferVoters(protocol.votersOf(followed.view, plan.quorum));
@@ -340,28 +341,28 @@ export class SimulatedCoordinator {
     const machine = machineFor(protocol.votersOf(view, plan.quorum), mayHaveRun);
     this.#run(machine, { view, deadlineMs, gone }, (outcome, run) => {
       if (outcome.kind !== "stale_layout" || number === attemptsMax) {
-        const isNothing = outcome.kind === "contended" || outcome.kind === "quorum_unavailable";
-        if (isNothing && isInDoubt && rules.doubtsOutlastLayouts) attempt.inDoubt();
+        const hadNoEffect = outcome.kind === "contended" || outcome.kind === "quorum_unavailable";
+        if (hadNoEffect && isInDoubt && rules.staysInDoubtAcrossLayouts) attempt.inDoubt();
         else end(outcome, run);
         return;
       }
       coverage.count("operation begun anew under a newer layout");
-      this.#refresh(outcome.layout, run, (isThere) => {
-        if (isThere) this.#operate({ ...attempt, mayHaveRun: outcome.mayHaveRun }, end, number + 1);
+      this.#refresh(outcome.layout, run, (hasLayout) => {
+        if (hasLayout) this.#operate({ ...attempt, mayHaveRun: outcome.mayHaveRun }, end, number + 1);
         else end(outcome, run);
       });
     });
   }
 
-  #refresh(layout: number, run: Run, then: (isThere: boolean) => void): void {
+  #refresh(layout: number, run: Run, then: (hasLayout: boolean) => void): void {
     const { followed, queue } = this.#options;
-    const life = this.#life;
+    const crashes = this.#crashes;
     const waiting: Run = { ...run, ended: false };
     this.#runs.add(waiting);
-    const end = (isThere: boolean) => {
-      this.#whenAwake(life, () => {
+    const end = (hasLayout: boolean) => {
+      this.#whenRunning(crashes, () => {
         this.#runs.delete(waiting);
-        then(isThere);
+        then(hasLayout);
       });
     };
     const waitMs = Math.max(0, run.deadlineMs - queue.nowMs);
@@ -395,7 +396,7 @@ export class SimulatedCoordinator {
     end: (outcome: Outcome, run: Run) => void,
   ): void {
     const { queue } = this.#options;
-    const life = this.#life;
+    const crashes = this.#crashes;
     const { view, deadlineMs, gone, votesOnlyTo } = options;
     const { layout } = view;
     const run: Run = { layout, deadlineMs, gone, phases: new Set(), ended: false };
@@ -427,7 +428,7 @@ export class SimulatedCoordinator {
       }
     };
     const feed = (event: () => Effects<Outcome>): void => {
-      this.#whenAwake(life, () => {
+      this.#whenRunning(crashes, () => {
         // Events are also fed after the machine has finished, which it must tolerate.
         perform(!run.ended && queue.nowMs > run.deadlineMs ? machine.onDeadline() : event());
       });
@@ -486,9 +487,9 @@ export class SimulatedCoordinator {
     return `node ${this.#options.node}.${this.#incarnation}`;
   }
 
-  #whenAwake(life: number, action: () => void): void {
-    if (life !== this.#life || !this.#up) return;
-    if (this.#paused) this.#backlog.push(() => this.#whenAwake(life, action));
+  #whenRunning(crashes: number, action: () => void): void {
+    if (crashes !== this.#crashes || !this.#up) return;
+    if (this.#paused) this.#backlog.push(() => this.#whenRunning(crashes, action));
     else action();
   }
 
@@ -507,7 +508,7 @@ export class SimulatedCoordinator {
   crash(): void {
     if (!this.#up) return;
     this.#up = false;
-    this.#life += 1;
+    this.#crashes += 1;
     this.#paused = false;
     this.#backlog = [];
     this.#waiting = [];

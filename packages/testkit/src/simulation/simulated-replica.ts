@@ -25,19 +25,19 @@ import type { VoteLedger } from "./vote-ledger.js";
 export interface ReplicaRules {
   readonly replyAfterSync: boolean;
   readonly abstainWhenCorrupt: boolean;
-  /** The ceiling is raised with every promise, in the same write; otherwise with votes only. */
+  /** Every promise raises the ceiling, in the same write. If false, only votes raise it. */
   readonly ceilingCoversPromises: boolean;
-  /** Votes of an older layout are refused. */
+  /** Requests sent under an older layout are refused. */
   readonly refusesOlderLayouts: boolean;
-  /** Votes of a newer layout wait until the replica follows it. */
+  /** Requests sent under a newer layout wait until the replica has adopted it. */
   readonly waitsForNewerLayouts: boolean;
   /**
    * A replica hands over its state only after it has adopted the joint layout, and so refuses votes under the previous
    * one.
    */
-  readonly tellsWhenFenced: boolean;
+  readonly reportsOnlyWhenFenced: boolean;
   /** A joining node drops what it held of the partition. */
-  readonly joinsWithNothing: boolean;
+  readonly dropsStateOnJoin: boolean;
 }
 
 export const replicaRules: ReplicaRules = {
@@ -46,12 +46,12 @@ export const replicaRules: ReplicaRules = {
   ceilingCoversPromises: true,
   refusesOlderLayouts: true,
   waitsForNewerLayouts: true,
-  tellsWhenFenced: true,
-  joinsWithNothing: true,
+  reportsOnlyWhenFenced: true,
+  dropsStateOnJoin: true,
 };
 
 /** The state that a replica reports for a takeover or a resync. */
-export interface Told {
+export interface ReportedState {
   readonly held: HeldState;
   readonly floor: number;
 }
@@ -60,10 +60,10 @@ export interface Told {
 interface Stored {
   readonly register: Register | undefined;
   readonly floor: number;
-  /** Exact, so that no safety margin can hide a bug. */
+  /** Has no safety margin, which could hide a bug. */
   readonly ceiling: number;
   readonly damage: Damage | undefined;
-  /** The joint layout in which it began to hold the file: 0 for the first layout, undefined if it does not hold it. */
+  /** The joint layout in which the replica joined: 0 for an initial member, undefined if it does not hold the file. */
   readonly heldSince: number | undefined;
   /** The layout under which the value was voted for. */
   readonly votedIn: number;
@@ -81,7 +81,7 @@ const empty: Stored = {
   votedIn: 0,
 };
 
-// The longest that a vote of a newer layout waits.
+// How long a request waits for the replica to adopt a newer layout.
 const layoutWaitMs = 60;
 
 export interface SimulatedReplicaOptions {
@@ -107,14 +107,17 @@ export class SimulatedReplica {
   #syncing: Stored[] = [];
   #syncedAtMs = 0;
   #committed: Ballot = zeroBallot;
-  /** An upper bound on the floor that erasing this file may have left, as known since the last start. */
+  /**
+   * The protocol's `erased`: the highest counter that an erased record of this file can have had. A restart resets it
+   * to the floor.
+   */
   #erased = 0;
   #history = new MarkHistory();
   /** The record is readable but is treated as lost. */
   #abandoned = false;
   #up = true;
   /** Counts crashes, so that callbacks from before a crash are ignored. */
-  #life = 0;
+  #crashes = 0;
 
   constructor(options: SimulatedReplicaOptions) {
     this.#options = options;
@@ -125,16 +128,16 @@ export class SimulatedReplica {
     options.followed.onFollowed(() => this.#followLayout());
   }
 
-  /** Whether it votes: it belongs to one of the groups, and has begun to hold the file for it. */
+  /** Whether the replica votes: it is a member of either group, and has durably recorded that it holds the file. */
   get holds(): boolean {
     const { nodes, joining, layout } = this.#options.followed.view;
     if (nodes.includes(this.node)) return this.#durable.heldSince !== undefined;
     return joining.includes(this.node) && this.#durable.heldSince === layout;
   }
 
-  /** The highest ballot that it remembers voting for. */
+  /** The highest ballot that the replica remembers voting for. */
   get accepted(): Ballot {
-    return this.#isForgetful ? zeroBallot : (this.#state.register?.accepted ?? zeroBallot);
+    return this.#isRecordLost ? zeroBallot : (this.#state.register?.accepted ?? zeroBallot);
   }
 
   #followLayout(): void {
@@ -146,13 +149,13 @@ export class SimulatedReplica {
     } else if (heldSince !== undefined && this.#options.prng.chance(0.3)) this.#begin(undefined);
   }
 
-  /** Begins to hold the file, or drops it. */
+  /** Starts to hold the file under this joint layout, or drops the file if `heldSince` is undefined. */
   #begin(heldSince: number | undefined): void {
     const { rules, coverage } = this.#options;
     coverage.count(heldSince === undefined ? "replica dropped what it had left" : "replica joined");
     this.#committed = zeroBallot;
     this.#abandoned = false;
-    const rest = rules.joinsWithNothing ? { ...empty, ceiling: this.#state.ceiling } : this.#state;
+    const rest = rules.dropsStateOnJoin ? { ...empty, ceiling: this.#state.ceiling } : this.#state;
     this.#sync({ ...rest, heldSince });
   }
 
@@ -171,7 +174,7 @@ export class SimulatedReplica {
 
   get promisedCounter(): number {
     const { register, floor, ceiling } = this.#state;
-    if (this.#isForgetful) return ceiling;
+    if (this.#isRecordLost) return ceiling;
     return register?.promised.counter ?? floor;
   }
 
@@ -180,7 +183,7 @@ export class SimulatedReplica {
     return this.#durable.damage ?? this.#state.damage;
   }
 
-  get #isForgetful(): boolean {
+  get #isRecordLost(): boolean {
     return this.#state.damage === "record" || this.#abandoned;
   }
 
@@ -200,28 +203,31 @@ export class SimulatedReplica {
     else this.#vote(request, reply);
   }
 
-  #awaitLayout(layout: number, then: () => void, inVain: () => void): void {
+  #awaitLayout(layout: number, then: () => void, onTimeout: () => void): void {
     this.#options.coverage.count("question of a newer layout");
-    this.#options.followed.await(layout, layoutWaitMs, then, inVain);
+    this.#options.followed.await(layout, layoutWaitMs, then, onTimeout);
   }
 
-  /** Reports its state to a node that asks under `layout`, or undefined if it is not allowed to. */
-  tell(layout: number, reply: (told: Told | undefined) => void): void {
+  /**
+   * Reports the replica's state to a node that asks under `layout`. Replies with undefined if the layouts differ or the
+   * replica does not hold the file.
+   */
+  reportState(layout: number, reply: (state: ReportedState | undefined) => void): void {
     if (!this.#up) return;
     const { followed, rules } = this.#options;
-    if (layout > followed.view.layout && rules.tellsWhenFenced) {
+    if (layout > followed.view.layout && rules.reportsOnlyWhenFenced) {
       this.#awaitLayout(
         layout,
-        () => this.tell(layout, reply),
+        () => this.reportState(layout, reply),
         () => reply(undefined),
       );
-    } else if ((layout < followed.view.layout && rules.tellsWhenFenced) || !this.holds) reply(undefined);
+    } else if ((layout < followed.view.layout && rules.reportsOnlyWhenFenced) || !this.holds) reply(undefined);
     else this.#whenSynced(() => reply({ held: this.#held, floor: this.#state.floor }));
   }
 
   get #held(): HeldState {
     const { register } = this.#state;
-    if (this.#isForgetful) return { kind: "corrupt" };
+    if (this.#isRecordLost) return { kind: "corrupt" };
     if (!register || isZeroBallot(register.accepted)) return { kind: "none" };
     return { kind: "record", accepted: register.accepted, committed: this.#committed };
   }
@@ -234,8 +240,8 @@ export class SimulatedReplica {
     }
     const { abstainWhenCorrupt } = this.#options.rules;
     const view: ReplicaView = {
-      register: this.#isForgetful ? undefined : register,
-      forgotten: this.#isForgetful && abstainWhenCorrupt ? { ceiling } : undefined,
+      register: this.#isRecordLost ? undefined : register,
+      forgotten: this.#isRecordLost && abstainWhenCorrupt ? { ceiling } : undefined,
       floor,
       erased: this.#erased,
       committed: this.#committed,
@@ -257,16 +263,16 @@ export class SimulatedReplica {
     else reply(step.reply);
   }
 
-  /** Never reveals state that a crash could undo, whether this request or an earlier one wrote it. */
-  #whenSynced(show: () => void): void {
+  /** Delays a reply until all pending writes are durable, so that it never reveals state that a crash could undo. */
+  #whenSynced(reply: () => void): void {
     const { queue } = this.#options;
     if (this.#syncedAtMs <= queue.nowMs) {
-      show();
+      reply();
       return;
     }
-    const life = this.#life;
+    const crashes = this.#crashes;
     queue.after(this.#syncedAtMs - queue.nowMs, () => {
-      if (life === this.#life) show();
+      if (crashes === this.#crashes) reply();
     });
   }
 
@@ -276,7 +282,7 @@ export class SimulatedReplica {
     const isNewVote = !before || !sameBallot(before.accepted, register.accepted);
     const highest = rules.ceilingCoversPromises ? register.promised : register.accepted;
     // A new value replaces the damaged one; a promise does not.
-    const isReplaced = this.#isForgetful || register.value !== before?.value;
+    const isReplaced = this.#isRecordLost || register.value !== before?.value;
     this.#abandoned = false;
     this.#sync({
       register,
@@ -293,9 +299,9 @@ export class SimulatedReplica {
     this.#state = state;
     this.#syncing.push(state);
     this.#syncedAtMs = Math.max(this.#syncedAtMs, queue.nowMs) + syncMs * prng.fraction();
-    const life = this.#life;
+    const crashes = this.#crashes;
     queue.after(this.#syncedAtMs - queue.nowMs, () => {
-      if (life !== this.#life) return;
+      if (crashes !== this.#crashes) return;
       this.#syncing.shift();
       this.#persist(state);
     });
@@ -304,7 +310,7 @@ export class SimulatedReplica {
   #persist(state: Stored): void {
     const { ledger, followed, rules } = this.#options;
     const { register, votedIn, heldSince } = state;
-    if (heldSince !== this.#durable.heldSince && rules.joinsWithNothing) {
+    if (heldSince !== this.#durable.heldSince && rules.dropsStateOnJoin) {
       ledger.onDropped(this.node, heldSince ?? followed.view.layout);
     }
     this.#durable = state;
@@ -317,7 +323,7 @@ export class SimulatedReplica {
     // Any prefix of the pending writes may have reached the disk.
     const written = this.#options.prng.below(this.#syncing.length + 1);
     for (const state of this.#syncing.slice(0, written)) this.#persist(state);
-    this.#life += 1;
+    this.#crashes += 1;
     this.#up = false;
     this.#syncing = [];
     this.#syncedAtMs = 0;
@@ -360,7 +366,7 @@ export class SimulatedReplica {
     this.#abandoned = false;
   }
 
-  /** @param of which file's erasure left this floor: another file's, or possibly this file's too */
+  /** @param of whose erasure left this floor. "any file" includes the simulated one. */
   raiseFloor(floor: number, of: "another file" | "any file"): void {
     if (!this.#up) return;
     if (of === "any file") this.#erased = Math.max(this.#erased, floor);

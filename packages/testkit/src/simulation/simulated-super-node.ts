@@ -4,27 +4,27 @@ import type { EventQueue } from "./event-queue.js";
 
 /** The rules by which the SuperNode completes a move. A mutation test disables one. */
 export interface SuperNodeRules {
-  /** How many nodes of the old group must follow the joint layout before the new group takes over. */
+  /** How many nodes of the old group must have adopted the joint layout before the move completes. */
   readonly fence: "N - min(R, W) + 1" | "R" | "none";
   /** N, R and W in that formula are those of the old group, even if the new one is smaller. */
   readonly fencesOldSize: boolean;
   /** Every node of the new group must have finished its takeover. */
   readonly waitsForAll: boolean;
   /** A takeover counts only for the joint layout in which it happened. */
-  readonly asksForWhich: boolean;
+  readonly checksTakeoverLayout: boolean;
 }
 
 export const superNodeRules: SuperNodeRules = {
   fence: "N - min(R, W) + 1",
   fencesOldSize: true,
   waitsForAll: true,
-  asksForWhich: true,
+  checksTakeoverLayout: true,
 };
 
-/** What a node tells the SuperNode. */
+/** A DataNode's report to the SuperNode. */
 export interface NodeReport {
   readonly node: NodeId;
-  /** Number of the layout that it follows. */
+  /** The number of the layout that the node has adopted. */
   readonly follows: number;
   /** The joint layout for which the node has finished its takeover. */
   readonly synced: number | undefined;
@@ -40,8 +40,8 @@ export interface SimulatedSuperNodeOptions {
   /** The DataNodes that can hold the file. The `others` only coordinate. */
   readonly nodes: readonly NodeId[];
   readonly others: readonly NodeId[];
-  /** Sends the layout to a node, and brings its report back, if both arrive. */
-  readonly tell: (node: NodeId) => void;
+  /** Sends the layout to a node, which replies with its report. Either message may be lost. */
+  readonly sendLayout: (node: NodeId) => void;
   readonly onPublished: (assignment: PartitionAssignment) => void;
 }
 
@@ -52,7 +52,7 @@ export class SimulatedSuperNode {
   readonly #lost = new Set<NodeId>();
   #reports = new Map<NodeId, NodeReport>();
   #ticking = false;
-  #awayUntilMs = 0;
+  #downUntilMs = 0;
 
   constructor(options: SimulatedSuperNodeOptions) {
     this.#options = options;
@@ -67,13 +67,13 @@ export class SimulatedSuperNode {
     return this.#published.joining.length > 0;
   }
 
-  get isAway(): boolean {
-    return this.#options.queue.nowMs < this.#awayUntilMs;
+  get isDown(): boolean {
+    return this.#options.queue.nowMs < this.#downUntilMs;
   }
 
   /** Moves the partition to these nodes, replacing any move in progress. */
   move(to: readonly NodeId[]): void {
-    if (!this.isAway) this.#begin(to);
+    if (!this.isDown) this.#begin(to);
   }
 
   #begin(to: readonly NodeId[]): void {
@@ -81,7 +81,7 @@ export class SimulatedSuperNode {
     const { nodes } = this.#published;
     if (!joining) return;
     if (sameMembers(joining, nodes)) {
-      this.#takeBack();
+      this.#cancelMove();
       return;
     }
     this.#options.coverage.count(this.isMoving ? "layout: another move instead" : "layout: move");
@@ -89,7 +89,7 @@ export class SimulatedSuperNode {
   }
 
   /** Cancels a move. Every joint quorum was also a quorum of the old group, so no takeover or fencing is needed. */
-  #takeBack(): void {
+  #cancelMove(): void {
     if (!this.isMoving) return;
     this.#options.coverage.count("layout: move taken back");
     const { nodes, layout } = this.#published;
@@ -107,24 +107,24 @@ export class SimulatedSuperNode {
 
   #withoutLost(to: readonly NodeId[]): readonly NodeId[] | undefined {
     const spare = this.#options.nodes.filter((node) => !this.#lost.has(node) && !to.includes(node));
-    const sound = to.map((node) => (this.#lost.has(node) ? spare.shift() : node));
-    return sound.every((node) => node !== undefined) ? sound : undefined;
+    const replaced = to.map((node) => (this.#lost.has(node) ? spare.shift() : node));
+    return replaced.every((node) => node !== undefined) ? replaced : undefined;
   }
 
   #publish(assignment: PartitionAssignment): void {
     this.#published = assignment;
     this.#options.onPublished(assignment);
-    this.#tellAll();
+    this.#broadcastLayout();
     this.#tick();
   }
 
-  get #everybody(): readonly NodeId[] {
+  get #allNodes(): readonly NodeId[] {
     const { nodes, others } = this.#options;
     return [...nodes, ...others];
   }
 
-  #tellAll(): void {
-    for (const node of this.#everybody) this.#options.tell(node);
+  #broadcastLayout(): void {
+    for (const node of this.#allNodes) this.#options.sendLayout(node);
   }
 
   /** Resends the layout until all nodes follow it. */
@@ -133,8 +133,8 @@ export class SimulatedSuperNode {
     this.#ticking = true;
     this.#options.queue.after(this.#options.tickMs, () => {
       this.#ticking = false;
-      if (!this.isMoving && this.#everybody.every((node) => this.#isUpToDate(node))) return;
-      if (!this.isAway) this.#tellAll();
+      if (!this.isMoving && this.#allNodes.every((node) => this.#isUpToDate(node))) return;
+      if (!this.isDown) this.#broadcastLayout();
       this.#tick();
     });
   }
@@ -146,12 +146,12 @@ export class SimulatedSuperNode {
   /** Crashes, losing all reports. */
   crash(forMs: number): void {
     this.#options.coverage.count("SuperNode crash");
-    this.#awayUntilMs = this.#options.queue.nowMs + forMs;
+    this.#downUntilMs = this.#options.queue.nowMs + forMs;
     this.#reports = new Map();
   }
 
-  hear(report: NodeReport): void {
-    if (this.isAway) return;
+  onReport(report: NodeReport): void {
+    if (this.isDown) return;
     const before = this.#reports.get(report.node);
     // Reports may be reordered. Both numbers only grow, so keep the maximum.
     const follows = Math.max(report.follows, before?.follows ?? 0);
@@ -171,7 +171,7 @@ export class SimulatedSuperNode {
     const { joining, layout } = this.#published;
     const done = joining.filter((node) => {
       const synced = this.#reports.get(node)?.synced ?? 0;
-      return rules.asksForWhich ? synced === layout : synced > 0;
+      return rules.checksTakeoverLayout ? synced === layout : synced > 0;
     });
     return done.length >= (rules.waitsForAll ? joining.length : quorum.write);
   }

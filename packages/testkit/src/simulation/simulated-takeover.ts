@@ -18,24 +18,24 @@ import type { FollowedLayout } from "./followed-layout.js";
 import type { Network } from "./network.js";
 import type { Protocol } from "./protocol.js";
 import type { SimulatedCoordinator, Trace } from "./simulated-coordinator.js";
-import type { SimulatedReplica, Told } from "./simulated-replica.js";
+import type { SimulatedReplica, ReportedState } from "./simulated-replica.js";
 
 /** The rules by which a node takes the file over, or catches up. A mutation test disables one. */
 export interface TakeoverRules {
   /** A node that stays from the old group also runs the takeover. */
   readonly staysAndTakesOver: boolean;
   /** A node that was in the old group counts its own record among the answers. */
-  readonly countsItsOwn: boolean;
+  readonly countsOwnRecord: boolean;
   readonly carriesFloor: boolean;
   /** Missed votes are replayed only while the partition is not moving. */
-  readonly catchesUpWhenStill: boolean;
+  readonly catchesUpOnlyOutsideMoves: boolean;
 }
 
 export const takeoverRules: TakeoverRules = {
   staysAndTakesOver: true,
-  countsItsOwn: true,
+  countsOwnRecord: true,
   carriesFloor: true,
-  catchesUpWhenStill: true,
+  catchesUpOnlyOutsideMoves: true,
 };
 
 export interface SimulatedTakeoverOptions {
@@ -54,7 +54,7 @@ export interface SimulatedTakeoverOptions {
 
 // How long to wait for stragglers of the old group.
 const patienceMs = 15;
-// Between two attempts.
+// The pause between two attempts.
 const pauseMs = 10;
 const roundMs = 100;
 
@@ -95,10 +95,10 @@ export class SimulatedTakeover {
     const { coordinator, replica, queue } = this.#options;
     if (attempt !== this.#attempt) return;
     if (!coordinator.isUp || !replica.isUp || !replica.holds) {
-      this.#again(view, attempt);
+      this.#retry(view, attempt);
       return;
     }
-    const answers = new Map<NodeId, Told>();
+    const answers = new Map<NodeId, ReportedState>();
     let decided = false;
     const decide = () => {
       if (decided || attempt !== this.#attempt) return;
@@ -106,38 +106,38 @@ export class SimulatedTakeover {
       this.#decide(view, attempt, answers);
     };
     for (const node of view.nodes) {
-      this.#tell(node, view.layout, (told) => {
-        answers.set(node, told);
+      this.#askForState(node, view.layout, (state) => {
+        answers.set(node, state);
         if (answers.size === view.nodes.length) decide();
       });
     }
     queue.after(patienceMs, decide);
   }
 
-  #again(view: PartitionAssignment, attempt: number): void {
+  #retry(view: PartitionAssignment, attempt: number): void {
     this.#options.queue.after(pauseMs, () => this.#ask(view, attempt));
   }
 
-  #decide(view: PartitionAssignment, attempt: number, answers: ReadonlyMap<NodeId, Told>): void {
+  #decide(view: PartitionAssignment, attempt: number, answers: ReadonlyMap<NodeId, ReportedState>): void {
     const { protocol, rules, replica, quorum, coverage, trace } = this.#options;
     const self = replica.node;
     const isOld = view.nodes.includes(self);
     if (isOld && !answers.has(self)) {
-      this.#again(view, attempt);
+      this.#retry(view, attempt);
       return;
     }
     const held = new Map<NodeId, HeldState>();
-    for (const [node, told] of answers) held.set(node, told.held);
-    if (isOld && !rules.countsItsOwn) held.set(self, { kind: "none" });
+    for (const [node, state] of answers) held.set(node, state.held);
+    if (isOld && !rules.countsOwnRecord) held.set(self, { kind: "none" });
     const from: VoterGroup = voterGroup(view.nodes, quorum);
     const takeover = protocol.takeoverOf({ self, from, answers: held });
-    const floor = Math.max(0, ...[...answers.values()].map((told) => told.floor));
+    const floor = Math.max(0, ...[...answers.values()].map((state) => state.floor));
     trace?.(() => `node ${self} takes over L${view.layout}: ${JSON.stringify(takeover)}`);
     coverage.count(`takeover: ${takeover.kind}`);
     const done = () => this.#finish(view, attempt, floor);
     switch (takeover.kind) {
       case "short":
-        this.#again(view, attempt);
+        this.#retry(view, attempt);
         break;
       case "nothing":
         done();
@@ -161,7 +161,7 @@ export class SimulatedTakeover {
     const { replica, coverage } = this.#options;
     const { ballot, holders, done } = what;
     const transfer = () => this.#transfer(view, attempt, done);
-    this.#fetch(view, { holders, ballot, inVain: () => this.#again(view, attempt) }, (value) => {
+    this.#fetch(view, { holders, ballot, onFailure: () => this.#retry(view, attempt) }, (value) => {
       if (attempt !== this.#attempt) return;
       if (!value) {
         transfer();
@@ -184,7 +184,7 @@ export class SimulatedTakeover {
       if (over || attempt !== this.#attempt) return;
       over = true;
       if (isDone) done();
-      else this.#again(view, attempt);
+      else this.#retry(view, attempt);
     };
     coordinator.transfer(view.layout, queue.nowMs + roundMs, (outcome) => {
       end(outcome.kind === "applied" || outcome.kind === "condition_failed");
@@ -207,11 +207,11 @@ export class SimulatedTakeover {
     const { view } = followed;
     const isVoter = (node: NodeId) => view.nodes.includes(node) || view.joining.includes(node);
     if (!coordinator.isUp || !replica.isUp || !replica.holds || !isVoter(other) || other === replica.node) return;
-    if (view.joining.length > 0 && rules.catchesUpWhenStill) return;
-    this.#tell(other, view.layout, ({ held }) => {
+    if (view.joining.length > 0 && rules.catchesUpOnlyOutsideMoves) return;
+    this.#askForState(other, view.layout, ({ held }) => {
       if (held.kind !== "record" || compareBallots(held.accepted, replica.accepted) <= 0) return;
       const { accepted: ballot } = held;
-      this.#fetch(view, { holders: [other], ballot, inVain: () => undefined }, (value) => {
+      this.#fetch(view, { holders: [other], ballot, onFailure: () => undefined }, (value) => {
         if (!value || !replica.isUp) return;
         replica.receive(view.layout, { kind: "accept", ballot, value }, (reply) => {
           coverage.count(`catch-up: vote replayed: ${reply.kind.replaceAll("_", " ")}`);
@@ -222,12 +222,12 @@ export class SimulatedTakeover {
     });
   }
 
-  #tell(node: NodeId, layout: number, then: (told: Told) => void): void {
-    this.#question<Told | undefined>(
+  #askForState(node: NodeId, layout: number, then: (state: ReportedState) => void): void {
+    this.#query<ReportedState | undefined>(
       node,
-      (replica, reply) => replica.tell(layout, reply),
-      (told) => {
-        if (told) then(told);
+      (replica, reply) => replica.reportState(layout, reply),
+      (state) => {
+        if (state) then(state);
       },
     );
   }
@@ -235,10 +235,10 @@ export class SimulatedTakeover {
   /** Fetches the value at this ballot, or undefined if all its holders have since accepted another one. */
   #fetch(
     view: PartitionAssignment,
-    from: { readonly holders: readonly NodeId[]; readonly ballot: Ballot; readonly inVain: () => void },
+    from: { readonly holders: readonly NodeId[]; readonly ballot: Ballot; readonly onFailure: () => void },
     then: (value: Value | undefined) => void,
   ): void {
-    const { holders, ballot, inVain } = from;
+    const { holders, ballot, onFailure } = from;
     const [holder, ...others] = holders;
     if (holder === undefined) {
       then(undefined);
@@ -248,12 +248,12 @@ export class SimulatedTakeover {
     const next = () => {
       if (over) return;
       over = true;
-      if (others.length === 0) inVain();
+      if (others.length === 0) onFailure();
       else this.#fetch(view, { ...from, holders: others }, then);
     };
     const ask = (replica: SimulatedReplica, reply: (reply: ReplicaReply) => void) =>
       replica.receive(view.layout, { kind: "read", withContent: true }, reply);
-    this.#question<ReplicaReply>(holder, ask, (reply) => {
+    this.#query<ReplicaReply>(holder, ask, (reply) => {
       if (over) return;
       if (reply.kind !== "state") {
         next();
@@ -268,7 +268,7 @@ export class SimulatedTakeover {
   }
 
   /** Queries a node, possibly this one, over the network. If a message is lost, `then` is never called. */
-  #question<Reply>(
+  #query<Reply>(
     node: NodeId,
     ask: (replica: SimulatedReplica, reply: (reply: Reply) => void) => void,
     then: (reply: Reply) => void,

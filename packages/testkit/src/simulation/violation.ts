@@ -1,4 +1,4 @@
-/** The protocol violated a guarantee in a simulated history. */
+/** Thrown when the protocol violates a guarantee in a simulated history. */
 export class Violation extends Error {
   override readonly name = "Violation";
 }

@@ -62,7 +62,7 @@ export class VoteLedger {
     const key = formatBallot(ballot);
     let entry = this.#entries.get(key);
     if (entry && !isSameValue(entry.value, value)) {
-      if (this.#mayBeMet(entry)) {
+      if (this.#isVisible(entry)) {
         throw new Violation(`two values at ballot ${key}: ${formatValue(entry.value)} and ${formatValue(value)}`);
       }
       entry = undefined;
@@ -84,7 +84,7 @@ export class VoteLedger {
   }
 
   /** Whether a current or future query can see this value. Nodes that have left drop their votes before they rejoin. */
-  #mayBeMet({ chosen, votes }: Entry): boolean {
+  #isVisible({ chosen, votes }: Entry): boolean {
     const members = this.#layouts.at(-1)?.voters.members ?? [];
     return chosen || members.some((node) => votes.get(node)?.until === Infinity);
   }

@@ -3,7 +3,7 @@ import { noop } from "@quorumfs/core";
 import { checkLinearizable, formatTimeline } from "@quorumfs/workload-generator";
 import { Coverage } from "../simulation/coverage.js";
 import { BallotWatch } from "./check/ballot-watch.js";
-import { untilOnlyNamedChunks } from "./check/chunks.js";
+import { untilOnlyReferencedChunks } from "./check/chunks.js";
 import { LayoutWatch } from "./check/layout-watch.js";
 import { untilInSync } from "./check/in-sync.js";
 import { SimulatedCluster } from "./cluster/simulated-cluster.js";
@@ -18,7 +18,7 @@ import type { SimulatedProcess } from "./world/simulated-process.js";
 import { World } from "./world/world.js";
 
 export interface SystemResult {
-  /** What went wrong, if anything did. */
+  /** The violation that was found, if any. */
   readonly violation: string | undefined;
   /** Identical for two runs of the same plan. */
   readonly checksum: string;
@@ -136,11 +136,11 @@ class SystemRun {
       clients: () => this.#clients.map(({ machine }) => machine),
       killClient: (index) => this.#killClient(index),
     });
-    const places = Array.from({ length: clients }, (_, place) => place);
-    const trouble = runner.run(faults);
-    for (const place of places) this.#begin(place, operations);
+    const slots = Array.from({ length: clients }, (_, slot) => slot);
+    const faultPhase = runner.run(faults);
+    for (const slot of slots) this.#begin(slot, operations);
     const work = Promise.all(this.#working);
-    await Promise.all([trouble, Promise.race([work, this.#world.sleep(troubleMs)])]);
+    await Promise.all([faultPhase, Promise.race([work, this.#world.sleep(troubleMs)])]);
     this.#world.say(() => "everything is put right");
     runner.heal();
     // Add a spare machine if the plan removes one, since a cluster of three cannot shrink.
@@ -154,18 +154,18 @@ class SystemRun {
   /** After healing, everything must work and every acknowledged write must be present. */
   async #checkRecovery(admin: QuorumFs): Promise<void> {
     const inUse = () => this.#cluster.dataNodes.flatMap(({ latest }) => (latest ? [latest.nodeId] : []));
-    const level = untilInSync({ world: this.#world, admin, withinMs: healingMs, inUse });
+    const inSync = untilInSync({ world: this.#world, admin, withinMs: healingMs, inUse });
     const auditor = await this.#connect(this.#plan.clients);
     const user = this.#userOf(auditor);
     const names = this.#files;
-    const reads = Promise.all(names.map((name) => user.readAtLast(name, healingMs)));
-    const writes = Promise.all(names.slice(0, 2).map((name) => user.writeAtLast(name, healingMs)));
-    await Promise.all([level, reads, writes]);
+    const reads = Promise.all(names.map((name) => user.readWithRetries(name, healingMs)));
+    const writes = Promise.all(names.slice(0, 2).map((name) => user.writeWithRetries(name, healingMs)));
+    await Promise.all([inSync, reads, writes]);
     while (this.#working.size > 0) await Promise.all(this.#working);
     await untilInSync({ world: this.#world, admin, withinMs: healingMs, inUse });
-    await Promise.all(names.map((name) => user.readAtLast(name, healingMs)));
+    await Promise.all(names.map((name) => user.readWithRetries(name, healingMs)));
     const inventory = await this.#versioned?.audit(auditor, healingMs);
-    await untilOnlyNamedChunks({
+    await untilOnlyReferencedChunks({
       cluster: this.#cluster,
       admin,
       coverage: this.coverage,
@@ -197,8 +197,8 @@ class SystemRun {
     return `${verdict.file} is not linearizable:\n${formatTimeline(verdict.minimal)}`;
   }
 
-  #begin(place: number, operations: number): void {
-    this.#track(this.#workAt(place, operations));
+  #begin(slot: number, operations: number): void {
+    this.#track(this.#workAt(slot, operations));
   }
 
   #track(begun: Promise<void>): void {
@@ -208,19 +208,19 @@ class SystemRun {
   }
 
   /** Resolves when the work is done or the client dies, even while it is still connecting. */
-  async #workAt(place: number, operations: number): Promise<void> {
+  async #workAt(slot: number, operations: number): Promise<void> {
     await new Promise<void>((resolve, reject) => {
-      this.#connect(place, (process) => process.onDeath(() => resolve()))
+      this.#connect(slot, (process) => process.onDeath(() => resolve()))
         .then((caller) => this.#versioned?.work(caller, operations) ?? this.#userOf(caller).work(operations))
         .then(resolve, reject);
     });
   }
 
-  async #connect(place: number, onProcess: (process: SimulatedProcess) => void = noop): Promise<Caller> {
+  async #connect(slot: number, onProcess: (process: SimulatedProcess) => void = noop): Promise<Caller> {
     this.#clientsSoFar += 1;
     const name = `c${this.#clientsSoFar}`;
     const { client, process } = await this.#cluster.connect((process) => {
-      this.#clients[place] = { process, machine: process.machine };
+      this.#clients[slot] = { process, machine: process.machine };
       onProcess(process);
     });
     return { name, client, random: process.world.random.fork() };
@@ -243,11 +243,11 @@ class SystemRun {
   }
 
   #killClient(index: number): void {
-    const place = index % this.#plan.clients;
-    const client = this.#clients[place];
+    const slot = index % this.#plan.clients;
+    const client = this.#clients[slot];
     if (!client || client.process.isDead) return;
     this.#world.say(() => `${client.machine.name} dies`);
     client.process.kill("killed");
-    this.#begin(place, this.#plan.operations >> 1);
+    this.#begin(slot, this.#plan.operations >> 1);
   }
 }

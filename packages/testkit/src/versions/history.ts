@@ -1,6 +1,9 @@
-/** What clients saw of versioned files. The simulator and nemesis record it, and `violations.ts` checks it. */
+/**
+ * The history of client operations on versioned files. The simulator and nemesis record it, and `violations.ts` checks
+ * it.
+ */
 
-/** The value of a delete marker. That of any other version is the SHA-256 of its content. */
+/** The value that stands for a delete marker. Any other version's value is the SHA-256 of its content. */
 export const markerValue = "a delete marker";
 
 export interface SeenVersion {
@@ -8,7 +11,7 @@ export interface SeenVersion {
   readonly id: number;
   readonly value: string;
   readonly isNull: boolean;
-  /** The label that this version's last amendment has set. */
+  /** The label set by this version's last amendment. */
   readonly label?: string | undefined;
 }
 
@@ -16,7 +19,7 @@ export type VersionRequest =
   /** A put, a delete, or a restore of version `source`. */
   | { readonly kind: "create"; readonly value: string; readonly source?: number }
   | { readonly kind: "purge"; readonly id: number | "null" }
-  /** Each amendment has a label of its own. */
+  /** Each amendment sets a unique label. */
   | { readonly kind: "amend"; readonly id: number; readonly label: string }
   | { readonly kind: "read"; readonly id: number | "current" }
   | { readonly kind: "list" };
@@ -32,7 +35,7 @@ export interface VersionOperation {
   readonly file: string;
   readonly request: VersionRequest;
   readonly startedAt: number;
-  /** Infinity until it ends, which it never does if its client dies. */
+  /** Infinity until the operation ends. It never ends if its client dies. */
   endedAt: number;
   outcome: VersionOutcome;
 }

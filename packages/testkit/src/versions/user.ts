@@ -22,7 +22,7 @@ export interface VersionUserOptions {
   readonly largeShare: number;
   /** The minimum size of a large version. Default: just above the inline limit. */
   readonly largeBytes?: number | undefined;
-  /** The user does not purge from a history this short, so that old versions remain for the final check. */
+  /** The user purges only files with more versions than this, so that old versions remain for the final check. */
   readonly versionsKept: number;
   /** Each call picks one of these timeouts at random. */
   readonly timeoutsMs: readonly number[];
@@ -35,7 +35,7 @@ export interface VersionUserOptions {
 /** The state of the bucket after the load has ended. */
 export interface Inventory {
   readonly versions: number;
-  /** A restored version shares the chunk of its source. */
+  /** The number of distinct chunks. A restored version shares the chunk of its source. */
   readonly chunks: number;
 }
 
@@ -45,7 +45,7 @@ interface CallOptions {
   readonly mayHaveRun?: true;
 }
 
-/** Purges balance new versions, so that histories stay short. */
+/** Purges are about as frequent as new versions, so that histories stay short. */
 const weights = { put: 20, delete: 6, restore: 8, purge: 34, amend: 8, read: 12, list: 16 } as const;
 
 export class VersionUser {
@@ -78,7 +78,7 @@ export class VersionUser {
   }
 
   /**
-   * Lists all versions and reads each in full, which shows that its chunks are there. Nobody else may be writing.
+   * Lists all versions and reads each in full, which proves that its chunks exist. No other client may be writing.
    *
    * @throws QuorumError naming a version that cannot be read
    */
@@ -176,7 +176,10 @@ export class VersionUser {
     }
   }
 
-  /** Repeats some requests of unknown outcome under their request id, which must not make them take effect twice. */
+  /**
+   * Sends a request and records its outcome. Some requests with an unknown outcome are retried under the same request
+   * id, and must not take effect twice.
+   */
   async #perform(
     file: string,
     request: VersionRequest,

@@ -14,8 +14,8 @@ export interface VersionViolation {
   readonly atMs: number;
 }
 
-/** What is known of one version. */
-interface Life {
+/** The evidence about one version's lifetime. */
+interface Lifetime {
   readonly id: number;
   /** The earliest-ending operation that showed this version, and so proves that it existed. */
   readonly proof: VersionOperation;
@@ -40,7 +40,7 @@ class FileCheck {
   /** Sorted by start time. */
   readonly #operations: readonly VersionOperation[];
   /** By version id, in the order in which the versions were proved to exist. */
-  readonly #lives = new Map<number, Life>();
+  readonly #lifetimes = new Map<number, Lifetime>();
   /** The purges and amendments that may have taken effect, by the version that they target. */
   readonly #changes: ReadonlyMap<unknown, readonly VersionOperation[]>;
 
@@ -60,19 +60,26 @@ class FileCheck {
 
   #learn(operation: VersionOperation): void {
     for (const id of shownBy(operation)) {
-      const life = this.#lives.get(id) ?? { id, proof: operation, gone: undefined, isNull: false, value: undefined };
-      this.#lives.set(id, life);
+      const lifetime = this.#lifetimes.get(id) ?? {
+        id,
+        proof: operation,
+        gone: undefined,
+        isNull: false,
+        value: undefined,
+      };
+      this.#lifetimes.set(id, lifetime);
       if (operation.request.kind !== "purge") continue;
-      if (life.gone) this.#report("resurrected", operation, `removed version ${id}, and so did ${describe(life.gone)}`);
-      life.gone ??= operation;
+      if (lifetime.gone)
+        this.#report("resurrected", operation, `removed version ${id}, and so did ${describe(lifetime.gone)}`);
+      lifetime.gone ??= operation;
     }
     for (const { id, value, isNull } of versionsIn(operation)) {
-      const life = this.#lives.get(id);
-      if (!life) continue;
-      life.isNull ||= isNull;
-      life.value ??= value;
-      if (life.value !== value)
-        this.#report("corrupt", operation, `shows version ${id} as ${value}, not ${life.value}`);
+      const lifetime = this.#lifetimes.get(id);
+      if (!lifetime) continue;
+      lifetime.isNull ||= isNull;
+      lifetime.value ??= value;
+      if (lifetime.value !== value)
+        this.#report("corrupt", operation, `shows version ${id} as ${value}, not ${lifetime.value}`);
     }
   }
 
@@ -89,7 +96,7 @@ class FileCheck {
         acknowledged.add(id);
       }
     }
-    for (const { id, value, proof } of this.#lives.values()) {
+    for (const { id, value, proof } of this.#lifetimes.values()) {
       if (acknowledged.has(id)) continue;
       const left = unanswered.get(value) ?? 0;
       unanswered.set(value, left - 1);
@@ -99,32 +106,36 @@ class FileCheck {
 
   /** Checks each operation against the versions that were known to exist before it started. */
   #checkAbsences(): void {
-    const coming = [...this.#lives.values()].reverse();
-    const present = new Set<Life>();
+    const upcoming = [...this.#lifetimes.values()].reverse();
+    const present = new Set<Lifetime>();
     let highest = 0;
     for (const operation of this.#operations) {
-      for (let life = coming.at(-1); life && life.proof.endedAt < operation.startedAt; life = coming.at(-1)) {
-        coming.pop();
-        present.add(life);
-        highest = Math.max(highest, life.id);
+      for (
+        let lifetime = upcoming.at(-1);
+        lifetime && lifetime.proof.endedAt < operation.startedAt;
+        lifetime = upcoming.at(-1)
+      ) {
+        upcoming.pop();
+        present.add(lifetime);
+        highest = Math.max(highest, lifetime.id);
       }
       const made = operation.request.kind === "create" ? versionsIn(operation)[0] : undefined;
       if (made && made.id <= highest) this.#report("stale", operation, `got the id ${made.id}, after ${highest}`);
-      for (const life of present) {
-        if (life.gone && life.gone.endedAt < operation.startedAt) present.delete(life);
-        else if (lacks(operation, life.id)) this.#missed(operation, life);
+      for (const lifetime of present) {
+        if (lifetime.gone && lifetime.gone.endedAt < operation.startedAt) present.delete(lifetime);
+        else if (lacks(operation, lifetime.id)) this.#missed(operation, lifetime);
       }
     }
   }
 
-  #missed(operation: VersionOperation, life: Life): void {
-    if (!this.#removals(life).some(({ startedAt }) => startedAt <= operation.endedAt)) {
-      this.#report("lost", operation, `misses version ${life.id}, which ${describe(life.proof)} has shown`);
-    } else if (!life.gone || operation.endedAt < life.gone.endedAt) life.gone = operation;
+  #missed(operation: VersionOperation, lifetime: Lifetime): void {
+    if (!this.#removals(lifetime).some(({ startedAt }) => startedAt <= operation.endedAt)) {
+      this.#report("lost", operation, `misses version ${lifetime.id}, which ${describe(lifetime.proof)} has shown`);
+    } else if (!lifetime.gone || operation.endedAt < lifetime.gone.endedAt) lifetime.gone = operation;
   }
 
   /** The operations that may have removed a version. While versioning is not enabled, writes replace the null version. */
-  #removals({ id, isNull }: Life): readonly VersionOperation[] {
+  #removals({ id, isNull }: Lifetime): readonly VersionOperation[] {
     if (!isNull) return (this.#changes.get(id) ?? []).filter(({ request }) => request.kind === "purge");
     return this.#operations.filter((operation) => {
       const [made] = versionsIn(operation);
@@ -135,7 +146,7 @@ class FileCheck {
 
   #checkGone(operation: VersionOperation): void {
     for (const id of shownBy(operation)) {
-      const gone = this.#lives.get(id)?.gone;
+      const gone = this.#lifetimes.get(id)?.gone;
       if (!gone || gone.endedAt >= operation.startedAt) continue;
       this.#report("resurrected", operation, `shows version ${id}, which was gone after ${describe(gone)}`);
     }

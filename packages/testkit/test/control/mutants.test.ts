@@ -30,7 +30,7 @@ const mutants: readonly (readonly [string, SourcePatch[], ScenarioName, RegExp])
     /lost|twice/,
   ],
   [
-    "an answer waits for its events",
+    "an answer waits until the events of its change are stored",
     patch("leader.ts", "if (term.group) await events.settled();", ""),
     "blackout",
     /event of a change was lost/,
@@ -60,7 +60,7 @@ const mutants: readonly (readonly [string, SourcePatch[], ScenarioName, RegExp])
     /waited for a leader/,
   ],
   [
-    "joining a new leader takes no commit",
+    "a DataNode joins a new leader without a commit",
     patch("membership/joins.ts", "isUnchanged(before, member)", "false"),
     "crash",
     /stored again/,
@@ -126,7 +126,7 @@ const load = mutantLoader(
   mutants.map(([, patches]) => patches),
 );
 
-test.each(mutants)("the rule is needed: %s", async (_rule, patches, scenario, harm) => {
+test.each(mutants)("a scenario fails without this rule: %s", async (_rule, patches, scenario, harm) => {
   const mutant = await load(patches);
   const violations: unknown[] = [];
   for (let seed = 1; seed <= seedsMax && !harm.test(violations.join()); seed += 1) {
@@ -139,6 +139,6 @@ test.each([
   ...(isSoak ? [["five SuperNodes", "takeovers", 2] as const] : []),
   ["five SuperNodes", "chaos", 2],
   ["one SuperNode", "chaos", 3],
-] as const)("with all rules, %s: %s", async (_size, scenario, seed) => {
+] as const)("a scenario passes with all rules in place, with %s: %s", async (_size, scenario, seed) => {
   expect((await runControl(scenario, { seed })).violation).toBeUndefined();
 });

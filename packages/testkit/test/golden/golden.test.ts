@@ -2,7 +2,7 @@ import { readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { describe, expect, test } from "@jest/globals";
 import { playScript } from "./script.js";
 
-// UPDATE_GOLDEN=1 writes what the protocol does today into the files; `git diff` then shows what has changed.
+// UPDATE_GOLDEN=1 rewrites the files with the protocol's current output; `git diff` then shows what has changed.
 const update = process.env["UPDATE_GOLDEN"] === "1";
 const folder = new URL(".", import.meta.url);
 

@@ -67,7 +67,7 @@ interface Coordinator {
   kept: Kept | undefined;
 }
 
-/** A cluster that does nothing by itself: every message moves when the script says so. */
+/** A cluster that is driven step by step: a message is delivered only when the script says so. */
 export class ScriptedCluster {
   readonly #quorum: { readonly read: number; readonly write: number };
   #assignment: PartitionAssignment;
@@ -96,7 +96,7 @@ export class ScriptedCluster {
     return votersOf(this.#assignment, this.#quorum);
   }
 
-  /** All nodes follow a newer layout at once. A joining node drops what it held. */
+  /** Publishes a new layout, which all nodes adopt at once. A joining node drops what it held. */
   publish(nodes: readonly number[], joining: readonly number[]): void {
     const { layout } = this.#assignment;
     this.#assignment = { nodes: nodes.map(nodeId), joining: joining.map(nodeId), layout: layout + 1 };

@@ -1,6 +1,6 @@
 /**
- * What a new user does: packs and installs QuorumFS, and follows the manual. It is one file so that all tests share one
- * installation. To keep the installation between runs while you work on a test, name a directory in
+ * Does what a new user does: packs and installs QuorumFS, and follows the manual. The tests are in one file so that
+ * they share one installation. To keep the installation between runs while you work on a test, name a directory in
  * QUORUMFS_TEST_INSTALLATION.
  */
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";

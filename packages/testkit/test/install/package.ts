@@ -1,4 +1,4 @@
-/** The package, installed in each way that the README names. These tests ask the npm registry. */
+/** Tests the package, installed in each way that the README describes. These tests use the npm registry. */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { beforeAll, describe, expect, test } from "@jest/globals";
@@ -52,7 +52,7 @@ export function describePackage(installation: Installation): void {
       expect(readdirSync(join(installation.package, "node_modules/@opentelemetry"))).toEqual(["api"]);
     });
 
-    test("the package has every page that its pages link to", () => {
+    test("the package contains every page that its pages link to", () => {
       expect(existsSync(join(installation.package, "docs/OPERATIONS.md"))).toBe(true);
       expect(brokenLinks(installation.package)).toEqual([]);
     });
@@ -113,7 +113,7 @@ export function describePackage(installation: Installation): void {
     });
 
     for (const major of otherMajors) {
-      test(`put and get on Node.js ${major}`, async () => {
+      test(`puts and gets a file on Node.js ${major}`, async () => {
         const node = join(folder.path, `node_modules/node-${major}/bin/node`);
         expect(await folder.run("node", ["--version"], node)).toMatch(new RegExp(`^v${major}\\.`));
         await putAndGet(folder, await folder.startCluster(node), node);

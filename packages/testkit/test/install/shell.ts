@@ -1,7 +1,7 @@
 import { type ChildProcessWithoutNullStreams, spawn, type SpawnOptionsWithoutStdio } from "node:child_process";
 import { EventEmitter, once } from "node:events";
 
-/** Installing asks a registry, which may be slow. */
+/** Installing downloads from a registry, which may be slow. */
 export const timeoutMs = 600_000;
 
 /** Far more than any other command takes. A command that hangs is then reported with its output. */
@@ -13,7 +13,7 @@ export interface Ran {
   readonly stderr: string;
 }
 
-/** A command in a process group of its own, like a job of a terminal. */
+/** A command in its own process group, like a shell job. */
 export class Job {
   readonly ended: Promise<Ran>;
   readonly #child: ChildProcessWithoutNullStreams;
@@ -43,7 +43,10 @@ export class Job {
     return this.#child.pid;
   }
 
-  /** Waits until it has printed a match on either stream. @returns the first group, or else the match */
+  /**
+   * Waits until the command prints a match on either stream.
+   * @returns the first group, or else the match
+   */
   async said(pattern: RegExp): Promise<string> {
     const signal = AbortSignal.timeout(commandTimeoutMs);
     for (;;) {
@@ -58,7 +61,7 @@ export class Job {
     this.#child.stdin.write(`${line}\r`);
   }
 
-  /** Closes its input, and waits for its end; kills it after `limitMs`. */
+  /** Closes the command's input and waits for it to exit. Kills it after `limitMs`. */
   async finish(input = "", limitMs = timeoutMs): Promise<Ran> {
     this.#child.stdin.end(input);
     const timer = setTimeout(() => void this.stop("SIGKILL"), limitMs);
@@ -86,7 +89,7 @@ export class Job {
   }
 }
 
-/** Runs a script so that its first failing command ends it. */
+/** The shell for scripts, which stops at the first failing command. */
 export const bash = ["bash", "-e", "-o", "pipefail", "-c"] as const;
 
 /** npm settings: skip requests that the tests do not need, and refuse git dependencies as npm 12 does by default. */

@@ -56,7 +56,7 @@ class Worker {
   readonly #large: boolean;
   #writes = 0;
 
-  /** @param options.large every second content is a large one */
+  /** @param options.large makes every second write a large one */
   constructor(options: { client: QuorumFs; name: string; seed: number; large: boolean }) {
     this.#client = options.client;
     this.#name = options.name;
@@ -215,7 +215,7 @@ async function restartAll(cluster: LocalCluster): Promise<void> {
 async function expectSwept(cluster: LocalCluster): Promise<void> {
   const client = await cluster.client();
   await cluster.waitUntil(
-    "orphans are swept, and what is needed is complete",
+    "orphaned chunks are deleted and all referenced chunks are present",
     async () => {
       let needed = 0;
       for await (const entry of client.list("files"))

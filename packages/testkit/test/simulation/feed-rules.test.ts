@@ -52,7 +52,7 @@ function pagesOf(
 const isBehind = (feed: Feed, scope: ReturnType<typeof scopeOf>, pages: logMerge.LogPages) =>
   !feed.advanceCursor(scope, pages, () => true).caughtUp;
 
-/** What is reported for an entry, given what a read and an identity round would find. */
+/** Returns what the feed reports for an entry, given the results of a read and of an identity round. */
 function report(feed: Feed, entry: Partial<ChangeLogEntry>, finds: { read?: Value; settle?: Value }) {
   const { view, bucket } = scopeOf();
   const place = view.place(bucket, "a");
@@ -71,7 +71,7 @@ const rules: readonly {
   holds: (feed: Feed) => boolean | Promise<boolean>;
 }[] = [
   {
-    rule: "catching up takes the logs of a read quorum",
+    rule: "catching up needs the logs of a read quorum",
     without: ["log-merge", ">= quorumsFor(bucket.quorums, group.length).read", ">= 1"],
     holds: (feed) => isBehind(feed, scopeOf(), pagesOf([1, 4, 5])) && !isBehind(feed, scopeOf(), pagesOf([1, 2])),
   },
@@ -106,7 +106,7 @@ const rules: readonly {
     holds: (feed) => isBehind(feed, scopeOf({ gaps: [1] }), pagesOf([1, 2])),
   },
   {
-    rule: "gaps add up until the reader has caught up",
+    rule: "gaps accumulate until the reader has caught up",
     without: ["log-merge", "cursor.gaps.includes(node)", "false"],
     holds: (feed) => feed.hasLostWrites(scopeOf({ gaps: [1] }), pagesOf([2], { gap: true })),
   },

@@ -5,7 +5,8 @@ import { Coverage, drawAnyPlan, drawMovingPlan, drawResizingPlan, runHistory } f
 import { buildMutant } from "./mutants/build-mutant.js";
 import { shortRing } from "./mutants/mutants.js";
 
-// Each suite plays other seeds. `npm run sim -- register --seed S` replays any of them. Histories with moves take five times as long.
+// Each suite runs different seeds. `npm run sim -- register --seed S` replays any of them. Histories with moves take
+// five times as long.
 const { firstSeed, historiesPerQuorum, movesPerQuorum } = isSoak
   ? { firstSeed: 351, historiesPerQuorum: 6_400, movesPerQuorum: 670 }
   : { firstSeed: 1, historiesPerQuorum: 350, movesPerQuorum: 60 };

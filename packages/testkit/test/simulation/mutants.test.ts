@@ -2,7 +2,7 @@ import { afterAll, describe, expect, test } from "@jest/globals";
 import { type SimulationOptions, runHistory } from "../../src/index.js";
 import { buildMutant } from "./mutants/build-mutant.js";
 import { creationMutants, creationPlans } from "./mutants/creation-mutants.js";
-import { type Mutant, laidOutPlans, mutants } from "./mutants/mutants.js";
+import { type Mutant, scriptedPlans, mutants } from "./mutants/mutants.js";
 
 // Known failing seeds for mutants that take long to catch. If one no longer fails, the test searches for another.
 const knownSeeds: Readonly<Record<string, number>> = {
@@ -36,7 +36,7 @@ describe("some history fails without this rule", () => {
 });
 
 describe("every hand-written plan passes with all rules in place", () => {
-  test.each(Object.entries({ ...laidOutPlans, ...creationPlans }))("%s", (_, plan) => {
+  test.each(Object.entries({ ...scriptedPlans, ...creationPlans }))("%s", (_, plan) => {
     for (let seed = 1; seed <= 300; seed += 1) {
       const { violation } = runHistory(plan(seed));
       if (violation !== undefined) throw new Error(`seed ${seed}: ${violation}`);

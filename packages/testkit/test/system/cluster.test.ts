@@ -39,10 +39,10 @@ describe("a simulated cluster", () => {
     expect(second.world.trace.events).toBe(first.world.trace.events);
   });
 
-  // Regression seeds.
+  // Seeds that once found a bug.
   test.each([
-    ["a client that dies while it still connects holds up no run", 32_070],
-    ["a chunk that comes after its partition has gone does not stay", 40_905],
+    ["a client that dies while connecting does not block the run", 32_070],
+    ["a chunk that arrives after its partition has moved is deleted", 40_905],
   ])("%s", async (_, seed) => {
     const { violation } = await runSystem(drawSystemPlan(seed));
     expect(violation).toBeUndefined();

@@ -3,14 +3,14 @@ import { isSoak } from "../../../../scripts/test-suite.mjs";
 import { drawSystemPlan } from "../../src/system/plan/system-plan.js";
 import { runSystem } from "../../src/system/run-system.js";
 
-/** `npm test` plays one of every 25 seeds, and `npm run test:soak` the rest. */
+/** `npm test` runs one of every 25 seeds, and `npm run test:soak` the rest. */
 export function playSeeds(
   { from, count }: { readonly from: number; readonly count: number },
   planOf = drawSystemPlan,
 ): void {
   const seeds = Array.from({ length: count }, (_, index) => from + index);
   const share = isSoak ? seeds.slice(count / 25) : seeds.slice(0, count / 25);
-  test.each(share)("seed %i", async (seed) => {
+  test.each(share)("seed %i causes no violation", async (seed) => {
     expect((await runSystem(planOf(seed))).violation).toBeUndefined();
   });
 }

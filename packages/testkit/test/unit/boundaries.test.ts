@@ -65,8 +65,8 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   ],
 };
 
-// The same within a package: which folders each folder may import, types included. Top-level files wire the folders
-// together, and no folder may import them.
+// The same rule within a package: the folders that each folder may import, including types. Top-level files wire the
+// folders together, and no folder may import them.
 const parts: Readonly<Record<string, Readonly<Record<string, readonly string[]>>>> = {
   datanode: {
     machine: [],
@@ -149,7 +149,7 @@ test("the published package declares its parts' dependencies, in the same versio
   expect(optionalDependencies).toEqual(Object.assign({}, ...manifests.map((part) => part.optionalDependencies)));
 });
 
-test.each(Object.keys(allowed))("%s has the version of the package that people install", (name) => {
+test.each(Object.keys(allowed))("%s has the same version as the published package", (name) => {
   expect((readJson(`${name}/package.json`) as Manifest).version).toBe(
     (readJson("../package.json") as Manifest).version,
   );

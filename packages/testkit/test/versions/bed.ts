@@ -1,5 +1,5 @@
 /**
- * The DataNode's code for versions, on registers in memory. Each round is one atomic step, and a test can pause a
+ * Runs the DataNode's code for versions on registers in memory. Each round is one atomic step, and a test can pause a
  * coordinator before any of them, to force races that the simulator rarely hits.
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
@@ -141,7 +141,7 @@ export class Node {
     return this.#change({ kind: "amend", version, attributes: new Map([["label", label]]) });
   }
 
-  /** Newest first, each followed by its label. */
+  /** The file's versions, newest first, each followed by its label. */
   async versions({ hasHeardOfVersioning = true } = {}): Promise<readonly string[]> {
     const view = hasHeardOfVersioning ? bucket : { ...bucket, versioning: undefined };
     const query = { prefix: "", delimiter: "", after: "", afterVersion: undefined, limit: 100 };

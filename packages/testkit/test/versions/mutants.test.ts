@@ -13,7 +13,7 @@ const history = "datanode/src/serve/versions/history.ts";
 const mutants: readonly { rule: string; race: Race; patches: readonly SourcePatch[] }[] = [
   {
     rule: "a change applies only at the revision that it was planned for",
-    race: "two writers at once both leave a version",
+    race: "two concurrent writers each create a version",
     patches: [
       {
         file: "core/src/versions/change.ts",
@@ -24,7 +24,7 @@ const mutants: readonly { rule: string; race: Race; patches: readonly SourcePatc
   },
   {
     rule: "a change first completes the pending one",
-    race: "a purged version stays away although its entry could not be removed",
+    race: "a purged version stays hidden even if its entry could not be removed",
     patches: [{ file: changes, find: "head && !(await this.#completePending(run, head, signal))", replace: "false" }],
   },
   {
@@ -46,12 +46,12 @@ const mutants: readonly { rule: string; race: Race; patches: readonly SourcePatc
   },
   {
     rule: "2: readers apply the pending change",
-    race: "a purged version stays away although its entry could not be removed",
+    race: "a purged version stays hidden even if its entry could not be removed",
     patches: [{ file: entry, find: "if (pending?.id !== block.id) return entry;", replace: "return entry;" }],
   },
   {
     rule: "2: a listing reads heads before entries",
-    race: "a listing has a version that is replaced meanwhile",
+    race: "a listing includes a version that is replaced during the listing",
     patches: [
       {
         file: history,
@@ -101,8 +101,8 @@ const mutants: readonly { rule: string; race: Race; patches: readonly SourcePatc
     ],
   },
   {
-    rule: "4: a node that meets a block before it has heard of versioning does not answer for the history",
-    race: "a node that has not heard of versioning does not list half a history",
+    rule: "4: a node that finds a block before it learns of versioning refuses to list versions",
+    race: "a node that has not learned of versioning does not list a partial history",
     patches: [{ file: history, find: "if (bucket.versioning || !hasBlock(head)) return;", replace: "return;" }],
   },
   {

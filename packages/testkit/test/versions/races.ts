@@ -22,7 +22,7 @@ const races = {
     deepStrictEqual(await other.versions(), ["first"]);
   },
 
-  async "two writers at once both leave a version"({ slow, other }: Bed) {
+  async "two concurrent writers each create a version"({ slow, other }: Bed) {
     await other.put("first");
     const resume = await slow.heldAt("update head", () => slow.put("third"));
     await other.put("second");
@@ -30,14 +30,14 @@ const races = {
     deepStrictEqual(await other.versions(), ["third", "second", "first"]);
   },
 
-  async "a listing has a version that is replaced meanwhile"({ slow, other }: Bed) {
+  async "a listing includes a version that is replaced during the listing"({ slow, other }: Bed) {
     await other.put("first");
     const resume = await slow.heldAt("list head", () => slow.versions());
     await other.put("second");
     deepStrictEqual(await resume(), ["second", "first"]);
   },
 
-  async "a purged version stays away although its entry could not be removed"({ slow, other }: Bed) {
+  async "a purged version stays hidden even if its entry could not be removed"({ slow, other }: Bed) {
     const first = await other.put("first");
     await other.put("second");
     slow.failing = "update entry";
@@ -76,7 +76,7 @@ const races = {
     deepStrictEqual(await other.versions(), ["second", "first"]);
   },
 
-  async "a node that has not heard of versioning does not list half a history"({ slow, other }: Bed) {
+  async "a node that has not learned of versioning does not list a partial history"({ slow, other }: Bed) {
     await other.put("first");
     await other.put("second");
     await rejects(slow.versions({ hasHeardOfVersioning: false }), { code: "unavailable" });

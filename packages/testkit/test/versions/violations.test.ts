@@ -23,7 +23,7 @@ test.each([
   ["a put of unknown outcome takes effect late", [put(1, unknown), list(), list(1)]],
   ["a purge of unknown outcome takes effect late", [put(1), purge(1, unknown), list(1), list()]],
   ["the last amendment is shown", [put(1), amend(1, "a"), amend(1, "b"), list(seen(1, { label: "b" }))]],
-])("there is no violation if %s", (_what, steps) => {
+])("reports no violation if %s", (_what, steps) => {
   expect(kindsIn(steps)).toEqual([]);
 });
 
@@ -40,6 +40,6 @@ test.each([
   ["stale", "an id is below an earlier one", [put(2), purge(2), put(1)]],
   ["stale", "an amendment is undone", [put(1), amend(1, "a"), amend(1, "b"), list(seen(1, { label: "a" }))]],
   ["corrupt", "the content of a version changes", [put(1), list(seen(1, { value: "other" }))]],
-])("it reports %s if %s", (kind, _what, steps) => {
+])("reports %s if %s", (kind, _what, steps) => {
   expect(kindsIn(steps)).toEqual([kind]);
 });

@@ -12,7 +12,7 @@ import type { Cluster } from "@quorumfs/proto";
 import type { Coverage } from "../../simulation/coverage.js";
 import type { SimulatedCluster } from "../cluster/simulated-cluster.js";
 import type { Volume } from "../storage/volume.js";
-import { shardFaultOf } from "./shards.js";
+import { findShardMismatch } from "./shards.js";
 
 const firstPauseMs = 2_000;
 const longestPauseMs = 30_000;
@@ -42,7 +42,7 @@ interface Store {
   readonly volume: Volume;
 }
 
-interface NamedChunks {
+interface ReferencedChunks {
   readonly chunks: number;
   readonly copies: number;
   /** The number of copies that each node should hold, if it is known. */
@@ -53,37 +53,42 @@ interface NamedChunks {
  * Waits until the DataNodes hold exactly the chunks of the existing files.
  * @throws Error on timeout, describing the mismatch
  */
-export async function untilOnlyNamedChunks(options: ChunkCheckOptions): Promise<void> {
+export async function untilOnlyReferencedChunks(options: ChunkCheckOptions): Promise<void> {
   const { cluster, coverage, admin, skipsDays, withinMs } = options;
   const { world } = cluster;
   const endMs = world.nowMs + withinMs;
   let hasScrubbed = !skipsDays;
-  for (let looks = 1; ; looks += 1) {
+  for (let polls = 1; ; polls += 1) {
     const stores = cluster.dataNodes.flatMap(({ machine, latest, volume, hasLeft }): readonly Store[] =>
       latest && !hasLeft ? [{ name: machine.name, nodeId: latest.nodeId, volume }] : [],
     );
-    const named = await namedBy(options);
+    const referenced = await referencedChunks(options);
     const published = options.published();
-    const check = (chunks: NamedChunks) =>
-      published?.shardTables ? shardFaultOf(published, chunks.chunks, stores) : faultOf(chunks, stores);
-    const fault = typeof named === "string" ? named : check(named);
-    if (typeof named !== "string" && fault === undefined) {
-      count(coverage, named, stores);
+    const check = (chunks: ReferencedChunks) =>
+      published?.shardTables ? findShardMismatch(published, chunks.chunks, stores) : findMismatch(chunks, stores);
+    const mismatch = typeof referenced === "string" ? referenced : check(referenced);
+    if (typeof referenced !== "string" && mismatch === undefined) {
+      count(coverage, referenced, stores);
       return;
     }
-    if (world.nowMs > endMs) throw new Error(`${withinMs} ms after all was level: ${fault}`);
+    if (world.nowMs > endMs) throw new Error(`${withinMs} ms after all was level: ${mismatch}`);
     if (skipsDays) for (const machine of cluster.machines) machine.jump(dayMs);
-    // Anything still wrong by now is missed or damaged data. Start a scrub, since the next scheduled one is weeks away.
-    if (!hasScrubbed && looks > 1) {
+    // Any mismatch that remains is caused by missing or damaged data. Start a scrub, since the next scheduled one is
+    // weeks away.
+    if (!hasScrubbed && polls > 1) {
       await admin.scrub.start({ bytesPerSecond: scrubBytesPerSecond, restart: true });
       hasScrubbed = true;
     }
-    await world.sleep(Math.min(longestPauseMs, firstPauseMs * 1.2 ** looks));
+    await world.sleep(Math.min(longestPauseMs, firstPauseMs * 1.2 ** polls));
   }
 }
 
 /** @returns the referenced chunks, or the reason why they cannot be determined now */
-async function namedBy({ admin, files, versionChunks }: ChunkCheckOptions): Promise<NamedChunks | string> {
+async function referencedChunks({
+  admin,
+  files,
+  versionChunks,
+}: ChunkCheckOptions): Promise<ReferencedChunks | string> {
   const byNode = new Map<number, number>();
   let chunks = versionChunks ?? 0;
   let copies = 0;
@@ -106,12 +111,12 @@ async function namedBy({ admin, files, versionChunks }: ChunkCheckOptions): Prom
   return { chunks, copies, byNode: versionChunks === undefined ? byNode : undefined };
 }
 
-function faultOf(named: NamedChunks, stores: readonly Store[]): string | undefined {
+function findMismatch(referenced: ReferencedChunks, stores: readonly Store[]): string | undefined {
   const copies = new Map<string, { readonly bytes: Buffer; readonly on: string[] }>();
   let held = 0;
   for (const { name, nodeId, volume } of stores) {
     const rows = volume.rows("chunks").size;
-    const wanted = named.byNode ? (named.byNode.get(nodeId) ?? 0) : rows;
+    const wanted = referenced.byNode ? (referenced.byNode.get(nodeId) ?? 0) : rows;
     if (rows !== wanted) return `${name} holds ${rows} chunks, and current versions name ${wanted} of its`;
     if (volume.files.size !== rows) return `${name} has ${volume.files.size} files for ${rows} chunks`;
     held += rows;
@@ -124,13 +129,16 @@ function faultOf(named: NamedChunks, stores: readonly Store[]): string | undefin
       else copies.set(key, { bytes, on: [name] });
     }
   }
-  if (copies.size !== named.chunks) return `there are ${copies.size} chunks, and versions name ${named.chunks}`;
-  return held === named.copies ? undefined : `there are ${held} copies of chunks, and should be ${named.copies}`;
+  if (copies.size !== referenced.chunks)
+    return `there are ${copies.size} chunks, and versions name ${referenced.chunks}`;
+  return held === referenced.copies
+    ? undefined
+    : `there are ${held} copies of chunks, and should be ${referenced.copies}`;
 }
 
-function count(coverage: Coverage, named: NamedChunks, stores: readonly Store[]): void {
+function count(coverage: Coverage, referenced: ReferencedChunks, stores: readonly Store[]): void {
   coverage.count("chunks: runs whose disks were checked");
-  coverage.count("chunks: named, and whole on all their replicas", named.chunks);
+  coverage.count("chunks: named, and whole on all their replicas", referenced.chunks);
   const written = stores.reduce((sum, { volume }) => sum + volume.published, 0);
-  coverage.count("chunks: copies written and gone again", written - named.copies);
+  coverage.count("chunks: copies written and gone again", written - referenced.copies);
 }

@@ -32,7 +32,7 @@ async function removeLostNodes(admin: QuorumFs, inUse: readonly number[]): Promi
       if (state === "down" && !inUse.includes(id)) await admin.layout.remove(id, { lost: true });
     }
   } catch (thrown) {
-    // Too early, or the SuperNode is down. The next round tries again.
+    // The removal came too early, or the SuperNode is down. The next poll tries again.
     if (QuorumError.from(thrown).code === "internal") throw thrown;
   }
 }

@@ -31,15 +31,23 @@ export class LayoutWatch {
     if (layout.number > this.#number) this.#published += 1;
     this.#number = layout.number;
     for (const [index, partition] of layout.partitions.entries()) {
-      const fault = faultOf(partition, this.#partitions[index], layout.resizedAt === undefined ? replicas : undefined);
-      if (fault !== undefined) throw new Error(`layout ${layout.number}, partition ${index}: ${fault}`);
+      const violation = findViolation(
+        partition,
+        this.#partitions[index],
+        layout.resizedAt === undefined ? replicas : undefined,
+      );
+      if (violation !== undefined) throw new Error(`layout ${layout.number}, partition ${index}: ${violation}`);
     }
     this.#partitions = layout.partitions;
   }
 }
 
 /** @param replicas undefined once N has changed, since groups may then have any size */
-function faultOf(now: Partition, before: Partition | undefined, replicas: number | undefined): string | undefined {
+function findViolation(
+  now: Partition,
+  before: Partition | undefined,
+  replicas: number | undefined,
+): string | undefined {
   for (const group of now.joining.length > 0 ? [now.nodes, now.joining] : [now.nodes]) {
     const wanted = replicas ?? Math.max(1, group.length);
     if (new Set(group).size !== wanted) return `nodes ${group.join()} are not ${wanted} different replicas`;

@@ -1,4 +1,4 @@
-/** Checks what the disks hold of erasure-coded buckets, once the cluster has healed. */
+/** Checks the chunks and shards of erasure-coded buckets on the disks, once the cluster has healed. */
 import { Buffer } from "node:buffer";
 import { schemeOfChunk, shardHolders, tableOf } from "@quorumfs/core";
 import type { Cluster } from "@quorumfs/proto";
@@ -13,7 +13,7 @@ interface Piece {
   readonly upload: Buffer;
   readonly index: number;
   readonly bytes: number;
-  /** Data shards, parity shards and number; empty for a copy. */
+  /** A shard's k, m and number; empty for a full copy. */
   readonly shard: readonly number[];
 }
 
@@ -22,7 +22,7 @@ interface Piece {
  * @returns the first chunk that is stored neither as exactly N copies nor as exactly its scheme's shards on their
  *   holders
  */
-export function shardFaultOf(
+export function findShardMismatch(
   cluster: Cluster,
   chunks: number,
   stores: readonly { readonly nodeId: number; readonly volume: Volume }[],
@@ -46,10 +46,12 @@ export function shardFaultOf(
     }
   }
   if (byChunk.size !== chunks) return `there are ${byChunk.size} chunks, and versions name ${chunks}`;
-  return [...byChunk.values()].map((pieces) => faultOf(cluster, pieces)).find((fault) => fault !== undefined);
+  return [...byChunk.values()]
+    .map((pieces) => findMismatch(cluster, pieces))
+    .find((mismatch) => mismatch !== undefined);
 }
 
-function faultOf(cluster: Cluster, pieces: readonly Piece[]): string | undefined {
+function findMismatch(cluster: Cluster, pieces: readonly Piece[]): string | undefined {
   const [first] = pieces;
   if (!first) return undefined;
   const scheme = schemeOfChunk(cluster.buckets.find(({ id }) => id === first.bucket)?.store, first);

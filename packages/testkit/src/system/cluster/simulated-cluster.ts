@@ -6,7 +6,7 @@ import { SimulatedNetwork } from "../network/simulated-network.js";
 import { SimulatedContentFiles } from "../storage/simulated-content-files.js";
 import { SimulatedDisk } from "../storage/simulated-disk.js";
 import { Machine } from "../world/machine.js";
-import { LogBook } from "../world/simulated-log.js";
+import { SimulatedLogs } from "../world/simulated-log.js";
 import { SimulatedProcess } from "../world/simulated-process.js";
 import type { World } from "../world/world.js";
 import { SimulatedServer } from "./simulated-server.js";
@@ -29,7 +29,7 @@ export function superNodeAddress({ machine }: { readonly machine: Machine }): st
 export class SimulatedCluster {
   readonly world: World;
   readonly network: SimulatedNetwork;
-  readonly logs = new LogBook();
+  readonly logs = new SimulatedLogs();
   /** The first of {@link superNodes}. */
   readonly superNode: SimulatedServer<SuperNode>;
   readonly superNodes: SimulatedServer<SuperNode>[] = [];

@@ -2,21 +2,21 @@ import { QuorumError } from "@quorumfs/core";
 import type { SimulatedNetwork } from "../network/simulated-network.js";
 import { Volume } from "../storage/volume.js";
 import type { Machine } from "../world/machine.js";
-import type { LogBook } from "../world/simulated-log.js";
+import type { SimulatedLogs } from "../world/simulated-log.js";
 import { SimulatedProcess } from "../world/simulated-process.js";
 import type { World } from "../world/world.js";
 
 /** The delay before a program that exited by itself is restarted. */
 const restartAfterMs = 1_000;
 
-/** What all machines of a run share. */
+/** The dependencies that all machines of a run share. */
 export interface ServerDeps {
   readonly world: World;
   readonly network: SimulatedNetwork;
-  readonly logs: LogBook;
+  readonly logs: SimulatedLogs;
 }
 
-/** A service that a server's program offers while it runs. */
+/** The running instance of a server's program. */
 interface Service {
   close(): Promise<void>;
 }
@@ -29,7 +29,7 @@ export interface ServerOptions<Running extends Service> {
   readonly isStoreUseless?: (thrown: unknown) => boolean;
 }
 
-/** What a program is started with. */
+/** The arguments that a program starts with. */
 export interface ProgramRun {
   readonly process: SimulatedProcess;
   readonly volume: Volume;
@@ -66,7 +66,7 @@ export class SimulatedServer<Running extends Service> {
     return this.#process;
   }
 
-  /** Undefined unless it has started and runs. */
+  /** The running instance; undefined while the program is starting or dead. */
   get running(): Running | undefined {
     return this.#process && !this.#process.isDead ? this.#running : undefined;
   }
@@ -97,12 +97,12 @@ export class SimulatedServer<Running extends Service> {
     }
   }
 
-  /** Keeps it from being started for a while. */
+  /** Prevents the program from being restarted for `forMs`. */
   hold(forMs: number): void {
     this.#heldUntilMs = Math.max(this.#heldUntilMs, this.machine.world.nowMs + forMs);
   }
 
-  /** Ends the hold. */
+  /** Allows restarts again after {@link hold}. */
   release(): void {
     this.#heldUntilMs = 0;
   }

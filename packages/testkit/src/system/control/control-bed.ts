@@ -129,13 +129,13 @@ export class ControlBed {
     }
   }
 
-  /** The server stays down until it is released. */
+  /** Kills a server. It stays down until `release` is called. */
   kill(server: Server, how: "killed" | "power" = "power"): void {
     server.hold(Infinity);
     server.kill(how);
   }
 
-  /** Blocks one direction. */
+  /** Blocks traffic from the first group to the second. */
   block(from: readonly OnMachine[], to: readonly OnMachine[]): void {
     const names = (some: readonly OnMachine[]) => some.map(({ machine }) => machine.name).join();
     this.world.say(() => `blocked: ${names(from)} to ${names(to)}`);
@@ -175,7 +175,7 @@ export class ControlBed {
   /** Reads the newest events, none of which may ever change. @returns their messages */
   async readEvents(): Promise<readonly string[]> {
     const { events } = await this.client.events({ limit: 1000 });
-    for (const { id, message } of events) this.ledger.means(`event id ${id}`, message);
+    for (const { id, message } of events) this.ledger.expectUnchanged(`event id ${id}`, message);
     return events.map(({ message }) => message);
   }
 
@@ -195,7 +195,7 @@ export class ControlBed {
     );
   }
 
-  /** A condition that throws counts as not yet true. */
+  /** Polls a condition until it returns a result. A condition that rejects counts as not yet true. */
   async until<T>(what: string, condition: () => T | false | undefined | Promise<T | false>, withinMs = healingMs) {
     for (const endMs = this.world.nowMs + withinMs; this.world.nowMs < endMs; await this.world.sleep(110)) {
       const result = await Promise.resolve(condition()).catch(() => undefined);

@@ -7,7 +7,7 @@ const takeoverMsMax = 2000;
 
 type Fault = (bed: ControlBed, server: Server) => void;
 
-/** Each of these ends a leader's term. */
+/** Faults that end a leader's term. */
 const outages: Readonly<Record<string, Fault>> = {
   kill: (bed, server) => bed.kill(server, "killed"),
   power: (bed, server) => bed.kill(server, "power"),
@@ -18,7 +18,7 @@ const outages: Readonly<Record<string, Fault>> = {
   mute: (bed, server) => bed.block([server], bed.superNodes),
 };
 
-const mishaps: Readonly<Record<string, Fault>> = {
+const allFaults: Readonly<Record<string, Fault>> = {
   ...outages,
   "one link": (bed, server) => bed.block([server], [bed.random.pick(bed.superNodes)]),
   "slow disk": (_bed, { volume }) => (volume.syncMs = { min: 20, max: 400 }),
@@ -58,28 +58,28 @@ export async function chaos(bed: ControlBed, seed: number): Promise<void> {
   await bed.start(count);
   await underLoad(bed, async () => {
     for (let round = 0; round < 4; round += 1) {
-      const trouble = count > 1 ? await random.pick([loseDisk, restoreDisk, replaceMember])(bed) : undefined;
+      const finishDisruption = count > 1 ? await random.pick([loseDisk, restoreDisk, replaceMember])(bed) : undefined;
       const { layout } = bed.client;
       const moving = bed.attempt("layout change", round % 2 === 0 ? layout.drain(4) : layout.activate(4));
       for (let faults = 1 + random.below(5); faults > 0; faults -= 1) {
         await world.sleep(random.fraction() ** 4 * 2500);
         const leader = bed.superNodes.find(({ running }) => running?.isLeader);
-        const [name, fault] = random.pick(Object.entries(mishaps));
+        const [name, fault] = random.pick(Object.entries(allFaults));
         coverage.count(`fault: ${name}`);
         fault(bed, leader && random.chance(0.6) ? leader : random.pick(bed.superNodes));
       }
       await world.sleep(random.between(0, 3000));
       await bed.heal();
       await moving;
-      await trouble?.();
+      await finishDisruption?.();
     }
   });
 }
 
 /** Starts a longer disruption. The returned function completes it once the other faults are over. */
-type Trouble = (bed: ControlBed) => Promise<(() => Promise<unknown>) | undefined>;
+type Disruption = (bed: ControlBed) => Promise<(() => Promise<unknown>) | undefined>;
 
-const loseDisk: Trouble = async (bed) => {
+const loseDisk: Disruption = async (bed) => {
   const server = bed.random.pick(bed.superNodes);
   bed.coverage.count("fault: lost disk");
   server.kill("power");
@@ -88,7 +88,7 @@ const loseDisk: Trouble = async (bed) => {
   return undefined;
 };
 
-const restoreDisk: Trouble = async (bed) => {
+const restoreDisk: Disruption = async (bed) => {
   const server = bed.random.pick(bed.superNodes);
   const backup = server.volume.snapshot();
   await bed.world.sleep(3000);
@@ -99,7 +99,7 @@ const restoreDisk: Trouble = async (bed) => {
   return undefined;
 };
 
-const replaceMember: Trouble = async (bed) => {
+const replaceMember: Disruption = async (bed) => {
   const old = bed.random.pick(bed.superNodes);
   const addresses = { old: superNodeAddress(old), by: superNodeAddress(await bed.join({ spare: true })) };
   const replace = () => bed.attempt("replacement", bed.client.superNodes.replace(addresses));

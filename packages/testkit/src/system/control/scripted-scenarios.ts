@@ -40,7 +40,7 @@ export async function sleeper(bed: ControlBed): Promise<void> {
   assert(!answer || answer.buckets.some((bucket) => bucket.name === name), "a deposed leader gave an outdated answer");
 }
 
-/** A leader has published many revisions that it never stored, because they only changed DataNode health. */
+/** The leader dies after publishing many revisions that it never stored, because they only changed DataNode health. */
 export async function fence(bed: ControlBed): Promise<void> {
   const [leader] = await bed.startThree();
   const revisionAt = async (server: Server) =>
@@ -56,7 +56,7 @@ export async function fence(bed: ControlBed): Promise<void> {
 /** One follower is cut off from a healthy leader. */
 export async function outsider(bed: ControlBed): Promise<void> {
   const [leader, follower] = await bed.startThree();
-  // No changes, so that the follower stays up to date. Only the other follower's refusal stops it from taking over.
+  // Nothing is changed, so the follower stays up to date. Only the other follower's refusal stops it from taking over.
   for (let round = 0; round < 8; round += 1) {
     bed.cut([leader], [follower]);
     await bed.world.sleep(900);
@@ -152,7 +152,7 @@ export async function recovery(bed: ControlBed): Promise<void> {
     return server.running?.isLeader ?? false;
   };
   assert(!(await reseed(survivor)), "a second group was founded beside a working one");
-  // The survivor is behind the DataNodes, or as current as they are.
+  // In half of the runs, the survivor misses a change that the DataNodes have seen.
   if (bed.random.chance(0.5)) await bed.change();
   await world.sleep(100);
   bed.cut([first, second]);

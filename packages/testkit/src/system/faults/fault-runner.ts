@@ -236,7 +236,7 @@ export class FaultRunner {
     }
   }
 
-  /** Asks the SuperNode to change the layout, retrying for a while if it is down. */
+  /** Requests a layout change and counts its outcome. The SDK retries for a while if the SuperNode is down. */
   async #change(kind: string, change: () => Promise<unknown>): Promise<void> {
     const { coverage } = this.#options;
     try {

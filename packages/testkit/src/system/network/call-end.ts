@@ -5,7 +5,7 @@ import { errorFromDetail, errorToDetail } from "@quorumfs/rpc";
 import { formatMessage } from "../world/simulated-log.js";
 import type { Connection, Side } from "./connection.js";
 
-/** What travels on a stream. */
+/** The unit of data on a stream. */
 export type Frame =
   | { readonly kind: "message"; readonly pieces: readonly Uint8Array[]; readonly onSent?: (() => void) | undefined }
   /** The client has finished sending. */
@@ -15,7 +15,7 @@ export type Frame =
   /** Cancels the stream, bypassing queued frames. */
   | { readonly kind: "cancel" };
 
-/** Frames that a stream queues beyond its window before it signals backpressure, as in the production network. */
+/** How many frames a stream queues beyond its window before it signals backpressure, as in the production network. */
 const framesWaitingMax = 2;
 
 /** One end of a stream as the network sees it, independent of message types. */
@@ -49,13 +49,13 @@ export class CallEnd<Out, In> implements ServedDuplex<Out, In>, AnyCallEnd {
   /** Bytes sent but not yet consumed by the other end. */
   #unreadBytes = 0;
   readonly #waiting: Frame[] = [];
-  #held = false;
-  /** Arrived while paused. */
+  #isBackpressured = false;
+  /** Frames that arrived while the stream was paused. */
   readonly #unread: { readonly frame: Frame; readonly taken: (bytes: number) => void }[] = [];
   #paused = false;
   #draining = false;
   #closed = false;
-  #told = false;
+  #ended = false;
   #endedWith: Error | undefined;
   #onMessage: ((message: In) => void) | undefined;
   #onDrain: (() => void) | undefined;
@@ -80,8 +80,8 @@ export class CallEnd<Out, In> implements ServedDuplex<Out, In>, AnyCallEnd {
   write(message: Out, onSent?: () => void): boolean {
     if (this.#closed) return true;
     this.#send({ kind: "message", pieces: this.#options.encode(message), onSent });
-    this.#held = this.#waiting.length >= framesWaitingMax;
-    return !this.#held;
+    this.#isBackpressured = this.#waiting.length >= framesWaitingMax;
+    return !this.#isBackpressured;
   }
 
   end(): void {
@@ -100,15 +100,15 @@ export class CallEnd<Out, In> implements ServedDuplex<Out, In>, AnyCallEnd {
     if (this.#closed) return;
     this.#closed = true;
     this.#send({ kind: "status", error: overTheWire(error) });
-    this.#tell(new QuorumError({ code: "cancelled", message: QuorumError.from(error).message }));
+    this.#notifyEnd(new QuorumError({ code: "cancelled", message: QuorumError.from(error).message }));
   }
 
   /** Aborts the stream at both ends because of a local error. */
   giveUp(error: QuorumError): void {
-    if (this.#told) return;
+    if (this.#ended) return;
     this.#closed = true;
     this.#transmit({ kind: "cancel" });
-    this.#tell(error);
+    this.#notifyEnd(error);
     this.#gone();
   }
 
@@ -133,7 +133,7 @@ export class CallEnd<Out, In> implements ServedDuplex<Out, In>, AnyCallEnd {
 
   onEnd(listener: (error: Error | undefined) => void): void {
     this.#onEnd = listener;
-    if (this.#told) queueMicrotask(() => listener(this.#endedWith));
+    if (this.#ended) queueMicrotask(() => listener(this.#endedWith));
   }
 
   /** Calls `listener` once the other end is gone, however the stream ended. */
@@ -144,7 +144,7 @@ export class CallEnd<Out, In> implements ServedDuplex<Out, In>, AnyCallEnd {
 
   lost(reason: string): void {
     this.#closed = true;
-    this.#tell(this.#options.lostError(reason));
+    this.#notifyEnd(this.#options.lostError(reason));
     this.#gone();
   }
 
@@ -174,9 +174,7 @@ export class CallEnd<Out, In> implements ServedDuplex<Out, In>, AnyCallEnd {
     connection.send(side, this.#order, () => this.peer?.arrive(frame, (read) => this.#taken(read)));
   }
 
-  /**
-   * Called at the other end when it has consumed `bytes`. The window update travels back and releases queued frames.
-   */
+  /** Called when the other end has consumed `bytes`. The window update travels back and releases queued frames. */
   #taken(bytes: number): void {
     this.#unreadBytes -= bytes;
     if (this.#waiting.length === 0) return;
@@ -191,15 +189,15 @@ export class CallEnd<Out, In> implements ServedDuplex<Out, In>, AnyCallEnd {
       this.#waiting.shift();
       this.#transmit(frame);
     }
-    if (!this.#held || this.#waiting.length >= framesWaitingMax) return;
-    this.#held = false;
+    if (!this.#isBackpressured || this.#waiting.length >= framesWaitingMax) return;
+    this.#isBackpressured = false;
     this.#onDrain?.();
   }
 
   arrive(frame: Frame, taken: (bytes: number) => void): void {
     if (frame.kind === "cancel") {
       this.#closed = true;
-      this.#tell(this.#options.lostError("the caller has gone"));
+      this.#notifyEnd(this.#options.lostError("the caller has gone"));
       this.#gone();
       return;
     }
@@ -231,15 +229,15 @@ export class CallEnd<Out, In> implements ServedDuplex<Out, In>, AnyCallEnd {
         taken(bytesOf(frame));
         const bytes = joined(frame.pieces);
         frame.onSent?.();
-        if (this.isServer ? !this.#closed : !this.#told) this.#receive(bytes);
+        if (this.isServer ? !this.#closed : !this.#ended) this.#receive(bytes);
         break;
       }
       case "half-close":
-        this.#tell(undefined);
+        this.#notifyEnd(undefined);
         break;
       case "status":
         this.#closed = true;
-        this.#tell(frame.error);
+        this.#notifyEnd(frame.error);
         this.#transmit({ kind: "cancel" });
         this.#gone();
         break;
@@ -261,9 +259,9 @@ export class CallEnd<Out, In> implements ServedDuplex<Out, In>, AnyCallEnd {
     this.#onMessage?.(message);
   }
 
-  #tell(error: Error | undefined): void {
-    if (this.#told) return;
-    this.#told = true;
+  #notifyEnd(error: Error | undefined): void {
+    if (this.#ended) return;
+    this.#ended = true;
     this.#endedWith = error;
     this.#onEnd?.(error);
   }
@@ -280,7 +278,9 @@ function bytesOf(frame: Frame): number {
   return frame.kind === "message" ? frame.pieces.reduce((sum, { byteLength }) => sum + byteLength, 0) : 0;
 }
 
-/** Copies as late as possible, so that a sender that reuses its buffer too early visibly corrupts the message. */
+/**
+ * Copies the pieces only on delivery, so that a sender that reuses its buffer too early visibly corrupts the message.
+ */
 function joined(pieces: readonly Uint8Array[]): Uint8Array {
   return Buffer.concat(pieces);
 }

@@ -28,9 +28,9 @@ export interface Order {
 export class Connection {
   readonly client: Side;
   readonly server: Side;
-  /** The most unconsumed bytes that a stream may have. Further data waits at the sender. */
+  /** The maximum number of unconsumed bytes per stream. Further data waits at the sender. */
   readonly windowBytes: number;
-  /** Sees every message that is received. */
+  /** Called for every message that is received. */
   readonly observe: Observer;
   readonly #links: Links;
   #open = false;
@@ -69,7 +69,7 @@ export class Connection {
   /** Runs `arrive` at the other side, in order. */
   send(from: Side, order: Order, arrive: () => void): void {
     if (from.broken) return;
-    const to = this.#other(from);
+    const to = this.other(from);
     const send = (): void => {
       this.#links.cross(from.machine, to.machine, (latencyMs) => {
         const { world } = this.#links;
@@ -78,7 +78,7 @@ export class Connection {
         // The OS receives the data, and the process handles it when it runs. An unknown connection gets a reset.
         world.after(dueMs - world.nowMs, () => {
           if (!to.broken && to.process && !to.process.isDead) to.process.perform(arrive, () => to.broken);
-          else if (to.machine.isOn) this.#answerByReset(to, from);
+          else if (to.machine.isOn) this.#replyWithReset(to, from);
         });
       });
     };
@@ -89,23 +89,23 @@ export class Connection {
   /** One side or its OS resets the connection. The other side finds out if the link is not blocked. */
   reset(from: Side, reason: string): void {
     if (from.broken) return;
-    this.tellOfEnd(from, reason);
+    this.notifyClosed(from, reason);
     this.breakAt(from, reason);
   }
 
   /** One side's OS tells the other side that the connection is closed. */
-  tellOfEnd(from: Side, reason: string): void {
-    this.send(from, { lastDueMs: 0 }, () => this.breakAt(this.#other(from), reason));
+  notifyClosed(from: Side, reason: string): void {
+    this.send(from, { lastDueMs: 0 }, () => this.breakAt(this.other(from), reason));
   }
 
-  #answerByReset(from: Side, to: Side): void {
+  #replyWithReset(from: Side, to: Side): void {
     if (to.broken) return;
     this.#links.cross(from.machine, to.machine, (latencyMs) => {
       this.world.after(latencyMs, () => this.breakAt(to, "the connection was reset"), to.process);
     });
   }
 
-  /** One side learns that it is broken. */
+  /** Marks the connection as broken on one side, and fails that side's calls. */
   breakAt(side: Side, reason: string): void {
     if (side.broken) return;
     side.broken = true;
@@ -113,17 +113,13 @@ export class Connection {
     side.calls.clear();
   }
 
-  /** One side's process has died and receives nothing more. */
+  /** Closes the side of a process that has died, without notifying its calls. */
   vanish(side: Side): void {
     side.broken = true;
     side.calls.clear();
   }
 
-  #other(side: Side): Side {
-    return side === this.client ? this.server : this.client;
-  }
-
   other(side: Side): Side {
-    return this.#other(side);
+    return side === this.client ? this.server : this.client;
   }
 }

@@ -13,7 +13,7 @@ const resendMs = 200;
  */
 class Link {
   blocked = false;
-  /** Counts the times that it was blocked. */
+  /** Counts how often the link has been blocked, to tell one outage from the next. */
   blocks = 0;
   delayMs = 0;
   readonly held: Crossing[] = [];
@@ -26,7 +26,7 @@ export class Links {
   readonly #links = new Map<string, Link>();
   readonly #baseMs: number;
   readonly #jitterMs: number;
-  readonly #onBlocked: ((from: Machine, to: Machine, still: () => boolean) => void)[] = [];
+  readonly #onBlocked: ((from: Machine, to: Machine, isStillBlocked: () => boolean) => void)[] = [];
 
   constructor(world: World) {
     this.#world = world;
@@ -35,7 +35,7 @@ export class Links {
     this.#jitterMs = this.#random.between(0.02, 1);
   }
 
-  onBlocked(listener: (from: Machine, to: Machine, still: () => boolean) => void): void {
+  onBlocked(listener: (from: Machine, to: Machine, isStillBlocked: () => boolean) => void): void {
     this.#onBlocked.push(listener);
   }
 

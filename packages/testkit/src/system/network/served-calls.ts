@@ -81,7 +81,7 @@ async function sendAll(
   }
 }
 
-/** A method as the server decodes and encodes it. */
+/** The server's encoder and decoder for a method. */
 export function serverCodec(method: Method<unknown, unknown>) {
   return {
     encode: (message: unknown) => method.responsePieces?.(message) ?? [method.responseSerialize(message)],

@@ -13,7 +13,7 @@ import type { Connection } from "./connection.js";
 
 export interface ChannelOptions extends ConnectOptions {
   readonly process: SimulatedProcess;
-  /** Begins a connection to the address. */
+  /** Opens a connection to the address. */
   readonly dial: () => Connection;
   /** Announces a call to the server; its frames follow. */
   readonly announce: (
@@ -67,7 +67,7 @@ export class SimulatedChannel implements Channel {
     let wake: () => void = () => undefined;
     call.onMessage((message) => {
       messages.push(message);
-      // One at a time: a slow consumer holds the sender back.
+      // Receive one message at a time, so that a slow consumer causes backpressure.
       call.pause();
       wake();
     });
@@ -137,12 +137,12 @@ export class SimulatedChannel implements Channel {
       );
       call.onGone(cancelTimer);
     }
-    if (signal) heed(signal, call);
+    if (signal) cancelOnAbort(signal, call);
     return call;
   }
 }
 
-function heed(signal: CancelSignal, call: { cancel(): void; onGone(listener: () => void): void }): void {
+function cancelOnAbort(signal: CancelSignal, call: { cancel(): void; onGone(listener: () => void): void }): void {
   const cancel = (): void => call.cancel();
   if (signal.aborted) queueMicrotask(cancel);
   signal.addEventListener("abort", cancel, { once: true });

@@ -45,7 +45,7 @@ export class SimulatedNetwork {
     this.#random = world.random.fork();
     this.links = new Links(world);
     this.#windowBytes = this.#random.pick([2 ** 20, 2 ** 20, 64 * 1024, 4 * 1024]);
-    this.links.onBlocked((from, to, still) => this.#breakWhenSilent(from, to, still));
+    this.links.onBlocked((from, to, isStillBlocked) => this.#breakWhenSilent(from, to, isStillBlocked));
   }
 
   addMachine(machine: Machine): void {
@@ -197,7 +197,7 @@ export class SimulatedNetwork {
       for (const side of [connection.client, connection.server]) {
         if (side.process !== process) continue;
         const other = connection.other(side);
-        if (!power) connection.tellOfEnd(side, "the connection was lost");
+        if (!power) connection.notifyClosed(side, "the connection was lost");
         connection.vanish(side);
         if (power) {
           this.#breakSoon(connection, other, this.#random.between(silenceMs.min, silenceMs.max));
@@ -207,23 +207,23 @@ export class SimulatedNetwork {
     }
   }
 
-  #breakWhenSilent(from: Machine, to: Machine, still: () => boolean): void {
+  #breakWhenSilent(from: Machine, to: Machine, isStillBlocked: () => boolean): void {
     this.#world.after(silenceMs.min, () => {
-      if (!still()) return;
+      if (!isStillBlocked()) return;
       for (const connection of this.#connections) {
         const { client, server } = connection;
         const machines = [client.machine, server.machine];
         if (!machines.includes(from) || !machines.includes(to)) continue;
         for (const side of [client, server]) {
-          this.#breakSoon(connection, side, this.#random.between(0, silenceMs.max - silenceMs.min), still);
+          this.#breakSoon(connection, side, this.#random.between(0, silenceMs.max - silenceMs.min), isStillBlocked);
         }
       }
     });
   }
 
-  #breakSoon(connection: Connection, side: Side, delayMs: number, still: () => boolean = () => true): void {
+  #breakSoon(connection: Connection, side: Side, delayMs: number, isStillBlocked: () => boolean = () => true): void {
     const run = (): void => {
-      if (still()) this.#drop(connection, side, "the connection was lost");
+      if (isStillBlocked()) this.#drop(connection, side, "the connection was lost");
     };
     this.#world.after(delayMs, run, side.process);
   }

@@ -8,7 +8,7 @@ interface Timed {
   readonly forMs: number;
 }
 
-/** DataNodes by index; -1 is the SuperNode. */
+/** A fault of one server: a DataNode's index, or -1 for the SuperNode. */
 interface OnServer extends Timed {
   readonly server: number;
 }
@@ -26,7 +26,7 @@ export type Fault =
   | (OnServer & { readonly kind: "slow"; readonly delayMs: number })
   /** The wall clock jumps. */
   | (OnServer & { readonly kind: "clock"; readonly byMs: number })
-  /** Its disk takes long to make things durable. */
+  /** Each fsync is slow. */
   | (OnServer & { readonly kind: "slow disk"; readonly syncMs: number })
   /** An fsync fails, and the process ends. */
   | (OnServer & { readonly kind: "failed fsync" })
@@ -39,7 +39,7 @@ export type Fault =
   | (Timed & { readonly kind: "partition"; readonly servers: readonly number[] })
   /** Blocks either the machine's outgoing or its incoming traffic. */
   | (OnServer & { readonly kind: "one-way"; readonly lost: "sent" | "received"; readonly peers: readonly number[] })
-  /** Connections break, and what is on them is lost. */
+  /** Connections break, and data in flight is lost. */
   | (Timed & { readonly kind: "broken connections"; readonly count: number })
   /** A client dies in the middle of an operation, and a new one replaces it. */
   | (Timed & { readonly kind: "client dies"; readonly client: number })
@@ -47,7 +47,7 @@ export type Fault =
 
 /** Layout changes by operators, and faults that trigger automatic ones. */
 export type Change =
-  /** A new machine joins, and gets its share. */
+  /** A new machine joins and receives its share of the partitions. */
   | (Timed & { readonly kind: "add node" })
   /** The node is drained, and later made active again. */
   | (OnServer & { readonly kind: "drain" })
@@ -76,7 +76,7 @@ export interface FaultRanges {
   /** The largest R. With R = N, every quorum needs all votes, so a damaged record cannot be tolerated. */
   readonly maxRead: number;
   readonly troubleMs: number;
-  /** Leases are short, so clocks must not jump far. */
+  /** If set, leases are short, so clocks must not jump far. */
   readonly hasty: boolean;
 }
 
@@ -111,18 +111,11 @@ const allKinds = Object.keys(weights).filter((kind): kind is DrawnKind => kind i
 const losses: ReadonlySet<FaultKind> = new Set(["bit flips", "lost disk", "old disk"]);
 
 /** Faults that end a process abruptly or alter its disk. */
-const forgetting: ReadonlySet<FaultKind> = new Set([
-  "kill",
-  "power",
-  "failed fsync",
-  "full disk",
-  "blackout",
-  ...losses,
-]);
+const crashes: ReadonlySet<FaultKind> = new Set(["kill", "power", "failed fsync", "full disk", "blackout", ...losses]);
 
 /** Whether the fault can make a DataNode lose data that it has acknowledged. */
-export function makesForget(fault: Fault): boolean {
-  return forgetting.has(fault.kind) && !("server" in fault && fault.server === -1);
+export function losesUnsyncedData(fault: Fault): boolean {
+  return crashes.has(fault.kind) && !("server" in fault && fault.server === -1);
 }
 
 const durationsMs: readonly (readonly [number, number])[] = [
@@ -168,7 +161,9 @@ export function withSchemes(
   return [...changes, ...faults].sort((a, b) => a.atMs - b.atMs);
 }
 
-/** Each run uses only a few kinds, so that some runs are calm and others repeat one fault often. */
+/**
+ * Draws a run's faults. Each run uses only a few kinds, so that some runs are calm and others repeat one fault often.
+ */
 export function drawFaults(random: Prng, ranges: FaultRanges): readonly Fault[] {
   const count = random.pick([0, 2, 4, 8, 12]);
   const mayDamage = ranges.minWrite > 1 && ranges.maxRead < ranges.replicas;

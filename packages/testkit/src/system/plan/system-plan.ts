@@ -2,14 +2,14 @@
 import type { DurabilityClass } from "@quorumfs/client";
 import type { QuorumSettings } from "@quorumfs/core";
 import { Prng } from "../../simulation/prng.js";
-import { drawFaults, type Fault, makesForget, withResizes, withSchemes } from "./faults.js";
+import { drawFaults, type Fault, losesUnsyncedData, withResizes, withSchemes } from "./faults.js";
 
 export interface PlannedBucket extends QuorumSettings {
   readonly name: string;
   readonly durability: DurabilityClass;
 }
 
-/** If set, the clients use an extra, versioned bucket instead, which has the same quorums as the first. */
+/** Makes the clients use an extra, versioned bucket, which has the same quorums as the first bucket. */
 export interface PlannedVersions {
   readonly files: number;
   /** When versioning is enabled, suspended, enabled again, and so on. Empty: it is enabled from the start. */
@@ -18,9 +18,9 @@ export interface PlannedVersions {
 
 export interface SystemPlan {
   readonly seed: number;
-  /** DataNodes at the start. */
+  /** The initial number of DataNodes. */
   readonly nodes: number;
-  /** 1024 as in production, or fewer: the count dominates the cost of a run but hardly affects what it finds. */
+  /** 1024 as in production, or fewer. The count dominates the cost of a run, but hardly affects which bugs it finds. */
   readonly partitions: number;
   readonly buckets: readonly PlannedBucket[];
   readonly clients: number;
@@ -84,14 +84,14 @@ export function drawSystemPlan(seed: number): SystemPlan {
     operations,
     filesPerBucket: 2 + random.below(4),
     largeShare: random.pick([0, 0.05, 0.1, 0.2]),
-    // Either fast, or paced so that the workload lasts as long as the faults.
+    // Clients either run fast, or are paced so that the workload lasts as long as the faults.
     thinkMs: random.chance(0.3) ? 30 : (3 * troubleMs) / operations,
     troubleMs,
     hasty,
     faults: drawFaults(random, { nodes: count, replicas, minWrite, maxRead, troubleMs, hasty }),
   };
-  // A node that crashes forgets what is not on its disk yet, so a `memory` bucket guarantees nothing then.
-  const mayBeInMemory = !plan.faults.some(makesForget);
+  // A crash loses unsynced writes, so a `memory` bucket is used only in runs without crashes.
+  const mayBeInMemory = !plan.faults.some(losesUnsyncedData);
   const plain: SystemPlan = {
     ...plan,
     buckets: buckets.map((bucket) => ({

@@ -21,13 +21,13 @@ export class Rows {
     return this.#values.get(textOf(key));
   }
 
-  /** @param value kept as it is; undefined removes the key */
+  /** @param value stored without copying; undefined removes the key */
   set(key: string, value: Buffer | undefined): void {
     const known = this.#values.has(key);
     if (value === undefined) {
       if (!known) return;
       this.#values.delete(key);
-      this.#keys.splice(this.#from(key), 1);
+      this.#keys.splice(this.#lowerBound(key), 1);
       this.#changes += 1;
       return;
     }
@@ -35,21 +35,21 @@ export class Rows {
     if (known) return;
     const last = this.#keys.at(-1);
     if (last === undefined || last < key) this.#keys.push(key);
-    else this.#keys.splice(this.#from(key), 0, key);
+    else this.#keys.splice(this.#lowerBound(key), 0, key);
     this.#changes += 1;
   }
 
   *range({ start, end, reverse = false }: TableRange): Generator<{ readonly key: Buffer; readonly value: Buffer }> {
     const [low, high] = [textOf(start), end && textOf(end)];
     let changes = this.#changes;
-    let index = reverse ? (high === undefined ? this.#keys.length : this.#from(high)) - 1 : this.#from(low);
+    let index = reverse ? (high === undefined ? this.#keys.length : this.#lowerBound(high)) - 1 : this.#lowerBound(low);
     for (;;) {
       const key = this.#keys[index];
       if (key === undefined || (reverse ? key < low : high !== undefined && key >= high)) return;
       yield { key: Buffer.from(key, "latin1"), value: Buffer.from(this.#values.get(key) ?? []) };
       if (changes !== this.#changes) {
         changes = this.#changes;
-        index = this.#from(key) - (reverse ? 1 : this.#values.has(key) ? -1 : 0);
+        index = this.#lowerBound(key) - (reverse ? 1 : this.#values.has(key) ? -1 : 0);
       } else index += reverse ? -1 : 1;
     }
   }
@@ -67,7 +67,7 @@ export class Rows {
   }
 
   /** The index of the first key that is not less than `key`. */
-  #from(key: string): number {
+  #lowerBound(key: string): number {
     let low = 0;
     let high = this.#keys.length;
     while (low < high) {

@@ -52,7 +52,7 @@ export class SimulatedContentFiles implements ContentFiles {
         const place = `${String(volume.published).padStart(6, "0")}/${name}`;
         const content = Buffer.concat(parts);
         this.#publishing.set(place, content);
-        await this.#takes(volume.nextSyncMs());
+        await this.#sleep(volume.nextSyncMs());
         this.#publishing.delete(place);
         if (volume.failsNext || this.#failed) {
           volume.failsNext = false;
@@ -110,10 +110,10 @@ export class SimulatedContentFiles implements ContentFiles {
   }
 
   #access(): Promise<void> {
-    return this.#takes(this.#volume.random.between(accessMs.min, accessMs.max));
+    return this.#sleep(this.#volume.random.between(accessMs.min, accessMs.max));
   }
 
-  #takes(delayMs: number): Promise<void> {
+  #sleep(delayMs: number): Promise<void> {
     return new Promise((resolve) => void this.#process.world.after(delayMs, resolve, this.#process));
   }
 

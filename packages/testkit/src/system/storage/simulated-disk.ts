@@ -23,7 +23,7 @@ interface Group {
 export class SimulatedDisk implements Disk {
   readonly #volume: Volume;
   readonly #process: SimulatedProcess;
-  readonly #showsEarly: boolean;
+  readonly #readsSeeUnsynced: boolean;
   readonly #tables = new Map<string, SimulatedTable>();
   #gathering: Group | undefined;
   #syncing: Group | undefined;
@@ -35,7 +35,7 @@ export class SimulatedDisk implements Disk {
     const { volume, process } = options;
     this.#volume = volume;
     this.#process = process;
-    this.#showsEarly = volume.random.chance(0.5);
+    this.#readsSeeUnsynced = volume.random.chance(0.5);
     process.onDeath(() => this.#crash());
   }
 
@@ -46,7 +46,7 @@ export class SimulatedDisk implements Disk {
   table(name: string): SimulatedTable {
     let table = this.#tables.get(name);
     if (!table) {
-      // Values are shared with the volume, so that a bit that flips there is seen here.
+      // Values are shared with the volume, so that bit flips in the volume are visible here.
       table = new SimulatedTable(name, this.#volume.rows(name).clone());
       this.#tables.set(name, table);
     }
@@ -64,7 +64,7 @@ export class SimulatedDisk implements Disk {
       key: textOf(key),
       value: value === undefined ? undefined : Buffer.from(value),
     }));
-    if (this.#showsEarly) this.#show(written);
+    if (this.#readsSeeUnsynced) this.#makeVisible(written);
     this.#gathering ??= newGroup();
     const group = this.#gathering;
     group.commits.push(written);
@@ -82,7 +82,7 @@ export class SimulatedDisk implements Disk {
     await new Promise<void>((resolve) => this.#onIdle.push(resolve));
   }
 
-  #show(writes: readonly RowWrite[]): void {
+  #makeVisible(writes: readonly RowWrite[]): void {
     for (const { table, key, value } of writes) this.table(table).rows.set(key, value);
   }
 
@@ -97,7 +97,7 @@ export class SimulatedDisk implements Disk {
     this.#syncing = group;
     const { world } = this.#process;
     const volume = this.#volume;
-    if (volume.lies) {
+    if (volume.fakesSync) {
       const commits = group.commits;
       world.after(volume.random.between(500, 5000), () => this.#makeDurable(commits), this.#process);
     }
@@ -112,8 +112,8 @@ export class SimulatedDisk implements Disk {
       return;
     }
     this.#syncing = undefined;
-    if (!volume.lies) this.#makeDurable(group.commits);
-    if (!this.#showsEarly) for (const writes of group.commits) this.#show(writes);
+    if (!volume.fakesSync) this.#makeDurable(group.commits);
+    if (!this.#readsSeeUnsynced) for (const writes of group.commits) this.#makeVisible(writes);
     group.resolve();
     this.#syncNext();
   }
@@ -125,7 +125,7 @@ export class SimulatedDisk implements Disk {
 
   /** Fails a group, leaving an unknown part of it on disk. */
   #fail(group: Group): void {
-    this.#keepSomeOf(group);
+    this.#persistPrefixOf(group);
     this.#failure = new QuorumError({
       code: "unavailable",
       message: "the disk refused a write (EIO); the process acknowledges nothing more until it is restarted",
@@ -137,10 +137,10 @@ export class SimulatedDisk implements Disk {
   }
 
   #crash(): void {
-    if (this.#syncing && !this.#volume.lies) this.#keepSomeOf(this.#syncing);
+    if (this.#syncing && !this.#volume.fakesSync) this.#persistPrefixOf(this.#syncing);
   }
 
-  #keepSomeOf({ commits }: Group): void {
+  #persistPrefixOf({ commits }: Group): void {
     const kept = this.#volume.random.below(commits.length + 1);
     if (kept > 0) this.#makeDurable(commits.slice(0, kept));
   }

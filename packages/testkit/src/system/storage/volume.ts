@@ -15,7 +15,7 @@ export class Volume {
   tables = new Map<string, Rows>();
   commits = 0;
   files = new Map<string, Buffer>();
-  /** Removed files, which may reappear after a crash. */
+  /** Removed files, which a crash may bring back. */
   removed: { readonly place: string; readonly bytes: Buffer; readonly atMs: number }[] = [];
   published = 0;
   totalBytes = 2 ** 30;
@@ -23,10 +23,10 @@ export class Volume {
   syncMs = { min: 0.05, max: 2 };
   /** Rejects every write that needs space. */
   isFull = false;
-  /** The next fsync fails, and with it the process. */
+  /** Makes the next fsync fail, which ends the process. */
   failsNext = false;
   /** Reports writes as durable long before they are. Tests use this to show that a broken disk is detected. */
-  lies = false;
+  fakesSync = false;
   /** The rows in which bits were flipped. */
   readonly flips: { readonly table: string; readonly key: string }[] = [];
 
@@ -62,7 +62,7 @@ export class Volume {
     return { freeBytes, totalBytes: this.totalBytes };
   }
 
-  /** A copy of what is on it, to be put back later. */
+  /** Copies the volume's contents, for a later `restore`. */
   snapshot(): VolumeSnapshot {
     const tables = new Map([...this.tables].map(([name, rows]) => [name, rows.clone()]));
     return { tables, commits: this.commits, files: new Map(this.files), published: this.published };
@@ -81,7 +81,7 @@ export class Volume {
     this.restore({ tables: new Map(), commits: 0, files: new Map(), published: 0 });
   }
 
-  /** Sets the store aside, as a DataNode does with a refused one. Content files stay. */
+  /** Sets the store aside, as a DataNode does when the cluster rejects it. Content files are kept. */
   setAside(): void {
     this.tables = new Map();
     this.commits = 0;

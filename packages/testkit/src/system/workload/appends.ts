@@ -14,7 +14,7 @@ export function nameOfEtag(contents: Contents, etag: string): string {
 
 const unread = "etag ";
 
-// The search covers up to this many consecutive appends with unknown outcomes and unread results. More are very rare.
+// The longest run of unobserved appends that the search tries. Longer runs are very rare.
 const unreadInARowMax = 3;
 
 /** @param operations with contents named by {@link nameOfEtag} */
@@ -26,7 +26,7 @@ export function asWrites(history: {
   const { appends, contents } = history;
   const operations = history.operations.map((operation) => renamed(operation, contents));
   const names = namesByFile(operations, appends, contents);
-  if (guess(operations, { names, appends, contents })) return asWrites({ operations, appends, contents });
+  if (resolveEtags(operations, { names, appends, contents })) return asWrites({ operations, appends, contents });
   return [...operations, ...appends.map((append) => asWrite(append, names.get(append.file) ?? new Set(), contents))];
 }
 
@@ -81,7 +81,7 @@ function namesByFile(
 }
 
 /** Identifies unknown etags by applying possible appends to known contents. @returns whether any was identified */
-function guess(
+function resolveEtags(
   operations: readonly Operation[],
   { names, appends, contents }: { names: Map<string, Set<string>>; appends: readonly Append[]; contents: Contents },
 ): boolean {
@@ -95,7 +95,7 @@ function guess(
       want(file, outcome.value.slice(unread.length));
   }
   for (const { file, outcome } of appends) if (outcome.kind === "done") want(file, outcome.etag);
-  let helped = false;
+  let resolvedAny = false;
   for (const [file, etags] of wanted) {
     const pieces = appends.filter((append) => append.file === file).map(({ piece }) => piece);
     let longer = [...(names.get(file) ?? []), ...pieces];
@@ -104,9 +104,9 @@ function guess(
         const ids = name.split("+");
         return pieces.filter((piece) => !ids.includes(piece)).map((piece) => contents.append(name, piece));
       });
-      for (const etag of etags) if (contents.nameByEtag(etag) !== undefined && etags.delete(etag)) helped = true;
-      if (helped) break;
+      for (const etag of etags) if (contents.nameByEtag(etag) !== undefined && etags.delete(etag)) resolvedAny = true;
+      if (resolvedAny) break;
     }
   }
-  return helped;
+  return resolvedAny;
 }

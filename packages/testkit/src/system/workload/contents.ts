@@ -22,7 +22,7 @@ export class Contents {
     const line = `${id}|`;
     const piece = Buffer.alloc(Math.max(line.length, size), line);
     this.#pieces.set(id, piece);
-    this.#enter(id, piece);
+    this.#register(id, piece);
     return piece;
   }
 
@@ -54,7 +54,7 @@ export class Contents {
       at += piece.length;
     }
     const name = ids.join("+");
-    if (!this.#etags.has(name)) this.#enter(name, bytes);
+    if (!this.#etags.has(name)) this.#register(name, bytes);
     return name === "" ? undefined : name;
   }
 
@@ -62,12 +62,12 @@ export class Contents {
   append(name: string, id: string): string {
     const longer = `${name}+${id}`;
     if (!this.#etags.has(longer)) {
-      this.#enter(longer, Buffer.concat(longer.split("+").map((one) => this.#pieces.get(one) ?? Buffer.alloc(0))));
+      this.#register(longer, Buffer.concat(longer.split("+").map((one) => this.#pieces.get(one) ?? Buffer.alloc(0))));
     }
     return longer;
   }
 
-  #enter(name: string, content: Buffer): void {
+  #register(name: string, content: Buffer): void {
     const etag = hash("sha256", content);
     this.#etags.set(name, etag);
     this.#nameByEtag.set(etag, name);

@@ -31,7 +31,7 @@ export interface Append {
   readonly outcome: AppendOutcome;
 }
 
-/** What all clients saw, in virtual time. An operation whose client died stays without an end. */
+/** Records the operations of all clients, in virtual time. An operation never ends if its client dies. */
 export class History {
   readonly #world: World;
   readonly #contents: Contents;

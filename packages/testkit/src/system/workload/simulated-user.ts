@@ -76,8 +76,11 @@ export class SimulatedUser {
     }
   }
 
-  /** Reads a file until that succeeds. @throws QuorumError when it has failed for `timeoutMs` */
-  async readAtLast(name: string, timeoutMs: number): Promise<void> {
+  /**
+   * Reads a file, retrying until the read succeeds.
+   * @throws Error if it still fails after `timeoutMs`
+   */
+  async readWithRetries(name: string, timeoutMs: number): Promise<void> {
     const { world } = this.#options;
     const endMs = world.nowMs + timeoutMs;
     for (;;) {
@@ -89,8 +92,11 @@ export class SimulatedUser {
     }
   }
 
-  /** Writes a file until that succeeds. @throws Error when it has failed for `timeoutMs` */
-  async writeAtLast(name: string, timeoutMs: number): Promise<void> {
+  /**
+   * Writes a file, retrying until the write succeeds.
+   * @throws Error if it still fails after `timeoutMs`
+   */
+  async writeWithRetries(name: string, timeoutMs: number): Promise<void> {
     const { world } = this.#options;
     const endMs = world.nowMs + timeoutMs;
     for (;;) {

@@ -35,7 +35,7 @@ export class VersionedBucket {
     });
   }
 
-  /** Enables and suspends versioning as planned. A switch that a fault prevents is left out. */
+  /** Enables and suspends versioning as planned. A switch that fails because of a fault is skipped. */
   async switchAsPlanned(admin: QuorumFs): Promise<void> {
     const startMs = this.#world.nowMs;
     for (const [index, atMs] of this.#versions.switchesAtMs.entries()) {
@@ -55,7 +55,10 @@ export class VersionedBucket {
     }
   }
 
-  /** Reads all versions until that succeeds. @throws Error when it has failed for `withinMs` */
+  /**
+   * Reads all versions, retrying until that succeeds.
+   * @throws Error if it still fails after `withinMs`
+   */
   async audit(caller: Caller, withinMs: number): Promise<Inventory> {
     const user = this.#userOf(caller);
     const endMs = this.#world.nowMs + withinMs;

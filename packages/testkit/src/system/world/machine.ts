@@ -7,11 +7,11 @@ const wallStartMs = 1_700_000_000_000;
 export class Machine {
   readonly name: string;
   readonly world: World;
-  /** How long a turn of the event loop lasts: what arrives in one is handled together. */
+  /** The duration of one turn of the event loop. Events that arrive within one turn are handled together. */
   readonly turnMs: number;
   /** Whether the machine has power. Without it, connections are not even refused. */
   isOn = true;
-  /** Extra latency of its messages. */
+  /** Extra latency for messages to and from this machine. */
   slowMs = 0;
   #wallSkewMs = 0;
 

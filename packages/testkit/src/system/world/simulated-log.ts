@@ -5,7 +5,7 @@ import type { SimulatedProcess } from "./simulated-process.js";
 const charactersMax = 400;
 
 /** Writes the processes' logs to the readable trace, and counts them by event. */
-export class LogBook {
+export class SimulatedLogs {
   readonly counts = new Map<string, number>();
 
   of(process: SimulatedProcess, fields: LogFields = {}): Log {

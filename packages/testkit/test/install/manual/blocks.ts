@@ -1,4 +1,4 @@
-/** The code blocks of the manual, and the record of which ones a test has claimed. */
+/** Extracts the manual's code blocks, and records which ones a test has claimed. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";

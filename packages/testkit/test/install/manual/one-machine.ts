@@ -17,7 +17,7 @@ export function describeOneMachine(installation: Installation): void {
       cluster = await host(11).serve(inClone(start.text));
     });
 
-    step("README.md", "Bring milk", "put, cat and a verified workload", async (block) => {
+    step("README.md", "Bring milk", "run put, cat and a verified workload", async (block) => {
       const output = await host(11).run(inClone(block.fill({ "--ops 20000": "--ops 300 --files 30" }).text));
       for (const line of ["files/notes.txt", "Bring milk.", "failed operations: 0", "linearizable: yes"]) {
         expect(block.output).toContain(line);
@@ -25,23 +25,23 @@ export function describeOneMachine(installation: Installation): void {
       }
     });
 
-    step("README.md", "quorumfs put backup.tar", "the commands of the shell", async (block) => {
+    step("README.md", "quorumfs put backup.tar", "run the example commands", async (block) => {
       await host(11).run("mkdir site; echo hello > site/index.html; head -c 300000 /dev/urandom > backup.tar");
-      // Otherwise it runs until Ctrl-C.
+      // Without --once, top runs until Ctrl-C.
       await host(11).run(block.fill({ "quorumfs top": "quorumfs top --once" }));
       expect(await host(11).run("quorumfs cat files/log")).toBe("one more line\n");
     });
 
-    step("README.md", 'from "quorumfs";', "the program with the SDK", async ({ text }) => {
+    step("README.md", 'from "quorumfs";', "run the SDK example", async ({ text }) => {
       expect(await host(11).run(inClone("node --input-type=module"), { input: text })).toContain('{"step":1}');
     });
 
-    step("README.md", "startCluster", "the program with a cluster of its own", ({ text }) =>
+    step("README.md", "startCluster", "run the startCluster example", ({ text }) =>
       host(11).run(inClone("node --input-type=module"), { input: text }),
     );
 
     if (isInstalled("aws") && isInstalled("rclone")) {
-      step("README.md", "aws --endpoint-url", "S3 clients", async (block) => {
+      step("README.md", "aws --endpoint-url", "use S3 clients", async (block) => {
         const env = {
           AWS_ACCESS_KEY_ID: await cluster.said(/AWS_ACCESS_KEY_ID=(\S+)/),
           AWS_SECRET_ACCESS_KEY: await cluster.said(/AWS_SECRET_ACCESS_KEY=(\S+)/),
@@ -59,7 +59,7 @@ export function describeOneMachine(installation: Installation): void {
       ["an empty HOME", "HOME="],
       ["a HOME that it cannot enter", "HOME=/home/ada/private"],
     ])(
-      "a uid that belongs to no user, with %s, can upload and download",
+      "a uid without a user account can upload and download with %s",
       async (_title, home) => {
         const stranger = `setpriv --reuid 54321 --regid 54321 --clear-groups env ${home} quorumfs`;
         await host(11).run(`install -d -m 0700 private; ${stranger} put backup.tar files/stranger`);
@@ -68,7 +68,7 @@ export function describeOneMachine(installation: Installation): void {
       timeoutMs,
     );
 
-    (isInstalled("busybox") ? test : test.skip)("quorumfs starts where sh and env are those of BusyBox", async () => {
+    (isInstalled("busybox") ? test : test.skip)("quorumfs starts with BusyBox's sh and env", async () => {
       const busyBox = 'for path in /bin/sh /usr/bin/env; do ln -sf "$(command -v busybox)" $path; done';
       expect(await host(11).run(`${busyBox}; quorumfs cat files/notes.txt`)).toBe("Bring milk.\n");
     });

@@ -10,7 +10,7 @@ export function recoverySteps({ host, step, superNodes, dataNodes }): void {
   const admin = async (script): Promise<string> => (await host(11).run(script)).trim();
   let lost: number[] = [];
 
-  step(page, "--reseed-lost", "lose two machines, and get a SuperNode", async (block) => {
+  step(page, "--reseed-lost", "lose two machines, and reseed a SuperNode", async (block) => {
     const nodes = JSON.parse(await admin("quorumfs node list -o json"));
     lost = nodes.filter(({ address }) => address !== "10.0.0.13:7001").map(({ id }) => id);
     await Promise.all([
@@ -33,7 +33,7 @@ export function recoverySteps({ host, step, superNodes, dataNodes }): void {
     expect(JSON.parse(await admin("cat losses.json")).files).toMatchObject([{ kind: "possibly_old", name: "files/a" }]);
   });
 
-  step(page, "recover finish", "finish", async (block) => {
+  step(page, "recover finish", "finish the recovery", async (block) => {
     expect(await host(11).converse(block, [[/lost files\?/, "y"]])).toContain("The recovery is finished.");
   });
 

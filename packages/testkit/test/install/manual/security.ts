@@ -1,4 +1,4 @@
-/** docs/SECURITY.md, AUDIT.md and ENCRYPTION.md, with servers that are started by hand. */
+/** Tests docs/SECURITY.md, AUDIT.md and ENCRYPTION.md, with servers that are started by hand. */
 import { expect, test } from "@jest/globals";
 import type { Installation } from "../installation.js";
 import { type Job, timeoutMs } from "../shell.js";
@@ -53,7 +53,7 @@ export function describeSecurity(installation: Installation): void {
       timeoutMs,
     );
 
-    step(page, "key create anna", "a key for the console", (block) => host(11).run(block));
+    step(page, "key create anna", "create a key for the console", (block) => host(11).run(block));
 
     step("docs/AUDIT.md", "bucket audit builds", "turn on the audit log", (block) => host(11).run(block));
 
@@ -66,7 +66,7 @@ export function describeSecurity(installation: Installation): void {
       expect(await host(11).run(block)).toContain("as written");
     });
 
-    step("docs/AUDIT.md", "quorumfs audit accept", "accept a gap, of which there is none", async (block) => {
+    step("docs/AUDIT.md", "quorumfs audit accept", "run audit accept on a log without gaps", async (block) => {
       expect(await host(11).run(block)).toContain("nothing to accept");
     });
 
@@ -95,7 +95,7 @@ export function describeSecurity(installation: Installation): void {
     });
 
     step("docs/AUDIT.md", "quorumfs audit accept", "accept that the log of a lost node is missing", async (block) => {
-      // It is refused until the SuperNode has noticed that the node is down.
+      // The removal is refused until the SuperNode has noticed that the node is down.
       await host(11).until("quorumfs node remove 4 --lost --yes");
       await host(11).until("! quorumfs node list | grep 10.0.0.13:7002");
       await host(11).run(block.fill({ "accept 3": "accept 4" }));

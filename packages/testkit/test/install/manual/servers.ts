@@ -1,4 +1,6 @@
-/** `quorumfs-server`: the README's three machines, and docs/OPERATIONS.md with the unit that the package ships. */
+/**
+ * Tests `quorumfs-server`: the README's three machines, and docs/OPERATIONS.md with the unit that the package ships.
+ */
 import { expect, test } from "@jest/globals";
 import { isInstalled } from "../../../../../scripts/test-programs.mjs";
 import type { Installation } from "../installation.js";
@@ -50,7 +52,7 @@ export function describeServers(installation: Installation): void {
       expect(await host(11).until(s3(s3User, request))).toBe("kept\n");
     };
 
-    step("README.md", "quorumfs secret", "three machines, of which the first starts last", async (block) => {
+    step("README.md", "quorumfs secret", "start three machines, with the first one last", async (block) => {
       const [secret, server, login, apply] = block.split(4);
       await admin(secret);
       await copySecret();
@@ -150,14 +152,14 @@ export function describeServers(installation: Installation): void {
     });
 
     step(page, "systemctl restart quorumfs-server", "restart a machine for an upgrade", async (block) => {
-      // The install is left out as in the first step.
+      // Skip the install, as in the first step.
       await change(block.fill({ "npm install --global ./quorumfs-VERSION.tgz": "" }));
       await ready(host(11));
       await expectServing(host(11));
     });
 
     if (isInstalled("nft")) {
-      step(page, "nft add table", "the firewall leaves metrics to Prometheus", async (block) => {
+      step(page, "nft add table", "the firewall lets only Prometheus reach the metrics", async (block) => {
         const health = "curl -fsS --connect-timeout 1 http://10.0.0.11:7101/healthz";
         await host(12).run(health);
         await admin(block);

@@ -1,4 +1,4 @@
-/** The procedures for separate services, with the units that the package ships (see bin/systemctl). */
+/** Tests the procedures for separate services, with the units that the package ships (see bin/systemctl). */
 import { expect } from "@jest/globals";
 import type { Installation } from "../installation.js";
 import { type Block } from "./blocks.js";

@@ -1,4 +1,4 @@
-/** The installation by hand in docs/OPERATIONS.md, then docs/SUPERNODES.md, and then docs/RECOVERY.md. */
+/** Tests the manual installation in docs/OPERATIONS.md, then docs/SUPERNODES.md, and then docs/RECOVERY.md. */
 import { expect, test } from "@jest/globals";
 import type { Installation } from "../installation.js";
 import { type Job, timeoutMs } from "../shell.js";
@@ -32,23 +32,23 @@ export function describeSuperNodes(installation: Installation): void {
       await admin("quorumfs wait --in-sync; echo kept | quorumfs put - files/a");
     });
 
-    step(page, "quorumfs supernode token", "go from one to three", async (block) => {
+    step(page, "quorumfs supernode token", "grow from one SuperNode to three", async (block) => {
       const [makeToken, second, third] = block.split(3);
       const token = { [placeholder]: await admin(makeToken.text) };
       superNodes.set(12, await host(12).serve(second.fill(token)));
       superNodes.set(13, await host(13).serve(third.fill(token)));
     });
 
-    step(page, "quorumfs supernode list", "list them", async (block) => {
+    step(page, "quorumfs supernode list", "list the SuperNodes", async (block) => {
       await host(11).until("quorumfs supernode list 2>&1 | grep '3 of 3'");
       const { stdout, stderr } = await host(11).attempt(block);
-      // Any of them may lead: on a busy machine, the first one can lose its term.
+      // Any SuperNode may be the leader, because on a busy machine the first one can lose its term.
       const withoutLeader = (list: string): string => list.trim().replace("leader", "voter ");
       expect(stdout).toMatch(/ leader +up$/m);
       expect(withoutLeader(stdout + stderr)).toBe(withoutLeader(block.output));
     });
 
-    step(page, "quorumfs supernode replace", "replace one at another address", async (block) => {
+    step(page, "quorumfs supernode replace", "replace a SuperNode by one at another address", async (block) => {
       const [start, replace] = block.split(2);
       const token = { [placeholder]: await admin("quorumfs supernode token") };
       superNodes.set(14, await host(14).serve(start.fill(token)));

@@ -1,4 +1,4 @@
-// The same by require(), and beside it by import: one process has one copy of every class.
+// Like sdk.mjs, but with require(). It also checks that require() and import load the same copy of each class.
 const { connect, QuorumError } = require("quorumfs");
 
 async function main() {

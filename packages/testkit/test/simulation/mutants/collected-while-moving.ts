@@ -1,10 +1,10 @@
 import type { HistoryPlan } from "../../../src/index.js";
 import { Prng } from "../../../src/simulation/prng.js";
-import { clientAt, cutOff, laidOut, newGroup, oldGroup, someOf } from "./laid-out.js";
+import { clientAt, cutOff, scriptedPlan, newGroup, oldGroup, someOf } from "./scripted-plan.js";
 
 /**
  * A file is deleted during a move, and its tombstone is collected. One node of the new group has already taken over the
- * file and misses both. Once the others have erased the tombstone, the file reappears.
+ * file, and misses both the delete and the collection. Once the others have erased the tombstone, the file reappears.
  */
 export function collectedWhileMoving(seed: number): HistoryPlan {
   const random = new Prng(seed);
@@ -13,7 +13,7 @@ export function collectedWhileMoving(seed: number): HistoryPlan {
   const deletesAtMs = movesAtMs + random.between(30, 60);
   const collectsAtMs = deletesAtMs + random.between(10, 40);
   const seenAtMs = collectsAtMs + random.between(20, 60);
-  return laidOut(random, {
+  return scriptedPlan(random, {
     seed,
     clients: [
       clientAt(0, "put", [0]),

@@ -1,8 +1,8 @@
 import type { HistoryPlan } from "../../../src/index.js";
 import { Prng } from "../../../src/simulation/prng.js";
-import { clientAt, cutOff, laidOut, superNode } from "./laid-out.js";
+import { clientAt, cutOff, scriptedPlan, superNode } from "./scripted-plan.js";
 
-/** The first write has finished by then, even on slow disks. */
+/** The first write has finished by this time, even on slow disks. */
 const movesAtMs = 140;
 const endMs = 700;
 
@@ -15,7 +15,7 @@ export function forgottenLayout(seed: number): HistoryPlan {
   const random = new Prng(seed);
   const crashesAtMs = movesAtMs + random.between(12, 35);
   const writesAtMs = movesAtMs + random.between(130, 170);
-  return laidOut(random, {
+  return scriptedPlan(random, {
     seed,
     nodes: 4,
     coordinators: 4,

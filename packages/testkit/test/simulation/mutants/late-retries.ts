@@ -1,6 +1,6 @@
 import type { HistoryPlan } from "../../../src/index.js";
 import { Prng } from "../../../src/simulation/prng.js";
-import { clientAt, laidOut, newGroup, oldGroup } from "./laid-out.js";
+import { clientAt, scriptedPlan, newGroup, oldGroup } from "./scripted-plan.js";
 
 /**
  * A write is applied, but its coordinator pauses before replying. The file is read and deleted, its tombstone is
@@ -15,7 +15,7 @@ export function lateRetries(seed: number): HistoryPlan {
   const collectsAtMs = deletesAtMs + random.between(20, 40);
   const movesAtMs = collectsAtMs + random.between(20, 40);
   const retriesAtMs = movesAtMs + random.between(40, 80);
-  return laidOut(random, {
+  return scriptedPlan(random, {
     seed,
     clients: [
       clientAt(0, "put", [first, random.pick(newGroup)], retriesAtMs),

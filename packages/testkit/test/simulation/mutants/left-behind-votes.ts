@@ -6,9 +6,9 @@
 import type { HistoryPlan } from "../../../src/index.js";
 import type { PlannedClient, PlannedFault } from "../../../src/simulation/plan.js";
 import { Prng } from "../../../src/simulation/prng.js";
-import { clientAt, cutOff, laidOut, newGroup, nodes } from "./laid-out.js";
+import { clientAt, cutOff, scriptedPlan, newGroup, nodes } from "./scripted-plan.js";
 
-// Each step is over when the next one begins.
+// Each step finishes before the next one begins.
 const halfRoundAtMs = 30;
 const movesAtMs = 60;
 /** By then the joining nodes have given up waiting for node 2 and have taken over from the others. */
@@ -16,10 +16,10 @@ const takenOverAtMs = 100;
 /** In plans with `stayJoint`, the layout remains joint until then. */
 const jointUntilMs = 140;
 
-/** Node 2 stays in the group and brings the vote along. */
-export function voteOfOneWhoStays(seed: number): HistoryPlan {
+/** Node 2 stays in the group and keeps its vote. */
+export function voteOfRemainingNode(seed: number): HistoryPlan {
   const random = new Prng(seed);
-  return laidOut(random, {
+  return scriptedPlan(random, {
     seed,
     clients: writeBeforeAndAfter(random, { movedAtMs: takenOverAtMs + 15, writer: random.pick([3, 4]) }),
     faults: leaveVoteBehind(random, [2, 3, 4]),
@@ -29,7 +29,7 @@ export function voteOfOneWhoStays(seed: number): HistoryPlan {
 /** All replicas move. Node 3 has taken over, and catches up from node 2 while the layout is joint. */
 export function voteThatIsReplayed(seed: number): HistoryPlan {
   const random = new Prng(seed);
-  return laidOut(random, {
+  return scriptedPlan(random, {
     seed,
     clients: writeBeforeAndAfter(random, { movedAtMs: jointUntilMs + 20, writer: random.pick([4, 5]) }),
     faults: [
@@ -48,7 +48,7 @@ export function voteThatIsWrittenBack(seed: number): HistoryPlan {
   const random = new Prng(seed);
   const asksAtMs = takenOverAtMs + random.between(0, 10);
   const answeredAtMs = asksAtMs + random.between(4, 7);
-  return laidOut(random, {
+  return scriptedPlan(random, {
     seed,
     clients: [
       ...writeBeforeAndAfter(random, { movedAtMs: jointUntilMs + 20, writer: random.pick([4, 5]) }),
@@ -63,7 +63,7 @@ export function voteThatIsWrittenBack(seed: number): HistoryPlan {
   });
 }
 
-/** The file is written, overwritten by the new group, and read. */
+/** Clients that write the file, overwrite it through the new group, and read it. */
 function writeBeforeAndAfter(random: Prng, options: { movedAtMs: number; writer: number }): readonly PlannedClient[] {
   const { movedAtMs, writer } = options;
   return [

@@ -1,10 +1,10 @@
 import type { HistoryPlan } from "../../../src/index.js";
 import { Prng } from "../../../src/simulation/prng.js";
-import { clientAt, cutOff, laidOut, newGroup, oldGroup, someOf } from "./laid-out.js";
+import { clientAt, cutOff, scriptedPlan, newGroup, oldGroup, someOf } from "./scripted-plan.js";
 
 /**
- * A dead round has left one vote, at a high ballot, in the old group. Only one node of the new group can reach its
- * holder. If that node copied the vote, the others could choose a value at a lower ballot, which the vote would
+ * An abandoned round has left one vote, at a high ballot, in the old group. Only one node of the new group can reach
+ * its holder. If that node copied the vote, the others could choose a value at a lower ballot, which the vote would
  * override.
  */
 export function loneVotes(seed: number): HistoryPlan {
@@ -14,7 +14,7 @@ export function loneVotes(seed: number): HistoryPlan {
   const movesAtMs = random.between(50, 80);
   // By then the move has usually finished.
   const writesAtMs = movesAtMs + random.between(50, 100);
-  return laidOut(random, {
+  return scriptedPlan(random, {
     seed,
     clients: [
       clientAt(0, "put", [0]),

@@ -17,9 +17,9 @@ import {
 } from "../../../src/index.js";
 import { collectedWhileMoving } from "./collected-while-moving.js";
 import { forgottenLayout } from "./forgotten-layout.js";
-import { lateNews } from "./late-news.js";
+import { lateLayout } from "./late-layout.js";
 import { lateRetries } from "./late-retries.js";
-import { voteOfOneWhoStays, voteThatIsReplayed, voteThatIsWrittenBack } from "./left-behind-votes.js";
+import { voteOfRemainingNode, voteThatIsReplayed, voteThatIsWrittenBack } from "./left-behind-votes.js";
 import { loneVotes } from "./lone-votes.js";
 import { promiseOfTheOldGroup } from "./promise-of-the-old-group.js";
 
@@ -53,7 +53,7 @@ export function drawn(quorum: string, overrides: PlanProfile = {}): (seed: numbe
 }
 
 const register = "core/src/register";
-const { fleeting, collecting, crashing, duelling, retrying, forgetting, decaying } = planProfiles;
+const { lossy, collecting, crashing, duelling, retrying, overflowingRing, corrupting } = planProfiles;
 /** Evicts marks quickly, so that short histories suffice. The protocol must be correct with any ring size. */
 export const shortRing: Patch = {
   file: `${register}/value.ts`,
@@ -69,18 +69,19 @@ const promiseByR: readonly Patch[] = [
   },
 ];
 
-const { moving, sweeping, failing, ignorant, escalating } = movingProfiles;
+const { moving, movingWithCollections, movingWithCrashes, movingWithStaleLayouts, movingWithRisingBallots } =
+  movingProfiles;
 const transferVoters = "return { groups: [{ ...from, write: 0 }, to], members: joint.members };";
 const layout = "core/src/layout/layout.ts";
 
 /** The hand-written plans by name. All of them pass with every rule in place. */
-export const laidOutPlans = {
-  lateNews,
+export const scriptedPlans = {
+  lateLayout,
   loneVotes,
   lateRetries,
   collectedWhileMoving,
   promiseOfTheOldGroup,
-  voteOfOneWhoStays,
+  voteOfRemainingNode,
   voteThatIsReplayed,
   voteThatIsWrittenBack,
   forgottenLayout,
@@ -154,7 +155,7 @@ export const mutants: readonly Mutant[] = [
         replace: "accept({ register: undefined, floor: 0, committed: zeroBallot, counterBase }, request)",
       },
     ],
-    plan: drawn("3/2/2", decaying),
+    plan: drawn("3/2/2", corrupting),
     seedsMax: 30_000,
   },
   {
@@ -167,7 +168,7 @@ export const mutants: readonly Mutant[] = [
       },
     ],
     plan: drawn("3/2/2", {
-      ...decaying,
+      ...corrupting,
       kinds: { put: 3, delete: 0, read: 1, stat: 0 },
       conditions: { none: 1, absent: 0, version: 0, etag: 0 },
       operationsPerClient: [1, 2],
@@ -187,7 +188,7 @@ export const mutants: readonly Mutant[] = [
           'if (ceiling === undefined) return { reply: corrupt }; if (request.kind === "prepare") return prepare({ register: undefined, floor: ceiling, committed: zeroBallot }, request.ballot); if (request.kind !== "accept") return { reply: corrupt };',
       },
     ],
-    plan: drawn("3/2/2", decaying),
+    plan: drawn("3/2/2", corrupting),
     seedsMax: 30_000,
   },
   {
@@ -200,13 +201,13 @@ export const mutants: readonly Mutant[] = [
           '      case "corrupt": if (this.#phase === "prepare") { this.#tally.aye(from); return this.#tally.result === "won" ? this.#decide() : []; }\n',
       },
     ],
-    plan: drawn("3/2/2", decaying),
+    plan: drawn("3/2/2", corrupting),
     seedsMax: 30_000,
   },
   {
     rule: "ceiling: promises raise it as well as votes",
     options: { replicaRules: { ...replicaRules, ceilingCoversPromises: false } },
-    plan: drawn("3/2/2", decaying),
+    plan: drawn("3/2/2", corrupting),
     seedsMax: 30_000,
   },
   {
@@ -329,7 +330,7 @@ export const mutants: readonly Mutant[] = [
       },
     ],
     plan: drawn("3/2/2", {
-      ...fleeting,
+      ...lossy,
       clients: [3, 5],
       operationsPerClient: [1, 2],
       loss: 0.4,
@@ -496,7 +497,7 @@ export const mutants: readonly Mutant[] = [
         replace: "if (!kept || this.#highestCounter > kept.next.counter) return this.#prepare();",
       },
     ],
-    plan: drawn("3/2/2", forgetting),
+    plan: drawn("3/2/2", overflowingRing),
     seedsMax: 30_000,
   },
   {
@@ -574,7 +575,7 @@ export const mutants: readonly Mutant[] = [
         replace: "return erased >= lowest;",
       },
     ],
-    plan: drawn("3/2/2", forgetting),
+    plan: drawn("3/2/2", overflowingRing),
     seedsMax: 30_000,
   },
   {
@@ -622,7 +623,7 @@ export const mutants: readonly Mutant[] = [
       },
     ],
     plan: drawn("3/2/2", {
-      ...forgetting,
+      ...overflowingRing,
       faults: { ...noFaults, foreign_floor: 3, coordinator_pause: 1, partition: 1 },
     }),
     seedsMax: 30_000,
@@ -696,20 +697,20 @@ export const mutants: readonly Mutant[] = [
   {
     rule: "vote: under a newer layout, waits until the replica has adopted it",
     options: { replicaRules: { ...replicaRules, waitsForNewerLayouts: false } },
-    plan: drawn("3/1/3", sweeping),
+    plan: drawn("3/1/3", movingWithCollections),
     seedsMax: 10_000,
   },
   {
     rule: "joining: a node first drops what it held of the partition",
-    options: { replicaRules: { ...replicaRules, joinsWithNothing: false } },
-    plan: drawn("4/3/2", sweeping),
+    options: { replicaRules: { ...replicaRules, dropsStateOnJoin: false } },
+    plan: drawn("4/3/2", movingWithCollections),
     firstSeed: 2_400,
     seedsMax: 7_500,
   },
   {
     rule: "end of a move: N - min(R, W) + 1 of the old group are fenced, not R",
     options: { superNodeRules: { ...superNodeRules, fence: "R" } },
-    plan: drawn("3/1/3", ignorant),
+    plan: drawn("3/1/3", movingWithStaleLayouts),
     seedsMax: 5_000,
   },
   {
@@ -727,12 +728,12 @@ export const mutants: readonly Mutant[] = [
   {
     rule: "end of a move: all of the new group have taken over, not W",
     options: { superNodeRules: { ...superNodeRules, waitsForAll: false } },
-    plan: drawn("4/3/2", sweeping),
+    plan: drawn("4/3/2", movingWithCollections),
     seedsMax: 5_000,
   },
   {
     rule: "end of a move: a takeover for another move does not count",
-    options: { superNodeRules: { ...superNodeRules, asksForWhich: false } },
+    options: { superNodeRules: { ...superNodeRules, checksTakeoverLayout: false } },
     plan: drawn("3/2/2", moving),
     seedsMax: 5_000,
   },
@@ -757,7 +758,7 @@ export const mutants: readonly Mutant[] = [
         replace: "return { groups: [from], members: joint.members };",
       },
     ],
-    plan: drawn("3/2/2", failing),
+    plan: drawn("3/2/2", movingWithCrashes),
     seedsMax: 3_000,
   },
   {
@@ -773,7 +774,7 @@ export const mutants: readonly Mutant[] = [
     seedsMax: 3_000,
   },
   {
-    rule: "transfer round: leaves no hint",
+    rule: "transfer round: sends no COMMIT",
     patches: [
       {
         file: `${register}/mutation.ts`,
@@ -787,20 +788,20 @@ export const mutants: readonly Mutant[] = [
   {
     rule: "takeover: R of the old group are asked, not one",
     patches: [{ file: `${register}/takeover.ts`, find: "if (got < from.read)", replace: "if (got < 1)" }],
-    plan: drawn("3/2/2", escalating),
+    plan: drawn("3/2/2", movingWithRisingBallots),
     firstSeed: 2_600,
     seedsMax: 7_500,
   },
   {
     rule: "operation: a vote under an older layout stays in doubt",
-    options: { coordinatorRules: { ...coordinatorRules, doubtsOutlastLayouts: false } },
+    options: { coordinatorRules: { ...coordinatorRules, staysInDoubtAcrossLayouts: false } },
     plan: drawn("5/2/4", moving),
     seedsMax: 3_000,
   },
   {
     rule: "takeover: only fenced nodes report what they hold",
-    options: { replicaRules: { ...replicaRules, tellsWhenFenced: false } },
-    plan: lateNews,
+    options: { replicaRules: { ...replicaRules, reportsOnlyWhenFenced: false } },
+    plan: lateLayout,
     seedsMax: 100,
   },
   {
@@ -823,7 +824,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     rule: "kept promise: ends with its layout",
-    options: { coordinatorRules: { ...coordinatorRules, keepsWithinLayout: false } },
+    options: { coordinatorRules: { ...coordinatorRules, dropsPromisesOnLayoutChange: false } },
     plan: promiseOfTheOldGroup,
     seedsMax: 100,
   },
@@ -841,20 +842,20 @@ export const mutants: readonly Mutant[] = [
   },
   {
     rule: "joint layout: votes that were lost are not replayed",
-    options: { takeoverRules: { ...takeoverRules, catchesUpWhenStill: false } },
+    options: { takeoverRules: { ...takeoverRules, catchesUpOnlyOutsideMoves: false } },
     plan: voteThatIsReplayed,
     seedsMax: 100,
   },
   {
     rule: "takeover: a node that stays takes over, too",
     options: { takeoverRules: { ...takeoverRules, staysAndTakesOver: false } },
-    plan: voteOfOneWhoStays,
+    plan: voteOfRemainingNode,
     seedsMax: 100,
   },
   {
     rule: "takeover: a node that stays counts its own record",
-    options: { takeoverRules: { ...takeoverRules, countsItsOwn: false } },
-    plan: voteOfOneWhoStays,
+    options: { takeoverRules: { ...takeoverRules, countsOwnRecord: false } },
+    plan: voteOfRemainingNode,
     seedsMax: 100,
   },
   {

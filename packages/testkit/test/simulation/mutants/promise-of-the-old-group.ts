@@ -1,6 +1,6 @@
 import type { HistoryPlan } from "../../../src/index.js";
 import { Prng } from "../../../src/simulation/prng.js";
-import { clientAt, laidOut, newGroup, nodes, oldGroup, operation } from "./laid-out.js";
+import { clientAt, scriptedPlan, newGroup, nodes, oldGroup, operation } from "./scripted-plan.js";
 
 const movesAtMs = 40;
 const movedAtMs = 90;
@@ -15,7 +15,7 @@ const keeper = nodes;
 export function promiseOfTheOldGroup(seed: number): HistoryPlan {
   const random = new Prng(seed);
   const condition = random.pick(["none", "version", "etag"] as const);
-  return laidOut(random, {
+  return scriptedPlan(random, {
     seed,
     coordinators: nodes + 1,
     counterHints: random.pick(["none", "own replica", "highest seen"]),

@@ -11,7 +11,7 @@ import type { Prng } from "../../../src/simulation/prng.js";
 export const nodes = 6;
 
 /** Completes a plan with a network that loses messages only through its faults. */
-export function laidOut(
+export function scriptedPlan(
   random: Prng,
   plan: Pick<HistoryPlan, "seed" | "clients" | "faults"> & Partial<HistoryPlan>,
 ): HistoryPlan {

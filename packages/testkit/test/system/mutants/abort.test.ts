@@ -9,12 +9,15 @@ import { mutantLoader } from "../../patched-sources.js";
 
 const { bytesOf, contentOf, keyOf, never, owner, range, uploadId } = fixture;
 
-/** What happens between the upload and the abort. @returns the restarted node, if there was a crash */
+/**
+ * The events between the upload and the abort.
+ * @returns the restarted node, if there was a crash
+ */
 type Schedule = (node: fixture.TestStore, count: () => Promise<undefined>) => Promise<fixture.TestStore | undefined>;
 
 const mutants: readonly { rule: string; find: string; schedule: Schedule }[] = [
   {
-    rule: "counting an upload that is abortable in memory only takes that mark away",
+    rule: "counting an upload clears its in-memory abortable flag",
     find: 'if (terms.reliedOn) index.newUploads.delete(uploadKey.toString("latin1"));',
     schedule: (_node, count) => count(),
   },

@@ -39,7 +39,7 @@ const mutants: readonly SystemMutant[] = [
     seedsMax: 20,
   },
   {
-    rule: "a move ends when all of the new nodes have taken over, not before",
+    rule: "a move ends only when all the new nodes have taken over",
     patches: [
       {
         file: "supernode/src/layout/next-step.ts",
@@ -159,7 +159,7 @@ describe("some run fails without this rule", () => {
     for (let seed = 1; seed <= 20 && caught === undefined; seed += 1) {
       const { violation } = await runSystem(blackouts(seed), {
         prepare: ({ dataNodes }) => {
-          for (const { volume } of dataNodes) volume.lies = true;
+          for (const { volume } of dataNodes) volume.fakesSync = true;
         },
       });
       caught = violation;

@@ -35,7 +35,7 @@ export function blackouts(seed: number): SystemPlan {
   return basePlan(seed, [...slow, ...dark]);
 }
 
-/** Nodes are replaced by new ones, until none of the first is left. */
+/** Nodes are replaced until none of the original ones is left. */
 export function replacements(seed: number): SystemPlan {
   const random = new Prng(seed);
   const faults = [0, 1, 2, 3].map((server): Fault => {

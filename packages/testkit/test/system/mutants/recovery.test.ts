@@ -7,8 +7,8 @@ import { loadPatched, type SourcePatch } from "../../patched-sources.js";
 import type { stories } from "../recovery/stories.js";
 
 const versions = "older versions outlive their head, and chunks outlive their record until the recovery is finished";
-const onlyOne = "a write survives that only one of the survivors has";
-const alone = "one of three machines goes on alone, and grows to three again";
+const onlyOne = "a write survives even if only one survivor has it";
+const alone = "one of three machines continues alone, and the cluster grows to three again";
 
 /** Each patch replaces an expression. */
 const mutants: readonly (SourcePatch & { rule: string; story: keyof typeof stories; failure: RegExp })[] = [
@@ -29,7 +29,7 @@ const mutants: readonly (SourcePatch & { rule: string; story: keyof typeof stori
     failure: /older version/,
   },
   {
-    rule: "3: a node that gets a partition without survivors begins it",
+    rule: "3: a partition without survivors starts empty on one node",
     story: versions,
     file: "datanode/src/cluster/local-partitions.ts",
     find: 'this.#written.get(partition)?.state !== "held"',
@@ -37,7 +37,7 @@ const mutants: readonly (SourcePatch & { rule: string; story: keyof typeof stori
     failure: /deleting old copies/,
   },
   {
-    rule: "4: survivors take their partition over even from themselves",
+    rule: "4: survivors run a takeover even if their group stays the same",
     story: onlyOne,
     file: "supernode/src/layout/next-step.ts",
     find: "survivors === true",
@@ -45,7 +45,7 @@ const mutants: readonly (SourcePatch & { rule: string; story: keyof typeof stori
     failure: /not a read quorum again/,
   },
   {
-    rule: "5: counters go on above all that were lost",
+    rule: "5: new counters are higher than any lost one",
     story: alone,
     file: "supernode/src/recovery/recovery-plan.ts",
     find: "(before?.counterBase ?? 0) + counterStride",
@@ -77,7 +77,7 @@ const mutants: readonly (SourcePatch & { rule: string; story: keyof typeof stori
     failure: /still runs/,
   },
   {
-    rule: "6: a lost node remembers that it was told",
+    rule: "6: a lost node remembers that it was told to stop",
     story: "lost nodes that come back with their own SuperNode stop",
     file: "datanode/src/cluster/cluster.ts",
     find: 'rememberFault(disk, "given_up")',
@@ -104,7 +104,7 @@ const mutants: readonly (SourcePatch & { rule: string; story: keyof typeof stori
 
 let mutant: { stories: typeof stories };
 
-// One build for all, in which a global variable chooses the rule to leave out.
+// All mutants share one build, in which a global variable selects the rule to remove.
 beforeAll(async () => {
   const patches = mutants.map(({ file, find, replace }, index) => ({
     file,
@@ -116,7 +116,7 @@ beforeAll(async () => {
 
 afterAll(() => void delete globalThis.removedRule);
 
-test.each(mutants)("a recovery goes wrong without this rule: $rule", async (row) => {
+test.each(mutants)("a recovery scenario fails without this rule: $rule", async (row) => {
   globalThis.removedRule = mutants.indexOf(row);
   await expect(mutant.stories[row.story]()).rejects.toThrow(row.failure);
 });

@@ -93,7 +93,7 @@ export function playRandomDisaster(seed: number): Promise<void> {
         if (isUnreadable) continue;
         assert(index >= 0 || text === "not_found", `${name} reads as ${text.slice(0, 20)}`);
         const surviving = history.findLastIndex(({ voters }) => voters.some((id) => !lost.includes(id)));
-        // A node that has given a partition away no longer has its votes.
+        // During a move, a node that has handed a partition over no longer has its votes.
         assert(isMoving || index >= surviving, `${name} is older than what a survivor has acknowledged`);
         if (index >= history.findLastIndex(({ version }) => version !== undefined)) continue;
         const bucket = plan.buckets.find((one) => name.startsWith(one.name));

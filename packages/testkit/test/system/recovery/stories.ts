@@ -53,7 +53,7 @@ function pathWithHeadIn(partition: number, bucket: number, prefix: string, parti
 }
 
 export const stories = {
-  "one of three machines goes on alone, and grows to three again": () =>
+  "one of three machines continues alone, and the cluster grows to three again": () =>
     play({ nodes: 3, replicas: 3 }, async (disaster) => {
       const { lostVersion } = await loseTwoMachines(disaster);
       const { fs } = disaster;
@@ -121,7 +121,7 @@ export const stories = {
       assert.deepEqual(await disaster.report(), {});
     }),
 
-  "a write survives that only one of the survivors has": () =>
+  "a write survives even if only one survivor has it": () =>
     play({ nodes: 5, replicas: 5, partitions: 2 }, async (disaster) => {
       const { fs } = disaster;
       // In a group of two, these quorums would be R = 1 and W = 2.
@@ -133,7 +133,7 @@ export const stories = {
       await disaster.kill(1, 2, 3);
       await disaster.recover(1, 2, 3);
 
-      // The survivors cannot reach each other yet, so neither may answer, nor finish the takeover.
+      // The survivors cannot reach each other yet, so neither may answer a read or finish the takeover.
       await disaster.world.sleep(15_000);
       await disaster.kill(5);
       assert.notEqual(await disaster.read("box/file"), "first", "an older version was served");
@@ -182,7 +182,7 @@ export const stories = {
       await assert.rejects(recovery.start(plan), /DataNode 2 is up/);
     }),
 
-  "a reader of the change feed has to start again": () =>
+  "a recovery expires the cursors of the change feed": () =>
     play({ nodes: 3, replicas: 3 }, async (disaster) => {
       const { fs } = disaster;
       await fs.buckets.create("box");

@@ -48,7 +48,7 @@ describe("grafana", () => {
     expect(new Set(asked)).toEqual(new Set([uid]));
   });
 
-  test("a description becomes panels in rows of 24 columns", () => {
+  test("a dashboard description is laid out as panels in rows of 24 columns", () => {
     const panel = { kind: "lines", unit: "short", queries: [{ expr: "up", legend: "" }] } as const;
     const rows = [
       { title: "first", panels: Array.from({ length: 4 }, (_, index) => ({ ...panel, title: `panel ${index}` })) },
