@@ -1,4 +1,4 @@
-/** Encoded words of RFC 2047, such as `=?UTF-8?B?Sm9zw6k=?=`: the way in which S3 puts any text into an ASCII header. */
+/** Encoded words of RFC 2047, such as `=?UTF-8?B?Sm9zw6k=?=`, with which S3 carries any text in an ASCII header. */
 
 const word = String.raw`=\?([\w-]+)(?:\*[\w-]+)?\?([bq])\?([!->@-~]+)\?=`;
 const eachWord = new RegExp(word, "gi");

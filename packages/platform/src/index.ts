@@ -18,6 +18,7 @@ export {
   consolePageDirectory,
   installedVersion,
   serverRuntime,
+  versionOf,
 } from "./adapters/installation.js";
 export { readKey } from "./adapters/key-source.js";
 export { isInTheWay, isMissing, isNodeError, localError } from "./adapters/local-error.js";
@@ -27,7 +28,6 @@ export { systemClock } from "./adapters/system-clock.js";
 export { systemRandom } from "./adapters/system-random.js";
 export { provedBy, TlsContexts } from "./adapters/tls-contexts.js";
 export { onFirstByte, provedOf, TlsPort, type TlsPortOptions } from "./adapters/tls-port.js";
-export { versionOf } from "./adapters/version-of.js";
 export { volumeSpace, type VolumeSpace } from "./adapters/volume-space.js";
 export { crc32, crc32c } from "./crc.js";
 export { decodeWords, encodeWord } from "./encoded-words.js";

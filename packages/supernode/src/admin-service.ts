@@ -14,6 +14,7 @@ import {
   type CreateBucketResponse,
   type DeleteBucketRequest,
   type DeleteBucketResponse,
+  FeedServiceService,
   type GetBucketRequest,
   type GetBucketResponse,
   type GetStatusResponse,
@@ -28,7 +29,6 @@ import {
 import { visibleBuckets, visibleCluster } from "./access/visible.js";
 import type { Buckets } from "./buckets/buckets.js";
 import type { Deletion } from "./buckets/deletion.js";
-import { feedRoutes } from "./buckets/feed-routes.js";
 import { schemeUses } from "./buckets/store.js";
 import { checkCallersCluster, describeCaller } from "./caller.js";
 import type { ClusterState } from "./cluster/cluster-state.js";
@@ -170,4 +170,18 @@ class AdminService {
     const visible = all.map((use) => ({ ...use, buckets: use.buckets.filter((name) => maySee(principal, name)) }));
     return { uses: visible.filter((use) => use.buckets.length > 0) };
   }
+}
+
+/** The SuperNode's part of FeedService: which buckets have a change feed. */
+function feedRoutes({ state, buckets }: AdminServiceOptions): readonly Route[] {
+  return [
+    unaryRoute(FeedServiceService.startFeed, async ({ bucket }, call) => {
+      checkCallersCluster(call, state.clusterId);
+      return { bucket: await buckets.setFeed(bucket, undefined, describePrincipal(call.principal)) };
+    }),
+    unaryRoute(FeedServiceService.setFeed, async ({ name, keepMs }, call) => {
+      checkCallersCluster(call, state.clusterId);
+      return { bucket: await buckets.setFeed(name, keepMs, describePrincipal(call.principal)) };
+    }),
+  ];
 }

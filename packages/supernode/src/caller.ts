@@ -21,6 +21,6 @@ export function checkCallersCluster(call: CallContext, clusterId: string): void 
  * @param actsFor trusted only if the caller is a gateway, or the cluster has no authentication
  */
 export function describeCaller(principal: Principal | undefined, actsFor: string | undefined): string {
-  const isBelieved = principal?.kind === "gateway" || principal?.kind === "trusted";
-  return actsFor && isBelieved ? `access key ${actsFor.slice(0, 80)} through a gateway` : describePrincipal(principal);
+  const isTrusted = principal?.kind === "gateway" || principal?.kind === "trusted";
+  return actsFor && isTrusted ? `access key ${actsFor.slice(0, 80)} through a gateway` : describePrincipal(principal);
 }

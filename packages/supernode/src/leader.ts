@@ -15,8 +15,7 @@ import type { ProcessFacts } from "@quorumfs/service/process";
 import { AccessKeys } from "./access/access-keys.js";
 import { accessRoutes } from "./access/access-routes.js";
 import { GatewayKeys } from "./access/gateway-keys.js";
-import { guardSuperNode } from "./access/guard.js";
-import { KnownKeys } from "./access/known-keys.js";
+import { guardSuperNode, KnownKeys } from "./access/guard.js";
 import { ActivityHistory } from "./activity/activity-history.js";
 import { activityRoutes } from "./activity/activity-routes.js";
 import { workloadRoutes } from "./activity/workload-routes.js";
@@ -65,7 +64,7 @@ import { Watchers } from "./watchers.js";
  */
 const waitingChangesMax = 1000;
 
-const nothingKnown: ProcessFacts = { runtimeVersion: "", filesOpen: 0, filesMax: 0 };
+const noProcessFacts: ProcessFacts = { runtimeVersion: "", filesOpen: 0, filesMax: 0 };
 
 export interface LeaderOptions {
   readonly term: Term;
@@ -75,7 +74,7 @@ export interface LeaderOptions {
   readonly tlsMode: TlsSetting;
   /** Undefined: the cluster has no TLS. */
   readonly openAuthority: ((clusterId: string) => Promise<Authority>) | undefined;
-  /** This SuperNode has removed itself from its group. */
+  /** Called when this SuperNode has removed itself from its group. */
   readonly onRemoved: () => Promise<void>;
   /** Undefined: lifecycle rules are applied only on request. */
   readonly runPass: LifecycleScheduleOptions["run"] | undefined;
@@ -102,7 +101,10 @@ export interface Leader {
   close(): Promise<void>;
 }
 
-/** @throws QuorumError `invalid_argument` if the store's cluster has another N; `corrupt`; `unknown_outcome` if the term ends */
+/**
+ * @throws QuorumError `invalid_argument` if the store's cluster has another N; `corrupt`; `unknown_outcome` if the term
+ *   ends
+ */
 export async function openLeader(options: LeaderOptions): Promise<Leader> {
   const { term, config, address, tlsMode, version, gauges, instruments, network, clock, random, log } = options;
   const { disk } = term;
@@ -182,7 +184,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
       initialNodes,
       version,
       startedAtMs: clock.wallMs(),
-      process: () => ({ wallMs: clock.wallMs(), ...(options.processFacts?.() ?? nothingKnown) }),
+      process: () => ({ wallMs: clock.wallMs(), ...(options.processFacts?.() ?? noProcessFacts) }),
     }),
     ...settingsRoutes({ ...upgradeGate, ...quotas, requests, targets, timeoutMs: config.deletionTimeoutMs }),
     ...usage.routes,
@@ -225,7 +227,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
         heartbeats.inherit();
         notice("supernode.elected", `the SuperNode at ${address()} is now the leader`, { fields });
       } else {
-        tellStart({ events, isReseeded, address: address(), nowMs: clock.wallMs() });
+        recordStart({ events, isReseeded, address: address(), nowMs: clock.wallMs() });
       }
       roster.start();
       driver.start();
@@ -258,7 +260,7 @@ function afterEvents(route: Route, term: Term, events: EventLog): Route {
   return { ...route, handle };
 }
 
-function tellStart(start: {
+function recordStart(start: {
   readonly events: EventLog;
   readonly isReseeded: boolean;
   readonly address: string;

@@ -1,5 +1,5 @@
 /** Declares all metrics of a SuperNode. */
-import { assignmentsOf, eventKinds, isMoving, type NodeId } from "@quorumfs/core";
+import { assignmentsOf, type Clock, type Disk, eventKinds, isMoving, type NodeId } from "@quorumfs/core";
 import {
   type CounterFamily,
   exponentialBounds,
@@ -26,7 +26,7 @@ export interface SuperNodeInstruments {
   readonly queryFiles: { add(count: number): void };
   /** `done`, `failed`. */
   readonly lifecyclePasses: CounterFamily<"outcome">;
-  /** By the counters of a pass. */
+  /** The outcomes are the names of a pass's counters. */
   readonly lifecycleActions: CounterFamily<"outcome">;
 }
 
@@ -236,9 +236,50 @@ function declareEvents(metrics: Gauges, { events, watchers }: SuperNodeReadings)
   });
 }
 
-/** The available replicas of each partition; while it moves, in the set that has fewer. */
+/**
+ * Counts the partitions that have fewer replicas available than needed. A moving partition needs enough in both sets.
+ */
 function partitionsLacking(state: SuperNodeReadings["state"], neededOf: (groupSize: number) => number): number {
   const lost = new Set(state.members.filter(({ role }) => role === "lost").map(({ id }) => id));
   const isThere = (id: NodeId): boolean => state.healthOf(id) !== "down" && !lost.has(id);
   return quorumCounter(state.layout, isThere)(neededOf);
+}
+
+type Gauge = Parameters<Metrics["gauge"]>[0];
+
+/** Gauges that have values only while this SuperNode leads. Each term declares them again, with its own sources. */
+export class LeaderGauges implements Pick<Metrics, "gauge"> {
+  readonly #metrics: Metrics;
+  readonly #sources = new Map<string, Gauge["read"] | undefined>();
+
+  constructor(metrics: Metrics) {
+    this.#metrics = metrics;
+  }
+
+  gauge(gauge: Gauge): void {
+    const { name, read } = gauge;
+    if (!this.#sources.has(name)) this.#metrics.gauge({ ...gauge, read: () => this.#sources.get(name)?.() });
+    this.#sources.set(name, read);
+  }
+
+  clear(): void {
+    for (const name of this.#sources.keys()) this.#sources.set(name, undefined);
+  }
+}
+
+/** Wraps a disk, and reports the duration of each commit in seconds. */
+export function meteredDisk(disk: Disk, clock: Pick<Clock, "nowMs">, onCommit: (seconds: number) => void): Disk {
+  return {
+    table: (name) => disk.table(name),
+    commit: async (writes) => {
+      const startedAtMs = clock.nowMs();
+      await disk.commit(writes);
+      onCommit((clock.nowMs() - startedAtMs) / 1000);
+    },
+    get commits() {
+      return disk.commits;
+    },
+    space: () => disk.space(),
+    close: () => disk.close(),
+  };
 }

@@ -1,4 +1,4 @@
-/** What the command `quorumfs-supernode` is made of. It lives in packages/server, which adds the console. */
+/** The parts of the `quorumfs-supernode` command. The command itself is in packages/server, which adds the console. */
 export { type DemandedTls, demandedTls, keepAdminLogin, nextSteps, openTls } from "./authority/adapters/open-tls.js";
 export { ControlStore } from "./cluster/control-store.js";
 export { readVoter } from "./group/voter-record.js";

@@ -28,11 +28,9 @@ import type { Term } from "./group/term.js";
 import { Voter } from "./group/voter.js";
 import { newMemberId, voterState } from "./group/voter-record.js";
 import { type Leader, openLeader } from "./leader.js";
-import { LeaderGauges } from "./leader-gauges.js";
 import type { ScheduledPass } from "./lifecycle/schedule.js";
-import { meteredDisk } from "./metered-disk.js";
-import { declareGroup, type SuperNodeInstruments, superNodeInstruments } from "./metrics.js";
-import { News } from "./news.js";
+import { declareGroup, LeaderGauges, meteredDisk, type SuperNodeInstruments, superNodeInstruments } from "./metrics.js";
+import { Notifier } from "./notifier.js";
 import { reseed } from "./reseed/reseed.js";
 
 /** Long enough for a change that is being stored; watches and heartbeats end at once. */
@@ -64,7 +62,8 @@ export interface SuperNodeOptions {
   /** The SuperNode was removed from its cluster and serves nothing any more; close it. Called at most once. */
   readonly onLeft?: () => void;
   /**
-   * Runs a lifecycle pass over a bucket, as a client of this SuperNode. Undefined: the rules are applied only on request.
+   * Runs a lifecycle pass over a bucket, as a client of this SuperNode. Undefined: the rules are applied only on
+   * request.
    *
    * @param superNode its cluster, and the address on which it listens
    */
@@ -95,7 +94,7 @@ export interface SuperNodeSecurity {
 export interface StartedSecurity {
   /** A key with all rights, if this start had to create one. This is the only place where its secret is returned. */
   readonly operatorKey: KeyPair | undefined;
-  /** Lets new nodes in for an hour. */
+  /** Admits new nodes for an hour. */
   readonly joinToken: string;
   /** In PEM. */
   readonly authority: string;
@@ -115,11 +114,11 @@ export interface SuperNode {
 }
 
 /**
- * Starts a SuperNode on its store. With an empty store it creates a cluster, unless it is told to join one or to rebuild the store.
- * One of several SuperNodes does not wait for the others, except when it first joins.
+ * Starts a SuperNode on its store. With an empty store it creates a cluster, unless it is told to join one or to
+ * rebuild the store. One of several SuperNodes does not wait for the others, except when it first joins.
  *
- * @throws QuorumError `invalid_argument` if the settings do not fit the store, `precondition_failed` if this SuperNode was removed,
- *   `unavailable` if the port is taken or it cannot join; what `reseed` throws
+ * @throws QuorumError `invalid_argument` if the settings do not fit the store, `precondition_failed` if this SuperNode
+ *   was removed, `unavailable` if the port is taken or it cannot join; what `reseed` throws
  */
 export async function startSuperNode(options: SuperNodeOptions): Promise<SuperNode> {
   const { config, clock, log, version = "", metrics = new Metrics(), security } = options;
@@ -164,7 +163,7 @@ class Server {
   readonly #participant: Participant;
   readonly #gauges: LeaderGauges;
   readonly #gate = new LeaderGate();
-  readonly #tookOver = new News();
+  readonly #tookOver = new Notifier();
   readonly #stop = new AbortController();
   /** The address under which others reach it. */
   #address = "";

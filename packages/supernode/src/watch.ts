@@ -11,7 +11,7 @@ export interface WatchOptions {
   /** The watcher's current identity. */
   readonly principal: () => Principal | undefined;
   readonly clock: Clock;
-  /** Any of them ends the watch. */
+  /** Aborting any of them ends the watch. */
   readonly signals: readonly CancelSignal[];
 }
 
@@ -33,13 +33,13 @@ export async function* watchCluster(options: WatchOptions): AsyncGenerator<Watch
       const nodes = state.nodes.map(({ id, load }) => ({ node: id, load }));
       yield { update: { $case: "loads", value: { nodes } } };
     } else {
-      await sleepUntilNews(options, loadsDueMs);
+      await sleepUntilChange(options, loadsDueMs);
     }
   }
 }
 
 /** Sleeps until the cluster changes, the next load figures are due, or the watch is over. */
-function sleepUntilNews({ state, clock, signals }: WatchOptions, untilMs: number): Promise<void> {
+function sleepUntilChange({ state, clock, signals }: WatchOptions, untilMs: number): Promise<void> {
   const wake = new AbortController();
   const end = (): void => wake.abort();
   const cancel = clock.after(Math.max(1, untilMs - clock.nowMs()), end);

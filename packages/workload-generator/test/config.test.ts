@@ -35,7 +35,7 @@ describe("configuration", () => {
     expect(workloadConfig({ ...defaults, "pin-writes": false }, 0).pinWrites).toBe(false);
   });
 
-  test("defaults", () => {
+  test("applies the defaults", () => {
     expect(workloadConfig(defaults, 42)).toMatchObject({
       operations: 10_000,
       durationMs: undefined,

@@ -1,7 +1,7 @@
 import { expect, jest, test } from "@jest/globals";
 import { machineClock } from "../src/index.js";
 
-test("the clock shows the machine's time, even if the process is paused while it is made", () => {
+test("the clock shows the machine's time, even if the process is paused while the clock is created", () => {
   const pausedMs = performance.now() + 500;
   const paused = jest.spyOn(performance, "now").mockReturnValue(pausedMs);
   const clock = machineClock();

@@ -12,12 +12,12 @@ const idleBytesMax = 32 * 1024 * 1024;
 const trimEveryMs = 5000;
 
 /**
- * Reuses the memory of bulk data. At a gigabyte a second, new buffers would cost a page fault for every 4 KiB, and keep the
- * garbage collector busy.
+ * Reuses the memory of bulk data. At a gigabyte a second, new buffers would cost a page fault for every 4 KiB, and keep
+ * the garbage collector busy.
  */
 export class BufferPool {
   readonly #allocate: (bytes: number) => ArrayBufferLike;
-  readonly #shelves = capacities.map((capacity) => ({ capacity, idle: [] as ArrayBufferLike[], unused: 0 }));
+  readonly #sizeClasses = capacities.map((capacity) => ({ capacity, idle: [] as ArrayBufferLike[], unused: 0 }));
   readonly #lent = new WeakSet<ArrayBufferLike>();
   #idleBytes = 0;
   #trimTimer: NodeJS.Timeout | undefined;
@@ -28,12 +28,12 @@ export class BufferPool {
 
   /** Returns an uninitialized buffer. A buffer that is never given back is garbage-collected. */
   take(bytes: number): Buffer {
-    const shelf = bytes < pooledBytesMin ? undefined : this.#shelves.find(({ capacity }) => capacity >= bytes);
-    if (!shelf) return Buffer.allocUnsafeSlow(bytes);
-    const idle = shelf.idle.pop();
-    if (idle) this.#idleBytes -= shelf.capacity;
-    shelf.unused = Math.min(shelf.unused, shelf.idle.length);
-    const memory = idle ?? this.#allocate(shelf.capacity);
+    const sizeClass = bytes < pooledBytesMin ? undefined : this.#sizeClasses.find(({ capacity }) => capacity >= bytes);
+    if (!sizeClass) return Buffer.allocUnsafeSlow(bytes);
+    const idle = sizeClass.idle.pop();
+    if (idle) this.#idleBytes -= sizeClass.capacity;
+    sizeClass.unused = Math.min(sizeClass.unused, sizeClass.idle.length);
+    const memory = idle ?? this.#allocate(sizeClass.capacity);
     this.#lent.add(memory);
     return Buffer.from(memory, 0, bytes);
   }
@@ -41,15 +41,15 @@ export class BufferPool {
   /** @param bytes any view of a buffer that is entirely unused now; memory from outside the pool is ignored */
   giveBack({ buffer }: Uint8Array): void {
     if (!this.#lent.delete(buffer) || this.#idleBytes + buffer.byteLength > idleBytesMax) return;
-    this.#shelves.find(({ capacity }) => capacity === buffer.byteLength)?.idle.push(buffer);
+    this.#sizeClasses.find(({ capacity }) => capacity === buffer.byteLength)?.idle.push(buffer);
     this.#idleBytes += buffer.byteLength;
     this.#trimTimer ??= setTimeout(() => this.#trim(), trimEveryMs).unref();
   }
 
   #trim(): void {
-    for (const shelf of this.#shelves) {
-      this.#idleBytes -= shelf.idle.splice(0, shelf.unused).length * shelf.capacity;
-      shelf.unused = shelf.idle.length;
+    for (const sizeClass of this.#sizeClasses) {
+      this.#idleBytes -= sizeClass.idle.splice(0, sizeClass.unused).length * sizeClass.capacity;
+      sizeClass.unused = sizeClass.idle.length;
     }
     if (this.#idleBytes > 0) this.#trimTimer?.refresh();
     else this.#trimTimer = undefined;

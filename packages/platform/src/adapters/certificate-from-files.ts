@@ -30,7 +30,7 @@ export interface CertificateFromFiles extends TlsSource {
  * Polling is fast enough, since renewals arrive weeks before expiry. It also notices a changed symlink, which a file
  * watcher may miss.
  */
-const lookEveryMs = 10_000;
+const pollEveryMs = 10_000;
 
 /**
  * Loads a certificate, such as a publicly trusted one, and reloads it soon after the files change.
@@ -44,7 +44,7 @@ export async function certificateFromFiles(options: CertificateFromFilesOptions)
   let fault = "";
   let isClosed = false;
   let cancel: CancelTimer;
-  const look = async (): Promise<void> => {
+  const poll = async (): Promise<void> => {
     try {
       const found = await readPair(options);
       fault = "";
@@ -59,14 +59,14 @@ export async function certificateFromFiles(options: CertificateFromFilesOptions)
       fault = reason;
     }
   };
-  const lookLater = (): void => {
-    cancel = clock.after(lookEveryMs, () => {
-      void look().then(() => {
-        if (!isClosed) lookLater();
+  const schedulePoll = (): void => {
+    cancel = clock.after(pollEveryMs, () => {
+      void poll().then(() => {
+        if (!isClosed) schedulePoll();
       });
     });
   };
-  lookLater();
+  schedulePoll();
   return {
     get own() {
       return own;

@@ -1,7 +1,7 @@
 /**
- * Release 1.10.7 of @node-rs/crc32 computes CRC-32C about four times as fast as 1.10.8 on x86-64. However, it crashes on
- * processors without SSE 4.2, such as QEMU's `kvm64`. Its Linux build is therefore an optional dependency under another
- * name, used only where it is safe. Remove it once a later release is as fast.
+ * Release 1.10.7 of @node-rs/crc32 computes CRC-32C about four times as fast as 1.10.8 on x86-64. However, it crashes
+ * on processors without SSE 4.2, such as QEMU's `kvm64`. Its Linux build is therefore an optional dependency under
+ * another name, used only where it is safe. Remove it once a later release is as fast.
  */
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";

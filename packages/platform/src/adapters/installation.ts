@@ -1,6 +1,6 @@
 /** The installation root. packages/ has the same layout in a clone and in the published package. */
+import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { versionOf } from "./version-of.js";
 
 const folder = new URL("../../../../", import.meta.url);
 
@@ -21,6 +21,13 @@ export type CommandName = keyof typeof commands;
 /** The version of QuorumFS that this process runs. */
 export function installedVersion(): string {
   return versionOf(new URL("package.json", folder));
+}
+
+/** The version in a package's manifest: `versionOf(new URL("../package.json", import.meta.url))`. */
+export function versionOf(manifest: URL): string {
+  const content: unknown = JSON.parse(readFileSync(manifest, "utf8"));
+  const version = typeof content === "object" && content !== null && "version" in content ? content.version : undefined;
+  return typeof version === "string" ? version : "unknown";
 }
 
 /** The script behind one of our commands, to be run with Node.js. */

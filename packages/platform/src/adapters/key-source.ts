@@ -100,8 +100,8 @@ function outputOf(program: string, args: readonly string[], timeoutMs: number): 
 /** The last line of a command's stderr, with anything that looks like a key redacted. */
 function lastLineOf(stderr: Buffer): string {
   const line = stderr.toString().trim().split("\n").at(-1) ?? "";
-  const harmless = line.replaceAll(/[\w+/=-]{24,}/g, "...").replaceAll(/[^\x20-\x7e]/g, "?");
-  return harmless === "" ? "" : `: ${harmless.slice(0, 200)}`;
+  const redacted = line.replaceAll(/[\w+/=-]{24,}/g, "...").replaceAll(/[^\x20-\x7e]/g, "?");
+  return redacted === "" ? "" : `: ${redacted.slice(0, 200)}`;
 }
 
 function keyIn(content: Buffer, source: string): Uint8Array {

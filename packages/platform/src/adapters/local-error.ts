@@ -4,11 +4,11 @@ import { type ErrorCode, QuorumError } from "@quorumfs/core";
 /** Describes a local file error: `cannot read notes.txt: permission denied`. */
 export function localError(what: string, error: unknown): QuorumError {
   if (error instanceof QuorumError) return error;
-  const { code, reason } = isNodeError(error) ? verdictOf(error) : { code: "internal" as const, reason: String(error) };
+  const { code, reason } = isNodeError(error) ? classify(error) : { code: "internal" as const, reason: String(error) };
   return new QuorumError({ code, message: `${what}: ${reason}`, cause: error });
 }
 
-function verdictOf(error: NodeJS.ErrnoException): { readonly code: ErrorCode; readonly reason: string } {
+function classify(error: NodeJS.ErrnoException): { readonly code: ErrorCode; readonly reason: string } {
   switch (error.code) {
     case "EACCES":
     case "EPERM":

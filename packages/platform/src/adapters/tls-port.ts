@@ -19,7 +19,7 @@ export interface TlsPortOptions {
 /** The first byte of a TLS connection. HTTP/1 and HTTP/2 both begin with a letter. */
 const handshakeByte = 0x16;
 /** Timeout for the first byte, and again for the handshake. */
-const patienceMs = 15_000;
+const handshakeTimeoutMs = 15_000;
 
 /** Stored on the socket itself, because HTTP/2 exposes its sockets only through a proxy. */
 const proved = Symbol("proved");
@@ -50,7 +50,7 @@ export function onFirstByte(socket: Socket, listener: (byte: number | undefined)
   };
   const peeked: unknown = socket.readableLength > 0 ? socket.read() : undefined;
   if (peeked instanceof Buffer) return show(peeked);
-  const giveUp = setTimeout(() => socket.destroy(), patienceMs);
+  const giveUp = setTimeout(() => socket.destroy(), handshakeTimeoutMs);
   socket.once("close", () => clearTimeout(giveUp));
   socket.once("data", (bytes: Buffer) => {
     clearTimeout(giveUp);
@@ -72,7 +72,7 @@ export class TlsPort {
     const context = () => ({ ...this.#contexts.options, minVersion });
     // Accept every handshake: a caller without a certificate may have an access key, and one with a bad certificate
     // should be told why it is refused.
-    const terms = { requestCert: asksForCertificates, rejectUnauthorized: false, handshakeTimeout: patienceMs };
+    const terms = { requestCert: asksForCertificates, rejectUnauthorized: false, handshakeTimeout: handshakeTimeoutMs };
     this.#server = createServer({ ...context(), ...terms, ALPNProtocols: [...protocols] }, (socket) => {
       Object.assign(socket, { [proved]: callerOf(socket, source.authority) });
       onTls(socket);

@@ -45,7 +45,7 @@ export function createWorkspace(freeBytes: number): Workspace {
   return { memory: withTables(new Uint8Array(memory.buffer)), multiplyAdd: exports.multiplyAdd };
 }
 
-/** The same in JavaScript, one byte at a time. */
+/** The fallback without SIMD, in JavaScript, one byte at a time. */
 export function createScalarWorkspace(freeBytes: number): Workspace {
   const memory = withTables(new Uint8Array(firstFreeByte + freeBytes));
   const load = (offset: number) => memory[offset] ?? 0;

@@ -19,10 +19,10 @@ export interface IssuedCertificate {
   readonly authority: string;
 }
 
-/** All that a process needs to speak TLS. */
+/** Everything that a process needs for TLS. */
 export interface StoredCertificate extends IssuedCertificate {
   readonly privateKey: string;
-  /** The hosts that were asked for. Earlier releases did not store them. */
+  /** The hosts named in the certificate request. Earlier releases did not store them. */
   readonly hosts?: readonly string[] | undefined;
 }
 
@@ -41,8 +41,8 @@ export interface CertificateKeeperOptions {
 
 /** The fraction of its lifetime after which a certificate is renewed. Early, since the issuer may be down for days. */
 const renewedAfter = 2 / 3;
-const lookEveryMs = 60 * 60 * 1000;
-const retryBounds = { firstMs: 10_000, longestMs: lookEveryMs };
+const checkEveryMs = 60 * 60 * 1000;
+const retryBounds = { firstMs: 10_000, longestMs: checkEveryMs };
 
 /** Holds a process's certificate and renews it before it expires. */
 export class CertificateKeeper implements TlsSource {
@@ -111,14 +111,14 @@ export class CertificateKeeper implements TlsSource {
     const backOff = new BackOff(retryBounds, random);
     while (!signal.aborted) {
       if (clock.wallMs() < this.#dueAtMs() && isOutdated?.(this.#certificate) !== true) {
-        await pause(clock, lookEveryMs, signal);
+        await pause(clock, checkEveryMs, signal);
         continue;
       }
       try {
         await this.renew();
         backOff.reset();
         // The new certificate may be due too, if an earlier release issued it or the authority is about to expire.
-        await pause(clock, lookEveryMs, signal);
+        await pause(clock, checkEveryMs, signal);
       } catch (thrown) {
         const { expiresAtMs } = this;
         log.warn("tls.certificate-not-renewed", { reason: QuorumError.from(thrown).message, expiresAtMs });

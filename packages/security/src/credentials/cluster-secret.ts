@@ -1,12 +1,12 @@
 /**
- * The secret that the machines of a cluster share. It stands for the administrator's access key, with which a machine
- * makes its own join tokens, and it authenticates the machines to each other before there is a cluster.
+ * The secret that the machines of a cluster share. The administrator's access key is derived from it, so each machine
+ * can create its own join tokens. It also authenticates the machines to each other before the cluster exists.
  */
 import { createHmac } from "node:crypto";
 import { invalidArgument, type KeyPair, QuorumError, type Random } from "@quorumfs/core";
 import { readSmallFileSync } from "@quorumfs/platform";
 
-/** Anybody who reaches a machine can test guesses offline, so a password that a person chose would not do. */
+/** Anybody who can reach a machine can test guesses offline, so a human-chosen password would be too weak. */
 const charsMin = 32;
 const fileBytesMax = 4096;
 
@@ -42,7 +42,7 @@ export class ClusterSecret {
     return new ClusterSecret(text, path);
   }
 
-  /** The access key that it stands for. Clusters store this key, so its derivation must never change. */
+  /** The access key derived from this secret. Clusters store this key, so the derivation must never change. */
   get key(): KeyPair {
     return {
       accessKey: `QFS${this.sign("access key").slice(0, 17).toUpperCase()}`,

@@ -7,7 +7,7 @@ export interface Login {
   readonly clusterId: string;
   /** PEM: the authority that issues the certificates of the cluster's servers. */
   readonly authority: string;
-  /** An access key, or a certificate that stands for one. */
+  /** An access key, or a client certificate with the rights of one. */
   readonly key?: KeyPair | undefined;
   readonly certificate?: OwnCertificate | undefined;
 }

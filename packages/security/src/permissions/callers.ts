@@ -57,9 +57,9 @@ export class Callers {
     if (!proved) return () => this.#withoutTls();
     if (proved.fault !== undefined) throw denied(`the caller is refused: ${proved.fault}`);
     const { name, issuedAtMs } = proved;
-    if (name) return () => this.#certified(name, issuedAtMs, identity);
+    if (name) return () => this.#fromCertificate(name, issuedAtMs, identity);
     const access = identity.get(accessHeader);
-    if (access !== undefined) return this.#keyed(access);
+    if (access !== undefined) return this.#fromAccessKey(access);
     return () => this.#withoutKey();
   }
 
@@ -77,7 +77,7 @@ export class Callers {
     return { kind: "anonymous", rules: keys.anonymousRules };
   }
 
-  #certified(name: CertificateName, issuedAtMs: number, identity: ReadonlyMap<string, string>): Principal {
+  #fromCertificate(name: CertificateName, issuedAtMs: number, identity: ReadonlyMap<string, string>): Principal {
     const { clusterId, keys, nodeOf } = this.#options;
     const own = clusterId();
     if (own !== undefined && name.clusterId !== own) {
@@ -120,7 +120,7 @@ export class Callers {
     throw new QuorumError({ code: "unavailable", message: "this node has not heard of the cluster's access keys yet" });
   }
 
-  #keyed(text: string): () => Principal {
+  #fromAccessKey(text: string): () => Principal {
     const { server, keys, clock } = this.#options;
     this.#requireKeys();
     const find = (accessKey: string) => keys.find(accessKey);

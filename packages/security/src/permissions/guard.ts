@@ -21,7 +21,7 @@ import { permissionOf, type RoutePermission } from "./route-permissions.js";
 /** Called when a request for a bucket or its files is denied. */
 export type OnRefused = (path: string, access: AccessRequest, call: CallContext) => void;
 
-/** Keys expire without any change that would announce it, so calls in progress are checked this often. */
+/** Nothing announces the expiry of a key, so calls in progress are checked at this interval. */
 const keyCheckEveryMs = 1000;
 
 type RouteOf<Kind extends Route["kind"]> = Extract<Route, { kind: Kind }>;
@@ -37,7 +37,7 @@ export class Guard {
   readonly #clock: Clock;
   readonly #plaintext: PlaintextCallers;
   readonly #onRefused: OnRefused | undefined;
-  /** Calls under way, and the path of each. */
+  /** The calls in progress, each with its method path. */
   readonly #open = new Map<AdmittedCall, string>();
   #isKeyCheckDue = false;
 
@@ -65,7 +65,7 @@ export class Guard {
   }
 
   #plaintextCallers(): PlaintextCaller[] {
-    // A session may have been open for days.
+    // Include open calls, since a session may have started days ago.
     for (const [call, path] of this.#open) if (!call.proved) this.#plaintext.note(call, path);
     return this.#plaintext.all;
   }

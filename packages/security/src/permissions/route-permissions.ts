@@ -60,10 +60,10 @@ type NodeKind = Extract<Principal["kind"], "datanode" | "supernode" | "gateway">
 /**
  * - `anyone`: no credentials are needed.
  * - `known`: a caller with a key, or a node.
- * - `each request`: a stream, or a call about a bucket that only the node can name; its handler checks what is asked for.
- * - `nodes`: only these; a DataNode has to be a member, or `joins`.
- * - `cluster`: a right on the cluster.
- * - `access`: a right on what the request names; undefined: it needs `observe`.
+ * - `each request`: the handler does the check, because the call is a stream or names its bucket by id.
+ * - `nodes`: only these kinds of nodes. A DataNode must be a member, unless `joins` is set.
+ * - `cluster`: this right on the cluster.
+ * - `access`: a right on the bucket or path in the request; `observe` if the function returns undefined.
  * - `sees`: any right in the bucket.
  */
 export type RoutePermission<Request = unknown> =
@@ -126,7 +126,7 @@ export const routePermissions = {
   "/quorumfs.v1.AdminService/CreateBucket": bucketAdmin,
   "/quorumfs.v1.AdminService/DeleteBucket": bucketAdmin,
   "/quorumfs.v1.AdminService/GetBucket": { sees: ({ name }) => name },
-  // The handlers of a bucket's settings demand further rights.
+  // The handlers of the next five routes check further rights.
   "/quorumfs.v1.AdminService/GetBucketSettings": { sees: ({ name }) => name },
   "/quorumfs.v1.AdminService/SetBucketSettings": { sees: ({ name }) => name },
   "/quorumfs.v1.AdminService/GetLifecycle": { sees: ({ name }) => name },

@@ -28,13 +28,13 @@ export interface CachedAccessKeysOptions {
 const retryBounds = { firstMs: 100, longestMs: 5_000 };
 
 /**
- * The access keys of a cluster for a service that checks signatures. It follows the SuperNode and keeps the newest keys in a
- * file, so the service works, and even starts, while no SuperNode answers.
+ * A cache of the cluster's access keys, for a service that verifies signatures. It watches the SuperNode and saves the
+ * newest keys to a file, so the service works, and even starts, while no SuperNode answers.
  */
 export class CachedAccessKeys {
   /**
-   * Resolves as soon as there are keys to check against: at once if the file has some, otherwise with the first answer of a
-   * SuperNode. Also after {@link close}. Never rejects.
+   * Resolves as soon as there are keys to check against: at once if the file has some, otherwise with the first answer
+   * of a SuperNode. It also resolves on {@link close}. Never rejects.
    */
   readonly ready: Promise<void>;
   readonly #options: CachedAccessKeysOptions;

@@ -49,9 +49,11 @@ export class Fields {
   constructor(value: unknown, known: readonly string[]) {
     if (typeof value !== "object" || value === null || Array.isArray(value))
       throw invalidArgument("the body must be a JSON object");
-    const strange = Object.keys(value).find((key) => !known.includes(key));
-    if (strange !== undefined)
-      throw invalidArgument(`unknown field ${JSON.stringify(strange.slice(0, 80))}; known fields: ${known.join(", ")}`);
+    const unknownField = Object.keys(value).find((key) => !known.includes(key));
+    if (unknownField !== undefined)
+      throw invalidArgument(
+        `unknown field ${JSON.stringify(unknownField.slice(0, 80))}; known fields: ${known.join(", ")}`,
+      );
     this.#values = new Map(Object.entries(value));
   }
 

@@ -12,10 +12,10 @@ export const latencySecondsBounds: readonly number[] = Array.from(
 /** @param counts by core's latency buckets; those missing at the end are 0 */
 export function latencySecondsCounts(counts: readonly number[]): readonly number[] {
   assert(counts.length <= latencyBuckets, "there are no such buckets of latencies");
-  const few = new Array<number>(latencySecondsBounds.length + 1).fill(0);
+  const merged = new Array<number>(latencySecondsBounds.length + 1).fill(0);
   for (const [bucket, count] of counts.entries()) {
     const index = Math.min(latencySecondsBounds.length, Math.max(0, Math.ceil(bucket / perBound) - 1));
-    few[index] = (few[index] ?? 0) + count;
+    merged[index] = (merged[index] ?? 0) + count;
   }
-  return few;
+  return merged;
 }

@@ -1,6 +1,6 @@
 /**
- * Starts child processes, restarts those that die, and stops them. It knows nothing of how a process is spawned, so
- * `quorumfs-server`, `quorumfs-local`, and the DataNodes and gateways with several processes all use it.
+ * Starts child processes, restarts those that die, and stops them. The caller decides how a process is spawned. Used by
+ * `quorumfs-server`, `quorumfs-local`, and DataNodes and gateways with several processes.
  */
 import { BackOff, type Clock, type ErrorCode, noop, pause, QuorumError, type Random } from "@quorumfs/core";
 
@@ -14,13 +14,15 @@ export interface Supervised {
 }
 
 export interface SupervisorOptions<Child> {
-  /** A process has failed. @param restartInMs undefined: it is not restarted */
+  /** Called when a process has failed. `restartInMs` is undefined if it will not be restarted. */
   readonly onExit: (child: Child, error: QuorumError, restartInMs: number | undefined) => void;
   readonly clock: Clock;
   readonly random: Random;
 }
 
-/** A process that keeps failing is restarted with growing delays. The delay is reset once it has run for `longestMs`. */
+/**
+ * A process that keeps failing is restarted with growing delays. The delay is reset once it has run for `longestMs`.
+ */
 const restartDelay = { firstMs: 500, longestMs: 30_000 };
 
 /** How long `startAny` waits for the other processes once one serves. */
@@ -93,7 +95,7 @@ export class Supervisor<Child extends Supervised> {
     return child;
   }
 
-  /** After the start: settles when no process is left, and rejects if one of them failed permanently. */
+  /** Call after starting. Resolves when no process is left; rejects if one of them failed permanently. */
   async ended(): Promise<void> {
     const failure = (await Promise.all(this.#watches)).find((error) => error !== undefined);
     if (failure) throw failure;

@@ -1,4 +1,6 @@
-/** W3C Trace Context: `00-<32 digits of the trace>-<16 of the span>-<flags>`. @see https://www.w3.org/TR/trace-context/ */
+/**
+ * W3C Trace Context: `00-<32 digits of the trace>-<16 of the span>-<flags>`. @see https://www.w3.org/TR/trace-context/
+ */
 
 export interface SpanIdentity {
   readonly traceId: string;

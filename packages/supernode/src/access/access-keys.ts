@@ -36,13 +36,13 @@ import {
   type SetAccessKeyResponse,
 } from "@quorumfs/proto";
 import type { Notice } from "../events/event-log.js";
-import { News } from "../news.js";
+import { Notifier } from "../notifier.js";
 import { KeyStore } from "./key-store.js";
 import { KeyUse } from "./key-use.js";
 
 /** Watchers get all keys in one message, which is limited to 4 MiB. This is enough for about 10,000 keys. */
 const keysBytesMax = 3 * 1024 * 1024;
-/** All pairs of a key grant the same rights, so an old one that is still in use should be noticed. */
+/** Kept low, so that an old pair that is still in use gets noticed: it has the same rights as the newest. */
 const pairsMax = 5;
 const graceMsMax = 365 * 24 * 60 * 60 * 1000;
 
@@ -58,7 +58,7 @@ export interface AccessKeysOptions {
 
 export class AccessKeys {
   /** Announces each change once it is durable. */
-  readonly changed = new News();
+  readonly changed = new Notifier();
   readonly #options: AccessKeysOptions;
   readonly #store: KeyStore;
   readonly #use: KeyUse;
@@ -77,7 +77,7 @@ export class AccessKeys {
     this.#revision = revision === 0 && keys.length > 0 ? options.clock.wallMs() : revision;
   }
 
-  /** Grows with every change; 0: there was never a key. */
+  /** Increases with every change; 0 if no key has ever been created. */
   get revision(): number {
     return this.#revision;
   }
@@ -91,7 +91,10 @@ export class AccessKeys {
     return this.#keys.has(name);
   }
 
-  /** Without replaced pairs that have expired. @throws QuorumError `not_found` */
+  /**
+   * Omits replaced pairs that have expired.
+   * @throws QuorumError `not_found`
+   */
   get(name: string): StoredKey {
     const key = this.#keys.get(name);
     if (key) return withoutExpired(key, this.#options.clock.wallMs());
@@ -103,7 +106,7 @@ export class AccessKeys {
     if (this.has(name)) this.#use.note(name);
   }
 
-  /** Stores the last uses. Idempotent. */
+  /** Stores when each key was last used. Idempotent. */
   close(): Promise<void> {
     return this.#use.close();
   }
@@ -113,7 +116,10 @@ export class AccessKeys {
     return [...this.#keys.keys()].sort().map((name) => this.get(name));
   }
 
-  /** @throws QuorumError `invalid_argument`; `precondition_failed` if the name or the pair is taken; `resource_exhausted` */
+  /**
+   * @throws QuorumError `invalid_argument`; `precondition_failed` if the name or the pair is taken;
+   *   `resource_exhausted`
+   */
   async create(
     request: CreateAccessKeyRequest & Pick<AccessKey, "gateway">,
     by: string,
@@ -139,7 +145,7 @@ export class AccessKeys {
         expiresAtMs: expiresAtMs || undefined,
       };
       await this.#put({ key, secrets: new Map(pair && [[pair.accessKey, pair.secretKey]]) });
-      this.#tell("key.created", name, "was created", by);
+      this.#recordEvent("key.created", name, "was created", by);
       return { key, secretKey: pair?.secretKey ?? "" };
     });
   }
@@ -172,18 +178,18 @@ export class AccessKeys {
         .map((pair) => ({ ...pair, createdAtMs: Math.min(pair.createdAtMs, wallMs) }))
         .filter(({ createdAtMs }) => createdAtMs > key.revokedAtMs);
       await this.#put(withoutExpired({ key: { ...key, rules, pairs, lastUsedAtMs: undefined }, secrets }, wallMs));
-      this.#tell("key.created", name, "was imported", by);
+      this.#recordEvent("key.created", name, "was imported", by);
     });
   }
 
   /**
    * Creates a key with all rights unless one exists: a cluster that requires keys needs a key that can create them.
    *
-   * @param keep gets the secret before the key is stored, so that a crash cannot leave a key whose secret is lost
+   * @param saveSecret gets the secret before the key is stored, so that a crash cannot leave a key whose secret is lost
    * @param given default: a random pair
    * @returns undefined if such a key already exists
    */
-  async createOperator(keep?: (pair: KeyPair) => Promise<void>, given?: KeyPair): Promise<KeyPair | undefined> {
+  async createOperator(saveSecret?: (pair: KeyPair) => Promise<void>, given?: KeyPair): Promise<KeyPair | undefined> {
     const keys = this.list();
     const isLive = (pair: AccessKeyPair): boolean => this.#options.clock.wallMs() < expiryOf(pair);
     const canOperate = ({ enabled, rules, pairs }: AccessKey): boolean =>
@@ -193,12 +199,15 @@ export class AccessKeys {
     const names = Array.from({ length: keys.length + 1 }, (_, index) => `admin${index === 0 ? "" : `-${index + 1}`}`);
     const name = names.find((free) => !isTaken(free)) ?? "admin";
     const pair = given ?? newKeyPair(this.#options.random);
-    await keep?.(pair);
+    await saveSecret?.(pair);
     await this.create({ name, rules: ["all,operate:*"], ...pair }, "the SuperNode");
     return pair;
   }
 
-  /** @throws QuorumError `not_found`; `invalid_argument`; `precondition_failed` if the key cannot be given the pair */
+  /**
+   * @throws QuorumError `not_found`; `invalid_argument`; `precondition_failed` if the pair is taken or the key was
+   *   revoked
+   */
   async set(request: SetAccessKeyRequest, by: string): Promise<SetAccessKeyResponse> {
     const { name } = request;
     const pair = givenPair(name, request);
@@ -216,14 +225,14 @@ export class AccessKeys {
       const changed = [rulesChanged && "rules", expiryChanged && "expiry", pairChanged && "secret"].filter(Boolean);
       if (changed.length > 0 && !request.dryRun) {
         await this.#put({ key, secrets });
-        this.#tell("key.changed", name, `had its ${changed.join(" and ")} changed`, by);
+        this.#recordEvent("key.changed", name, `had its ${changed.join(" and ")} changed`, by);
       }
       return { key: { ...key, lastUsedAtMs: this.#use.lastUsedAtMs(key) }, rulesChanged, expiryChanged, pairChanged };
     });
   }
 
   #withOnlyPair({ key, secrets }: StoredKey, { accessKey, secretKey }: KeyPair): StoredKey {
-    // Revoked secrets are not kept, so a file that is applied again could bring one back unnoticed.
+    // Revoked secrets are not stored, so applying the same file again could restore one unnoticed.
     if (key.revokedAtMs !== 0) {
       throw refused(`access key ${key.name} was revoked, perhaps with this very secret; if not, delete the key first`);
     }
@@ -239,8 +248,8 @@ export class AccessKeys {
       if (key.enabled === enabled) return key;
       const changed = { ...key, enabled };
       await this.#put({ key: changed, secrets });
-      if (enabled) this.#tell("key.enabled", name, "was enabled", by);
-      else this.#tell("key.disabled", name, "was disabled", by);
+      if (enabled) this.#recordEvent("key.enabled", name, "was enabled", by);
+      else this.#recordEvent("key.disabled", name, "was disabled", by);
       return changed;
     });
   }
@@ -251,7 +260,7 @@ export class AccessKeys {
       this.get(name);
       await this.#commit(name, undefined);
       this.#use.forget(name);
-      this.#tell("key.deleted", name, "was deleted", by);
+      this.#recordEvent("key.deleted", name, "was deleted", by);
     });
   }
 
@@ -282,7 +291,7 @@ export class AccessKeys {
         );
       }
       await this.#put(rotated);
-      this.#tell("key.rotated", name, "was given a new secret", by);
+      this.#recordEvent("key.rotated", name, "was given a new secret", by);
       return { key: rotated.key, secretKey };
     });
   }
@@ -300,7 +309,7 @@ export class AccessKeys {
       const pairs = key.pairs.filter(({ createdAtMs }) => createdAtMs > revokedAtMs);
       const kept = pairs.flatMap(({ accessKey }) => [[accessKey, secrets.get(accessKey) ?? ""] as const]);
       await this.#put({ key: { ...key, pairs, revokedAtMs }, secrets: new Map(kept) });
-      this.#tell("key.revoked", name, "was revoked", by);
+      this.#recordEvent("key.revoked", name, "was revoked", by);
     });
   }
 
@@ -350,7 +359,7 @@ export class AccessKeys {
     this.changed.announce();
   }
 
-  #tell(kind: Extract<Parameters<Notice>[0], `key.${string}`>, name: string, what: string, by: string): void {
+  #recordEvent(kind: Extract<Parameters<Notice>[0], `key.${string}`>, name: string, what: string, by: string): void {
     this.#options.log.info(kind, { key: name, by });
     this.#options.notice(kind, `access key ${name} ${what} by ${by}`, { fields: { key: name, by } });
   }
@@ -390,7 +399,7 @@ function withRulesSpelledOut(key: AccessKey): AccessKey {
   return { ...key, rules: key.rules.flatMap(spelledOut) };
 }
 
-/** The newest pair expires with the key, and the replaced ones no later. 0: never. */
+/** The newest pair expires with the key, and replaced pairs expire no later than that. 0: never. */
 function withExpiry(key: AccessKey, expiresAtMs: number): AccessKey {
   const pairs = key.pairs.map((pair, index) => ({
     ...pair,

@@ -10,15 +10,24 @@ import {
   serverStreamRoute,
   unaryRoute,
 } from "@quorumfs/core";
-import { AccessServiceService, type RevokeAccessKeyRequest, type WatchAccessKeysResponse } from "@quorumfs/proto";
+import {
+  AccessServiceService,
+  type DayKeys,
+  type RevokeAccessKeyRequest,
+  type WatchAccessKeysResponse,
+} from "@quorumfs/proto";
+import { dayKeyOf, dayOf } from "@quorumfs/security";
 import { checkCallersCluster } from "../caller.js";
 import { Watchers } from "../watchers.js";
-import type { AccessKeys } from "./access-keys.js";
-import { dayKeysOf } from "./day-keys.js";
+import type { AccessKeys, StoredKey } from "./access-keys.js";
 import type { GatewayKeys } from "./gateway-keys.js";
 
 /** How often day keys are refreshed. A DataNode can do without the SuperNode for a week minus this interval. */
 const dayKeysEveryMs = 12 * 60 * 60 * 1000;
+/** Day keys start with yesterday's, since callers' clocks may be behind. */
+const daysBefore = 1;
+/** How long DataNodes can verify signatures while no SuperNode is up. */
+const daysAhead = 7;
 
 export interface AccessRoutesOptions {
   readonly keys: AccessKeys;
@@ -116,30 +125,30 @@ async function* watchKeys(options: {
   /** A DataNode gets day keys instead of secrets, and new ones long before they run out. */
   readonly isDataNode: boolean;
   readonly clock: Clock;
-  /** Any of them ends the watch. */
+  /** Aborting any of them ends the watch. */
   readonly signals: readonly CancelSignal[];
 }): AsyncGenerator<WatchAccessKeysResponse> {
   const { keys, clusterId, isDataNode, clock, signals } = options;
-  const over = new AbortController();
-  const end = (): void => over.abort();
+  const done = new AbortController();
+  const end = (): void => done.abort();
   for (const signal of signals) signal.addEventListener("abort", end, { once: true });
   if (signals.some((signal) => signal.aborted)) end();
   try {
-    let told: number | undefined;
+    let sentRevision: number | undefined;
     let dueMs = Infinity;
-    while (!over.signal.aborted) {
-      if (keys.revision === told && clock.nowMs() < dueMs) {
-        await newsOrDue(keys, { clock, dueMs, signal: over.signal });
+    while (!done.signal.aborted) {
+      if (keys.revision === sentRevision && clock.nowMs() < dueMs) {
+        await waitForChangeOrDeadline(keys, { clock, dueMs, signal: done.signal });
         continue;
       }
-      told = keys.revision;
+      sentRevision = keys.revision;
       const known = keys.withSecrets();
       if (isDataNode) {
         dueMs = clock.nowMs() + dayKeysEveryMs;
         const withoutSecrets = known.map(({ key }) => ({ key, secrets: new Map<string, string>() }));
-        yield { clusterId, revision: told, keys: withoutSecrets, dayKeys: dayKeysOf(known, clock) };
+        yield { clusterId, revision: sentRevision, keys: withoutSecrets, dayKeys: dayKeysOf(known, clock) };
       } else {
-        yield { clusterId, revision: told, keys: known, dayKeys: [] };
+        yield { clusterId, revision: sentRevision, keys: known, dayKeys: [] };
       }
     }
   } finally {
@@ -147,7 +156,7 @@ async function* watchKeys(options: {
   }
 }
 
-async function newsOrDue(
+async function waitForChangeOrDeadline(
   keys: AccessKeys,
   { clock, dueMs, signal }: { readonly clock: Clock; readonly dueMs: number; readonly signal: AbortSignal },
 ): Promise<void> {
@@ -158,4 +167,17 @@ async function newsOrDue(
   await Promise.race([keys.changed.next(wake.signal), pause(clock, dueMs - clock.nowMs(), wake.signal)]);
   signal.removeEventListener("abort", end);
   end();
+}
+
+/** The daily signing keys that DataNodes get instead of secrets. If stolen, they expire within days. */
+function dayKeysOf(keys: readonly StoredKey[], clock: Clock): DayKeys[] {
+  const firstDay = dayOf(clock.wallMs()) - daysBefore;
+  const days = Array.from({ length: daysBefore + 1 + daysAhead }, (_, index) => firstDay + index);
+  return keys.flatMap(({ secrets }) =>
+    [...secrets].map(([accessKey, secretKey]) => ({
+      accessKey,
+      firstDay,
+      keys: Buffer.concat(days.map((day) => dayKeyOf(secretKey, day))),
+    })),
+  );
 }

@@ -3,9 +3,9 @@
  * long as the key is.
  *
  * A gateway that has lost its data directory joins as a new one, and cannot prove which key was its own. Whenever a
- * gateway joins, the key of the one that ran in its place is therefore disabled. It is deleted only when the next one
- * joins there, so that an operator can undo a wrong guess. Keys whose certificates have expired are of no use to
- * anybody, and are deleted.
+ * gateway joins, the key of the previous gateway at the same host and address is therefore disabled. That key is
+ * deleted only when yet another gateway joins there, so that an operator can undo a wrong guess. Keys whose
+ * certificates have expired are deleted.
  */
 import type { CallContext, CancelSignal } from "@quorumfs/core";
 import type { GatewayRecord } from "@quorumfs/proto";
@@ -14,9 +14,9 @@ import type { AccessKeys } from "./access-keys.js";
 
 export class GatewayKeys {
   readonly #keys: AccessKeys;
-  /** The key's name for each stream on which a gateway follows the keys. */
+  /** The gateway's key name for each open WatchAccessKeys stream. */
   readonly #streams = new Map<CancelSignal, string>();
-  /** The streams of gateways that do not know bucket settings. */
+  /** The open streams of gateways whose release predates bucket settings. */
   readonly #earlier = new Set<CallContext>();
 
   constructor(keys: AccessKeys) {

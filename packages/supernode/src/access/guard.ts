@@ -1,7 +1,68 @@
-import type { Clock, Route } from "@quorumfs/core";
-import { Callers, Guard } from "@quorumfs/security";
+import {
+  type AccessCredential,
+  AccessKeys as KeysByPair,
+  type AccessRule,
+  type Clock,
+  type Route,
+} from "@quorumfs/core";
+import { accessKeySetOf, Callers, Guard, type KeyLookup } from "@quorumfs/security";
 import type { ClusterState } from "../cluster/cluster-state.js";
-import type { KnownKeys } from "./known-keys.js";
+import type { AccessKeys } from "./access-keys.js";
+
+/** Looks up stored keys, to authenticate the callers of this SuperNode. */
+export class KnownKeys implements KeyLookup {
+  readonly #keys: AccessKeys;
+  readonly #clusterId: string;
+  readonly #clock: Clock;
+  readonly #known = new KeysByPair();
+  #revision: number | undefined;
+
+  constructor(options: { readonly keys: AccessKeys; readonly clusterId: string; readonly clock: Clock }) {
+    this.#keys = options.keys;
+    this.#clusterId = options.clusterId;
+    this.#clock = options.clock;
+  }
+
+  readonly isKnown = true;
+
+  find(accessKey: string): AccessCredential | undefined {
+    return this.#current().find(accessKey, this.#clock.wallMs());
+  }
+
+  named(name: string, issuedAtMs: number): AccessCredential | undefined {
+    return this.#current().named(name, issuedAtMs, this.#clock.wallMs());
+  }
+
+  get anonymousRules(): readonly AccessRule[] {
+    return this.#current().anonymousRules;
+  }
+
+  has(name: string): boolean {
+    return this.#keys.has(name);
+  }
+
+  noteUse(name: string): void {
+    this.#keys.noteUse(name);
+  }
+
+  /** Calls the listener after each change, from now on. */
+  onChange(listener: () => void): void {
+    void this.#keys.changed.next().then(() => {
+      listener();
+      this.onChange(listener);
+    });
+  }
+
+  #current(): KeysByPair {
+    const { revision } = this.#keys;
+    if (revision !== this.#revision) {
+      this.#revision = revision;
+      const keys = this.#keys.withSecrets();
+      this.#known.install(accessKeySetOf({ clusterId: this.#clusterId, revision, keys, dayKeys: [] }));
+    }
+    return this.#known;
+  }
+}
 
 /** Wraps a SuperNode's routes in the permission checks. */
 export function guardSuperNode(

@@ -1,6 +1,6 @@
 /**
  * When each access key was last used. This is kept apart from the keys, because each change to those is sent to all
- * nodes and gateways. It is stored once a minute, so a crash loses that much.
+ * nodes and gateways. It is stored once a minute, so a crash loses up to a minute of updates.
  */
 import { type CancelTimer, type Clock, type Disk, type Log, QuorumError } from "@quorumfs/core";
 import type { AccessKey } from "@quorumfs/proto";
@@ -38,7 +38,7 @@ export class KeyUse {
   /** Undefined if no use is known. */
   lastUsedAtMs({ name, createdAtMs }: AccessKey): number | undefined {
     const atMs = this.#lastMs(name);
-    // An earlier use was that of a deleted key with the same name.
+    // A use before the key's creation belongs to a deleted key with the same name.
     return atMs !== 0 && atMs >= createdAtMs ? atMs : undefined;
   }
 

@@ -13,7 +13,7 @@ import {
 } from "@quorumfs/core";
 import { type Activity, ActivitySample, type Load, type Node, type NodeSample } from "@quorumfs/proto";
 import { RowQueue } from "../cluster/row-queue.js";
-import { News } from "../news.js";
+import { Notifier } from "../notifier.js";
 import { addActivity } from "./add-activity.js";
 
 export const historySecondsMax = 900;
@@ -42,10 +42,10 @@ export interface ActivityHistoryOptions {
 
 export class ActivityHistory {
   /** Announces each sample. */
-  readonly sampled = new News();
+  readonly sampled = new Notifier();
   readonly #options: ActivityHistoryOptions;
   /** The reports received since the last sample. */
-  #heard = new Map<number, { readonly load: Load | undefined; readonly activity: Activity | undefined }>();
+  #reports = new Map<number, { readonly load: Load | undefined; readonly activity: Activity | undefined }>();
   /** Oldest first, and encoded: as objects they would take ten times the memory. */
   readonly #history: RowQueue;
   /** Samples that are being written to disk. */
@@ -72,19 +72,19 @@ export class ActivityHistory {
     return this.#latest;
   }
 
-  /** How many samples there were since the start. */
+  /** How many samples have been taken since the start. */
   get count(): number {
     return this.#count;
   }
 
   /** Adds a DataNode's heartbeat to the current sample. */
   heard(node: NodeId, beat: { readonly load: Load | undefined; readonly activity: Activity | undefined }): void {
-    const before = this.#heard.get(node);
+    const before = this.#reports.get(node);
     const activity = beat.activity && addActivity(before?.activity, boundedActivity(beat.activity));
     // A stall in the first half of the second must not be hidden by a quiet second half.
     const eventLoopDelayMs = Math.max(beat.load?.eventLoopDelayMs ?? 0, before?.load?.eventLoopDelayMs ?? 0);
     const load = beat.load && { ...beat.load, eventLoopDelayMs };
-    this.#heard.set(node, { load: load ?? before?.load, activity: activity ?? before?.activity });
+    this.#reports.set(node, { load: load ?? before?.load, activity: activity ?? before?.activity });
   }
 
   /** The last seconds, oldest first; without hot files, buckets, and the details of loads. */
@@ -114,8 +114,8 @@ export class ActivityHistory {
 
   #sample(): void {
     const { nodes, clock } = this.#options;
-    const heard = this.#heard;
-    this.#heard = new Map();
+    const heard = this.#reports;
+    this.#reports = new Map();
     const sample: ActivitySample = {
       atMs: clock.wallMs(),
       nodes: nodes().map(({ id, state }) => {
@@ -125,11 +125,11 @@ export class ActivityHistory {
     };
     this.#latest = sample;
     this.#count += 1;
-    this.#keep(ActivitySample.encode({ ...sample, nodes: sample.nodes.map(forHistory) }).finish());
+    this.#store(ActivitySample.encode({ ...sample, nodes: sample.nodes.map(forHistory) }).finish());
     this.sampled.announce();
   }
 
-  #keep(bytes: Uint8Array): void {
+  #store(bytes: Uint8Array): void {
     if (this.#unwritten >= historySecondsMax) return;
     this.#unwritten += 1;
     this.#history.push(bytes).then(

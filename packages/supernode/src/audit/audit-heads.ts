@@ -49,20 +49,20 @@ export class AuditHeads {
   /** Resolves when it is durable. */
   async record(head: AuditHead, expiredEntries: number): Promise<void> {
     const { disk, clock } = this.#options;
-    const told = { ...head, atMs: clock.wallMs() };
+    const stamped = { ...head, atMs: clock.wallMs() };
     const recent = this.#recentOf(head.node);
-    const dropped = surplus(recent, told.atMs);
+    const dropped = headsToDrop(recent, stamped.atMs);
     const writes: TableWrite[] = [
-      this.#heads.write(keyOf(told), AuditHead.encode(told).finish()),
+      this.#heads.write(keyOf(stamped), AuditHead.encode(stamped).finish()),
       ...dropped.map((old) => this.#heads.write(keyOf(old), undefined)),
-      ...this.#expire(told, expiredEntries),
+      ...this.#expire(stamped, expiredEntries),
     ];
     await disk.commit(writes);
-    recent.push(told);
+    recent.push(stamped);
     const gone = new Set(dropped);
     this.#recent.set(
       head.node,
-      recent.filter((one) => !gone.has(one) && one.atMs >= told.atMs - thinnedAfterMs),
+      recent.filter((one) => !gone.has(one) && one.atMs >= stamped.atMs - thinnedAfterMs),
     );
   }
 
@@ -121,7 +121,7 @@ export function intactRows(rows: Table, log: Log): readonly Uint8Array[] {
  * The heads to delete: those that are old enough, and not the first of their minute or hour. The last head before a
  * pause is kept, because no other one covers the entries before it.
  */
-function surplus(recent: readonly AuditHead[], nowMs: number): readonly AuditHead[] {
+function headsToDrop(recent: readonly AuditHead[], nowMs: number): readonly AuditHead[] {
   return recent.filter((head, index) => {
     const ageMs = nowMs - head.atMs;
     const before = recent[index - 1];

@@ -86,7 +86,9 @@ export class Authority {
     checkJoinToken(this.#secrets, token, this.#options.clock.wallMs());
   }
 
-  /** Its certificate and private key, for a new SuperNode. @throws QuorumError `permission_denied`, `invalid_argument` */
+  /**
+   * Its certificate and private key, for a new SuperNode. @throws QuorumError `permission_denied`, `invalid_argument`
+   */
   share(token: string): OwnCertificate {
     checkJoinToken({ ...this.#secrets, kind: "supernode" }, token, this.#options.clock.wallMs());
     return this.#options.own;

@@ -28,7 +28,7 @@ import {
 } from "@quorumfs/proto";
 import { answerProof, checkHosts } from "@quorumfs/security";
 import type { GatewayKeys } from "../access/gateway-keys.js";
-import type { KnownKeys } from "../access/known-keys.js";
+import type { KnownKeys } from "../access/guard.js";
 import type { TlsSetting } from "../cluster/cluster-state.js";
 import type { Notice } from "../events/event-log.js";
 import { type Authority, nodeCertificateDays } from "./authority.js";

@@ -45,11 +45,11 @@ import { withSettings } from "./published-settings.js";
 import { firstStore, planStore, previewStore, storeText } from "./store.js";
 import { prepareUpgradeCheck, type UpgradeGateOptions } from "./upgrade-gate.js";
 
-/** Every watcher gets them all, and every DataNode keeps them. */
+/** Bounded because every watcher and every DataNode receives all buckets. */
 const bucketsMax = 1000;
 
 /** The names that DataNodes of release 0.1.0 accept: no dots. */
-const earlierName = /^[a-z0-9-]+$/;
+const legacyNamePattern = /^[a-z0-9-]+$/;
 
 const noStoreChange = BucketStoreChange.fromPartial({});
 
@@ -70,7 +70,9 @@ export class Buckets {
     this.#options = options;
   }
 
-  /** @throws QuorumError `invalid_argument`, `precondition_failed` if it exists, `unavailable` while the cluster forms */
+  /**
+   * @throws QuorumError `invalid_argument`, `precondition_failed` if it exists, `unavailable` while the cluster forms
+   */
   async create(request: CreateBucketRequest, by: string): Promise<Bucket> {
     const requireUpgradedCluster = request.settings === undefined ? noop : await prepareUpgradeCheck(this.#options);
     const requireShards = request.store ? await this.#prepareShardsCheck() : noop;
@@ -180,7 +182,7 @@ export class Buckets {
     const auditMode = checkAuditMode(audit);
     const layout = requireLayout(state, initialNodes);
     if (auditMode !== AuditMode.AUDIT_MODE_OFF) requireSupport(state, "audit log");
-    if (!earlierName.test(name)) requireUpgraded(state, name);
+    if (!legacyNamePattern.test(name)) requireUpgraded(state, name);
     if (state.bucket(name)) {
       throw new QuorumError({ code: "precondition_failed", message: `bucket ${name} already exists` });
     }
@@ -241,7 +243,7 @@ export function parseSettings(text: string, bucket: string): BucketSettingsChang
 /** As in S3, Object Lock turns versioning on. */
 function firstSettings(text: string, bucket: string): BucketSettings {
   const change = parseSettings(text, bucket);
-  // Creating a bucket needs only the right `admin`.
+  // Creating a bucket needs only the `admin` right, so refuse the settings that need further rights.
   if (rightsToChange(change).length > 1)
     throw invalidArgument("set public access, lifecycle and notifications after creating the bucket");
   if (change.objectLock && change.versioning === "suspended") throw invalidArgument("Object Lock needs versioning on");
@@ -261,7 +263,9 @@ export function requireChangeable(state: ClusterState, name: string): Bucket {
 }
 
 /**
- * Otherwise some DataNodes would serve the bucket without recording anything. @throws QuorumError `precondition_failed`
+ * Requires that all DataNodes are upgraded, because older ones would serve the bucket without logging anything.
+ *
+ * @throws QuorumError `precondition_failed`
  */
 function requireSupport(state: ClusterState, feature: "audit log" | "change log"): void {
   const earlier = earlierNodes(state.members);
@@ -270,10 +274,7 @@ function requireSupport(state: ClusterState, feature: "audit log" | "change log"
   throw new QuorumError({ code: "precondition_failed", message });
 }
 
-/**
- * Otherwise some DataNodes would serve the bucket, and others would refuse its name. @throws QuorumError
- * `invalid_argument`
- */
+/** Requires that all DataNodes accept dots in bucket names. @throws QuorumError `invalid_argument` */
 function requireUpgraded(state: ClusterState, name: string): void {
   const earlier = earlierNodes(state.members);
   if (earlier.length === 0) return;

@@ -3,7 +3,8 @@
  * deleted. Each DataNode then refuses writes to it, and confirms this by its heartbeat. From then on its contents
  * cannot change, so the DataNodes' records can be scanned. On any doubt, the bucket is restored.
  *
- * A bucket with any version or delete marker is not empty, and there is no way to force it. Locked versions rely on that.
+ * A bucket with any version or delete marker is not empty, and there is no way to force it. Locked versions rely on
+ * that.
  */
 import { type Clock, type Log, type NodeFailure, QuorumError, type Semaphore } from "@quorumfs/core";
 import type { Bucket, DeleteBucketRequest } from "@quorumfs/proto";
@@ -34,8 +35,8 @@ export async function recoverDeletions(state: ClusterState): Promise<void> {
 
 export class Deletion {
   readonly #options: DeletionOptions;
-  /** By bucket: the id of the request, if it has one. */
-  readonly #underWay = new Map<string, string | undefined>();
+  /** The deletions in progress, by bucket name, each with its request id if it has one. */
+  readonly #inProgress = new Map<string, string | undefined>();
   readonly #stop = new AbortController();
 
   constructor(options: DeletionOptions) {
@@ -43,7 +44,8 @@ export class Deletion {
   }
 
   /**
-   * @throws QuorumError `not_found`; `precondition_failed` if it has files; `unavailable` unless all DataNodes take part
+   * @throws QuorumError `not_found`; `precondition_failed` if it has files; `unavailable` unless all DataNodes take
+   *   part
    */
   async delete({ name, requestId }: DeleteBucketRequest, by: string): Promise<void> {
     const { requests, notice, log, clock } = this.#options;
@@ -64,7 +66,7 @@ export class Deletion {
       await this.#undo(bucket);
       throw thrown;
     } finally {
-      this.#underWay.delete(name);
+      this.#inProgress.delete(name);
       this.#stop.signal.removeEventListener("abort", abort);
       cancel();
     }
@@ -81,23 +83,23 @@ export class Deletion {
     return changes.run(async () => {
       if (requests.isDone(requestId)) return undefined;
       const bucket = state.requireBucket(name);
-      if (requestId && this.#underWay.get(name) === hex(requestId)) {
+      if (requestId && this.#inProgress.get(name) === hex(requestId)) {
         throw new QuorumError({ code: "unknown_outcome", message: `bucket ${name} is still being deleted` });
       }
-      if (this.#underWay.has(name)) {
+      if (this.#inProgress.has(name)) {
         throw new QuorumError({ code: "precondition_failed", message: `bucket ${name} is already being deleted` });
       }
       const absent = this.#present().filter(({ id }) => state.healthOf(id) !== "up");
       if (absent.length > 0) {
         const nodes = absent.map(({ id }) => ({ node: id, reason: state.healthOf(id) }));
-        throw notAll(`bucket ${name} can only be deleted while all DataNodes are up`, nodes);
+        throw nodesUnavailable(`bucket ${name} can only be deleted while all DataNodes are up`, nodes);
       }
       const marked = { ...bucket, deleting: true };
-      this.#underWay.set(name, requestId && hex(requestId));
+      this.#inProgress.set(name, requestId && hex(requestId));
       try {
         await state.apply({ buckets: [marked] });
       } catch (error) {
-        this.#underWay.delete(name);
+        this.#inProgress.delete(name);
         throw error;
       }
       return marked;
@@ -111,9 +113,9 @@ export class Deletion {
       if (behind.length === 0) return;
       if (signal.aborted) {
         const nodes = behind.map(({ id }) => ({ node: id, reason: "has not confirmed the deletion" }));
-        throw notAll("not all DataNodes confirmed the deletion in time", nodes);
+        throw nodesUnavailable("not all DataNodes confirmed the deletion in time", nodes);
       }
-      await state.beaten.next(signal);
+      await state.heartbeatReceived.next(signal);
     }
   }
 
@@ -132,13 +134,13 @@ export class Deletion {
     }
     if (unreachable.length > 0) {
       const nodes = unreachable.map((node) => ({ node, reason: "did not answer" }));
-      throw notAll(`cannot tell whether bucket ${bucket.name} is empty`, nodes);
+      throw nodesUnavailable(`cannot tell whether bucket ${bucket.name} is empty`, nodes);
     }
     // During a layout change, a file may have moved from a node that was not scanned yet to one that already was.
     if (state.layout?.number !== before) await this.#requireEmpty(bucket, signal);
   }
 
-  /** A node that is declared lost writes nothing any more. */
+  /** The members that can still write: all except those declared lost. */
   #present(): readonly Member[] {
     return this.#options.state.members.filter(({ role }) => role !== "lost");
   }
@@ -149,7 +151,7 @@ export class Deletion {
   }
 }
 
-function notAll(what: string, nodes: readonly NodeFailure[]): QuorumError {
-  const said = nodes.map(({ node, reason }) => `node ${node}: ${reason}`).join(", ");
-  return new QuorumError({ code: "unavailable", message: `${what} (${said})`, details: { nodes } });
+function nodesUnavailable(what: string, nodes: readonly NodeFailure[]): QuorumError {
+  const reasons = nodes.map(({ node, reason }) => `node ${node}: ${reason}`).join(", ");
+  return new QuorumError({ code: "unavailable", message: `${what} (${reasons})`, details: { nodes } });
 }

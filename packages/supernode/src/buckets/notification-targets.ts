@@ -20,7 +20,7 @@ export interface NotificationTargetsOptions {
   readonly state: ClusterState;
   /** The lock that serializes all changes to the cluster. */
   readonly changes: Semaphore;
-  /** Call it under the lock. */
+  /** Call only while holding the `changes` lock. */
   readonly settingsOf: (bucket: Bucket) => BucketSettings;
   readonly disk: Disk;
   readonly log: Log;
@@ -50,7 +50,8 @@ export class NotificationTargets {
   }
 
   /**
-   * Where in the bucket's feed the notifications of each target begin. A target that already had rules keeps its cursor.
+   * Where in the bucket's feed the notifications of each target begin. A target that already had rules keeps its
+   * cursor.
    *
    * @param now a cursor from just before the change
    * @throws QuorumError `invalid_argument` for a target that is not registered

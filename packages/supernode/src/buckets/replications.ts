@@ -8,7 +8,7 @@ import { checkCallersCluster } from "../caller.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { requireMayReadSettings } from "./settings.js";
 
-/** Beyond this many, the one that has been silent for longest is forgotten. */
+/** Beyond this limit, the oldest report is dropped. */
 const replicationsMax = 1000;
 const textLengthMax = 2048;
 

@@ -64,7 +64,7 @@ export function requireMayReadSettings(principal: Principal | undefined, bucket:
 
 type SettingsSource = Pick<SettingsOptions, "state" | "log">;
 
-/** Call it under the lock. */
+/** Call only while holding the `changes` lock. */
 export function parsedSettingsOf(bucket: Bucket, source: SettingsSource): BucketSettings {
   return JSON.parse(settingsOf(bucket, source).documents) as BucketSettings;
 }
@@ -75,7 +75,10 @@ function settingsOf(bucket: Bucket, options: SettingsSource): StoredBucketSettin
   return { ...stored, documents: JSON.stringify(documents) };
 }
 
-/** A rebuilt, restored or damaged store may lack the bucket's latest settings. It then blocks public access until they are set again. */
+/**
+ * A rebuilt, restored or damaged store may lack the bucket's latest settings. Public access is then blocked until they
+ * are set again.
+ */
 function documentsOf({ id, name, settingsRevision = 0 }: Bucket, { state, log }: SettingsSource): StoredBucketSettings {
   const empty = { bucketId: id, revision: settingsRevision, documents: "{}", notificationCursors: new Map() };
   if (settingsRevision === 0) return empty;
@@ -137,7 +140,7 @@ async function awaitDataNodes(bucket: string, { state, clock, timeoutMs }: Setti
     );
   const deadline = new AbortController();
   const cancel = clock.after(timeoutMs, () => deadline.abort());
-  while (behind().length > 0 && !deadline.signal.aborted) await state.beaten.next(deadline.signal);
+  while (behind().length > 0 && !deadline.signal.aborted) await state.heartbeatReceived.next(deadline.signal);
   cancel();
   const nodes = behind().map(({ id }) => id);
   if (nodes.length === 0) return;

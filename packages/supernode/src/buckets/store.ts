@@ -23,11 +23,11 @@ import type { ClusterState } from "../cluster/cluster-state.js";
 import { protectionOf } from "../layout/protection.js";
 import { currentTerms, planTable, type TableTerms, targetsOf, withTables } from "../layout/shard-tables.js";
 
-/** Files that are replaced or deleted within an hour, as many are, never need to be coded. */
+/** The default. It waits an hour before coding, since many files are replaced or deleted by then. */
 export const firstStore: BucketStore = { afterMs: 3_600_000, classes: [] };
 
 const afterMsMax = 365 * 86_400_000;
-/** S3 has about as many. DataNodes try each class of a bucket on each of its chunks. */
+/** About as many as S3 has. Bounded because DataNodes check each chunk against every class of its bucket. */
 const classesMax = 8;
 /** Every client gets all tables, which have 3 to 24 KiB each, and every layout change plans them again. */
 const schemesInUseMax = 8;
@@ -35,7 +35,7 @@ const classPattern = /^[A-Z][A-Z0-9_]{0,31}$/;
 /** Suggested in place of a scheme that does not fit. */
 const usualSchemes = ["8+3", "4+2", "3+2", "2+1", "2x"].map(parseScheme);
 
-export interface StoreWish {
+export interface StoreRequest {
   readonly name: string;
   readonly change: BucketStoreChange;
 }
@@ -46,8 +46,13 @@ export interface PlannedStore {
   readonly shardTables: ShardTables;
 }
 
-/** The bucket need not exist. @throws QuorumError `invalid_argument`, `precondition_failed` if a scheme does not fit */
-export function planStore(state: ClusterState, layout: Layout, { name, change }: StoreWish): PlannedStore {
+/**
+ * Plans a change of a bucket's store; the bucket need not exist yet.
+ *
+ * @throws QuorumError `invalid_argument`,
+ * `precondition_failed` if a scheme does not fit
+ */
+export function planStore(state: ClusterState, layout: Layout, { name, change }: StoreRequest): PlannedStore {
   if (isInternalBucket(name)) throw invalidArgument(`bucket ${name} is internal, and always keeps N copies`);
   const before = state.bucket(name)?.store;
   const store = changedStore(before ?? firstStore, change);
@@ -69,17 +74,17 @@ export function planStore(state: ClusterState, layout: Layout, { name, change }:
 export function previewStore(
   state: ClusterState,
   layout: Layout,
-  wish: StoreWish & { readonly quorums: QuorumSettings },
+  request: StoreRequest & { readonly quorums: QuorumSettings },
 ): PlanBucketStoreResponse {
-  const { store, shardTables } = planStore(state, layout, wish);
+  const { store, shardTables } = planStore(state, layout, request);
   const placement = { members: state.members, targets: targetsOf(state, layout) };
   const under = (scheme: Scheme | undefined) =>
-    protectionOf(placement, wish.quorums, scheme && tableOf(shardTables.tables, scheme));
+    protectionOf(placement, request.quorums, scheme && tableOf(shardTables.tables, scheme));
   const down = currentTerms(state, layout).nodes.filter(({ id }) => state.healthOf(id) === "down");
   const waits = schemesOf([store]).length > 0 ? down : [];
   return {
     store,
-    before: under(state.bucket(wish.name)?.store?.scheme),
+    before: under(state.bucket(request.name)?.store?.scheme),
     after: under(store.scheme),
     classes: new Map(store.classes.map(({ name, scheme }) => [name, under(scheme)])),
     warnings: waits.map(({ id }) => `DataNode ${id} is down: chunks that need it are not converted until it is back`),

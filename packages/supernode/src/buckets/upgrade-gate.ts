@@ -1,7 +1,7 @@
 /**
- * Earlier releases would ignore bucket settings, take versioned records for damage, count votes wrongly while N
- * changes, and not find shards. All of these therefore wait until the whole cluster is upgraded. They raise the store's format, and from then
- * on earlier DataNodes and SuperNodes cannot join.
+ * Holds back new features until the whole cluster is upgraded. Earlier releases would ignore bucket settings, mistake
+ * versioned records for damage, miscount votes while N changes, and not find shards. Using any of these features raises
+ * the store's format, after which earlier DataNodes and SuperNodes cannot join.
  */
 import { type Network, QuorumError } from "@quorumfs/core";
 import type { GatewayKeys } from "../access/gateway-keys.js";
@@ -20,9 +20,9 @@ export interface UpgradeGateOptions {
 }
 
 /**
- * Asks the other SuperNodes for their release, which may take seconds. Call the result under the lock for changes, so
- * that no DataNode joins in between; it throws `precondition_failed` with all that is left to upgrade, apart from
- * the DataNodes `without`.
+ * Asks the other SuperNodes for their release, which may take seconds, and returns the check. Run the check while
+ * holding the `changes` lock, so that no DataNode joins in between. It throws `precondition_failed`, listing every
+ * process that still needs an upgrade except the DataNodes in `without`.
  *
  * @param format the format that the change gives the store
  */

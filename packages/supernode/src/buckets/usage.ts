@@ -1,6 +1,6 @@
 /**
- * The size of each bucket over time. No counter keeps it, so a measurement is a state query over the whole bucket. To
- * bound that cost, a bucket is measured again only after many times the duration of its last measurement.
+ * The size of each bucket over time. Each measurement is a state query over the whole bucket. To bound that cost, the
+ * pause between two measurements is a multiple of the time that the last one took.
  */
 import {
   type Clock,
@@ -32,9 +32,9 @@ export interface BucketUsageOptions {
 
 const tableName = "bucket-usage";
 const hourMs = 3_600_000;
-/** A bucket is being measured for at most a twentieth of the time on request, and a hundredth by the schedule. */
+/** Measuring a bucket takes at most 5 % of the time on request, and 1 % on schedule. */
 const restFactors = { requested: 20, scheduled: 100 } as const;
-/** A request waits this long for a measurement, and then gets the earlier ones. */
+/** A request waits this long for a new measurement, and otherwise gets the earlier samples. */
 const waitMs = 2_000;
 /** One sample per hour for two days, and one per day for 90: about 3 kB for each bucket. */
 const kept = { hourlyMs: 2 * dayMs, dailyMs: 90 * dayMs } as const;
@@ -86,7 +86,7 @@ export class BucketUsage {
     }
   }
 
-  /** Never rejects: after a failure, the earlier samples stand. */
+  /** Never rejects: after a failure, the earlier samples remain. */
   async #measure(bucket: Bucket, restFactor: number): Promise<void> {
     const { state, queries, stopping, clock, log } = this.#options;
     const known = this.#measurements.get(bucket.id) ?? { endedAtMs: -Infinity, elapsedMs: 0 };

@@ -2,8 +2,8 @@
  * The cluster as this process knows it: the stored state, and the health of the nodes. Every change is stored before it
  * is applied here.
  *
- * Changes of health are published too, but are not worth an fsync, so revisions are not stored. A revision combines the
- * count of stored changes and starts with a count of what was published since the last of these. It never decreases.
+ * Changes of health are published too, but are not worth an fsync, so revisions are not stored. A revision combines two
+ * counters: stored changes and SuperNode starts, and views published since the last of those. It never decreases.
  */
 import {
   assignmentsOf,
@@ -31,11 +31,11 @@ import {
 } from "@quorumfs/proto";
 import { type Change, isUnderWay } from "../layout/change.js";
 import type { Health } from "../membership/membership.js";
-import { News } from "../news.js";
+import { Notifier } from "../notifier.js";
 import type { ControlChange, ControlStore } from "./control-store.js";
 import { layoutFromWire } from "./layout-wire.js";
 import { type FormerNode, type Member, roleToWire } from "./member.js";
-import { Strangers } from "./strangers.js";
+import { ForeignNodes } from "./foreign-nodes.js";
 
 /** Enough for one revision a second for two years between stored changes; 2^26 stored changes still fit below 2^53. */
 export const revisionsPerChange = 2 ** 26;
@@ -60,23 +60,23 @@ const tlsModeToWire: Readonly<Record<TlsSetting, TlsMode>> = {
   required: TlsMode.TLS_MODE_REQUIRED,
 };
 
-const unheard = { load: undefined, revision: 0, synced: new Map<number, number>() };
+const noHeartbeatYet = { load: undefined, revision: 0, synced: new Map<number, number>() };
 
 export class ClusterState {
   readonly clusterId: string;
   readonly tlsMode: TlsSetting;
   /** Announces each new revision. */
-  readonly changed = new News();
+  readonly changed = new Notifier();
   /** Announces each heartbeat. */
-  readonly beaten = new News();
-  readonly strangers = new Strangers();
+  readonly heartbeatReceived = new Notifier();
+  readonly foreignNodes = new ForeignNodes();
   readonly #store: ControlStore;
   readonly #members = new Map<NodeId, Member>();
   readonly #observations = new Map<NodeId, Observation>();
   readonly #formers = new Map<NodeId, FormerNode>();
   readonly #changes = new Map<number, Change>();
   readonly #buckets = new Map<string, Bucket>();
-  /** The revision that published each layout, for layouts of this run that some partition still has. */
+  /** The revision that published each layout. Covers only layouts published by this leader that are still in use. */
   readonly #layoutRevisions = new Map<number, number>();
   /** Members whose commit count has grown since it was last stored. */
   readonly #unrecorded = new Set<NodeId>();
@@ -102,7 +102,7 @@ export class ClusterState {
     this.#revision = this.#firstRevision;
     for (const member of members) {
       this.#members.set(member.id, member);
-      this.#observations.set(member.id, { ...unheard, health: "suspect", sinceMs: wallMs });
+      this.#observations.set(member.id, { ...noHeartbeatYet, health: "suspect", sinceMs: wallMs });
     }
     for (const former of formers) this.#formers.set(former.id, former);
     for (const change of changes) this.#changes.set(change.id, change);
@@ -119,7 +119,7 @@ export class ClusterState {
     return this.#revision;
   }
 
-  /** N. While it is being changed, the smallest number that any partition has; the buckets' R and W are those for it. */
+  /** N. While N is changing, this is the size of the smallest replica group, to which the buckets' R and W refer. */
   get replicas(): number {
     return this.#replicas;
   }
@@ -257,7 +257,7 @@ export class ClusterState {
     if (change.shardTables) this.#shardsRevision = this.#revision;
   }
 
-  /** Keeps the buckets' R and W those for `replicas`, also if a caller read its bucket before they last changed. */
+  /** Adjusts each bucket's R and W to `replicas`, even if the caller read the bucket before they last changed. */
   #withQuorums(change: ControlChange, replicas: number): ControlChange {
     const buckets = new Map((replicas === this.#replicas ? [] : this.buckets).map((bucket) => [bucket.id, bucket]));
     for (const bucket of change.buckets ?? []) buckets.set(bucket.id, bucket);
@@ -285,7 +285,7 @@ export class ClusterState {
 
   setHealth(id: NodeId, health: Health, wallMs: number): void {
     if (!this.#members.has(id)) return;
-    const before = this.#observations.get(id) ?? unheard;
+    const before = this.#observations.get(id) ?? noHeartbeatYet;
     const load = health === "down" ? undefined : before.load;
     this.#observations.set(id, { ...before, health, sinceMs: wallMs, load });
     this.#publish();

@@ -42,7 +42,7 @@ export function conditionOf(
 ): ClusterCondition {
   const forming = formingMessage(state, initialNodes);
   if (forming !== undefined) return { ready: false, text: forming };
-  const holders = presentAndFuture(state);
+  const holders = currentAndFutureHolders(state);
   const isDown = ({ id }: Member): boolean => state.healthOf(id) === "down";
   const down = state.members.filter((member) => isDown(member) && holders.has(member.id)).map(({ id }) => id);
   const roster = { members: state.members, healthOf: (id: NodeId) => state.healthOf(id) };
@@ -66,7 +66,7 @@ export function conditionOf(
   return { ready: false, text: `${lost} of ${total} partitions of ${which} have no quorum: ${missing}${notes}` };
 }
 
-/** Undefined if every partition of every scheme in use has enough of its shards' holders. */
+/** Describes the partitions that have too few shard holders up; undefined if there are none. */
 function shardsShortage(state: ClusterState): string | undefined {
   const down = new Set<number>(state.members.map(({ id }) => id).filter((id) => state.healthOf(id) === "down"));
   for (const table of down.size > 0 ? tablesInUse(state) : []) {
@@ -76,14 +76,14 @@ function shardsShortage(state: ClusterState): string | undefined {
   return undefined;
 }
 
-/** These may be lost for good, so they do not keep the cluster from being ready. */
+/** Unreadable chunks may be lost for good, so they get a note but do not keep the cluster from being ready. */
 function unreadableNote(state: ClusterState): readonly string[] {
   const degraded = state.members.flatMap(({ id }) => state.loadOf(id)?.coding?.degraded ?? []);
   const chunks = degraded.reduce((sum, group) => sum + (group.spare < 0 ? group.chunks : 0), 0);
   return chunks === 0 ? [] : [`${countText(chunks, "chunk")} cannot be read, because too few shards are left`];
 }
 
-/** Until this is over, a node that is down may have shards that are needed, although no table names it any more. */
+/** Until the repair ends, a node that is down may hold needed shards, although no table lists it any more. */
 function isRepairing(state: ClusterState): boolean {
   return state.members.some(({ id }) => {
     const coding = state.loadOf(id)?.coding;
@@ -111,7 +111,7 @@ function crowdedNote(state: ClusterState, holders: ReadonlySet<NodeId>): readonl
 }
 
 /** The nodes that hold files, or are about to. */
-function presentAndFuture({ layout, targets, change }: ClusterState): ReadonlySet<NodeId> {
+function currentAndFutureHolders({ layout, targets, change }: ClusterState): ReadonlySet<NodeId> {
   return new Set([...holdersOf(layout), ...(change ? (targets ?? []).flat() : [])]);
 }
 

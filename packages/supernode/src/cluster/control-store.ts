@@ -1,6 +1,6 @@
 /**
- * The SuperNode's durable state: the cluster's identity, members, current and target layout, shard tables, and buckets with their settings. Each change
- * is one commit, which is durable before the change is published.
+ * The SuperNode's durable state: the cluster's identity, members, current and target layout, shard tables, and buckets
+ * with their settings. Each change is one commit, which is durable before the change is published.
  */
 import { type Disk, invalidArgument, type Random, type TableWrite, type Targets } from "@quorumfs/core";
 import { Bucket, Layout, ShardTables, StoredBucketSettings } from "@quorumfs/proto";
@@ -38,7 +38,7 @@ export interface ControlChange {
   readonly retired?: readonly FormerNode[];
   readonly layout?: Layout;
   readonly targets?: Targets;
-  /** Given with every change of a bucket's store, even if they are the same. */
+  /** Set with every change of a bucket's store, even if the tables are unchanged. */
   readonly shardTables?: ShardTables;
   readonly changes?: readonly Change[];
   /** The id of a layout change to remove from the history. */
@@ -212,7 +212,8 @@ export class ControlStore {
 }
 
 /**
- * @param replicas 0 matches any number. So does any other once N has been changed: the service's flags must keep working.
+ * @param replicas 0 skips the check. It is also skipped once N has been changed, so that a service that still has its
+ *   original `--replicas` can start.
  * @throws QuorumError `invalid_argument`
  */
 export function checkReplicas(known: Identity, replicas: number): void {

@@ -20,7 +20,7 @@ export function formingMessage(state: ClusterState, initialNodes: number): strin
   const needed = Math.max(state.replicas, initialNodes);
   const joined = completeMachines(presentMembers(state)).length;
   const forming = `the cluster is still forming: ${joined} of ${needed} ${unitOf(state.members)} have joined`;
-  const { advice } = state.strangers;
+  const { advice } = state.foreignNodes;
   return advice === undefined ? forming : `${forming}; ${advice}`;
 }
 

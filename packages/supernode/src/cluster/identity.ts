@@ -8,7 +8,7 @@ export interface Identity {
   readonly clusterId: string;
   /** N when the cluster was created. */
   readonly replicas: number;
-  /** N has been changed since, so that only the layout tells it. */
+  /** Set if N has been changed since; only the layout has the current N then. */
   readonly isResized?: true;
   /** How often a SuperNode has opened this store. */
   readonly starts: number;
@@ -22,9 +22,9 @@ export interface Identity {
 }
 
 export const identityFormat = 2;
-/** The same tables, shared with other SuperNodes. Earlier releases refuse it, since they would run on it alone. */
+/** The store is replicated among SuperNodes. Earlier releases refuse it, since they would ignore the others. */
 export const replicatedFormat = 3;
-/** Buckets have had settings, or N has changed, whether the store is shared or not. Earlier releases refuse it, since they would ignore that. */
+/** A bucket has had settings, or N has changed. Earlier releases refuse it, since they would ignore both. */
 export const settingsFormat = 4;
 /** Also has shard tables, which earlier releases would not publish. */
 export const shardsFormat = 5;

@@ -59,14 +59,14 @@ export function admit(view: JoinView, request: JoinRequest, certificateId = ""):
     .filter((other) => other === predecessor || neighbours.includes(other))
     .map((other) => ({
       ...other,
-      ...(neighbours.includes(other) && { address: nowhere(other.id), displacedBy: id }),
+      ...(neighbours.includes(other) && { address: invalidAddress(other.id), displacedBy: id }),
       ...(other === predecessor && { certificateId: "" }),
     }));
   return { member, displaced };
 }
 
 /** A name that never resolves (RFC 2606). */
-function nowhere(id: NodeId): string {
+function invalidAddress(id: NodeId): string {
   return `node-${id}.invalid:1`;
 }
 
@@ -108,7 +108,8 @@ function checkCluster(view: JoinView, request: JoinRequest): void {
   }
   if (request.layout > view.layout || request.revision > view.revision) {
     const known = request.layout > view.layout ? `layout ${request.layout}` : `revision ${request.revision}`;
-    // Temporary: the DataNode is right. It keeps serving, and retries until the SuperNode's store has been restored.
+    // Temporary: the DataNode has the newer state. It keeps serving, and retries until the SuperNode's store has been
+    // restored.
     throw refuse(
       "unavailable",
       `the DataNode knows ${known}, but this SuperNode does not: the SuperNode's store is out of date, perhaps restored from an ` +
@@ -161,8 +162,7 @@ function checkRoom(view: JoinView): void {
 
 function checkSameNode(view: JoinView, known: Member, request: JoinRequest): void {
   const { id } = known;
-  // Unknown if the SuperNode's store was reseeded from the DataNodes; the first store that claims the number then gets
-  // it.
+  // The store id is unknown after a reseed. The first store that claims the node's number then gets it.
   const isStoreKnown = known.storeId.length > 0;
   if (isStoreKnown && !sameBytes(known.storeId, request.storeId)) {
     throw refuse(
@@ -227,18 +227,18 @@ function checkCertificate(view: JoinView, id: NodeId, certificateId: string): Me
 function checkNotRolledBack(known: Member, { incarnation, runId, commits }: JoinRequest): void {
   const { id } = known;
   const isOtherRun = incarnation === known.incarnation && known.runId.length > 0 && !sameBytes(runId, known.runId);
-  let sign: string | undefined;
+  let evidence: string | undefined;
   if (incarnation < known.incarnation) {
-    sign = `node ${id} has started ${known.incarnation} times, but this store has recorded only ${incarnation}`;
+    evidence = `node ${id} has started ${known.incarnation} times, but this store has recorded only ${incarnation}`;
   } else if (isOtherRun) {
-    sign = `node ${id} has already run start number ${incarnation} of its store`;
+    evidence = `node ${id} has already run start number ${incarnation} of its store`;
   } else if (commits < known.commits) {
-    sign = `node ${id} has made ${known.commits} commits, but this store has only ${commits}`;
+    evidence = `node ${id} has made ${known.commits} commits, but this store has only ${commits}`;
   }
-  if (sign === undefined) return;
+  if (evidence === undefined) return;
   throw refuse(
     "permission_denied",
-    `${sign}: it was restored from an older copy and may have lost votes; start the node with an empty data directory to join as a new one`,
+    `${evidence}: it was restored from an older copy and may have lost votes; start the node with an empty data directory to join as a new one`,
     "rolled_back",
   );
 }

@@ -13,7 +13,7 @@ import { hex, StoredRow } from "./stored-row.js";
 export const roles = ["active", "draining", "leaving", "lost"] as const;
 export type Role = (typeof roles)[number];
 
-/** The least `JoinRequest.file_rules` that a DataNode needs in a cluster whose store has this format. */
+/** The minimum `JoinRequest.file_rules` that a DataNode needs in a cluster whose store has this format. */
 export function fileRulesFor(format: number): number {
   if (format >= shardsFormat) return 3;
   return format >= settingsFormat ? 2 : 0;
@@ -48,13 +48,15 @@ export interface Member {
   readonly displacedBy: number;
   /** host:port of its metrics over HTTP; empty: it serves none. */
   readonly metricsAddress: string;
-  /** Which files its release can hold; see `JoinRequest`. */
+  /** The feature level of its release; see `JoinRequest.file_rules`. */
   readonly fileRules: number;
   /** Present if it encrypts what it stores. */
   readonly encrypts?: true;
   /** The id in its certificate; empty if it has none, and speaks plaintext. */
   readonly certificateId: string;
-  /** Present if its last Join was refused for an old copy of its store. It then needs its certificate for a new store. */
+  /**
+   * Present if its last Join was refused for an old copy of its store. It then needs its certificate for a new store.
+   */
   readonly isRolledBack?: true;
 }
 
@@ -64,7 +66,7 @@ export interface FormerNode {
   /** Empty: not known. */
   readonly storeId: Uint8Array;
   readonly leftAtMs: number;
-  /** Present if a bucket was audited when it left, so that an audit log has left with it. */
+  /** Present if a bucket was audited when it left, which means that it took an audit log with it. */
   readonly wasAudited?: true;
   /** Present if it was declared lost: the id of its certificate, which is no longer accepted. */
   readonly lostCertificateId?: string;
@@ -146,7 +148,7 @@ export function memberOf(join: JoinRequest, { role, certificateId }: Pick<Member
   };
 }
 
-/** Ignores the commit count, which grows all the time. */
+/** Compares two records of a member, ignoring the commit count, which grows constantly. */
 export function isUnchanged(before: Member, now: Member): boolean {
   const stored = (member: Member): unknown => decodeMember(encodeMember({ ...member, commits: 0 }));
   return isDeepStrictEqual(stored(before), stored(now));

@@ -8,7 +8,8 @@ interface Group {
 
 /**
  * Returns a function that counts the partitions in which a group has fewer nodes present than it needs. That function
- * is cheap enough to call for each of a thousand buckets, because partitions in the same situation are counted together.
+ * is cheap enough to call for each of a thousand buckets, because partitions in the same situation are counted
+ * together.
  */
 export function quorumCounter(
   layout: Layout | undefined,

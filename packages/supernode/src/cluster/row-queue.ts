@@ -12,7 +12,10 @@ export interface RowQueueOptions {
   readonly log: Log;
 }
 
-/** The newest rows of a series, in memory and in a table. Damaged rows are dropped: the cluster does not depend on them. */
+/**
+ * A bounded queue of rows, kept in memory and in a table. Damaged rows are dropped, since the cluster does not depend
+ * on them.
+ */
 export class RowQueue {
   readonly #options: RowQueueOptions;
   readonly #table: SealedTable;

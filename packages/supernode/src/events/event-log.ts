@@ -18,11 +18,11 @@ import {
   QuorumError,
 } from "@quorumfs/core";
 import { type Event, type NoticedEvent, Severity } from "@quorumfs/proto";
-import { News } from "../news.js";
+import { Notifier } from "../notifier.js";
 import { EventRates } from "./event-rates.js";
-import { EventStore, type NodeTrail, type ToldHealth } from "./event-store.js";
+import { EventStore, type NodeTrail, type ReportedHealth } from "./event-store.js";
 
-/** Weeks of events in a quiet cluster; a few MiB. */
+/** Enough for weeks of events in a quiet cluster, at a size of a few MiB. */
 export const eventsKept = 10_000;
 
 /** The most events that may wait to be written. Beyond that, DataNodes keep theirs and resend them. */
@@ -54,7 +54,7 @@ export type Notice = (kind: EventKind, message: string, details?: EventDetails) 
 
 export class EventLog {
   /** Announces events once they are durable. */
-  readonly appended = new News();
+  readonly appended = new Notifier();
   readonly #options: EventLogOptions;
   readonly #store: EventStore;
   readonly #rates = new EventRates();
@@ -129,7 +129,7 @@ export class EventLog {
       const through = trail.incarnation === incarnation ? trail.through : 0;
       if (event.sequence <= through) continue;
       if (this.#pending.length >= pendingMax) break;
-      this.#leaveTrail({ ...trail, incarnation, through: event.sequence });
+      this.#setTrail({ ...trail, incarnation, through: event.sequence });
       const wellFormed = kindPattern.test(event.kind);
       // A gap can only be measured after the first event of an incarnation.
       const missed = through === 0 ? 0 : event.sequence - through - 1;
@@ -148,13 +148,13 @@ export class EventLog {
   }
 
   /** The DataNode's health as last reported in an event. */
-  toldHealth(node: NodeId): ToldHealth {
+  reportedHealth(node: NodeId): ReportedHealth {
     return this.#trailOf(node).health;
   }
 
   /** Stores the reported health in the same commit as its event. */
-  tellHealth(node: NodeId, health: ToldHealth): void {
-    this.#leaveTrail({ ...this.#trailOf(node), health });
+  setReportedHealth(node: NodeId, health: ReportedHealth): void {
+    this.#setTrail({ ...this.#trailOf(node), health });
     this.#flush();
   }
 
@@ -245,7 +245,7 @@ export class EventLog {
     return trail;
   }
 
-  #leaveTrail(trail: NodeTrail): void {
+  #setTrail(trail: NodeTrail): void {
     this.#trails.set(trail.node, trail);
     this.#changedTrails.add(trail.node);
     this.#droppedTrails.delete(trail.node);
@@ -264,8 +264,8 @@ export class EventLog {
   }
 
   #flush(force = false): void {
-    const hasNews = this.#pending.length > 0 || this.#changedTrails.size > 0 || this.#droppedTrails.size > 0;
-    if (this.#writing || this.#isClosed || (!hasNews && !force)) return;
+    const hasChanges = this.#pending.length > 0 || this.#changedTrails.size > 0 || this.#droppedTrails.size > 0;
+    if (this.#writing || this.#isClosed || (!hasChanges && !force)) return;
     // All events of one turn of the event loop share a commit.
     const turn = new Promise<void>((resolve) => this.#options.clock.endOfTurn(resolve));
     this.#writing = turn.then(() => this.#writeAll());

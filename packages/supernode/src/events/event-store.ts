@@ -11,11 +11,11 @@ export interface NodeTrail {
   readonly incarnation: number;
   readonly through: number;
   /** Its health as last reported in an event. */
-  readonly health: ToldHealth;
+  readonly health: ReportedHealth;
 }
 
-export const toldHealths = ["up", "suspect", "down"] as const;
-export type ToldHealth = (typeof toldHealths)[number];
+export const reportedHealths = ["up", "suspect", "down"] as const;
+export type ReportedHealth = (typeof reportedHealths)[number];
 
 export interface StoredEvents {
   /** In order of id. */
@@ -105,7 +105,7 @@ function decodeTrail(bytes: Uint8Array): NodeTrail {
     node: row.count("node"),
     incarnation: row.count("incarnation"),
     through: row.count("through"),
-    health: row.oneOf("health", toldHealths),
+    health: row.oneOf("health", reportedHealths),
   };
 }
 

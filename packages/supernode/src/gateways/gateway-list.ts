@@ -3,9 +3,9 @@ import { type CancelSignal, type Clock, invalidArgument, pause, QuorumError } fr
 import type { Gateway, ReportGatewayRequest } from "@quorumfs/proto";
 import { parseGatewayUrl } from "@quorumfs/service/http";
 
-/** Three reports in a row are missing. */
+/** A gateway counts as down after three missed reports. */
 const downAfterMs = 10_000;
-/** Long enough for an operator to notice. A gateway that was killed for good cannot sign off. */
+/** A gateway that was killed cannot deregister. It stays listed as down for long enough that an operator can notice. */
 const forgetAfterMs = 60 * 60 * 1000;
 /** How long after its start a leader waits for the first report. */
 const firstReportMs = 4_000;

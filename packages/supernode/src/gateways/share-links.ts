@@ -1,6 +1,6 @@
 /**
- * Share links are presigned S3 URLs. The SuperNode signs them with the caller's key, so a caller that has logged in with
- * a certificate needs no secret, and a link stops working when that key does.
+ * Share links are presigned S3 URLs. The SuperNode signs them with the caller's key, so a caller that has logged in
+ * with a certificate needs no secret, and a link stops working when that key does.
  */
 import {
   type CallContext,
@@ -24,7 +24,7 @@ import type { GatewayList } from "./gateway-list.js";
 
 /** The limit of Signature Version 4. */
 const validMsMax = 7 * 24 * 60 * 60 * 1000;
-/** Signs for callers that need no key, as in a cluster without TLS. Created on first use. */
+/** The key that signs links for callers without one, as in a cluster without TLS. Created on first use. */
 const commonKey = { name: "share-links", rules: ["read,write:*"], accessKey: "", secretKey: "" };
 
 export interface ShareLinkOptions {
@@ -72,7 +72,7 @@ export async function createLink(
     { accessKeyId: pair.accessKey, secretAccessKey: secrets.get(pair.accessKey) ?? "" },
   );
   const expiresAtMs = signedAtMs + seconds * 1000;
-  // Not an event: any key may create links, and could push all other events out.
+  // Logged but not recorded as an event: any key may create links, and could flood the event log.
   log.info("link.created", { ...file, right, key: key.name, expiresAtMs });
   return { url: gateway.origin + path, expiresAtMs, key: key.name };
 }

@@ -19,7 +19,10 @@ export interface ControlRoutesOptions {
 
 const noKeys: KeyLookup = { isKnown: true, find: () => undefined, named: () => undefined, anonymousRules: [] };
 
-/** ControlService. The guard needs the access keys, which only the leader has in memory, so these routes check callers themselves. */
+/**
+ * The routes of ControlService. They check callers themselves, because the guard needs the access keys, which only the
+ * leader has in memory.
+ */
 export function controlRoutes({ voter, participant, gate, tlsMode, clock }: ControlRoutesOptions): readonly Route[] {
   const callers = new Callers({
     clusterId: () => voter.clusterId || undefined,

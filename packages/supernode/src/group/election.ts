@@ -23,7 +23,7 @@ export async function campaign(voter: Voter, peers: Peers, attempt: number): Pro
     group,
     step: { $case: "prepare", value: { accepted, dryRun } },
   });
-  const highestTerm = await canvass(
+  const highestTerm = await collectPromises(
     peers,
     prepare(promised.counter, true),
     Math.min(attempt * pollTimeoutMs, voteTimeoutMs),
@@ -34,11 +34,11 @@ export async function campaign(voter: Voter, peers: Peers, attempt: number): Pro
   const request = prepare(highestTerm + 1, false);
   // Its own promise comes first, so that it never uses this ballot again after a crash.
   if (!(await voter.vote({ ...request, to: id }))) return undefined;
-  return (await canvass(peers, request, voteTimeoutMs)) === undefined ? undefined : request.ballot;
+  return (await collectPromises(peers, request, voteTimeoutMs)) === undefined ? undefined : request.ballot;
 }
 
 /** @returns the highest term that was seen, if a majority agrees */
-function canvass(peers: Peers, request: Prepare, timeoutMs: number): Promise<number | undefined> {
+function collectPromises(peers: Peers, request: Prepare, timeoutMs: number): Promise<number | undefined> {
   const { ballot, group } = request;
   const answers = new Map([[ballot.node, true]]);
   const others = group.members.filter(({ id }) => id !== ballot.node);

@@ -60,9 +60,9 @@ export class Follower {
   async run(): Promise<void> {
     const { voter, round, clock } = this.#options;
     while (!this.#isClosed) {
-      const isMoving = await this.#send();
-      const hasNews = !sameBallot(this.#held, voter.state.accepted) || this.#confirmedRound < round();
-      if (this.#isClosed || (isMoving && hasNews)) continue;
+      const maySendNext = await this.#send();
+      const isBehind = !sameBallot(this.#held, voter.state.accepted) || this.#confirmedRound < round();
+      if (this.#isClosed || (maySendNext && isBehind)) continue;
       this.#idle = new AbortController();
       await pause(clock, beatMs, this.#idle.signal);
     }

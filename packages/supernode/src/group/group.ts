@@ -7,11 +7,14 @@
 import { type Ballot, QuorumError } from "@quorumfs/core";
 import { Group, type GroupMember } from "@quorumfs/proto";
 
-/** Five voters and their replacements. */
+/** Room for five voters and their replacements. */
 const membersMax = 10;
 /** How many removed members are remembered. An older one still cannot win an election, but is not told why. */
 const removedMax = 32;
-/** Two voters stop when either fails, which is worse than one. The second SuperNode therefore waits for a third. */
+/**
+ * A group of two voters stops when either fails, which is worse than one voter. So the second SuperNode gets no vote
+ * until a third joins.
+ */
 const usefulVotersMin = 3;
 
 export type MemberTest = (id: number) => boolean;

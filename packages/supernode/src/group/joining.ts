@@ -11,12 +11,12 @@ const retryMs = 300;
 /** Long enough for SuperNodes that are started at the same time, short enough for a person who mistyped the address. */
 const joinTimeoutMs = 30_000;
 
-interface Reach {
+interface ConnectionOptions {
   readonly network: Network;
   readonly hasTls: boolean;
 }
 
-export interface JoinOptions extends Reach {
+export interface JoinOptions extends ConnectionOptions {
   /** The addresses of the cluster's SuperNodes. */
   readonly addresses: readonly string[];
   /** Empty: whichever cluster they belong to. */
@@ -39,8 +39,8 @@ export async function joinGroup(newcomer: Newcomer, options: JoinOptions): Promi
         return;
       } catch (cause) {
         const { code, message: reason } = QuorumError.from(cause);
-        const mayPass = code === "unavailable" || code === "unknown_outcome";
-        if (!mayPass || signal.aborted || clock.nowMs() >= deadlineMs) {
+        const isTemporary = code === "unavailable" || code === "unknown_outcome";
+        if (!isTemporary || signal.aborted || clock.nowMs() >= deadlineMs) {
           throw new QuorumError({ code, message: `cannot join ${addresses.join(",")}: ${reason}`, cause });
         }
         if (attempt === 1) log.warn("supernode.join-delayed", { reason });
@@ -53,7 +53,10 @@ export async function joinGroup(newcomer: Newcomer, options: JoinOptions): Promi
 }
 
 /** What the SuperNode at this address reports about itself; undefined if none answers. */
-export async function probe(address: string, { network, hasTls }: Reach): Promise<FindLeaderResponse | undefined> {
+export async function probe(
+  address: string,
+  { network, hasTls }: ConnectionOptions,
+): Promise<FindLeaderResponse | undefined> {
   const channel = network.connect({ ...peerConnection(hasTls), address });
   return channel
     .unary(ControlServiceService.findLeader, {}, { timeoutMs: probeTimeoutMs })

@@ -12,7 +12,10 @@ import {
 } from "@quorumfs/proto";
 import { notLeader, type Term } from "./term.js";
 
-/** A listener's routes are fixed when it starts, which may be long before this SuperNode leads. */
+/**
+ * The methods that only the leader serves. Listed here because a listener's routes are fixed when it starts, which may
+ * be long before this SuperNode leads.
+ */
 const leaderMethods: readonly Method<unknown, unknown>[] = [
   ...Object.values(AccessServiceService),
   ...Object.values(AdminServiceService),

@@ -1,7 +1,7 @@
 import { type Clock, pause, zeroBallot } from "@quorumfs/core";
 import { memberOf, votersOf } from "./group.js";
 import type { Peers } from "./peers.js";
-import { loyaltyMs, overdueMs, silenceMs, staggerMs } from "./timing.js";
+import { leaderStickinessMs, overdueMs, silenceMs, staggerMs } from "./timing.js";
 import type { Voter } from "./voter.js";
 
 export interface LeaderWatchOptions {
@@ -32,7 +32,7 @@ export class LeaderWatch {
 
   get hasLeader(): boolean {
     const { sinceMs, endsAtMs } = this.#silence;
-    return this.#options.clock.nowMs() < Math.min(sinceMs + loyaltyMs, endsAtMs);
+    return this.#options.clock.nowMs() < Math.min(sinceMs + leaderStickinessMs, endsAtMs);
   }
 
   /** A leader has been heard from, or a candidate was given a promise. */

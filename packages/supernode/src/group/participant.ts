@@ -16,13 +16,13 @@ export interface ParticipantOptions {
   readonly log: Log;
   /** Runs the leader's services, and resolves when they have been closed after the end of the term. */
   readonly serve: (term: Term) => Promise<void>;
-  /** Asks the leader to take this SuperNode in as a new member. */
+  /** Asks the leader to admit this SuperNode as a new member. */
   readonly rejoin: () => Promise<void>;
 }
 
 /**
- * Runs a SuperNode's role in its group: it follows a leader, takes over when that falls silent, and follows again when
- * deposed.
+ * Runs a SuperNode's role in its group: it follows a leader, takes over when the leader falls silent, and follows again
+ * when deposed.
  */
 export class Participant {
   readonly #options: ParticipantOptions;
@@ -42,7 +42,7 @@ export class Participant {
     return (this.#term = new Term({ ...this.#options, ballot: undefined }));
   }
 
-  /** Runs until {@link close}. @param address under which the others reach this SuperNode */
+  /** Runs until {@link close}. @param address this SuperNode's advertised address */
   async run(address: string): Promise<void> {
     const { voter, clock, random, log, rejoin } = this.#options;
     const { signal } = this.#stop;

@@ -18,7 +18,7 @@ export interface RosterOptions {
   readonly changes: Semaphore;
   /** The address under which the others reach this SuperNode. */
   readonly address: () => string;
-  /** This SuperNode has removed itself. */
+  /** Called when this SuperNode has removed itself. */
   readonly onRemoved: () => Promise<void>;
   readonly stopping: AbortSignal;
   readonly events: Pick<EventLog, "notice" | "settled">;
@@ -54,9 +54,7 @@ export class Roster {
     }));
   }
 
-  /**
-   * Resolves once the new member has a copy of the state, and a vote if it should have one.
-   */
+  /** Resolves once the new member has a copy of the state, and a vote if it should have one. */
   async admit(newcomer: Newcomer): Promise<void> {
     const { term, changes, clock } = this.#options;
     await this.#change(async () => {

@@ -18,7 +18,7 @@ import {
   type TableWrite,
 } from "@quorumfs/core";
 import type { ControlRow, Group } from "@quorumfs/proto";
-import { News } from "../news.js";
+import { Notifier } from "../notifier.js";
 import { Follower } from "./follower.js";
 import { hasQuorum, memberOf, withHeld } from "./group.js";
 import type { Peers } from "./peers.js";
@@ -46,7 +46,7 @@ export class Term {
   /** The control state. A commit throws `unknown_outcome` if the term ends before a majority has it. */
   readonly disk: Disk;
   /** Announces each reply from a follower, and the end of the term. */
-  readonly progress = new News();
+  readonly progress = new Notifier();
   readonly #options: TermOptions;
   readonly #writes = new Semaphore({ unitsMax: 1 });
   readonly #followers = new Map<number, Follower>();

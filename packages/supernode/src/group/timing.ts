@@ -5,7 +5,7 @@ export const beatMs = 150;
 /** After this much silence, a follower checks whether its leader is still running. */
 export const overdueMs = 200;
 /** A SuperNode that has heard from its leader this recently supports no candidate. */
-export const loyaltyMs = 450;
+export const leaderStickinessMs = 450;
 /** After this much silence, the first SuperNode in line tries to take over. */
 export const silenceMs = 650;
 /** Each further SuperNode in line waits this much longer, so that they rarely compete. */

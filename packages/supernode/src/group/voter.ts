@@ -61,7 +61,7 @@ export interface Update extends Pick<ControlAccept, "base" | "rows"> {
 
 export class Voter {
   readonly #options: VoterOptions;
-  readonly #turn = new Semaphore({ unitsMax: 1, waitingMax });
+  readonly #lock = new Semaphore({ unitsMax: 1, waitingMax });
   #recent = new RecentWrites();
   #staged: { readonly ballot: Ballot; readonly base: Ballot; pages: ControlRow[][]; bytes: number } | undefined;
   #state: VoterState;
@@ -83,12 +83,12 @@ export class Voter {
 
   /** Stores the first record. */
   begin(state: VoterState): Promise<void> {
-    return this.#turn.run(() => this.#store(state));
+    return this.#lock.run(() => this.#store(state));
   }
 
   /** @returns whether the promise or vote was given; it is durable by then */
   vote({ to, ballot = zeroBallot, group, step }: ControlVoteRequest): Promise<boolean> {
-    return this.#turn.run(async () => {
+    return this.#lock.run(async () => {
       if (!group || !step) return false;
       await this.#checkAgainst(group);
       const { id, retired } = this.#state;
@@ -99,11 +99,11 @@ export class Voter {
 
   /** Finds out from another SuperNode's group whether this store is outdated. */
   checkAgainst(group: Group): Promise<void> {
-    return this.#turn.run(() => this.#checkAgainst(group));
+    return this.#lock.run(() => this.#checkAgainst(group));
   }
 
   retire(reason: string): Promise<void> {
-    return this.#turn.run(() => this.#retire(reason));
+    return this.#lock.run(() => this.#retire(reason));
   }
 
   /** @param held the ballot of the value that the other SuperNode has */
@@ -112,11 +112,11 @@ export class Voter {
     const rows = sameBallot(held, state.accepted) ? [] : this.#recent.since(held);
     if (rows) return { state, base: held, rows };
     // Queue behind pending writes, because the tables may already show one that is not durable yet.
-    return this.#turn.run(async () => ({ state: this.#state, base: undefined, rows: this.#allRows() }));
+    return this.#lock.run(async () => ({ state: this.#state, base: undefined, rows: this.#allRows() }));
   }
 
   settled(): Promise<void> {
-    return this.#turn.settled();
+    return this.#lock.settled();
   }
 
   async #prepare(ballot: Ballot, { accepted = zeroBallot, dryRun }: ControlPrepare): Promise<boolean> {

@@ -10,20 +10,20 @@ const gapMsMax = 5000;
 export class Absences {
   readonly #awayMs = new Map<NodeId, number>();
   readonly #excused = new Set<NodeId>();
-  #lookedAtMs: number | undefined;
+  #updatedAtMs: number | undefined;
 
   /**
    * @param away the nodes that are currently down
    * @param machines the nodes of each machine. When a machine returns, the absence of its other nodes starts again, so
    * that the first one to be up does not take over from those that need a little longer.
    */
-  look(away: readonly NodeId[], nowMs: number, machines: readonly (readonly NodeId[])[] = []): void {
+  update(away: readonly NodeId[], nowMs: number, machines: readonly (readonly NodeId[])[] = []): void {
     for (const nodes of machines) {
       const hasReturned = nodes.every((node) => this.#awayMs.has(node)) && nodes.some((node) => !away.includes(node));
       if (hasReturned) for (const node of nodes) this.#awayMs.delete(node);
     }
-    const sinceMs = this.#lookedAtMs === undefined ? 0 : nowMs - this.#lookedAtMs;
-    this.#lookedAtMs = nowMs;
+    const sinceMs = this.#updatedAtMs === undefined ? 0 : nowMs - this.#updatedAtMs;
+    this.#updatedAtMs = nowMs;
     const seenMs = sinceMs > gapMsMax ? 0 : sinceMs;
     for (const node of [...this.#awayMs.keys(), ...this.#excused]) {
       if (away.includes(node)) continue;

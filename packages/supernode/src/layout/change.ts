@@ -31,7 +31,7 @@ export interface Change {
   readonly stoppedBy?: string;
 }
 
-/** The length of the history of changes. */
+/** How many past changes are kept. */
 export const changesKept = 100;
 
 export function isUnderWay({ state }: Change): boolean {

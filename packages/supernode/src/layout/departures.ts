@@ -17,16 +17,16 @@ export interface DepartureView {
 }
 
 export interface Departures {
-  /** They hold nothing any more, and may leave. */
+  /** Nodes that hold nothing any more, and may leave. */
   readonly ready: readonly Member[];
-  /** They are in no partition any more, but still have data that others may need. */
+  /** Nodes that are in no partition any more, but still have data that others may need. */
   readonly pending: readonly { readonly member: Member; readonly obstacle: string }[];
 }
 
 /**
- * A node that has lost its last partition keeps its chunks and shards until their new holders confirm that they have them all. It
- * may leave once a heartbeat, sent after it adopted that layout and those tables, reports that nothing is left. A lost node is not
- * waited for.
+ * A node that has handed over its last partition keeps its chunks and shards until their new holders confirm that they
+ * have them all. It may leave once it has adopted that layout and those tables, and then reports that nothing is left.
+ * A lost node may leave at once.
  */
 export function departures(view: DepartureView): Departures {
   const { layout, targets = [], tables, members } = view;

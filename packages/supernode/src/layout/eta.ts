@@ -10,7 +10,7 @@ const guessedBytesPerSecond = 25 * 2 ** 20;
 const batchMs = 3000;
 
 /** A change smaller than this is dominated by its fixed costs, and says little about the rate. */
-const tellingBytes = 64 * 2 ** 20;
+const sampleBytesMin = 64 * 2 ** 20;
 
 /** The estimate before anything has moved. */
 export function estimateMs(
@@ -20,9 +20,9 @@ export function estimateMs(
   const batches = Math.ceil(plan.moves.length / batchPartitionsMax);
   const bytes = plan.transfers.reduce((sum, { bytesIn }) => sum + bytesIn, 0);
   const most = Math.max(0, ...plan.transfers.map(({ bytesIn }) => bytesIn));
-  const told = earlier.findLast(({ state, bytesTotal }) => state === "done" && bytesTotal >= tellingBytes);
-  const copyMs = told
-    ? (bytes / told.bytesTotal) * (told.endedAtMs - told.startedAtMs)
+  const sample = earlier.findLast(({ state, bytesTotal }) => state === "done" && bytesTotal >= sampleBytesMin);
+  const copyMs = sample
+    ? (bytes / sample.bytesTotal) * (sample.endedAtMs - sample.startedAtMs)
     : (most / guessedBytesPerSecond) * 1000;
   return batches * batchMs + copyMs;
 }

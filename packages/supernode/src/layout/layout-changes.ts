@@ -21,7 +21,7 @@ import type { Notice } from "../events/event-log.js";
 import type { SuperNodeInstruments } from "../metrics.js";
 import { type Change, changesKept, type ChangeState } from "./change.js";
 import { remainingIn } from "./next-step.js";
-import { makePlan, type Plan, type PlanView, type PlanWish, type RoleChange } from "./planning.js";
+import { makePlan, type Plan, type PlanView, type PlanRequest, type RoleChange } from "./planning.js";
 import { reasonOf } from "./reason.js";
 import { currentTerms, replanTables, withTables } from "./shard-tables.js";
 
@@ -37,7 +37,7 @@ export interface LayoutChangesOptions {
 }
 
 /** What a new change needs besides its plan. */
-interface Beginning {
+interface ChangeStart {
   readonly reason: string;
   readonly automatic: boolean;
   readonly without: readonly NodeId[];
@@ -67,9 +67,11 @@ export class LayoutChanges {
     return requireLayout(this.#options.state, this.#options.initialNodes);
   }
 
-  /** @throws QuorumError `invalid_argument`, `not_found`, `precondition_failed`, `unavailable` while the cluster forms */
+  /**
+   * @throws QuorumError `invalid_argument`, `not_found`, `precondition_failed`, `unavailable` while the cluster forms
+   */
   plan(changes: readonly RoleChange[], replicas?: number): Plan {
-    return makePlan(this.view(), this.#wishFor(changes, replicas));
+    return makePlan(this.view(), this.#requestFor(changes, replicas));
   }
 
   /**
@@ -91,8 +93,8 @@ export class LayoutChanges {
           message: `the plan is for layout ${baseLayout}, but the cluster now has layout ${number}; plan again`,
         });
       }
-      const wish = this.#wishFor(changes, replicas);
-      const plan = makePlan(this.view(), wish);
+      const request = this.#requestFor(changes, replicas);
+      const plan = makePlan(this.view(), request);
       const isResize = plan.replicas !== plan.base.replicas;
       if (isResize) requireUpgraded();
       const moves = plan.moves.length > 0 || assignmentsOf(plan.base).some((one) => one.survivors && !isMoving(one));
@@ -100,7 +102,7 @@ export class LayoutChanges {
       const isIdle = !isResize && isSame && plan.members.length === 0;
       // The running change may still be making the moves that this plan counts as done. Let it finish.
       if (isIdle && (!state.change || state.change.state === "moving")) return state.change;
-      return this.begin(plan, { reason: reasonOf(plan, changes), automatic: false, without: wish.without, by });
+      return this.begin(plan, { reason: reasonOf(plan, changes), automatic: false, without: request.without, by });
     });
   }
 
@@ -125,7 +127,10 @@ export class LayoutChanges {
     return stopping;
   }
 
-  async begin(plan: Plan, { reason, automatic, without, by = "the SuperNode", isNewBase }: Beginning): Promise<Change> {
+  async begin(
+    plan: Plan,
+    { reason, automatic, without, by = "the SuperNode", isNewBase }: ChangeStart,
+  ): Promise<Change> {
     const { state, notice, instruments, clock, log } = this.#options;
     const { number } = plan.base;
     const known = state.changes;
@@ -195,7 +200,7 @@ export class LayoutChanges {
     }
   }
 
-  /** Plans the shard tables in use for the nodes that hold files now. @param rebalance as in `PlanWish` */
+  /** Plans the shard tables in use for the nodes that hold files now. @param rebalance as in `PlanRequest` */
   async replanTables(rebalance: boolean): Promise<void> {
     const { state, log } = this.#options;
     const terms = { ...currentTerms(state, this.requireLayout()), rebalance };
@@ -220,25 +225,25 @@ export class LayoutChanges {
     };
   }
 
-  /** Empty if the tables are as they were, since DataNodes go through all their chunks after each change. */
+  /** Empty if the tables are as they were, since DataNodes scan all their chunks after each change. */
   #withTables(tables: readonly ShardTable[]): Pick<ControlChange, "shardTables"> {
     const { state } = this.#options;
     return isDeepStrictEqual(tables, tablesInUse(state)) ? {} : { shardTables: withTables(state.shardTables, tables) };
   }
 
-  #wishFor(changes: readonly RoleChange[], replicas: number | undefined): PlanWish {
+  #requestFor(changes: readonly RoleChange[], replicas: number | undefined): PlanRequest {
     const { state } = this.#options;
     if (replicas !== undefined) completeQuorum({ replicas });
     const isReplacement =
       replicas === undefined && changes.length > 0 && changes.every(({ replacedBy }) => replacedBy !== undefined);
     // A replacement keeps the targets of the running change, and moves nothing else.
-    const goesOn = isReplacement && state.change?.state === "moving";
+    const keepsTargets = isReplacement && state.change?.state === "moving";
     return {
       changes,
       replicas,
       without: state.change?.without.filter((id) => state.healthOf(id) === "down") ?? [],
       replacements: new Map(),
-      from: goesOn ? state.targets : undefined,
+      from: keepsTargets ? state.targets : undefined,
       rebalance: !isReplacement,
       holdersOnly: false,
     };

@@ -61,7 +61,7 @@ export class LayoutDriver {
   #obstacles: readonly string[] = [];
   #remaining: { readonly change: number; readonly ms: number | undefined } | undefined;
   /** The last problem that was logged, so that each is logged once. */
-  #told = "";
+  #lastProblem = "";
 
   constructor(options: LayoutDriverOptions) {
     this.#options = options;
@@ -69,7 +69,7 @@ export class LayoutDriver {
 
   /** Whether a change has made no progress for a while. */
   get isStuck(): boolean {
-    return this.#obstruction.isTold;
+    return this.#obstruction.isReported;
   }
 
   start(): void {
@@ -109,27 +109,27 @@ export class LayoutDriver {
     this.#cancel = this.#options.clock.after(delayMs, () => {
       // Makes `wake` a no-op until this check has finished.
       this.#cancel = undefined;
-      this.#look()
-        .catch((error: unknown) => this.#tell("layout.step-failed", QuorumError.from(error).message))
+      this.#check()
+        .catch((error: unknown) => this.#logOnce("layout.step-failed", QuorumError.from(error).message))
         .finally(() => this.#arm(this.#options.state.change ? busyMs : idleMs));
     });
   }
 
-  async #look(): Promise<void> {
+  async #check(): Promise<void> {
     const { state, changes, clock } = this.#options;
     const away = state.members.filter(({ id }) => state.healthOf(id) === "down").map(({ id }) => id);
     const machines = byMachine(state.members).map((siblings) => siblings.map(({ id }) => id));
-    this.#absences.look(away, clock.nowMs(), machines);
+    this.#absences.update(away, clock.nowMs(), machines);
     if (!state.layout) return;
     await changes.run(async () => {
       if (this.#isClosed) return;
-      await this.#replaceTheDead();
-      await this.#mendTables();
+      await this.#replaceDeadNodes();
+      await this.#repairTables();
       await this.#step();
     });
   }
 
-  async #replaceTheDead(): Promise<void> {
+  async #replaceDeadNodes(): Promise<void> {
     const { state, layoutChanges, deadAfterMs, notice } = this.#options;
     const { layout, targets, change, members } = state;
     if (deadAfterMs === 0 || !layout) return;
@@ -142,18 +142,19 @@ export class LayoutDriver {
       case "none":
         return;
       case "too-few":
-        if (this.#tell("layout.no-replacement", due.reason)) notice("layout.obstructed", due.reason);
+        if (this.#logOnce("layout.no-replacement", due.reason)) notice("layout.obstructed", due.reason);
         return;
       case "stop":
         if (change) await layoutChanges.stopWith(change, due.reason);
-        // The nodes that are back keep the partitions that have not moved yet, but they have lost all their slots.
+        // The nodes that have returned keep the partitions that have not moved yet, but have lost all their shard
+        // slots, so rebalance the tables.
         await layoutChanges.replanTables(true);
         return;
       case "swapped": {
         const { reason, without, replacements, lost } = due;
         const changes = lost.map((node) => ({ node, role: "lost" as const, replacedBy: undefined }));
-        const wish = { changes, without, replacements, from: undefined, rebalance: true, holdersOnly: true };
-        const plan = makePlan(layoutChanges.view(), wish);
+        const request = { changes, without, replacements, from: undefined, rebalance: true, holdersOnly: true };
+        const plan = makePlan(layoutChanges.view(), request);
         // A new disk that can take nothing would otherwise restart the running change at every check.
         const isUsed = [...replacements.values()].some((id) => plan.targets.some((nodes) => nodes.includes(id)));
         if (isUsed || lost.length > 0) await layoutChanges.begin(plan, { reason, automatic: true, without });
@@ -161,16 +162,23 @@ export class LayoutDriver {
       }
       case "replan": {
         const { reason, without, replacements, from, automatic } = due;
-        const wish = { changes: [], without, replacements, from, rebalance: false, holdersOnly: true };
-        const change = await layoutChanges.begin(makePlan(layoutChanges.view(), wish), { reason, automatic, without });
+        const request = { changes: [], without, replacements, from, rebalance: false, holdersOnly: true };
+        const change = await layoutChanges.begin(makePlan(layoutChanges.view(), request), {
+          reason,
+          automatic,
+          without,
+        });
         if (!automatic) return;
         notice("layout.replacing", reason, { fields: { change: change.id, without: without.join(" ") } });
       }
     }
   }
 
-  /** Layout changes plan the tables themselves. This covers nodes that have gone in another way, such as by a recovery. */
-  async #mendTables(): Promise<void> {
+  /**
+   * Replans shard tables that list an inactive node. Layout changes do that themselves, so this covers the other cases,
+   * such as a recovery.
+   */
+  async #repairTables(): Promise<void> {
     const { state, layoutChanges } = this.#options;
     const active = new Set<number>(state.members.filter(({ role }) => role === "active").map(({ id }) => id));
     const isStale = tablesInUse(state).some(({ nodes }) => nodes.some((node) => !active.has(node)));
@@ -181,7 +189,7 @@ export class LayoutDriver {
     const { state, layoutChanges, clock } = this.#options;
     const { layout, targets, change } = state;
     if (!layout) return;
-    const leaving = await this.#letGo();
+    const leaving = await this.#retireDeparted();
     const step = this.#nextStep();
     if (change && step) {
       const { id } = change;
@@ -193,7 +201,7 @@ export class LayoutDriver {
       ...this.#obstaclesOfNodes(),
       ...leaving.pending.map(({ obstacle }) => obstacle),
     ];
-    this.#tellObstacles(change, step);
+    this.#reportObstacles(change, step);
     if (step?.layout) {
       await this.#publish(change, step, step.layout);
       return;
@@ -219,10 +227,10 @@ export class LayoutDriver {
     });
   }
 
-  #tellObstacles(change: Change | undefined, step: Step | undefined): void {
+  #reportObstacles(change: Change | undefined, step: Step | undefined): void {
     const { clock, notice } = this.#options;
     const seen = change && { change: change.id, obstacles: this.#obstacles, progress: step?.remaining ?? 0 };
-    const obstacles = this.#obstruction.look(seen, clock.nowMs());
+    const obstacles = this.#obstruction.update(seen, clock.nowMs());
     if (!change || !obstacles) return;
     const [first = "", ...others] = obstacles;
     const more = others.length === 0 ? "" : ` (and ${others.length} more)`;
@@ -252,7 +260,7 @@ export class LayoutDriver {
   }
 
   /** Retires the departing nodes that hold nothing any more. */
-  async #letGo(): Promise<Departures> {
+  async #retireDeparted(): Promise<Departures> {
     const { state, clock, notice, log } = this.#options;
     const { layout, targets, change, members } = state;
     if (!layout) return { ready: [], pending: [] };
@@ -295,9 +303,9 @@ export class LayoutDriver {
   }
 
   /** Logs a problem unless it is the same as the last one. @returns whether it was logged */
-  #tell(event: string, reason: string): boolean {
-    if (this.#told === reason) return false;
-    this.#told = reason;
+  #logOnce(event: string, reason: string): boolean {
+    if (this.#lastProblem === reason) return false;
+    this.#lastProblem = reason;
     this.#options.log.warn(event, { reason });
     return true;
   }

@@ -33,7 +33,7 @@ import type { Health } from "../membership/membership.js";
  */
 export const batchPartitionsMax = 256;
 
-/** A DataNode receives this much in minutes. A larger batch would delay a stop, or a change of plan, for too long. */
+/** A few minutes of transfer for one DataNode. A larger batch would delay a stop, or a change of plan, for too long. */
 export const batchBytesMax = 16 * 2 ** 30;
 
 /** The fraction of a DataNode's free space that a batch may fill, leaving room for uploads. */
@@ -122,7 +122,10 @@ export function remainingIn(layout: Layout, targets: Targets): number {
   return assignmentsOf(layout).filter(isDue).length;
 }
 
-/** Survivors take their partition over even from themselves: only then are ordinary quorums enough. */
+/**
+ * After a recovery, a partition must move even if its nodes stay the same, because ordinary quorums are safe only after
+ * a takeover.
+ */
 function mustMove({ nodes, survivors }: PartitionAssignment, target: readonly NodeId[]): boolean {
   return survivors === true || !sameSet(nodes, target);
 }

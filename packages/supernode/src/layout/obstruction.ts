@@ -1,7 +1,7 @@
 /** Decides when an obstructed layout change deserves an event. Pure. */
 
 /** Obstacles that clear up sooner are a normal part of every change. */
-const patienceMs = 15_000;
+const reportAfterMs = 15_000;
 
 export interface ObstacleView {
   readonly change: number;
@@ -14,28 +14,28 @@ export class Obstruction {
   #change = 0;
   #progress = -1;
   #sinceMs = 0;
-  #isTold = false;
+  #isReported = false;
 
   /** Whether a change is stuck and has been reported. */
-  get isTold(): boolean {
-    return this.#isTold;
+  get isReported(): boolean {
+    return this.#isReported;
   }
 
   /**
    * @param seen undefined if no change is in progress
    * @returns the obstacles to report, once each time that a change gets stuck
    */
-  look(seen: ObstacleView | undefined, nowMs: number): readonly string[] | undefined {
+  update(seen: ObstacleView | undefined, nowMs: number): readonly string[] | undefined {
     const isStuck = seen !== undefined && seen.obstacles.length > 0;
     if (!isStuck || seen.change !== this.#change || seen.progress !== this.#progress) {
       this.#change = seen?.change ?? 0;
       this.#progress = seen?.progress ?? -1;
       this.#sinceMs = nowMs;
-      this.#isTold = false;
+      this.#isReported = false;
       return undefined;
     }
-    if (this.#isTold || nowMs - this.#sinceMs < patienceMs) return undefined;
-    this.#isTold = true;
+    if (this.#isReported || nowMs - this.#sinceMs < reportAfterMs) return undefined;
+    this.#isReported = true;
     return seen.obstacles;
   }
 }

@@ -42,11 +42,11 @@ export interface PlanView {
 export interface RoleChange {
   readonly node: NodeId;
   readonly role: Role;
-  /** Takes over what the node holds; undefined for any node. */
+  /** The node that takes over its partitions; undefined: any nodes. */
   readonly replacedBy: NodeId | undefined;
 }
 
-export interface PlanWish {
+export interface PlanRequest {
   readonly changes: readonly RoleChange[];
   /** The new N. Default: that of the layout. */
   readonly replicas?: number | undefined;
@@ -75,11 +75,11 @@ export interface Plan {
   readonly reorders: boolean;
   /** The shard tables in use, after the change. */
   readonly tables: readonly ShardTable[];
-  /** How many of their slots get another DataNode. */
+  /** How many slots of these tables move to another DataNode. */
   readonly shardMoves: number;
-  /** Of partitions and shards. */
+  /** Covers both partitions and shards. */
   readonly transfers: readonly NodeTransfer[];
-  /** Of partitions only: a change does not wait for shards to move. */
+  /** Counts partitions only, because a change does not wait for shards to move. */
   readonly bytesTotal: number;
   readonly unevenness: { readonly before: number; readonly after: number };
   readonly warnings: readonly string[];
@@ -89,25 +89,25 @@ export interface Plan {
 const recordBytes = 1024;
 
 /** @throws QuorumError `invalid_argument`, `not_found`, `precondition_failed` */
-export function makePlan(view: PlanView, wish: PlanWish): Plan {
+export function makePlan(view: PlanView, request: PlanRequest): Plan {
   const { layout, tables: currentTables = [] } = view;
-  const { replicas = layout.replicas } = wish;
-  const members = view.members.map((member) => withRole(member, wish.changes));
+  const { replicas = layout.replicas } = request;
+  const members = view.members.map((member) => withRole(member, request.changes));
   const current = destinations(layout);
-  const replacements = new Map(wish.replacements);
-  for (const { node, replacedBy } of wish.changes) if (replacedBy !== undefined) replacements.set(node, replacedBy);
+  const replacements = new Map(request.replacements);
+  for (const { node, replacedBy } of request.changes) if (replacedBy !== undefined) replacements.set(node, replacedBy);
   const held = holdings(current);
   const heldNow = holdings(assignmentsOf(layout).map(membersOf));
-  checkChanges(view, wish.changes);
+  checkChanges(view, request.changes);
   const isHolder = ({ id }: Member): boolean => heldNow.has(id);
   const isDown = ({ id }: Member): boolean => view.healthOf(id) === "down";
-  const willing = members.filter((member) => member.role === "active" && !wish.without.includes(member.id));
+  const willing = members.filter((member) => member.role === "active" && !request.without.includes(member.id));
   const able = willing.filter((member) => isHolder(member) || !isDown(member));
   const successors = new Set(replacements.values());
   const holders = able.filter((member) => isHolder(member) || successors.has(member.id));
   const hostsWanted = Math.min(replicas, hostsOf(able).length);
   const areEnough = byMachine(holders).length >= replicas && hostsOf(holders).length >= hostsWanted;
-  const chosen = wish.holdersOnly && areEnough ? holders : able;
+  const chosen = request.holdersOnly && areEnough ? holders : able;
   if (byMachine(chosen).length < replicas) throw tooFew(chosen, replicas);
   const nodes = chosen.map(placementNode);
   const noMore = chosen.filter((member) => isDown(member) || view.loadOf(member.id)?.full === true);
@@ -116,9 +116,9 @@ export function makePlan(view: PlanView, wish: PlanWish): Plan {
     nodes,
     noMore: new Set(noMore.map(({ id }) => id)),
     replacements,
-    rebalance: wish.rebalance,
+    rebalance: request.rebalance,
   };
-  const targets = planLayout({ ...terms, current: wish.from ?? current });
+  const targets = planLayout({ ...terms, current: request.from ?? current });
   const tables = replanTables(currentTables, { ...terms, partitions: current.length });
   const shardMoves = slotMoves(currentTables, tables);
   const moves = movesBetween(current, targets);

@@ -51,7 +51,7 @@ function survivedBy(members: readonly Member[], groups: Groups, spare: number): 
   return { disks: survived(diskOf), machines: survived(hostOf), zones: survived(({ zone }) => zone) };
 }
 
-/** How many domains may fail, if they are those with the most members of the group. */
+/** How many failure domains may fail, in the worst case: those with the most members of the group. */
 function domainsWithin(spare: number, group: readonly number[], domains: ReadonlyMap<number, string>): number {
   const sizes = new Map<string | undefined, number>();
   for (const node of group) sizes.set(domains.get(node), (sizes.get(domains.get(node)) ?? 0) + 1);
@@ -64,7 +64,10 @@ function diskOf({ id, machine, disk, processes = 1 }: Member): string {
   return machine !== undefined && disk === undefined && processes > 1 ? machine : String(id);
 }
 
-/** The size of all files when the first node is full. @param data into how many pieces a chunk is cut */
+/**
+ * The total size of the files at which the first node is full.
+ * @param data the number of data shards per chunk
+ */
 function usableOf(members: readonly Member[], groups: Groups, data: number): number {
   const held = new Map<number, number>();
   for (const node of groups.flat()) held.set(node, (held.get(node) ?? 0) + 1);

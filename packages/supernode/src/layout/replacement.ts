@@ -92,9 +92,9 @@ export function replacementDue(view: ReplacementView): Replacement {
 }
 
 /**
- * Handles the nodes of `--disks` whose path and address now belong to another store. The new disk joins a rebuild that is
- * running, because the other disks may lack room for it. Once all partitions of the old one have been rebuilt, declaring
- * it lost gives up no vote.
+ * Handles swapped disks: nodes of `--disks` whose path and address now belong to another store. The new disk takes part
+ * in a running rebuild, because the other disks may lack room. The old node is declared lost only after all its
+ * partitions have been rebuilt, so that no vote is lost with it.
  */
 function swapDue(view: ReplacementView, wanted: ReadonlySet<NodeId>, away: readonly NodeId[]): Replacement | undefined {
   const { layout, change, members, healthOf, dead } = view;
@@ -120,8 +120,8 @@ function swapDue(view: ReplacementView, wanted: ReadonlySet<NodeId>, away: reado
 }
 
 /**
- * Why the nodes that are up cannot hold all replicas; undefined if they can. If the `holders` are on enough hosts to keep the
- * replicas apart, only an operator may give that up.
+ * Why the nodes that are up cannot hold all replicas; undefined if they can. If the `holders` keep replicas on separate
+ * hosts now, the replacement must too: only an operator may put two replicas on one host.
  */
 function shortage({ layout, members, healthOf }: ReplacementView, holders: ReadonlySet<NodeId>): string | undefined {
   const { replicas } = layout;

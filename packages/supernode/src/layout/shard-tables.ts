@@ -14,7 +14,7 @@ import type { ClusterState } from "../cluster/cluster-state.js";
 import { placementNode } from "../cluster/machines.js";
 import type { Member } from "../cluster/member.js";
 
-/** The nodes that are to hold shards, and how freely slots may move between them. */
+/** The nodes that should hold shards, and how freely slots may move between them. */
 export type TableTerms = Omit<PlanOptions, "current"> & { readonly partitions: number };
 
 export function planTable(scheme: Scheme, current: ShardTable | undefined, terms: TableTerms): ShardTable {
@@ -32,12 +32,15 @@ export function withTables(known: ShardTables | undefined, tables: readonly Shar
   return { tables: [...others, ...tables] };
 }
 
-/** Where each partition is headed. */
+/** The target nodes of each partition. */
 export function targetsOf({ change, targets }: ClusterState, layout: Layout): readonly (readonly NodeId[])[] {
   return (change?.state === "moving" ? targets : undefined) ?? destinations(layout);
 }
 
-/** The terms for a table outside of a layout change: its nodes are the active ones that hold files, or are about to. */
+/**
+ * The options for planning a table outside a layout change. It uses the nodes that are active and hold files, or are
+ * about to.
+ */
 export function currentTerms(state: ClusterState, layout: Layout): TableTerms {
   const holders = new Set(targetsOf(state, layout).flat());
   const members = state.members.filter(({ id, role }) => role === "active" && holders.has(id));
@@ -50,7 +53,7 @@ export function currentTerms(state: ClusterState, layout: Layout): TableTerms {
   };
 }
 
-/** The slots that get another node. Both lists have the same schemes in the same order. */
+/** The slots that move to another node. Both lists must have the same schemes in the same order. */
 export function slotMoves(
   before: readonly ShardTable[],
   after: readonly ShardTable[],

@@ -14,10 +14,10 @@ const units: readonly (readonly [keyof Failures, string])[] = [
 ];
 
 export function shardWarnings(view: PlanView, plan: ShardPlan): readonly string[] {
-  return [...weaker(view, plan), ...needed(view, plan)];
+  return [...weakerProtection(view, plan), ...irreplaceableShards(view, plan)];
 }
 
-function weaker({ members, tables = [] }: PlanView, plan: ShardPlan): readonly string[] {
+function weakerProtection({ members, tables = [] }: PlanView, plan: ShardPlan): readonly string[] {
   return plan.tables.flatMap((table, index) => {
     if (!table.scheme) return [];
     const name = schemeName(table.scheme);
@@ -32,13 +32,13 @@ function weaker({ members, tables = [] }: PlanView, plan: ShardPlan): readonly s
   });
 }
 
-/** Whether the nodes that are declared lost may have shards that nobody can do without. */
-function needed({ members, tables = [], healthOf, loadOf }: PlanView, plan: ShardPlan): readonly string[] {
+/** Warns if the nodes being declared lost may hold shards that cannot be rebuilt without them. */
+function irreplaceableShards({ members, tables = [], healthOf, loadOf }: PlanView, plan: ShardPlan): readonly string[] {
   const lost = plan.members.filter(({ role }) => role === "lost").map(({ id }) => id);
   if (lost.length === 0) return [];
-  const there = new Set<number>(members.filter(({ id }) => healthOf(id) !== "down").map(({ id }) => id));
+  const available = new Set<number>(members.filter(({ id }) => healthOf(id) !== "down").map(({ id }) => id));
   const short = tables.flatMap((table) => {
-    const { length } = groupsLackingShards(table, (node) => there.has(node));
+    const { length } = groupsLackingShards(table, (node) => available.has(node));
     if (!table.scheme || length === 0) return [];
     return [
       `in ${countText(length, "partition")}, too few shards of ${schemeName(table.scheme)} are on nodes that are up`,

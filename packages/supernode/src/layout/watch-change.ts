@@ -10,7 +10,7 @@ export interface WatchChangeOptions {
   readonly state: ClusterState;
   readonly driver: LayoutDriver;
   readonly clock: Clock;
-  /** Any of them ends the watch. */
+  /** Aborting any of them ends the watch. */
   readonly signals: readonly CancelSignal[];
 }
 

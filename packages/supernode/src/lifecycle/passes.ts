@@ -1,4 +1,6 @@
-/** Tells a lifecycle pass its rules and the time, and records what it did: in the store, the log, metrics and events. */
+/**
+ * Gives a lifecycle pass its rules and the time, and records what it did: in the store, the log, metrics and events.
+ */
 import {
   type BucketSettings,
   type CallContext,
@@ -25,7 +27,7 @@ export interface LifecyclePassesOptions {
   readonly state: ClusterState;
   /** The lock that serializes all changes to the cluster. */
   readonly changes: Semaphore;
-  /** Call it under the lock. */
+  /** Call only while holding the `changes` lock. */
   readonly settingsOf: (bucket: Bucket) => BucketSettings;
   readonly dayMs: number;
   readonly disk: Disk;
@@ -99,7 +101,7 @@ export class LifecyclePasses {
     this.announce(name, pass, by);
   }
 
-  /** A pass that found nothing to do makes no event, because hourly events would push out all others. */
+  /** A pass that found nothing to do records no event, because hourly events would push out all others. */
   announce(bucket: string, pass: LifecyclePass, by?: string): void {
     const { instruments, notice, log } = this.#options;
     const { startedAtMs, endedAtMs, error, ...counts } = pass;

@@ -1,4 +1,7 @@
-/** Starts the lifecycle passes of buckets that have rules. Only the leader has a schedule, so each bucket has one runner. */
+/**
+ * Schedules the lifecycle passes of buckets that have rules. It runs only on the leader, so each bucket has one
+ * scheduler.
+ */
 import { dayMs, type LifecycleRule, noop, pause, QuorumError, Semaphore } from "@quorumfs/core";
 import { type Bucket, LifecyclePass } from "@quorumfs/proto";
 import type { LifecyclePasses, LifecyclePassesOptions } from "./passes.js";
@@ -15,13 +18,13 @@ export interface LifecycleScheduleOptions extends LifecyclePassesOptions {
   readonly stopping: AbortSignal;
 }
 
-/** So that a large bucket does not hold up the others. */
+/** More than one, so that a large bucket does not hold up the others. */
 const runningMax = 2;
 /** A large bucket is scanned for at most a tenth of the time, but still once a day. */
 const restPerWork = 9;
-const lookEveryMsMax = 60_000;
+const checkEveryMsMax = 60_000;
 
-interface Known {
+interface KnownRules {
   readonly revision: number;
   /** The enabled rules as JSON, each with the time from which it applies. */
   readonly rules: ReadonlyMap<string, number>;
@@ -30,9 +33,9 @@ interface Known {
 export class LifecycleSchedule {
   readonly #options: LifecycleScheduleOptions;
   readonly #hourMs: number;
-  readonly #turns = new Semaphore({ unitsMax: runningMax });
-  /** Both by bucket id. A bucket stays busy for an hour after a pass that failed. */
-  #known = new Map<number, Known>();
+  readonly #slots = new Semaphore({ unitsMax: runningMax });
+  /** Both maps are keyed by bucket id. A bucket stays in `#busy` for an hour after a failed pass. */
+  #known = new Map<number, KnownRules>();
   readonly #busy = new Map<number, Promise<void>>();
   #following: Promise<void> | undefined;
 
@@ -56,9 +59,9 @@ export class LifecycleSchedule {
   async #follow(): Promise<void> {
     const { changes, clock, stopping } = this.#options;
     for (;;) {
-      await pause(clock, Math.min(this.#hourMs, lookEveryMsMax), stopping);
+      await pause(clock, Math.min(this.#hourMs, checkEveryMsMax), stopping);
       if (stopping.aborted) break;
-      // If the lock refuses, the next look makes up for it.
+      // If the lock's queue is full, the next check catches up.
       await changes.run(async () => this.#startDue()).catch(noop);
     }
     await Promise.all(this.#busy.values());
@@ -81,8 +84,11 @@ export class LifecycleSchedule {
     }
   }
 
-  /** A new or changed rule waits for an hour, so that there is time for a dry run. A revision is the time of its change. */
-  #refreshed(bucket: Bucket, known: Known | undefined): Known {
+  /**
+   * A new or changed rule waits for an hour, so that there is time for a dry run. The settings revision is the
+   * wall-clock time of the change.
+   */
+  #refreshed(bucket: Bucket, known: KnownRules | undefined): KnownRules {
     const { settingsOf, clock } = this.#options;
     const { settingsRevision: revision = 0 } = bucket;
     if (known?.revision === revision) return known;
@@ -103,7 +109,7 @@ export class LifecycleSchedule {
     const { run, passes, clock, stopping: signal } = this.#options;
     const startedAtMs = clock.wallMs();
     try {
-      await this.#turns.run(async () => (signal.aborted ? undefined : run(name, { rules, signal })));
+      await this.#slots.run(async () => (signal.aborted ? undefined : run(name, { rules, signal })));
     } catch (thrown) {
       const hasReported = (passes.lastOf(id)?.startedAtMs ?? 0) >= startedAtMs;
       const failure = { startedAtMs, endedAtMs: clock.wallMs(), error: QuorumError.from(thrown).message };

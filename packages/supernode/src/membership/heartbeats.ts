@@ -13,7 +13,7 @@ import type { ActivityHistory } from "../activity/activity-history.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { checkCallersCluster } from "../caller.js";
 import type { EventLog } from "../events/event-log.js";
-import { HealthNews } from "../events/health-news.js";
+import { HealthEvents } from "../events/health-events.js";
 import { type HealthChange, Membership, type MembershipTimes } from "./membership.js";
 
 type BeatStream = Duplex<HeartbeatResponse, HeartbeatRequest>;
@@ -33,7 +33,7 @@ export interface HeartbeatsOptions {
 export class Heartbeats {
   readonly #options: HeartbeatsOptions;
   readonly #membership: Membership;
-  readonly #news: HealthNews;
+  readonly #healthEvents: HealthEvents;
   /** The newest stream of each node; only its end counts as a lost connection. */
   readonly #streams = new Map<NodeId, BeatStream>();
   /** Nodes that the previous leader reported as up, and that have not been heard from since. */
@@ -45,7 +45,7 @@ export class Heartbeats {
   constructor(options: HeartbeatsOptions) {
     this.#options = options;
     this.#membership = new Membership(options.times);
-    this.#news = new HealthNews(options);
+    this.#healthEvents = new HealthEvents(options);
     const nowMs = options.clock.nowMs();
     for (const { id } of options.state.members) this.#membership.expect(id, nowMs);
     this.#arm();
@@ -56,11 +56,13 @@ export class Heartbeats {
     return this.#received;
   }
 
-  /** After a takeover, nodes keep the health that the previous leader reported, until they have had time to reconnect. */
+  /**
+   * After a takeover, nodes keep the health that the previous leader reported, until they have had time to reconnect.
+   */
   inherit(): void {
     const { state, events } = this.#options;
     for (const { id, role } of state.members) {
-      if (role === "lost" || events.toldHealth(id) !== "up") continue;
+      if (role === "lost" || events.reportedHealth(id) !== "up") continue;
       this.joined(id, "again");
       this.#presumed.add(id);
     }
@@ -73,8 +75,8 @@ export class Heartbeats {
   /** The node has just joined: for the first time, after a restart, or again within the same run. */
   joined(node: NodeId, how: "new" | "restarted" | "again"): void {
     this.#presumed.delete(node);
-    if (how !== "again") this.#news.started(node, how);
-    this.#tell(this.#membership.heard(node, this.#options.clock.nowMs()));
+    if (how !== "again") this.#healthEvents.started(node, how);
+    this.#applyHealthChanges(this.#membership.heard(node, this.#options.clock.nowMs()));
     this.#arm();
   }
 
@@ -83,10 +85,11 @@ export class Heartbeats {
     const { state, events, log } = this.#options;
     checkCallersCluster(call, state.clusterId);
     let from: NodeId | undefined;
-    let isFree = true;
+    let isWritable = true;
     const reply = (node: NodeId, incarnation: number): void => {
       // Drop the reply under back-pressure: the next one supersedes it.
-      if (isFree) isFree = stream.write({ revision: state.revision, eventsThrough: events.through(node, incarnation) });
+      if (isWritable)
+        isWritable = stream.write({ revision: state.revision, eventsThrough: events.through(node, incarnation) });
     };
     stream.onMessage((beat) => {
       if (this.#isClosed) return stream.end();
@@ -103,11 +106,11 @@ export class Heartbeats {
       // Reply at once, since a node that is stopping sends no further heartbeat.
       void events.take(node, beat.incarnation, beat.events)?.then(() => reply(node, beat.incarnation));
     });
-    stream.onDrain(() => (isFree = true));
+    stream.onDrain(() => (isWritable = true));
     stream.onEnd(() => {
       if (from === undefined || this.#streams.get(from) !== stream) return;
       this.#streams.delete(from);
-      this.#tell(this.#membership.lost(from));
+      this.#applyHealthChanges(this.#membership.lost(from));
       this.#arm();
     });
   }
@@ -136,8 +139,8 @@ export class Heartbeats {
     this.#presumed.delete(node);
     state.setBeat(node, beat);
     history.heard(node, beat);
-    this.#tell(this.#membership.heard(node, clock.nowMs()));
-    state.beaten.announce();
+    this.#applyHealthChanges(this.#membership.heard(node, clock.nowMs()));
+    state.heartbeatReceived.announce();
     if (!this.#timer) this.#arm();
   }
 
@@ -159,11 +162,11 @@ export class Heartbeats {
       this.#options.log.warn("supernode.slept", { lateMs });
       this.#membership.excuse(lateMs);
     }
-    this.#tell(this.#membership.tick(nowMs));
+    this.#applyHealthChanges(this.#membership.tick(nowMs));
     this.#arm();
   }
 
-  #tell(changes: readonly HealthChange[]): void {
+  #applyHealthChanges(changes: readonly HealthChange[]): void {
     const { state, events, clock, log } = this.#options;
     for (const { node, from, to } of changes) {
       if (!state.member(node)) {
@@ -171,7 +174,7 @@ export class Heartbeats {
         events.forget(node);
         continue;
       }
-      this.#news.heardOf(node, to);
+      this.#healthEvents.changed(node, to);
       if (state.healthOf(node) === to) continue;
       log.info("node.health", { node, from, to });
       state.setHealth(node, to, clock.wallMs());

@@ -58,7 +58,7 @@ export class Joins {
       // All DataNodes join a new leader at once. A commit for each would hold up every other change.
       if (before && displaced.length === 0 && isUnchanged(before, member)) state.noteCommits(member.id, member.commits);
       else await state.apply({ members: [member, ...displaced] });
-      state.strangers.admitted(address);
+      state.foreignNodes.admitted(address);
       const isSameRun = before?.incarnation === member.incarnation;
       const outcome = before ? (isSameRun ? "again" : "restarted") : "new";
       instruments.joins.of({ outcome }).add();
@@ -68,11 +68,11 @@ export class Joins {
       return { clusterId, nodeId: member.id, cluster: state.cluster };
     } catch (thrown) {
       const { code, message, details } = QuorumError.from(thrown);
-      if (details.storeFault === "foreign") state.strangers.refused(address, request.clusterId);
+      if (details.storeFault === "foreign") state.foreignNodes.refused(address, request.clusterId);
       if (details.storeFault === "rolled_back") await this.#noteRollback(request, certificateId);
       log.warn("node.refused", { node: request.nodeId, address, incarnation, code, reason: message });
       instruments.joins.of({ outcome: "refused" }).add();
-      if (code === "permission_denied") this.#tellRefused(request, message);
+      if (code === "permission_denied") this.#recordRefusal(request, message);
       throw thrown;
     }
   }
@@ -85,8 +85,8 @@ export class Joins {
     await state.apply({ members: [{ ...member, isRolledBack: true }] });
   }
 
-  /** Even if the node may be admitted later, an operator has to look into this refusal. */
-  #tellRefused({ nodeId: wanted, address, incarnation }: JoinRequest, reason: string): void {
+  /** Records an event, because an operator has to look into this refusal even if the node is admitted later. */
+  #recordRefusal({ nodeId: wanted, address, incarnation }: JoinRequest, reason: string): void {
     const { state, notice } = this.#options;
     const node = state.members.find(({ id }) => id === wanted)?.id ?? 0;
     const from = address.slice(0, 300);

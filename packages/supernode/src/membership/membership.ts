@@ -19,7 +19,7 @@ export interface MembershipTimes {
   readonly downAfterMs: number;
 }
 
-interface Pulse {
+interface NodeStatus {
   health: Health;
   /** The time of its last heartbeat; if there was none, the time at which the wait for it began. */
   heardAtMs: number;
@@ -27,7 +27,7 @@ interface Pulse {
 
 export class Membership {
   readonly #times: MembershipTimes;
-  readonly #pulses = new Map<NodeId, Pulse>();
+  readonly #nodes = new Map<NodeId, NodeStatus>();
 
   constructor(times: MembershipTimes) {
     this.#times = times;
@@ -35,39 +35,39 @@ export class Membership {
 
   /** Registers a member from before this process started. It is suspect until it sends a heartbeat or times out. */
   expect(node: NodeId, nowMs: number): void {
-    this.#pulses.set(node, { health: "suspect", heardAtMs: nowMs });
+    this.#nodes.set(node, { health: "suspect", heardAtMs: nowMs });
   }
 
   /** The node has joined, or sent a heartbeat. */
   heard(node: NodeId, nowMs: number): readonly HealthChange[] {
-    const pulse = this.#pulses.get(node);
-    if (!pulse) {
-      this.#pulses.set(node, { health: "up", heardAtMs: nowMs });
+    const status = this.#nodes.get(node);
+    if (!status) {
+      this.#nodes.set(node, { health: "up", heardAtMs: nowMs });
       return [{ node, from: "down", to: "up" }];
     }
-    pulse.heardAtMs = nowMs;
-    return change(node, pulse, "up");
+    status.heardAtMs = nowMs;
+    return change(node, status, "up");
   }
 
   /** The node has left the cluster. */
   forget(node: NodeId): void {
-    this.#pulses.delete(node);
+    this.#nodes.delete(node);
   }
 
   /** The node's stream has broken: it is suspect at once, and down after the usual timeout. */
   lost(node: NodeId): readonly HealthChange[] {
-    const pulse = this.#pulses.get(node);
-    return pulse?.health === "up" ? change(node, pulse, "suspect") : [];
+    const status = this.#nodes.get(node);
+    return status?.health === "up" ? change(node, status, "suspect") : [];
   }
 
   /** Applies the timeouts. */
   tick(nowMs: number): readonly HealthChange[] {
     const changes: HealthChange[] = [];
-    for (const [node, pulse] of this.#pulses) {
-      const silentMs = nowMs - pulse.heardAtMs;
-      if (silentMs >= this.#times.downAfterMs) changes.push(...change(node, pulse, "down"));
-      else if (silentMs >= this.#times.suspectAfterMs && pulse.health === "up") {
-        changes.push(...change(node, pulse, "suspect"));
+    for (const [node, status] of this.#nodes) {
+      const silentMs = nowMs - status.heardAtMs;
+      if (silentMs >= this.#times.downAfterMs) changes.push(...change(node, status, "down"));
+      else if (silentMs >= this.#times.suspectAfterMs && status.health === "up") {
+        changes.push(...change(node, status, "suspect"));
       }
     }
     return changes;
@@ -76,7 +76,7 @@ export class Membership {
   /** When `tick` may next change something; undefined if all nodes are down. */
   nextTickMs(): number | undefined {
     let next: number | undefined;
-    for (const { health, heardAtMs } of this.#pulses.values()) {
+    for (const { health, heardAtMs } of this.#nodes.values()) {
       if (health === "down") continue;
       const dueMs = heardAtMs + (health === "up" ? this.#times.suspectAfterMs : this.#times.downAfterMs);
       next = next === undefined ? dueMs : Math.min(next, dueMs);
@@ -86,17 +86,17 @@ export class Membership {
 
   /** Time during which this process was paused does not count against any node. */
   excuse(sleptMs: number): void {
-    for (const pulse of this.#pulses.values()) pulse.heardAtMs += sleptMs;
+    for (const status of this.#nodes.values()) status.heardAtMs += sleptMs;
   }
 
   healthOf(node: NodeId): Health {
-    return this.#pulses.get(node)?.health ?? "down";
+    return this.#nodes.get(node)?.health ?? "down";
   }
 }
 
-function change(node: NodeId, pulse: Pulse, to: Health): readonly HealthChange[] {
-  const from = pulse.health;
+function change(node: NodeId, status: NodeStatus, to: Health): readonly HealthChange[] {
+  const from = status.health;
   if (from === to) return [];
-  pulse.health = to;
+  status.health = to;
   return [{ node, from, to }];
 }

@@ -1,9 +1,10 @@
 /**
- * Computes the layout with which a cluster goes on after losing more DataNodes than its quorums allow (PROTOCOL.md,
+ * Computes the layout with which a cluster continues after losing more DataNodes than its quorums allow (PROTOCOL.md,
  * "Recovery"). Pure.
  *
- * A partition that has lost its quorum is given to its survivors, with quorums of all of them. That is a working register
- * again, whatever state each of them was left in, so an ordinary layout change can do the rest.
+ * A partition that has lost its quorum is assigned to its surviving nodes, and each of its quorums must include all of
+ * them. That makes it a working register again, whatever state each survivor was left in, so an ordinary layout change
+ * can do the rest.
  */
 import {
   assignmentsOf,
@@ -36,7 +37,7 @@ export interface RecoveryView extends PlanView {
 
 export interface RecoveryPlan {
   readonly lost: readonly NodeId[];
-  /** Of this recovery alone. */
+  /** The losses of this recovery only. */
   readonly losses: readonly GroupLoss[];
   readonly withoutSurvivor: number;
   /** The change that makes new copies. Its base is the layout that begins the recovery. */
@@ -52,13 +53,17 @@ export function planRecovery(view: RecoveryView, named: readonly NodeId[]): Reco
   const declared = members.filter(({ role }) => role === "lost").map(({ id }) => id);
   const lost = [...new Set([...declared, ...named])].sort((a, b) => a - b);
   checkNodes(view, lost);
-  const heirs = members.filter(({ id, role }) => role === "active" && !lost.includes(id) && view.healthOf(id) === "up");
-  if (heirs.length === 0) throw refused("no active DataNode is left; start a new one, or activate one that is drained");
+  const candidates = members.filter(
+    ({ id, role }) => role === "active" && !lost.includes(id) && view.healthOf(id) === "up",
+  );
+  if (candidates.length === 0)
+    throw refused("no active DataNode is left; start a new one, or activate one that is drained");
 
   const number = layout.number + 1;
   const losses = new Map<string, GroupLoss & { readonly partitions: number[] }>();
   let withoutSurvivor = 0;
-  // Every partition gets the new number, so that no vote counts whose coordinator does not know the new counter base.
+  // Every partition gets the new layout number, so that votes are refused unless their coordinator knows the new
+  // counter base.
   const partitions = assignmentsOf(layout).map((assignment, partition): PartitionAssignment => {
     if (hasQuorum(view, assignment, lost)) return { ...assignment, layout: number };
     const loss = lossOf(assignment, lost);
@@ -68,8 +73,8 @@ export function planRecovery(view: RecoveryView, named: readonly NodeId[]): Reco
     // A joining node may have copied what only the lost nodes had.
     const nodes = membersOf(assignment).filter((node) => !lost.includes(node));
     if (nodes.length === 0) withoutSurvivor += 1;
-    const heir = heirs.filter((_, index) => index === partition % heirs.length).map(({ id }) => id);
-    return { nodes: nodes.length > 0 ? nodes : heir, joining: [], layout: number, survivors: true };
+    const replacement = candidates.filter((_, index) => index === partition % candidates.length).map(({ id }) => id);
+    return { nodes: nodes.length > 0 ? nodes : replacement, joining: [], layout: number, survivors: true };
   });
   if (losses.size === 0) {
     throw refused("every partition still has a quorum; use quorumfs node remove --lost");
@@ -79,7 +84,7 @@ export function planRecovery(view: RecoveryView, named: readonly NodeId[]): Reco
   const base: Layout = {
     ...layout,
     number,
-    replicas: Math.min(layout.replicas, byMachine(heirs).length),
+    replicas: Math.min(layout.replicas, byMachine(candidates).length),
     resizedAt: number,
     recovery: {
       layout: number,
@@ -90,8 +95,15 @@ export function planRecovery(view: RecoveryView, named: readonly NodeId[]): Reco
     partitions,
   };
   const changes = lost.map((node) => ({ node, role: "lost" as const, replacedBy: undefined }));
-  const wish = { changes, without: [], replacements: new Map(), from: undefined, rebalance: true, holdersOnly: false };
-  return { lost, losses: [...losses.values()], withoutSurvivor, change: makePlan({ ...view, layout: base }, wish) };
+  const request = {
+    changes,
+    without: [],
+    replacements: new Map(),
+    from: undefined,
+    rebalance: true,
+    holdersOnly: false,
+  };
+  return { lost, losses: [...losses.values()], withoutSurvivor, change: makePlan({ ...view, layout: base }, request) };
 }
 
 /** Whether an ordinary layout change can take the partition over from the nodes that are left. */
@@ -108,7 +120,9 @@ function lossOf({ nodes, survivors }: PartitionAssignment, lost: readonly NodeId
   return { replicas, lost: survivors ? replicas : nodes.filter((node) => lost.includes(node)).length };
 }
 
-/** Each node that holds anything must be either lost or running: one that is merely down may have the newest versions. */
+/**
+ * Each node that holds anything must be either lost or running: one that is merely down may have the newest versions.
+ */
 function checkNodes({ layout, members, healthOf, hasLearned }: RecoveryView, lost: readonly NodeId[]): void {
   for (const node of lost) {
     if (!members.some(({ id }) => id === node)) {

@@ -1,6 +1,6 @@
 /**
- * Rebuilding the store of a cluster that has had several SuperNodes starts a new group, and must not happen while the
- * old group can still work. The operator gives the new generation number, so the flags apply to one recovery only and
+ * If a cluster has had several SuperNodes, rebuilding its store starts a new group, which must not happen while the old
+ * group can still work. The operator supplies the new generation number, so the flags apply to one recovery only and
  * are harmless if left set.
  */
 import { type Network, QuorumError } from "@quorumfs/core";

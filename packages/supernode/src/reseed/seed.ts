@@ -4,8 +4,9 @@
  * Changes that none of the queried nodes has seen are lost with the store. To make that harmless, all counters continue
  * far above the values that were seen, and every partition gets a new layout number: anything published but not
  * recovered is older than all that is published from now on. A majority of each partition's nodes must have answered.
- * Any layout that was ever voted under was known to a majority of its nodes, so it cannot be missed. The exception is
- * a partition of which all nodes have answered that the operator has not given up: it can only go on by a recovery.
+ * Any layout that was ever voted under was known to a majority of its nodes, so it cannot be missed. The exception is a
+ * partition whose nodes have all either answered or been declared lost by the operator: it can continue only through a
+ * recovery.
  */
 import { assignmentsOf, type NodeId, nodeId, QuorumError } from "@quorumfs/core";
 import type { Bucket, Cluster, Layout, Node, ShardTables } from "@quorumfs/proto";
@@ -29,7 +30,7 @@ export interface Seed {
 }
 
 /** What the existing store contains, if anything. */
-export interface Remains {
+export interface ExistingStore {
   readonly identity: Identity | undefined;
   readonly members: readonly Member[];
   readonly formers: readonly FormerNode[];
@@ -42,8 +43,8 @@ export interface Remains {
  * @returns undefined if the store knows all that the DataNodes know
  * @throws QuorumError `precondition_failed` if they contradict each other or the store, or are too few
  */
-export function seedFrom(memories: readonly Memory[], remains: Remains): Seed | undefined {
-  const { identity, lost = [] } = remains;
+export function seedFrom(memories: readonly Memory[], existing: ExistingStore): Seed | undefined {
+  const { identity, lost = [] } = existing;
   checkOneCluster(memories, identity);
   const newest = newestOf(memories);
   const changes = Math.floor(newest.revision / revisionsPerChange);
@@ -63,10 +64,10 @@ export function seedFrom(memories: readonly Memory[], remains: Remains): Seed | 
       bucketsMade: Math.max(bucketsMade, identity?.bucketsMade ?? 0) + gap,
     },
     members: withLost(
-      newest.nodes.map((node) => memberOf(node, memories, remains)),
+      newest.nodes.map((node) => memberOf(node, memories, existing)),
       lost,
     ),
-    formers: newest.formerNodes.map((id) => formerOf(nodeId(id), remains, newest.buckets)),
+    formers: newest.formerNodes.map((id) => formerOf(nodeId(id), existing, newest.buckets)),
     layout: newest.layout && renumbered(newest.layout),
     shardTables: newest.shardTables,
     buckets: newest.buckets,
@@ -74,8 +75,8 @@ export function seedFrom(memories: readonly Memory[], remains: Remains): Seed | 
 }
 
 /**
- * For a survivor of a lost majority that knows all that the DataNodes know. It keeps its state, but skips numbers
- * anyway: the others may have gone further without it.
+ * The seed for a SuperNode that has survived the loss of a majority, and whose store is as new as the DataNodes' state.
+ * It keeps that store, but still raises the counters, because the lost SuperNodes may have made further changes.
  *
  * @throws QuorumError `precondition_failed` if too few DataNodes were asked
  */
@@ -116,7 +117,7 @@ function checkOneCluster(memories: readonly Memory[], identity: Identity | undef
   }
 }
 
-/** They are refused from the start: they may know a newer layout, under which they would go on voting. */
+/** Lost nodes are refused from the start: they may know a newer layout, under which they would go on voting. */
 function withLost(members: readonly Member[], lost: readonly number[]): readonly Member[] {
   return members.map((member) => (lost.includes(member.id) ? { ...member, role: "lost" } : member));
 }
@@ -126,18 +127,19 @@ function checkEnough(
   memories: readonly Memory[],
   lost: readonly number[],
 ): void {
-  const told = new Set(memories.map(({ node }) => node));
+  const answered = new Set(memories.map(({ node }) => node));
   for (const node of lost) {
-    if (told.has(node)) throw refused(`DataNode ${node} has answered, so it is not lost; remove it from --reseed-lost`);
+    if (answered.has(node))
+      throw refused(`DataNode ${node} has answered, so it is not lost; remove it from --reseed-lost`);
     if (!nodes.some(({ id }) => id === node) && !formerNodes.includes(node))
       throw refused(`there is no DataNode ${node}`);
   }
   const isSilent = ({ id, role }: Node): boolean =>
-    !told.has(id) && !lost.includes(id) && roleFromWire(role) !== "lost";
+    !answered.has(id) && !lost.includes(id) && roleFromWire(role) !== "lost";
   const groups = assignmentsOf(layout).flatMap(({ nodes: old, joining }) =>
     joining.length > 0 ? [old, joining] : [old],
   );
-  const short = groups.filter((group) => group.filter((id) => told.has(id)).length * 2 <= group.length);
+  const short = groups.filter((group) => group.filter((id) => answered.has(id)).length * 2 <= group.length);
   const missing = nodes.filter((node) => isSilent(node) && short.some((group) => group.includes(node.id)));
   if (missing.length === 0) return;
   const others = missing.map(({ id, address }) => `node ${id} at ${address}`).join(", ");
@@ -147,7 +149,7 @@ function checkEnough(
   );
 }
 
-function memberOf(node: Node, memories: readonly Memory[], { members }: Remains): Member {
+function memberOf(node: Node, memories: readonly Memory[], { members }: ExistingStore): Member {
   const { address, zone, capacityBytes, version } = node;
   const id = nodeId(node.id);
   const stored = members.find((member) => member.id === id);
@@ -176,7 +178,7 @@ function memberOf(node: Node, memories: readonly Memory[], { members }: Remains)
   };
 }
 
-function formerOf(id: NodeId, { members, formers, leftAtMs }: Remains, buckets: readonly Bucket[]): FormerNode {
+function formerOf(id: NodeId, { members, formers, leftAtMs }: ExistingStore, buckets: readonly Bucket[]): FormerNode {
   const stored = members.find((member) => member.id === id);
   const storeId = stored?.storeId ?? new Uint8Array(0);
   // Whether it had an audit log is no longer known, so assume that it did if any bucket is audited.

@@ -40,7 +40,7 @@ export function fileOf(path: string, copies: readonly Copy[], known?: CoreBallot
   const behind: NodeId[] = [];
   for (const { node, entry } of copies) {
     const holds = newest !== undefined && !entry.corrupt && compareBallots(ballotOf(entry.value?.version), needed) >= 0;
-    // A tombstone below the newest value is no copy of it, whatever its number.
+    // A tombstone older than the newest value is not a copy of that value, whatever its version number.
     (holds && entry.value?.tombstone !== true ? holders : behind).push(node);
   }
   return {

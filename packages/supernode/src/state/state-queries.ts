@@ -25,7 +25,7 @@ import { requireLayout } from "../cluster/forming.js";
 import type { SuperNodeInstruments } from "../metrics.js";
 import type { DataNodes } from "./data-nodes.js";
 import { rowsOf } from "./file-rows.js";
-import { QueryTurn } from "./query-turn.js";
+import { QuerySlot } from "./query-slot.js";
 import type { StateQuery } from "./state-query.js";
 import { wholeBucket } from "./whole-bucket.js";
 import { countWindow, type PageOptions, pagesOf, Totals } from "./window-pages.js";
@@ -70,7 +70,7 @@ interface Run {
 
 export class StateQueries {
   readonly #options: StateQueriesOptions;
-  readonly #turns = new Semaphore({
+  readonly #slots = new Semaphore({
     unitsMax: queriesMax,
     waitingMax,
     refusal: {
@@ -84,7 +84,9 @@ export class StateQueries {
     this.#options = options;
   }
 
-  /** @throws QuorumError `invalid_argument`, `not_found`, `unavailable` while the cluster forms, `resource_exhausted` */
+  /**
+   * @throws QuorumError `invalid_argument`, `not_found`, `unavailable` while the cluster forms, `resource_exhausted`
+   */
   async *run(query: StateQuery, signal: CancelSignal): AsyncGenerator<GetFileSystemStateResponse> {
     const { state, initialNodes, instruments, clock } = this.#options;
     requireLayout(state, initialNodes);
@@ -93,17 +95,17 @@ export class StateQueries {
       if (node === undefined || state.member(node)) continue;
       throw new QuorumError({ code: "not_found", message: `there is no DataNode ${node}` });
     }
-    const turn = new QueryTurn({ clock, caller: signal, leave: await this.#turns.acquire(1, signal) });
-    const run = this.#begin(query, turn.signal);
+    const slot = new QuerySlot({ clock, caller: signal, leave: await this.#slots.acquire(1, signal) });
+    const run = this.#begin(query, slot.signal);
     const startedMs = clock.nowMs();
-    // A reader that stops leaves the generator suspended, so this is the default.
+    // The outcome if the reader stops early, in which case only the `finally` block runs.
     let outcome = "abandoned";
     try {
       for (const bucket of buckets) {
         for await (const message of this.#scan(run, bucket)) {
-          turn.handOver();
+          slot.handOver();
           yield message;
-          turn.takeBack();
+          slot.takeBack();
         }
         if (run.totals.files < query.limit) continue;
         run.isTruncated = !run.isAtEnd || bucket !== buckets.at(-1);
@@ -114,14 +116,14 @@ export class StateQueries {
       if (QuorumError.from(error).code !== "cancelled") outcome = "failed";
       throw error;
     } finally {
-      turn.end();
+      slot.end();
       instruments.querySeconds.of({ outcome }).observe((clock.nowMs() - startedMs) / 1000);
       instruments.queryFiles.add(run.totals.files);
     }
     yield { ...nothing, summary: summaryOf(run) };
   }
 
-  /** The totals of a whole bucket. Does not wait for a turn, since DataNodes keep count of them. */
+  /** The totals of a whole bucket. Does not wait for a query slot, since DataNodes keep counters for them. */
   async totals(bucket: Bucket, signal: CancelSignal): Promise<StateSummary> {
     const run = this.#begin({ ...anyFile, limit: Infinity, totalsOnly: true }, signal);
     for await (const _progress of this.#scan(run, bucket)) continue;
@@ -129,8 +131,8 @@ export class StateQueries {
   }
 
   /**
-   * Finds a file in the bucket, if there is one, and the nodes that did not answer. A delete marker counts, and every file
-   * with older versions has either a current one or a marker, so the twin need not be asked.
+   * Finds a file in the bucket, if there is one, and the nodes that did not answer. Delete markers count as files.
+   * Every file with older versions has a current version or a marker, so the twin bucket need not be scanned.
    */
   async firstFile(
     bucket: Bucket,
@@ -168,8 +170,8 @@ export class StateQueries {
   /** The requested buckets, sorted by name, starting where the query resumes. */
   #bucketsOf({ bucket, internal, after }: StateQuery): readonly Bucket[] {
     const { state } = this.#options;
-    const isMeant = ({ name }: Bucket): boolean => internal || !isInternalBucket(name);
-    const buckets = bucket === "" ? state.buckets.filter(isMeant) : [state.requireBucket(bucket)];
+    const isIncluded = ({ name }: Bucket): boolean => internal || !isInternalBucket(name);
+    const buckets = bucket === "" ? state.buckets.filter(isIncluded) : [state.requireBucket(bucket)];
     return after ? buckets.filter(({ name }) => name >= after.bucket) : buckets;
   }
 
@@ -200,15 +202,15 @@ export class StateQueries {
 
   async *#count(run: Run, bucket: Bucket): AsyncGenerator<GetFileSystemStateResponse> {
     const { clock } = this.#options;
-    let saidAtMs = clock.nowMs();
+    let reportedAtMs = clock.nowMs();
     const options = this.#windowsOptions(run, bucket);
     const whole = options.after === "" ? await wholeBucket(options) : undefined;
     for (const window of whole?.windows ?? []) countWindow(window, this.#pageOptions(run, bucket));
     if (whole?.left.size === 0) return;
     for await (const window of new Windows({ ...options, only: whole?.left })) {
       countWindow(window, this.#pageOptions(run, bucket));
-      if (clock.nowMs() - saidAtMs < progressEveryMs) continue;
-      saidAtMs = clock.nowMs();
+      if (clock.nowMs() - reportedAtMs < progressEveryMs) continue;
+      reportedAtMs = clock.nowMs();
       yield { ...nothing, progress: summaryOf(run) };
     }
   }

@@ -5,19 +5,19 @@ import type { WindowPlan } from "./window-plan.js";
 /** The size of one entry of `ScanWindowResponse.tallies`. */
 const tallyBytes = 28;
 
-export interface Told {
+export interface NodeTallies {
   readonly node: NodeId;
   readonly tallies: Uint8Array;
 }
 
 /** The partitions whose replicas differ, or that have a damaged record on one of them. */
-export function differingPartitions(plan: WindowPlan, told: readonly Told[]): ReadonlySet<number> {
+export function differingPartitions(plan: WindowPlan, reports: readonly NodeTallies[]): ReadonlySet<number> {
   const partitions = plan.views.length;
   const seen = new Uint16Array(partitions);
   const low = new Uint32Array(partitions);
   const high = new Uint32Array(partitions);
   const differing = new Set<number>();
-  for (const { tallies } of told) {
+  for (const { tallies } of reports) {
     const view = viewOf(tallies);
     for (let at = 0; at + tallyBytes <= tallies.length; at += tallyBytes) {
       const partition = view.getUint32(at, true);

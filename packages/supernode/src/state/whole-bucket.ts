@@ -12,7 +12,7 @@ import type { ComparedWindow, WindowsOptions } from "./windows.js";
  * On a busy cluster, a few dozen of a thousand partitions differ at any time, and at most one still does on the third
  * try.
  */
-const looksMax = 5;
+const attemptsMax = 5;
 
 export interface WholeBucket {
   /** The results to add up. */
@@ -37,20 +37,20 @@ export async function wholeBucket(
   const now = layout();
   const windows: ComparedWindow[] = [];
   let left: ReadonlySet<number> | undefined;
-  for (let look = 0; look < looksMax && left?.size !== 0; look += 1) {
+  for (let attempt = 0; attempt < attemptsMax && left?.size !== 0; attempt += 1) {
     const plan = windowPlan({ layout: now, canAsk, query, turn, only: left });
     const answers = await Promise.all(
       [...plan.parts].map(async ([node, parts]) => {
         return { node, response: await dataNodes.window(node, requestFor(bucket.id, parts), signal) };
       }),
     );
-    const told = answers.flatMap(({ node, response }) =>
+    const reports = answers.flatMap(({ node, response }) =>
       response && !response.truncated ? [{ node, tallies: response.tallies, rows: undefined }] : [],
     );
     for (const { node, response } of answers) if (!response && !signal.aborted) unreachable.add(node);
-    if (told.length < answers.length) return undefined;
-    const differing = differingPartitions(plan, told);
-    windows.push({ plan, differing, told, found: [], isLast: true });
+    if (reports.length < answers.length) return undefined;
+    const differing = differingPartitions(plan, reports);
+    windows.push({ plan, differing, reports, found: [], isLast: true });
     left = differing;
   }
   return layout() === now ? { windows, left: left ?? new Set() } : undefined;

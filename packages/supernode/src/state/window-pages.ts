@@ -37,7 +37,7 @@ export function pagesOf(window: ComparedWindow, options: PageOptions): Pages {
   if (source && source.count <= options.filesMax) {
     return { pages: [wholePage(window.plan, source, options)], isCut: false };
   }
-  const all = [...toldRows(window), ...foundRows(window, options)].sort(byPath);
+  const all = [...agreedRows(window), ...foundRows(window, options)].sort(byPath);
   const rows = all.slice(0, options.filesMax);
   addRows(options.totals, rows);
   const pages: FilePage[] = [];
@@ -49,8 +49,8 @@ export function pagesOf(window: ComparedWindow, options: PageOptions): Pages {
 
 /** Like {@link pagesOf}, but only updates the totals. */
 export function countWindow(window: ComparedWindow, options: PageOptions): void {
-  const { plan, differing, told } = window;
-  for (const { tallies } of told) {
+  const { plan, differing, reports } = window;
+  for (const { tallies } of reports) {
     eachCount(tallies, ({ partition, files, bytes }) => {
       const view = plan.views[partition];
       if (!view || differing.has(partition)) return;
@@ -61,8 +61,8 @@ export function countWindow(window: ComparedWindow, options: PageOptions): void 
 }
 
 /** The columns of the only node that sent rows, if no partitions differ. */
-function onlySource({ differing, told }: ComparedWindow): FileColumns | undefined {
-  const [source, ...others] = told.flatMap(({ rows }) => (rows && rows.count > 0 ? [rows] : []));
+function onlySource({ differing, reports }: ComparedWindow): FileColumns | undefined {
+  const [source, ...others] = reports.flatMap(({ rows }) => (rows && rows.count > 0 ? [rows] : []));
   return differing.size === 0 && others.length === 0 ? source : undefined;
 }
 
@@ -87,8 +87,8 @@ function wholePage(plan: WindowPlan, columns: FileColumns, { bucket, totals }: P
 }
 
 /** The rows of the partitions whose replicas are equal, each sent by one replica. */
-function* toldRows({ plan, differing, told }: ComparedWindow): Generator<FileRow> {
-  for (const { rows } of told) {
+function* agreedRows({ plan, differing, reports }: ComparedWindow): Generator<FileRow> {
+  for (const { rows } of reports) {
     if (!rows) continue;
     for (const { partition, ...row } of rowsOf(rows)) {
       const view = plan.views[partition];

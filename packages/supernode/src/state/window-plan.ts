@@ -42,8 +42,8 @@ export interface PlanOptions {
 export function windowPlan({ layout, canAsk, query, turn, only }: PlanOptions): WindowPlan {
   const views = viewsOf(layout, canAsk);
   const nodes = [...new Set(views.flatMap(({ asked }) => asked))].sort((a, b) => a - b);
-  const turned = nodes.map((_, index) => nodes[(index + turn) % nodes.length]).filter((node) => node !== undefined);
-  const parts = new Map(turned.map((node) => [node, new Uint8Array(views.length)]));
+  const rotated = nodes.map((_, index) => nodes[(index + turn) % nodes.length]).filter((node) => node !== undefined);
+  const parts = new Map(rotated.map((node) => [node, new Uint8Array(views.length)]));
   const wanted: number[] = [];
   for (const [partition, view] of views.entries()) {
     if (!mayMatch(view, query) || only?.has(partition) === false) continue;
@@ -51,8 +51,8 @@ export function windowPlan({ layout, canAsk, query, turn, only }: PlanOptions): 
     if (matchesWhenEqual(view, layout.replicas, query)) wanted.push(partition);
   }
   const part = query.totalsOnly ? ScanPart.SCAN_PART_COUNT : ScanPart.SCAN_PART_ROWS;
-  const order = assign(views, wanted, turned, (node, partition) => set(parts, node, partition, part));
-  const busy = [...order, ...turned.filter((node) => !order.includes(node))];
+  const order = assign(views, wanted, rotated, (node, partition) => set(parts, node, partition, part));
+  const busy = [...order, ...rotated.filter((node) => !order.includes(node))];
   return {
     layout,
     views,
@@ -60,8 +60,8 @@ export function windowPlan({ layout, canAsk, query, turn, only }: PlanOptions): 
     onlyView: new Set(views).size === 1 ? views[0] : undefined,
     parts: new Map(
       busy.flatMap((node) => {
-        const told = parts.get(node);
-        return told?.some((one) => one !== 0) ? [[node, told] as const] : [];
+        const requested = parts.get(node);
+        return requested?.some((one) => one !== 0) ? [[node, requested] as const] : [];
       }),
     ),
   };
@@ -133,6 +133,6 @@ function assign(
 }
 
 function set(parts: ReadonlyMap<NodeId, Uint8Array>, node: NodeId, partition: number, part: number): void {
-  const told = parts.get(node);
-  if (told) told[partition] = part;
+  const requested = parts.get(node);
+  if (requested) requested[partition] = part;
 }

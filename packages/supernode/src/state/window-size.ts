@@ -2,7 +2,7 @@
  * How many records a query's next window scans. It starts small, so that a small query is quick, and grows until the
  * round trip is negligible compared with the scan.
  */
-const recordsAtFirst = 256;
+const initialRecords = 256;
 const recordsMin = 64;
 const growth = 4;
 
@@ -14,7 +14,7 @@ const recordsMaxOfTotals = 16_384;
 
 export class WindowSize {
   readonly #max: number;
-  #records = recordsAtFirst;
+  #records = initialRecords;
 
   constructor(query: { readonly totalsOnly: boolean }) {
     this.#max = query.totalsOnly ? recordsMaxOfTotals : recordsMax;
@@ -26,6 +26,6 @@ export class WindowSize {
     this.#records = Math.min(this.#max, records * growth);
     // Scan more records than files are wanted, because some are tombstones. If that is not enough, another window
     // follows.
-    return records === recordsAtFirst ? Math.min(records, Math.max(recordsMin, filesLeft * 2)) : records;
+    return records === initialRecords ? Math.min(records, Math.max(recordsMin, filesLeft * 2)) : records;
   }
 }

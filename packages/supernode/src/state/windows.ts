@@ -35,7 +35,7 @@ const recordsMaxOfFollower = 65_536;
 /** A layout change invalidates the window in progress. A layout that keeps changing must not hold it up forever. */
 const attemptsMax = 3;
 
-/** A newer version may still be on its way to some replicas. By this age, any write has succeeded or failed. */
+/** A version younger than this may still be on its way to some replicas. By this age, any write has finished. */
 const youngMs = 60_000;
 
 /** A range of a bucket, with its replicas' answers. */
@@ -43,7 +43,7 @@ export interface ComparedWindow {
   readonly plan: WindowPlan;
   /** The partitions whose replicas differ. Ignore their rows and counts in the answers. */
   readonly differing: ReadonlySet<number>;
-  readonly told: readonly {
+  readonly reports: readonly {
     readonly node: NodeId;
     readonly tallies: Uint8Array;
     readonly rows: FileColumns | undefined;
@@ -96,7 +96,7 @@ interface Part {
 export class Windows {
   readonly #options: WindowsOptions;
   #plan: WindowPlan | undefined;
-  #ahead: Lead | undefined;
+  #prefetched: Lead | undefined;
 
   constructor(options: WindowsOptions) {
     this.#options = options;
@@ -107,7 +107,7 @@ export class Windows {
     for (let attempt = 1; ;) {
       const outcome = await this.#ask(part, attempt < attemptsMax);
       switch (outcome.kind) {
-        case "void":
+        case "retry":
           attempt += 1;
           break;
         case "cut":
@@ -122,12 +122,12 @@ export class Windows {
     }
   }
 
-  /** @returns `void` if the window must be requested again, `cut` if a node stopped before its end */
+  /** @returns `retry` if the window must be requested again, `cut` if a node stopped before its end */
   async #ask(
     part: Part,
     mayRepeat: boolean,
   ): Promise<
-    | { readonly kind: "void" }
+    | { readonly kind: "retry" }
     | { readonly kind: "cut"; readonly until: string }
     | { readonly kind: "compared"; readonly window: ComparedWindow; readonly until: string }
   > {
@@ -136,24 +136,24 @@ export class Windows {
     const [leader, ...others] = plan.parts.keys();
     if (leader === undefined) return { kind: "compared", window: nothing(plan), until: "" };
     const first = await this.#lead(plan, leader, part);
-    if (!first) return this.#without(leader);
+    if (!first) return this.#dropNode(leader);
     const until = first.truncated ? first.lastPath : part.until;
-    if (first.truncated && part.until === "") this.#goAhead(plan, leader, until);
+    if (first.truncated && part.until === "") this.#prefetch(plan, leader, until);
 
     const followers = await this.#askAll(others, (node) =>
       this.#request({ after: part.after, until }, plan.parts.get(node)),
     );
-    if (!followers) return { kind: "void" };
+    if (!followers) return { kind: "retry" };
     const answers: readonly Answer[] = [{ node: leader, response: first }, ...followers];
     const cut = firstCut(followers, until);
     if (cut !== undefined) return this.#cut(cut);
-    const told = answers.map(({ node, response: { tallies, rows } }) => ({ node, tallies, rows }));
-    const differing = this.#options.withMarkers ? new Set(plan.views.keys()) : differingPartitions(plan, told);
+    const reports = answers.map(({ node, response: { tallies, rows } }) => ({ node, tallies, rows }));
+    const differing = this.#options.withMarkers ? new Set(plan.views.keys()) : differingPartitions(plan, reports);
     const found = await this.#compare(plan, { after: part.after, until }, differing);
-    if (found === undefined) return { kind: "void" };
+    if (found === undefined) return { kind: "retry" };
     if (typeof found === "string") return this.#cut(found);
-    if (mayRepeat && layout() !== plan.layout) return this.#void();
-    return { kind: "compared", window: { plan, differing, told, found, isLast: until === "" }, until };
+    if (mayRepeat && layout() !== plan.layout) return this.#retry();
+    return { kind: "compared", window: { plan, differing, reports, found, isLast: until === "" }, until };
   }
 
   /**
@@ -170,21 +170,21 @@ export class Windows {
     const first = await this.#copies(plan, part, differing);
     if (first === undefined || typeof first === "string") return first;
     const files = [...first].flatMap(([path, copies]) => fileOf(path, copies) ?? []);
-    if (!files.some((file) => this.#mayBeOnItsWay(plan, file))) return files;
+    if (!files.some((file) => this.#mayBeInFlight(plan, file))) return files;
     // A second scan separates missing copies from writes that were in flight during the first.
     const second = await this.#copies(plan, part, differing);
     if (second === undefined || typeof second === "string") return second;
     return files.flatMap(({ path, version }) => fileOf(path, second.get(path) ?? [], version) ?? []);
   }
 
-  #mayBeOnItsWay({ views }: WindowPlan, { path, holders, modifiedAtMs }: FoundFile): boolean {
+  #mayBeInFlight({ views }: WindowPlan, { path, holders, modifiedAtMs }: FoundFile): boolean {
     const { bucket, clock } = this.#options;
     if (modifiedAtMs < clock.wallMs() - youngMs) return false;
     const view = views[partitionOf(bucketId(bucket.id), path, views.length)];
     return view !== undefined && holders.length < view.asked.length;
   }
 
-  /** By path. */
+  /** Fetches all copies in the partitions that differ, grouped by path. Returns failures as `#compare` does. */
   async #copies(
     plan: WindowPlan,
     part: Part,
@@ -193,9 +193,9 @@ export class Windows {
     const parts = new Map<NodeId, Uint8Array>();
     for (const partition of differing) {
       for (const node of plan.views[partition]?.asked ?? []) {
-        const told = parts.get(node) ?? new Uint8Array(plan.views.length);
-        told[partition] = ScanPart.SCAN_PART_COPIES;
-        parts.set(node, told);
+        const requested = parts.get(node) ?? new Uint8Array(plan.views.length);
+        requested[partition] = ScanPart.SCAN_PART_COPIES;
+        parts.set(node, requested);
       }
     }
     const answers = await this.#askAll([...parts.keys()], (node) => this.#request(part, parts.get(node)));
@@ -210,16 +210,16 @@ export class Windows {
   }
 
   #lead(plan: WindowPlan, leader: NodeId, part: Part): Promise<ScanWindowResponse | undefined> {
-    const ahead = this.#ahead;
-    this.#ahead = undefined;
+    const ahead = this.#prefetched;
+    this.#prefetched = undefined;
     if (ahead?.plan === plan && part.until === "") return ahead.response;
     return this.#askLeader(plan, leader, part);
   }
 
   /** Prefetches the next window, unless the query has a limit that this one may reach. */
-  #goAhead(plan: WindowPlan, leader: NodeId, after: string): void {
+  #prefetch(plan: WindowPlan, leader: NodeId, after: string): void {
     if (this.#options.filesLeft() !== Infinity) return;
-    this.#ahead = { plan, response: this.#askLeader(plan, leader, { after, until: "" }) };
+    this.#prefetched = { plan, response: this.#askLeader(plan, leader, { after, until: "" }) };
   }
 
   #askLeader(plan: WindowPlan, leader: NodeId, part: Part): Promise<ScanWindowResponse | undefined> {
@@ -240,7 +240,7 @@ export class Windows {
       nodes.map(async (node) => {
         const response = await dataNodes.window(node, requestOf(node), signal);
         if (response) answers.push({ node, response });
-        else this.#without(node);
+        else this.#dropNode(node);
       }),
     );
     return answers.length === nodes.length ? answers : undefined;
@@ -271,26 +271,26 @@ export class Windows {
     return this.#plan;
   }
 
-  #without(node: NodeId): { readonly kind: "void" } {
+  #dropNode(node: NodeId): { readonly kind: "retry" } {
     // A cancelled query says nothing about whether the node is reachable.
     if (!this.#options.signal.aborted) this.#options.unreachable.add(node);
-    return this.#void();
+    return this.#retry();
   }
 
-  #void(): { readonly kind: "void" } {
+  #retry(): { readonly kind: "retry" } {
     this.#plan = undefined;
-    this.#ahead = undefined;
-    return { kind: "void" };
+    this.#prefetched = undefined;
+    return { kind: "retry" };
   }
 
   #cut(until: string): { readonly kind: "cut"; readonly until: string } {
-    this.#ahead = undefined;
+    this.#prefetched = undefined;
     return { kind: "cut", until };
   }
 }
 
 function nothing(plan: WindowPlan): ComparedWindow {
-  return { plan, differing: new Set(), told: [], found: [], isLast: true };
+  return { plan, differing: new Set(), reports: [], found: [], isLast: true };
 }
 
 /** The last path that all answers cover; undefined if they cover the whole window. */

@@ -27,7 +27,7 @@ function start({ disk = new MemoryDisk(), clock = new VirtualClock(), takesMs = 
   return { ask, stop, disk, clock };
 }
 
-test("the next leader has hourly samples of two days, and daily ones before that", async () => {
+test("hourly samples for two days, and daily ones before that, survive a change of leader", async () => {
   const { stop, disk, clock } = start();
   await clock.advance(5 * dayMs);
   stop.abort();
@@ -36,7 +36,7 @@ test("the next leader has hourly samples of two days, and daily ones before that
   expect(ages.filter((hours) => hours > 48)).toEqual([119, 95, 71]);
 });
 
-test("a request does not wait for a slow measurement, and does not repeat it at once", async () => {
+test("a request neither waits for a slow measurement nor repeats it immediately", async () => {
   const { ask, clock } = start({ takesMs: 10_000 });
   const first = ask();
   await clock.advance(2_000);
@@ -47,11 +47,11 @@ test("a request does not wait for a slow measurement, and does not repeat it at 
   expect(await ask()).toMatchObject([{ files: 1, bytes: 10 }]);
 });
 
-test("a count that may have missed files is left out", async () => {
+test("discards a measurement that may have missed files", async () => {
   expect(await start({ unreachable: [1, 2] }).ask()).toEqual([]);
 });
 
-test("a key for one prefix does not learn the size of the bucket", async () => {
+test("a key limited to one prefix cannot see the size of the bucket", async () => {
   const key = { kind: "key", name: "ci", rules: [{ rights: ["list"], bucket: "files", prefix: "ci/" }] };
   await expect(start().ask(key)).rejects.toMatchObject({ code: "permission_denied" });
 });

@@ -47,7 +47,7 @@ function open(disk: Disk, replicas = 0): Promise<ControlStore> {
 }
 
 describe("control store", () => {
-  test("restarts above a revision that was published during a commit that was then lost", async () => {
+  test("revisions do not go back after a restart, even if a commit in progress was lost", async () => {
     const disk = new MemoryDisk();
     let losesCommits = false;
     const lossy: Disk = {

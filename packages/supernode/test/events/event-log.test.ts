@@ -212,16 +212,16 @@ describe("events of DataNodes", () => {
 
 describe("a node's last reported health", () => {
   test("is stored with the event, and deleted with the node", async () => {
-    expect(log.toldHealth(node)).toBe("up");
+    expect(log.reportedHealth(node)).toBe("up");
     log.notice("node.down", "gone", { node });
-    log.tellHealth(node, "down");
+    log.setReportedHealth(node, "down");
     await settle();
     await crash();
-    expect(log.toldHealth(node)).toBe("down");
+    expect(log.reportedHealth(node)).toBe("down");
     log.forget(node);
     await settle();
     await crash();
-    expect(log.toldHealth(node)).toBe("up");
+    expect(log.reportedHealth(node)).toBe("up");
     expect(platter.rows.get("event-trails")?.size).toBe(0);
   });
 });

@@ -7,44 +7,44 @@ const [a, b] = [nodeId(1), nodeId(2)];
 describe("absences", () => {
   test("an absence is counted from when the node is first seen to be down", () => {
     const absences = new Absences();
-    absences.look([], 0);
-    absences.look([a], 1000);
-    for (const nowMs of [2000, 3000, 4000]) absences.look([a, b], nowMs);
+    absences.update([], 0);
+    absences.update([a], 1000);
+    for (const nowMs of [2000, 3000, 4000]) absences.update([a, b], nowMs);
     expect(absences.longerThan(3000)).toEqual([a]);
     expect(absences.longerThan(2000)).toEqual([a, b]);
   });
 
   test("a node's absence starts from zero once it has returned", () => {
     const absences = new Absences();
-    for (const nowMs of [0, 1000, 2000]) absences.look([a], nowMs);
-    absences.look([], 3000);
-    for (const nowMs of [4000, 5000]) absences.look([a], nowMs);
+    for (const nowMs of [0, 1000, 2000]) absences.update([a], nowMs);
+    absences.update([], 3000);
+    for (const nowMs of [4000, 5000]) absences.update([a], nowMs);
     expect(absences.longerThan(1001)).toEqual([]);
   });
 
-  test("an excused node does not count as absent until it has been back", () => {
+  test("an excused node does not count as absent until it has returned and gone down again", () => {
     const absences = new Absences();
-    for (const nowMs of [0, 1000, 2000]) absences.look([a, b], nowMs);
+    for (const nowMs of [0, 1000, 2000]) absences.update([a, b], nowMs);
     absences.excuse([a]);
-    absences.look([a, b], 3000);
+    absences.update([a, b], 3000);
     expect(absences.longerThan(1000)).toEqual([b]);
-    absences.look([], 4000);
-    for (const nowMs of [5000, 6000]) absences.look([a], nowMs);
+    absences.update([], 4000);
+    for (const nowMs of [5000, 6000]) absences.update([a], nowMs);
     expect(absences.longerThan(1000)).toEqual([a]);
   });
 
   test("when a machine returns, its nodes that are still down get the full time again, once", () => {
     const absences = new Absences();
-    for (const nowMs of [0, 3000]) absences.look([a, b], nowMs, [[a, b]]);
-    absences.look([b], 4000, [[a, b]]);
+    for (const nowMs of [0, 3000]) absences.update([a, b], nowMs, [[a, b]]);
+    absences.update([b], 4000, [[a, b]]);
     expect(absences.longerThan(3000)).toEqual([]);
-    absences.look([b], 7000, [[a, b]]);
+    absences.update([b], 7000, [[a, b]]);
     expect(absences.longerThan(3000)).toEqual([b]);
   });
 
   test("time during which this process was paused does not count", () => {
     const absences = new Absences();
-    for (const nowMs of [0, 1000, 900_000, 901_000]) absences.look([a], nowMs);
+    for (const nowMs of [0, 1000, 900_000, 901_000]) absences.update([a], nowMs);
     expect(absences.longerThan(2000)).toEqual([a]);
     expect(absences.longerThan(2001)).toEqual([]);
   });

@@ -3,7 +3,7 @@ import { destinations, firstLayout, hostOf, type Layout, nodeId, type Targets } 
 import { JoinRequest } from "@quorumfs/proto";
 import { decodeMember, encodeMember, type Member, memberOf } from "../../src/cluster/member.js";
 import { placementNode } from "../../src/cluster/machines.js";
-import { makePlan, type PlanWish } from "../../src/layout/planning.js";
+import { makePlan, type PlanRequest } from "../../src/layout/planning.js";
 import { replacementDue, type ReplacementView } from "../../src/layout/replacement.js";
 
 const partitions = 64;
@@ -39,7 +39,7 @@ function mostOnOneHost(targets: Targets, hosts: string): number {
 function clusterOf(members: readonly Member[], layout: Layout, down: readonly number[] = []) {
   const view = { layout, members, healthOf: (id: number) => (down.includes(id) ? ("down" as const) : ("up" as const)) };
   const dead = down.map((id) => nodeId(id));
-  const plan = (wish: Partial<PlanWish> = {}) =>
+  const plan = (wish: Partial<PlanRequest> = {}) =>
     makePlan(
       { ...view, quorumsAt: () => [], loadOf: () => undefined },
       {

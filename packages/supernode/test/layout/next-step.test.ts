@@ -101,7 +101,7 @@ describe("ending moves", () => {
     [{ replicas: 3, read: 2, write: 2 }, 2],
     [{ replicas: 3, read: 1, write: 3 }, 3],
     [{ replicas: 3, read: 3, write: 1 }, 3],
-    // A majority, though one would do for reads and writes.
+    // A majority is needed, although one node would intersect every read and write quorum.
     [{ replicas: 3, read: 3, write: 3 }, 2],
   ])("with %j, waits until %i of the old set know of the move", (quorum, needed) => {
     for (const aware of [0, 1, 2, 3]) {

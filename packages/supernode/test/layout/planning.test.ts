@@ -8,7 +8,7 @@ import {
   makePlan,
   type Plan,
   type PlanView,
-  type PlanWish,
+  type PlanRequest,
   sharesOf,
 } from "../../src/layout/planning.js";
 import { reasonOf } from "../../src/layout/reason.js";
@@ -51,7 +51,7 @@ function view({ members = [1, 2, 3, 4].map((id) => member(id)), holders = [1, 2,
   };
 }
 
-function plan(given: Given = {}, wish: Partial<PlanWish> = {}): Plan {
+function plan(given: Given = {}, wish: Partial<PlanRequest> = {}): Plan {
   const complete = {
     changes: [],
     without: [],
@@ -88,7 +88,7 @@ describe("the shares of the nodes", () => {
     expect(after(plan({ holders: [1, 2, 3] }, wish))).toBe("1:0 2:1024 3:1024 4:1024");
   });
 
-  test("sharesOf reports the current and the ideal share of each node", () => {
+  test("sharesOf() reports the current and the ideal share of each node", () => {
     const shares = sharesOf(view());
     expect(shares.map(({ node, partitions }) => [node, partitions])).toEqual([
       [1, 1024],
@@ -148,7 +148,7 @@ describe("warnings", () => {
     changes: [{ node: nodeId(node), role: "leaving" as const, replacedBy: undefined }],
   });
 
-  test.each<[string, Given, Partial<PlanWish>, string]>([
+  test.each<[string, Given, Partial<PlanRequest>, string]>([
     ["no spare", {}, leaving(1), "if one fails, it cannot be replaced"],
     [
       "too few zones",

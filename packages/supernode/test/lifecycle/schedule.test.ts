@@ -43,7 +43,7 @@ test("a new rule waits for an hour, and does not hold up the others", async () =
   expect(runs).toEqual(["60 a", "120 a", "180 ab"]);
 });
 
-test("a bucket rests nine times as long as its pass took", async () => {
+test("a bucket's next pass waits nine times as long as its last one took", async () => {
   const { runs, keepFor } = start({ passMinutes: 10 });
   await keepFor(160, a);
   expect(runs).toEqual(["60 a", "150 a"]);

@@ -104,7 +104,7 @@ test("no pair outlives its key, which keeps its newest secret and can be extende
   expect(await secrets()).toEqual({ [accessKey]: secretKey });
 });
 
-test("a key is changed in place, but a revoked secret cannot be given back to it", async () => {
+test("a key is changed in place, but a revoked secret cannot be restored", async () => {
   const { accessKey, secretKey } = await create("ci");
   const change = { name: "ci", rules: ["list:logs"], accessKey, secretKey };
   expect(await set(change)).toMatchObject({ key: { rules: ["list:logs"] }, rulesChanged: true, pairChanged: false });
@@ -113,7 +113,7 @@ test("a key is changed in place, but a revoked secret cannot be given back to it
   await expect(set(change)).rejects.toThrow("was revoked");
 });
 
-test("a silent gateway is down, then forgotten; the uses that it reported survive a restart", async () => {
+test("a silent gateway is listed as down, then dropped; the key uses that it reported survive a restart", async () => {
   await create("ci");
   const gateways = async () => (await fixture.channel.unary(AccessServiceService.listGateways, {}, {})).gateways;
   const report = { address: "g:9000", url: "http://g:9000", version: "1", usedKeys: ["ci"], stopping: false };

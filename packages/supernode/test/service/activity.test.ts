@@ -98,7 +98,7 @@ describe("activity", () => {
     await watching.end();
   });
 
-  test("history is bounded", async () => {
+  test("the history is bounded", async () => {
     await fixture.clock.advance(910_000);
     const watching = watch(2000);
     await settle();

@@ -28,7 +28,7 @@ test("a crash before the administrator's login is written leaves no key with a l
   expect(keysOn(disk).list()).toMatchObject([{ name: "admin", pairs: [{ accessKey: pair?.accessKey }] }]);
 });
 
-test("an authority whose files were written in part counts as none, but a complete one that lost its key does not", async () => {
+test("a partly written authority is ignored, but a complete one whose key is missing is an error", async () => {
   const directory = await mkdtemp(join(tmpdir(), "quorumfs-authority-"));
   const files = authorityFiles(directory);
   await files.write({ own: await createAuthority({ clusterId: "c1", wallMs: Date.now() }), clusterId: "c1" });

@@ -301,7 +301,7 @@ describe("a change is refused", () => {
 });
 
 describe("the SuperNode crashes", () => {
-  // One change with everything in it: four batches, a node that leaves, and the end.
+  // One change that covers every step: four batches, a departing node, and completion.
   test.each([1, 2, 3, 4, 5, 6, 7, 8])(
     "after commit %i of a change, it resumes the change and reaches the target",
     async (commits) => {

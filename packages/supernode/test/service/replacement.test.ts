@@ -60,7 +60,7 @@ describe("a DataNode is dead", () => {
     expect(await fixture.shares()).toMatch(/ 2:512 /);
   });
 
-  test("if an operator stops the change, it is not replaced until it has been back", async () => {
+  test("if an operator stops the change, it is not replaced until it has returned once", async () => {
     await begin(4);
     for (const node of fixture.nodes) node.takesOver = false;
     await fixture.node(2).kill();
@@ -87,7 +87,7 @@ describe("a DataNode is dead", () => {
     expect(await fixture.change()).toMatchObject({ state: done, reason: "DataNode 2 has been down for 8 s" });
   });
 
-  test("a spare is used where there are too few others", async () => {
+  test("a spare node is used if too few others are left", async () => {
     await begin(3);
     await fixture.startNodes(1);
     await fixture.node(2).kill();
@@ -95,7 +95,7 @@ describe("a DataNode is dead", () => {
     expect(await fixture.shares()).toBe("1:1024 2:0 3:1024 4:1024");
   });
 
-  test("a spare gets nothing where there are enough others", async () => {
+  test("a spare node gets no partitions if enough others are left", async () => {
     await begin(4);
     await fixture.startNodes(1);
     await fixture.node(2).kill();
@@ -154,7 +154,7 @@ describe("a DataNode is dead", () => {
 });
 
 describe("a DataNode joins with an empty store at the address of one that is down", () => {
-  test("it replaces that one at once", async () => {
+  test("it replaces the old node at once", async () => {
     await begin(4);
     const { address } = fixture.node(2);
     const before = (await fixture.cluster()).layout?.partitions.map(({ nodes }) => nodes);
@@ -172,7 +172,7 @@ describe("a DataNode joins with an empty store at the address of one that is dow
     expect(after).toEqual(before?.map((nodes) => nodes.map((id) => (id === 2 ? 5 : id))));
   });
 
-  test("it does not replace that one if too few other nodes are up", async () => {
+  test("it does not replace the old node if too few other nodes are up", async () => {
     await begin(3);
     const { address } = fixture.node(2);
     await fixture.node(2).kill();

@@ -40,7 +40,7 @@ const tags = { team: "web" };
 const rowKey = Buffer.from([0, 0, 0, 1]);
 const table = () => new SealedTable(fixture.disk.table("bucket-settings"));
 
-test("the first settings wait for DataNodes and gateways of earlier releases, and then mark the store", async () => {
+test("settings are refused until DataNodes and gateways are upgraded, and then raise the store's format", async () => {
   const node = fixture.node(2);
   await node.join({ fileRules: 1, incarnation: (node.incarnation += 1) });
   const gone = new AbortController();
@@ -59,7 +59,7 @@ test("the first settings wait for DataNodes and gateways of earlier releases, an
   expect(ControlStore.identityOn(fixture.disk)).toMatchObject({ format: 4 });
 });
 
-test("a change keeps the other documents, takes effect once, and can demand a revision", async () => {
+test("a change keeps the other documents, takes effect once, and can be conditional on a revision", async () => {
   const requestId = new Uint8Array(16);
   const { settings } = await set({ tags, acl: "public-read" }, { requestId });
   await set({ acl: null }, { ifRevision: settings.revision });
@@ -92,7 +92,7 @@ async function setAndConfirm(change: object) {
   await Promise.all([set(change), fixture.clock.advance(1200)]);
 }
 
-test("a versioned bucket waits for earlier DataNodes, which are refused afterwards", async () => {
+test("versioning is refused until all DataNodes are upgraded; afterwards, older ones cannot join", async () => {
   const node = fixture.node(2);
   const joinAs = (fileRules: number) => node.join({ fileRules, incarnation: (node.incarnation += 1) });
   await joinAs(1);

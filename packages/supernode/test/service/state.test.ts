@@ -154,7 +154,7 @@ describe("file-system state", () => {
     expect((await fixture.state()).summary.files).toBe(2500);
   });
 
-  test("callers that stop reading lose their turn after 30 s, and others get it", async () => {
+  test("callers that stop reading lose their slot to a waiting query after 30 s", async () => {
     put(Array.from({ length: 2500 }, (_, index) => ({ node: 1, bucket: 1, path: `f${index}`, counter: 1 })));
     const request = GetFileSystemStateRequest.fromPartial({});
     const idle = Array.from({ length: 4 }, () =>

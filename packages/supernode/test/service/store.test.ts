@@ -22,7 +22,7 @@ const preview = (change) =>
 const tables = async () => (await fixture.cluster()).shardTables?.tables;
 const holders = ({ nodes }) => [...new Set(nodes)].sort().join(" ");
 
-test("a scheme waits for the upgrade, is published with its table, and survives the loss of the store", async () => {
+test("a scheme needs an upgraded cluster, is published with its shard table, and survives a reseed", async () => {
   await begin("abc");
   const node = fixture.node(2);
   const joinAs = (fileRules) => node.join({ fileRules, incarnation: (node.incarnation += 1) });
@@ -51,7 +51,7 @@ test("a scheme waits for the upgrade, is published with its table, and survives 
   await expect(joinAs(2)).rejects.toThrow("does not know erasure coding");
 });
 
-test("a scheme that does not fit is refused with those that do", async () => {
+test("a scheme that does not fit is refused, and the error lists those that do", async () => {
   await begin("aabbcd");
   await expect(set({ scheme: "8+3" })).rejects.toThrow(
     "8+3 needs 11 DataNodes that hold files, and the cluster has 6; these would fit: 4+2, 3+2, 2+1, 2x",
@@ -64,7 +64,7 @@ test("a scheme that does not fit is refused with those that do", async () => {
 test.each([
   [3, 1],
   [5, 2],
-])("with N=%i, the records of 4+2 on six machines survive %i of them", async (replicas, machines) => {
+])("with N=%i and 4+2 on six machines, records survive the loss of %i machines", async (replicas, machines) => {
   await begin("abcdef", { replicas });
   const { before, after } = await preview({ scheme: "4+2" });
   expect(before).toMatchObject({ scheme: "default", cost: replicas });
@@ -102,7 +102,7 @@ test("a node leaves only after it has seen the new tables and handed over its sh
   expect((await fixture.cluster()).formerNodes).toEqual([4]);
 });
 
-test("plans, the condition and the metrics tell when shards are at risk", async () => {
+test("plans, the condition and the metrics show when shards are at risk", async () => {
   await begin("abcde", { replicas: 5 });
   await set({ scheme: "3+2" });
   const warnings = async (nodes, role, replicas) => {
@@ -123,7 +123,7 @@ test("plans, the condition and the metrics tell when shards are at risk", async 
   expect(await fixture.metrics.text()).toContain('quorumfs_supernode_degraded_chunks{spare="unreadable"} 4');
 });
 
-test("a dead node loses its slots, and gets its share again if it returns during the rebuild", async () => {
+test("a dead node loses its shard slots, and gets its share again if it returns during the rebuild", async () => {
   await begin("abcd", { deadAfterMs: 8000 });
   await set({ scheme: "2+1" });
   for (const node of fixture.nodes) node.takesOver = false;

@@ -88,7 +88,7 @@ export class FakeDataNode {
   port = 0;
   zone = "default";
   capacityBytes = 1000;
-  /** What all its Joins say, unlike those of the other nodes. */
+  /** Overrides for fields of this node's Join requests. */
   says: Partial<JoinRequest> = {};
 
   constructor(options: { network: Network; clock: VirtualClock; superNode: string; storeId: Uint8Array }) {

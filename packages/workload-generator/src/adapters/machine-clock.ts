@@ -6,7 +6,8 @@ import { systemClock } from "@quorumfs/platform";
  * compared. `process.hrtime` has a machine-wide origin, whereas `performance.now` counts from each process's start.
  */
 export function machineClock(): Clock {
-  // Not an offset from the process's own clock: a pause between the two readings would shift a whole history.
+  // Read hrtime each time. An offset from the process's clock would be wrong if the process paused while measuring it,
+  // which would shift the whole history.
   const nowMs = (): number => {
     const [seconds, nanoseconds] = process.hrtime();
     return seconds * 1e3 + nanoseconds / 1e6;

@@ -57,7 +57,7 @@ function viewFor(options: { config: WorkloadConfig; progress: () => SessionProgr
 }
 
 /** Operations per second since the last update. */
-class Pace {
+class RateMeter {
   readonly #clock: Clock;
   #phase: SessionProgress["phase"] | undefined;
   #atMs = 0;
@@ -69,7 +69,7 @@ class Pace {
   }
 
   /** `isNew` is true for the first update of a phase. */
-  look({ phase, done }: SessionProgress): { isNew: boolean; perSecond: number; elapsedMs: number } {
+  update({ phase, done }: SessionProgress): { isNew: boolean; perSecond: number; elapsedMs: number } {
     const nowMs = this.#clock.nowMs();
     const isNew = phase !== this.#phase;
     if (isNew) this.startedMs = nowMs;
@@ -82,14 +82,14 @@ class Pace {
 }
 
 class LineView implements View {
-  readonly #pace: Pace;
+  readonly #meter: RateMeter;
 
   constructor(clock: Clock) {
-    this.#pace = new Pace(clock);
+    this.#meter = new RateMeter(clock);
   }
 
   show(progress: SessionProgress): void {
-    const { isNew, perSecond, elapsedMs } = this.#pace.look(progress);
+    const { isNew, perSecond, elapsedMs } = this.#meter.update(progress);
     const { phase, done, failed } = progress;
     const pace = isNew ? "" : `, ${formatCount(perSecond)}/s`;
     process.stderr.write(
@@ -106,16 +106,16 @@ class LineView implements View {
 
 /** One object per line: `runId`, `phase`, `done`, `failed`, `perSecond` and `elapsedMs`. The figures are per phase. */
 class JsonView implements View {
-  readonly #pace: Pace;
+  readonly #meter: RateMeter;
   readonly #progress: () => SessionProgress;
 
   constructor(clock: Clock, progress: () => SessionProgress) {
-    this.#pace = new Pace(clock);
+    this.#meter = new RateMeter(clock);
     this.#progress = progress;
   }
 
   show(progress: SessionProgress): void {
-    const { perSecond, elapsedMs } = this.#pace.look(progress);
+    const { perSecond, elapsedMs } = this.#meter.update(progress);
     process.stderr.write(`${JSON.stringify({ ...progress, perSecond, elapsedMs })}\n`);
   }
 
@@ -127,16 +127,16 @@ class JsonView implements View {
 
 class BarView implements View {
   readonly #config: WorkloadConfig;
-  readonly #pace: Pace;
+  readonly #meter: RateMeter;
   #bar: SingleBar | undefined;
 
   constructor(config: WorkloadConfig, clock: Clock) {
     this.#config = config;
-    this.#pace = new Pace(clock);
+    this.#meter = new RateMeter(clock);
   }
 
   show(progress: SessionProgress): void {
-    const { isNew, perSecond, elapsedMs } = this.#pace.look(progress);
+    const { isNew, perSecond, elapsedMs } = this.#meter.update(progress);
     const { phase, done, failed } = progress;
     const { files, operations, durationMs } = this.#config;
     const isTimed = phase === "running" && operations === undefined;

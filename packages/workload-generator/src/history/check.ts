@@ -1,7 +1,7 @@
 import { QuorumError } from "@quorumfs/core";
 import type { Operation } from "./operation.js";
-import { makePuzzle } from "./puzzle.js";
-import { isSolvable } from "./search.js";
+import { makeProblem } from "./problem.js";
+import { hasLinearization } from "./search.js";
 import { shrink } from "./shrink.js";
 
 export type Verdict =
@@ -43,8 +43,8 @@ const memoryMax = 200_000_000;
 const trialMemoryMax = 20_000_000;
 
 function isLinearizable(operations: readonly Operation[], limit: number): boolean {
-  const puzzle = makePuzzle(operations);
-  return puzzle !== undefined && isSolvable(puzzle, limit);
+  const problem = makeProblem(operations);
+  return problem !== undefined && hasLinearization(problem, limit);
 }
 
 /** Whether a violation is found within the trial limit. */

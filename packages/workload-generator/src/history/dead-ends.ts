@@ -21,22 +21,22 @@ export class DeadEnds {
     return this.#usedUp.size === 0;
   }
 
-  has(situation: string, used: readonly number[]): boolean {
-    return this.#usedUp.get(situation)?.some((fewer) => isAtMost(fewer, used)) ?? false;
+  has(stateKey: string, used: readonly number[]): boolean {
+    return this.#usedUp.get(stateKey)?.some((fewer) => isAtMost(fewer, used)) ?? false;
   }
 
   /** @throws QuorumError `resource_exhausted` if the cache is full */
-  add(situation: string, used: readonly number[]): void {
-    const known = this.#usedUp.get(situation) ?? [];
+  add(stateKey: string, used: readonly number[]): void {
+    const known = this.#usedUp.get(stateKey) ?? [];
     const kept = known.filter((more) => !isAtMost(used, more));
-    this.#characters += (kept.length + 1 - known.length) * (situation.length + entryCharacters);
+    this.#characters += (kept.length + 1 - known.length) * (stateKey.length + entryCharacters);
     if (this.#characters > this.#charactersMax) {
       throw new QuorumError({
         code: "resource_exhausted",
         message: "the history is too ambiguous to check; give every write its own value, or record versions",
       });
     }
-    this.#usedUp.set(situation, [...kept, [...used]]);
+    this.#usedUp.set(stateKey, [...kept, [...used]]);
   }
 }
 

@@ -1,8 +1,8 @@
 import { assert } from "@quorumfs/core";
-import type { Piece } from "./puzzle.js";
+import type { Step } from "./problem.js";
 
 /**
- * The start and end events of the pieces that are not linearized yet, sorted by time, with starts first on a tie. A piece
+ * The start and end events of the steps that are not linearized yet, sorted by time, with starts first on a tie. A step
  * can come next only if it starts before the first end; otherwise it would overtake an operation that ended before it
  * began. Steps are removed and restored in constant time, in reverse order (Knuth's dancing links, as in Wing and
  * Gong's and Lowe's searches).
@@ -11,31 +11,31 @@ export class EventList {
   /** Node 0 is the head, and its own successor when the list is empty. */
   readonly #next: Int32Array;
   readonly #previous: Int32Array;
-  readonly #pieceOf: Int32Array;
+  readonly #stepOf: Int32Array;
   readonly #isEnd: Uint8Array;
   readonly #startOf: Int32Array;
-  /** 0 if the piece has no end. */
+  /** 0 if the step has no end. */
   readonly #endOf: Int32Array;
   readonly #times: Float64Array;
 
-  /** @param pieces in order of start */
-  constructor(pieces: readonly Piece[]) {
-    const events = pieces.flatMap((piece, index) => {
-      const start = { time: piece.startedAt, end: 0, index };
-      return piece.endedAt === Infinity ? [start] : [start, { time: piece.endedAt, end: 1, index }];
+  /** @param steps in order of start */
+  constructor(steps: readonly Step[]) {
+    const events = steps.flatMap((step, index) => {
+      const start = { time: step.startedAt, end: 0, index };
+      return step.endedAt === Infinity ? [start] : [start, { time: step.endedAt, end: 1, index }];
     });
     events.sort((a, b) => a.time - b.time || a.end - b.end || a.index - b.index);
     const size = events.length + 1;
     this.#next = Int32Array.from({ length: size }, (_, node) => (node + 1) % size);
     this.#previous = Int32Array.from({ length: size }, (_, node) => (node + size - 1) % size);
-    this.#pieceOf = new Int32Array(size);
+    this.#stepOf = new Int32Array(size);
     this.#isEnd = new Uint8Array(size);
     this.#times = new Float64Array(size);
-    this.#startOf = new Int32Array(pieces.length);
-    this.#endOf = new Int32Array(pieces.length);
+    this.#startOf = new Int32Array(steps.length);
+    this.#endOf = new Int32Array(steps.length);
     events.forEach(({ time, end, index }, at) => {
       const node = at + 1;
-      this.#pieceOf[node] = index;
+      this.#stepOf[node] = index;
       this.#isEnd[node] = end;
       this.#times[node] = time;
       (end === 1 ? this.#endOf : this.#startOf)[index] = node;
@@ -47,45 +47,45 @@ export class EventList {
   }
 
   /**
-   * Visits every piece that may come next, in order of start. `visit` may take the piece, which can make later ones
+   * Visits every step that may come next, in order of start. `visit` may take the step, which can make later ones
    * eligible.
    *
    * @returns the time of the first remaining end, or Infinity if there is none
    */
-  eachEligible(visit: (piece: number) => void): number {
+  eachEligible(visit: (step: number) => void): number {
     let node = at(this.#next, 0);
     while (node !== 0) {
       if (this.#isEnd[node] === 1) return this.#times[node] ?? Infinity;
-      visit(at(this.#pieceOf, node));
+      visit(at(this.#stepOf, node));
       // A removed node still knows its successor.
       node = at(this.#next, node);
     }
     return Infinity;
   }
 
-  /** The pieces up to `last` that have not been taken. */
+  /** The steps up to `last` that have not been taken. */
   remainingUpTo(last: number): number[] {
     const remaining: number[] = [];
     for (let node = at(this.#next, 0); node !== 0; node = at(this.#next, node)) {
       if (this.#isEnd[node] === 1) continue;
-      const piece = at(this.#pieceOf, node);
-      if (piece > last) break;
-      remaining.push(piece);
+      const step = at(this.#stepOf, node);
+      if (step > last) break;
+      remaining.push(step);
     }
     return remaining;
   }
 
-  take(piece: number): void {
-    const end = at(this.#endOf, piece);
+  take(step: number): void {
+    const end = at(this.#endOf, step);
     // Unlink the end first: if it directly follows the start, the start's successor must skip both.
     if (end !== 0) this.#unlink(end);
-    this.#unlink(at(this.#startOf, piece));
+    this.#unlink(at(this.#startOf, step));
   }
 
   /** Undoes the latest {@link take}. */
-  putBack(piece: number): void {
-    this.#link(at(this.#startOf, piece));
-    const end = at(this.#endOf, piece);
+  putBack(step: number): void {
+    this.#link(at(this.#startOf, step));
+    const end = at(this.#endOf, step);
     if (end !== 0) this.#link(end);
   }
 

@@ -44,19 +44,23 @@ export interface Change {
  * Applies an observation. Returns the same object if the observation fits and adds no information, a narrower state if
  * it reveals or rules out a version, and undefined if it contradicts the state.
  */
-export function look(state: RegisterState, sight: Observed): RegisterState | undefined {
-  switch (sight.kind) {
+export function observe(state: RegisterState, observation: Observed): RegisterState | undefined {
+  switch (observation.kind) {
     case "absent":
       return state.content === absent ? state : undefined;
     case "found":
-      if (state.content !== sight.value) return undefined;
-      return sight.version === undefined ? state : withVersion(state, sight.version);
+      if (state.content !== observation.value) return undefined;
+      return observation.version === undefined ? state : withVersion(state, observation.version);
     case "refused":
-      return lookRefused(state, sight.test, sight.currentVersion);
+      return observeRefusal(state, observation.test, observation.currentVersion);
   }
 }
 
-function lookRefused(state: RegisterState, test: Test, currentVersion: number | undefined): RegisterState | undefined {
+function observeRefusal(
+  state: RegisterState,
+  test: Test,
+  currentVersion: number | undefined,
+): RegisterState | undefined {
   if (currentVersion === 0 && state.content !== absent) return undefined;
   let seen: RegisterState | undefined = state;
   if (currentVersion !== undefined && currentVersion !== 0) {

@@ -14,11 +14,11 @@ const trialsMax = 2_000;
 /** Longer histories are first shrunk in coarse steps. */
 const longHistory = 1_000;
 
-interface Sketch {
+interface Candidate {
   /** Operations as recorded. */
   readonly strict: readonly Operation[];
   /** Mutations that were dropped, and so are relaxed. */
-  readonly free: readonly MutationOperation[];
+  readonly relaxed: readonly MutationOperation[];
 }
 
 /** @param operations of one file, not linearizable */
@@ -30,16 +30,16 @@ export function shrink(operations: readonly Operation[], fails: Fails): readonly
   shrinker.leaveOut(isRead);
   shrinker.leaveOut((operation) => !isRead(operation));
   shrinker.leaveOut(isRead);
-  return withContext(shrinker.sketch);
+  return withContext(shrinker.candidate);
 }
 
 class Shrinker {
-  sketch: Sketch;
+  candidate: Candidate;
   readonly #fails: Fails;
   #trialsLeft = trialsMax;
 
   constructor(strict: readonly Operation[], fails: Fails) {
-    this.sketch = { strict, free: [] };
+    this.candidate = { strict, relaxed: [] };
     this.#fails = fails;
   }
 
@@ -48,14 +48,14 @@ class Shrinker {
    * until at most `enough` remain.
    */
   leaveOut(mayLeave: (operation: Operation) => boolean, enough = 0): void {
-    for (let length = this.sketch.strict.length; length >= 1; length = Math.floor(length / 2)) {
+    for (let length = this.candidate.strict.length; length >= 1; length = Math.floor(length / 2)) {
       let from = 0;
-      while (this.sketch.strict.length > enough) {
-        const leaving = this.sketch.strict.filter(mayLeave).slice(from, from + length);
+      while (this.candidate.strict.length > enough) {
+        const leaving = this.candidate.strict.filter(mayLeave).slice(from, from + length);
         if (leaving.length === 0 || this.#trialsLeft === 0) break;
         this.#trialsLeft -= 1;
-        const smaller = without(this.sketch, new Set(leaving));
-        if (this.#fails([...smaller.strict, ...smaller.free.map(setFree)])) this.sketch = smaller;
+        const smaller = without(this.candidate, new Set(leaving));
+        if (this.#fails([...smaller.strict, ...smaller.relaxed.map(relax)])) this.candidate = smaller;
         else from += length;
       }
     }
@@ -92,36 +92,36 @@ function cutOff(operations: readonly Operation[], time: number): readonly Operat
   });
 }
 
-function without({ strict, free }: Sketch, leaving: ReadonlySet<Operation>): Sketch {
+function without({ strict, relaxed }: Candidate, leaving: ReadonlySet<Operation>): Candidate {
   const rest = strict.filter((operation) => !leaving.has(operation));
   const mutations = strict.filter((operation): operation is MutationOperation => {
     const { kind } = operation.outcome;
     return leaving.has(operation) && operation.kind !== "read" && (kind === "done" || kind === "unknown");
   });
-  return { strict: rest, free: useful([...free, ...mutations], rest) };
+  return { strict: rest, relaxed: useful([...relaxed, ...mutations], rest) };
 }
 
 /**
  * An unobserved change matters only if a remaining operation sees its state before the next change. So at most as many
  * unobserved changes are useful as there are remaining operations.
  */
-function useful(free: readonly MutationOperation[], strict: readonly Operation[]): readonly MutationOperation[] {
+function useful(relaxed: readonly MutationOperation[], strict: readonly Operation[]): readonly MutationOperation[] {
   const isSeen = seenBy(strict);
-  const seen = free.filter(isSeen);
-  const unseen = free.filter((operation) => !isSeen(operation)).sort((a, b) => a.startedAt - b.startedAt);
+  const seen = relaxed.filter(isSeen);
+  const unseen = relaxed.filter((operation) => !isSeen(operation)).sort((a, b) => a.startedAt - b.startedAt);
   const writes = unseen.filter(({ kind }) => kind === "write").slice(0, strict.length);
   const deletes = unseen.filter(({ kind }) => kind === "delete").slice(0, strict.length);
   return [...seen, ...writes, ...deletes];
 }
 
-function setFree(operation: MutationOperation): MutationOperation {
+function relax(operation: MutationOperation): MutationOperation {
   const { condition: _, ...rest } = operation;
   return { ...rest, outcome: { kind: "unknown" } };
 }
 
 /** The contradiction, plus the writes that its operations observed. */
-function withContext({ strict, free }: Sketch): readonly Operation[] {
-  return [...strict, ...free.filter(seenBy(strict))].sort((a, b) => a.startedAt - b.startedAt);
+function withContext({ strict, relaxed }: Candidate): readonly Operation[] {
+  return [...strict, ...relaxed.filter(seenBy(strict))].sort((a, b) => a.startedAt - b.startedAt);
 }
 
 /** Whether one of `operations` read a mutation's value or version, or named it in a condition. */

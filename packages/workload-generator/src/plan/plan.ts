@@ -12,7 +12,7 @@ export interface PlannedOperation {
   /** The size of the content, for writes. */
   readonly sizeBytes: number;
   /** A random number in [0, 1) for any remaining choice, such as which node to query. */
-  readonly lot: number;
+  readonly randomFraction: number;
 }
 
 export interface PlanOptions {
@@ -43,13 +43,13 @@ export class Plan {
     const sequence = this.#sequence;
     this.#sequence += 1;
     // Always draw the same number of times, so that changing the size or the mix does not change the choice of files.
-    const [kindLot, sizeLot, lot] = [draw(), draw(), draw()];
+    const [kindDraw, sizeDraw, randomFraction] = [draw(), draw(), draw()];
     return {
       sequence,
-      kind: chooseKind(mix, () => kindLot),
+      kind: chooseKind(mix, () => kindDraw),
       file: chooseFile(draw),
-      sizeBytes: chooseSize(size, () => sizeLot),
-      lot,
+      sizeBytes: chooseSize(size, () => sizeDraw),
+      randomFraction,
     };
   }
 }

@@ -116,7 +116,7 @@ function perSecond(count: number, elapsedMs: number): number {
   return elapsedMs === 0 ? 0 : (count * 1000) / elapsedMs;
 }
 
-/** The results for programs, as one JSON object. */
+/** Formats the results as one JSON object. */
 export function reportAsJson(report: Report): string {
   const { startedAt, verification, ...rest } = report;
   const checked = verification && {

@@ -5,7 +5,7 @@ import type { LatencySummary } from "../measure/latency.js";
 import { formatCount, formatMs, formatSeconds } from "./figures.js";
 import type { Report, Verification } from "./report.js";
 
-/** The results for people. */
+/** Formats the results as a human-readable table. */
 export function reportAsTable(report: Report): string {
   return [
     headline(report),

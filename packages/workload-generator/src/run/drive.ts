@@ -36,7 +36,7 @@ const startsPerTurn = 1024;
 export function drive<Operation>(options: DriveOptions<Operation>): Drive {
   const { next, perform, concurrency, ratePerSecond, durationMs, clock } = options;
   const startedAt = clock.nowMs();
-  let underWay = 0;
+  let inFlight = 0;
   let begun = 0;
   let begunInTurn = 0;
   let stopped = false;
@@ -51,11 +51,11 @@ export function drive<Operation>(options: DriveOptions<Operation>): Drive {
     stopped = true;
     cancelTimer();
     cancelDuration();
-    if (underWay === 0) resolveEnded();
+    if (inFlight === 0) resolveEnded();
   }
 
   function start(): void {
-    while (!stopped && underWay < concurrency) {
+    while (!stopped && inFlight < concurrency) {
       const intendedAt = ratePerSecond === undefined ? undefined : startedAt + (begun * 1000) / ratePerSecond;
       if (intendedAt !== undefined && intendedAt > clock.nowMs()) {
         cancelTimer();
@@ -68,24 +68,24 @@ export function drive<Operation>(options: DriveOptions<Operation>): Drive {
         stop();
         return;
       }
-      if (begunInTurn === 0) clock.endOfTurn(goOn);
+      if (begunInTurn === 0) clock.endOfTurn(onTurnEnd);
       begunInTurn += 1;
       begun += 1;
-      underWay += 1;
+      inFlight += 1;
       void perform(operation, intendedAt).then(onEnd, onEnd);
     }
   }
 
-  function goOn(): void {
+  function onTurnEnd(): void {
     const wasHeldUp = begunInTurn === startsPerTurn;
     begunInTurn = 0;
     if (wasHeldUp) start();
   }
 
   function onEnd(): void {
-    underWay -= 1;
+    inFlight -= 1;
     start();
-    if (stopped && underWay === 0) resolveEnded();
+    if (stopped && inFlight === 0) resolveEnded();
   }
 
   start();

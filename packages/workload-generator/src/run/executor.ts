@@ -35,7 +35,7 @@ export interface ExecutorOptions {
 }
 
 /** The operations of a state-query run. */
-type Question = Extract<OperationKind, "stat" | "list" | "state" | "node state" | "under-replicated" | "nodes">;
+type QueryKind = Extract<OperationKind, "stat" | "list" | "state" | "node state" | "under-replicated" | "nodes">;
 
 /** Performs single operations and returns their samples. Never throws: a failure is a result too. */
 export class Executor {
@@ -73,7 +73,7 @@ export class Executor {
       case "node state":
       case "under-replicated":
       case "nodes":
-        return this.#ask(kind, file, operation.lot);
+        return this.#ask(kind, file, operation.randomFraction);
     }
   }
 
@@ -121,7 +121,7 @@ export class Executor {
       return { ending: "ok", bytes: sizeBytes };
     } catch (thrown) {
       const failed = this.#failed(file, attempt, thrown);
-      // A put needs no file, so it is the bucket that is missing.
+      // A put does not need an existing file, so `not_found` means that the bucket is missing, which is a failure.
       if (failed.error.code !== "not_found") return failed;
       return { ending: failed.error, bytes: 0 };
     }
@@ -154,16 +154,16 @@ export class Executor {
     return { ending, bytes: 0, error };
   }
 
-  async #ask(kind: Question, file: number, lot: number): Promise<{ ending: Ending; bytes: number }> {
+  async #ask(kind: QueryKind, file: number, randomFraction: number): Promise<{ ending: Ending; bytes: number }> {
     try {
-      await this.#query(kind, file, lot);
+      await this.#query(kind, file, randomFraction);
       return { ending: "ok", bytes: 0 };
     } catch (thrown) {
       return this.#failed(file, undefined, thrown);
     }
   }
 
-  async #query(kind: Question, file: number, lot: number): Promise<void> {
+  async #query(kind: QueryKind, file: number, randomFraction: number): Promise<void> {
     const { target, files, nodes, timeoutMs } = this.#options;
     const options = { timeoutMs };
     const prefix = files.directory(file);
@@ -178,7 +178,7 @@ export class Executor {
         await exhaust(target.state({ ...options, bucket: files.bucket, prefix }), Infinity);
         return;
       case "node state": {
-        const node = nodes[Math.floor(lot * nodes.length)];
+        const node = nodes[Math.floor(randomFraction * nodes.length)];
         if (node === undefined) return;
         await exhaust(target.state({ ...options, bucket: files.bucket, prefix, node }), Infinity);
         return;

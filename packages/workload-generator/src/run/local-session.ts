@@ -81,7 +81,7 @@ export class LocalSession implements Session {
         next: () => {
           if (file >= config.files || failure !== undefined) return undefined;
           const sizeBytes = chooseSize(config.size, draw);
-          const operation = { sequence: file, kind: "put", file, sizeBytes, lot: 0 } as const;
+          const operation = { sequence: file, kind: "put", file, sizeBytes, randomFraction: 0 } as const;
           file += config.processes;
           return operation;
         },

@@ -18,7 +18,7 @@ export interface SessionResult {
 /**
  * One process's part of a run, in this process or in another one.
  *
- * prepare, then run, then close; each once. `close` may come at any time.
+ * Call `prepare`, `run` and `close` once each, in that order. `close` may also be called earlier.
  */
 export interface Session {
   /** Connects, and writes its part of the files. */

@@ -173,7 +173,7 @@ describe("minimal history", () => {
     expect(verdict.minimal.map(({ kind }) => kind)).toEqual(["write", "write", "read"]);
   });
 
-  test("timeline", () => {
+  test("formats a history as a timeline", () => {
     const history = [
       write([0, 1.5], "a", done(1)),
       writeIfVersion([2, 3], "b", 1, done(2)),
@@ -190,7 +190,7 @@ describe("minimal history", () => {
   });
 });
 
-test("100,000 operations on few files take seconds, not minutes", () => {
+test("checks 100,000 operations on a few files in seconds", () => {
   const history: Operation[] = [];
   for (let index = 0; index < 50_000; index += 1) {
     const file = `files/${index % 5}`;

@@ -122,7 +122,7 @@ describe("report", () => {
   });
 });
 
-test("figures", () => {
+test("formats counts, milliseconds and seconds", () => {
   expect([0, 1, 1.26, 12_345.6].map(formatCount)).toEqual(["0", "1", "1.3", "12,346"]);
   expect([0.0123, 1.5, 45.67, 1234.5].map(formatMs)).toEqual(["0.012", "1.50", "45.7", "1,235"]);
   expect([850, 12_345].map(formatSeconds)).toEqual(["850 ms", "12.3 s"]);

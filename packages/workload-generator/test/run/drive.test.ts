@@ -11,16 +11,16 @@ interface Begun {
 function start(options: { count?: number; takesMs: number; concurrency: number; rate?: number; durationMs?: number }) {
   const clock = new VirtualClock();
   const begun: Begun[] = [];
-  let underWay = 0;
+  let inFlight = 0;
   let mostUnderWay = 0;
   let next = 0;
   const running = drive({
     next: () => (next < (options.count ?? Infinity) ? next++ : undefined),
     perform: async (operation, intendedAt) => {
       begun.push({ operation, atMs: clock.nowMs(), intendedAt });
-      mostUnderWay = Math.max(mostUnderWay, ++underWay);
+      mostUnderWay = Math.max(mostUnderWay, ++inFlight);
       await new Promise<void>((resolve) => clock.after(options.takesMs, resolve));
-      underWay -= 1;
+      inFlight -= 1;
     },
     concurrency: options.concurrency,
     ratePerSecond: options.rate,

@@ -9,7 +9,7 @@ interface Stored {
 }
 
 /** A fault to inject into an operation: a delay, an error before or after it takes effect, or a stale read. */
-export interface Mischief {
+export interface Fault {
   readonly delayMs?: number;
   readonly failBefore?: QuorumError;
   readonly failAfter?: QuorumError;
@@ -20,14 +20,14 @@ export interface Mischief {
 export class MemoryTarget implements Target, AsyncDisposable {
   readonly calls: string[] = [];
   readonly #clock: Clock;
-  readonly #mischief: (operation: string, name: string) => Mischief;
+  readonly #mischief: (operation: string, name: string) => Fault;
   readonly #files = new Map<string, Stored>();
   readonly #past = new Map<string, Stored>();
   #version = 0;
 
-  constructor(clock: Clock, mischief: (operation: string, name: string) => Mischief = () => ({})) {
+  constructor(clock: Clock, fault: (operation: string, name: string) => Fault = () => ({})) {
     this.#clock = clock;
-    this.#mischief = mischief;
+    this.#mischief = fault;
   }
 
   get names(): readonly string[] {
@@ -94,14 +94,14 @@ export class MemoryTarget implements Target, AsyncDisposable {
     this.calls.push("close");
   }
 
-  async #perform<T>(operation: string, name: string, effect: (mischief: Mischief) => T): Promise<T> {
+  async #perform<T>(operation: string, name: string, effect: (fault: Fault) => T): Promise<T> {
     this.calls.push(`${operation} ${name}`.trim());
-    const mischief = this.#mischief(operation, name);
-    if (mischief.failBefore) throw mischief.failBefore;
-    const result = effect(mischief);
-    const { delayMs } = mischief;
+    const fault = this.#mischief(operation, name);
+    if (fault.failBefore) throw fault.failBefore;
+    const result = effect(fault);
+    const { delayMs } = fault;
     if (delayMs !== undefined) await new Promise<void>((resolve) => this.#clock.after(delayMs, resolve));
-    if (mischief.failAfter) throw mischief.failAfter;
+    if (fault.failAfter) throw fault.failAfter;
     return result;
   }
 

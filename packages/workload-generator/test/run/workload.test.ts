@@ -6,7 +6,7 @@ import { FileSpace } from "../../src/run/file-space.js";
 import { LocalSession } from "../../src/run/local-session.js";
 import { Workload, type WorkloadResult } from "../../src/run/workload.js";
 import { VirtualClock } from "../virtual-clock.js";
-import { MemoryTarget, type Mischief } from "./memory-target.js";
+import { MemoryTarget, type Fault } from "./memory-target.js";
 
 const flags: SettingValues = {
   mode: "balanced",
@@ -27,9 +27,9 @@ const flags: SettingValues = {
   ops: 500,
 };
 
-function setUp(changed: Partial<SettingValues>, mischief?: (operation: string, name: string) => Mischief) {
+function setUp(changed: Partial<SettingValues>, fault?: (operation: string, name: string) => Fault) {
   const clock = new VirtualClock();
-  const target = new MemoryTarget(clock, mischief);
+  const target = new MemoryTarget(clock, fault);
   const config = workloadConfig({ ...flags, ...changed }, 7);
   const sessions = Array.from({ length: config.processes }, (_, process) => {
     return new LocalSession({ share: { config, runId: "0badcafe", process }, connect: async () => target, clock });
@@ -45,7 +45,7 @@ async function runIt({ workload, clock }: ReturnType<typeof setUp>): Promise<Wor
   return result;
 }
 
-const slow = (): Mischief => ({ delayMs: 3 });
+const slow = (): Fault => ({ delayMs: 3 });
 
 describe("run", () => {
   test("writes its files, performs as many operations as asked for, and closes", async () => {
@@ -178,20 +178,20 @@ describe("verify", () => {
   });
 
   test.each([
-    ["stale reads", (operation: string, n: number): Mischief => ({ stale: operation === "get" && n >= 300 })],
+    ["stale reads", (operation: string, n: number): Fault => ({ stale: operation === "get" && n >= 300 })],
     [
       "a write that took effect though it was reported as failed",
-      (operation: string, n: number): Mischief =>
+      (operation: string, n: number): Fault =>
         operation === "put" && n > 20 && n % 5 === 0
           ? { failAfter: new QuorumError({ code: "unavailable", message: "lies" }) }
           : {},
     ],
-  ])("detects %s and gives a short counterexample", async (_name, mischief) => {
+  ])("detects %s and gives a short counterexample", async (_name, fault) => {
     const counts = new Map<string, number>();
     const it = setUp(verified, (operation) => {
       const count = (counts.get(operation) ?? 0) + 1;
       counts.set(operation, count);
-      return { delayMs: 2, ...mischief(operation, count) };
+      return { delayMs: 2, ...fault(operation, count) };
     });
     const { report } = await runIt(it);
     const verdict = report.verification?.verdict;

@@ -37,7 +37,7 @@ export function createLog(options: ProcessLogOptions): ProcessLog {
   const logger = winston.createLogger({
     level: options.level,
     silent: transports.length === 0,
-    format: winston.format.combine(winston.format.timestamp(), errorFormat(), signedBy(options)()),
+    format: winston.format.combine(winston.format.timestamp(), errorFormat(), withComponent(options)()),
     transports,
   });
   logger.on("error", () => undefined);
@@ -74,11 +74,11 @@ function fileOf({ component, id }: ProcessLogOptions, directory: string): DailyR
   }
 }
 
-const complained = new Set<string>();
+const reportedDirectories = new Set<string>();
 
 function reportOnce(directory: string, error: unknown): void {
-  if (complained.has(directory)) return;
-  complained.add(directory);
+  if (reportedDirectories.has(directory)) return;
+  reportedDirectories.add(directory);
   process.stderr.write(`cannot write logs to ${directory}: ${String(error)}\n`);
 }
 
@@ -108,8 +108,8 @@ function humanLine(info: winston.Logform.TransformableInfo): string {
   const { timestamp, level, message, component, id, ...fields } = info;
   const time = String(timestamp).slice(11, 23);
   const who = id === undefined ? String(component) : `${text(component)}-${text(id)}`;
-  const said = Object.entries(fields).map(([name, value]) => `${name}=${text(value)}`);
-  return [time, level.padEnd(5), who, String(message), ...said].join(" ");
+  const pairs = Object.entries(fields).map(([name, value]) => `${name}=${text(value)}`);
+  return [time, level.padEnd(5), who, String(message), ...pairs].join(" ");
 }
 
 function text(value: unknown): string {
@@ -129,7 +129,7 @@ const errorFormat = winston.format((info) => {
 });
 
 /** Adds the component and id to each line, overriding any fields with the same names. */
-function signedBy({ component, id }: ProcessLogOptions): winston.Logform.FormatWrap {
+function withComponent({ component, id }: ProcessLogOptions): winston.Logform.FormatWrap {
   return winston.format((info) => Object.assign(info, { component }, id === undefined ? {} : { id }));
 }
 

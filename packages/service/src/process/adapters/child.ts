@@ -46,22 +46,22 @@ const exitWithParent = { QUORUMFS_EXIT_WITH_PARENT: "1" };
 const consolePrefix = "console ";
 
 /** All children share one exit listener, since Node.js warns of a leak above ten listeners. */
-const living = new Set<ChildProcess>();
+const liveChildren = new Set<ChildProcess>();
 
 function killAll(): void {
-  for (const child of living) child.kill("SIGKILL");
+  for (const child of liveChildren) child.kill("SIGKILL");
 }
 
 export function startChild(script: string, args: readonly string[], options: ChildOptions = {}): Child {
   const child = spawn(process.execPath, [...serverRuntime.nodeOptions, script, ...args], {
     detached: true,
     stdio: ["pipe", "pipe", "pipe"],
-    env: { ...serverRuntime.environment, ...foreignEnvironment(), ...options.environment, ...exitWithParent },
+    env: { ...serverRuntime.environment, ...inheritedEnvironment(), ...options.environment, ...exitWithParent },
   });
   // The pipe breaks when the child exits.
   child.stdin.on("error", () => undefined);
-  if (living.size === 0) process.prependListener("exit", killAll);
-  living.add(child);
+  if (liveChildren.size === 0) process.prependListener("exit", killAll);
+  liveChildren.add(child);
   let running = true;
   let lastLine: string | undefined;
   createInterface({ input: child.stderr }).on("line", (line) => {
@@ -78,20 +78,20 @@ export function startChild(script: string, args: readonly string[], options: Chi
     child.once("close", (code, signal) => resolve({ code, signal, lastLine }));
     child.once("exit", () => {
       running = false;
-      living.delete(child);
-      if (living.size === 0) process.off("exit", killAll);
+      liveChildren.delete(child);
+      if (liveChildren.size === 0) process.off("exit", killAll);
     });
   });
   let consoleUrl: string | undefined;
   let hasEnded = false;
-  const said = new Promise<void>((resolve) => {
+  const printedReady = new Promise<void>((resolve) => {
     createInterface({ input: child.stdout }).on("line", (line) => {
       if (line.startsWith(consolePrefix)) consoleUrl = line.slice(consolePrefix.length);
       if (line.startsWith("ready")) resolve();
       if (line === "ended") hasEnded = true;
     });
   });
-  const ready = Promise.race([said, exited.then((exit) => Promise.reject(errorOfExit(exit)))]);
+  const ready = Promise.race([printedReady, exited.then((exit) => Promise.reject(errorOfExit(exit)))]);
   // Callers that await `ready` still get the error; this avoids an unhandled rejection if none does.
   ready.catch(() => undefined);
 
@@ -122,7 +122,7 @@ export function startChild(script: string, args: readonly string[], options: Chi
 }
 
 /** Children are configured by flags and must not inherit the parent's `QUORUMFS_` settings. */
-function foreignEnvironment(): NodeJS.ProcessEnv {
+function inheritedEnvironment(): NodeJS.ProcessEnv {
   return Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("QUORUMFS_")));
 }
 

@@ -1,7 +1,7 @@
 /**
- * V8 counts receive buffers as heap growth, and frees them in batches of 32 MiB. A heap with less headroom than that gets a
- * full collection for nearly every batch. `--initial-old-space-size` helps only until the first full collection; after
- * that the headroom is a multiple of the heap's size, which is too little for a heap of 20 MiB.
+ * V8 counts receive buffers as heap growth, and frees them in batches of 32 MiB. A heap with less headroom than that
+ * gets a full collection for nearly every batch. `--initial-old-space-size` helps only until the first full collection;
+ * after that the headroom is a multiple of the heap's size, which is too little for a heap of 20 MiB.
  */
 import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
 

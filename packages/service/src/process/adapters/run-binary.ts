@@ -100,7 +100,7 @@ async function serve(running: Running, signalWatch: SignalWatch): Promise<void> 
   let failure: { readonly thrown: unknown } | undefined;
   try {
     const hasEnded = await Promise.race([signalled.then(() => false), running.ended?.then(() => true) ?? signalled]);
-    // Print `ended`, so that the parent does not restart us. The exit code cannot tell it, since it is also 0 after a
+    // Print `ended`, so that the parent does not restart us. The exit code is not enough, since it is also 0 after a
     // signal.
     if (hasEnded && running.ready !== undefined && hasParent()) print("ended");
   } catch (thrown) {

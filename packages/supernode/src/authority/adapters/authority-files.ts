@@ -19,7 +19,7 @@ export function authorityFiles(directory: string): AuthorityFiles {
       const [chain, key, id] = await Promise.all([certificate.read(), privateKey.read(), clusterId.read()]);
       if (chain === undefined && key === undefined) return undefined;
       // A crash has interrupted `write`, so nothing was signed yet.
-      if (key === undefined && id === undefined && isOwnMaking(chain)) return undefined;
+      if (key === undefined && id === undefined && isGeneratedByUs(chain)) return undefined;
       if (chain === undefined || key === undefined) {
         throw unusable(directory, `${chain === undefined ? "certificate.pem" : "private-key.pem"} is missing`);
       }
@@ -34,7 +34,7 @@ export function authorityFiles(directory: string): AuthorityFiles {
   };
 }
 
-function isOwnMaking(chain = ""): boolean {
+function isGeneratedByUs(chain = ""): boolean {
   try {
     return new X509Certificate(chain).subject.startsWith("O=QuorumFS\nCN=Cluster ");
   } catch {

@@ -43,7 +43,7 @@ export async function openTls(options: {
   /** The HOST:PORT under which others reach this SuperNode; empty: the address that it listens on. */
   readonly advertise?: string | undefined;
   readonly isNewCluster: boolean;
-  /** It joins other SuperNodes, or has joined them: it must use their authority, and cannot create one. */
+  /** Whether it joins or has joined other SuperNodes. It must then use their authority, and cannot create one. */
   readonly hasPeers?: boolean;
   readonly clock: Clock;
   readonly random: Random;

@@ -55,7 +55,7 @@ const mutants: readonly SystemMutant[] = [
     patches: [
       {
         file: "supernode/src/cluster/joining.ts",
-        find: "if (sign === undefined) return;",
+        find: "if (evidence === undefined) return;",
         replace: "return;",
       },
     ],

@@ -31,7 +31,7 @@ export interface AccessKey {
   pairs: AccessKeyPair[];
   /** Secrets and certificates issued before this time are invalid; 0: never revoked. */
   revokedAtMs: number;
-  /** Only on the key of an S3 gateway, and not if an earlier release has issued its certificate. */
+  /** Set only for an S3 gateway's key, unless an earlier release issued the gateway's certificate. */
   gateway?:
     | GatewayRecord
     | undefined;
@@ -39,7 +39,7 @@ export interface AccessKey {
   expiresAtMs?:
     | number
     | undefined;
-  /** Only in ListAccessKeys and SetAccessKey. Absent: no use is known. */
+  /** Only in ListAccessKeys and SetAccessKey. Absent: no use has been recorded. */
   lastUsedAtMs?: number | undefined;
 }
 
@@ -105,7 +105,7 @@ export interface ListAccessKeysResponse {
   keys: AccessKey[];
 }
 
-/** What is empty or absent stays as it is. */
+/** Fields that are empty or absent are left unchanged. */
 export interface SetAccessKeyRequest {
   name: string;
   rules: string[];
@@ -145,7 +145,7 @@ export interface DeleteAccessKeyResponse {
 
 export interface RotateAccessKeyRequest {
   name: string;
-  /** How long the present pairs keep working, at most a year; 0: they stop at once. */
+  /** How long the existing pairs keep working, at most a year; 0: they stop at once. */
   graceMs: number;
 }
 
@@ -174,7 +174,10 @@ export interface ExportAccessKeysResponse {
 }
 
 export interface ImportAccessKeyRequest {
-  /** Pairs that have expired or were revoked are dropped. A key without pairs works once RotateAccessKey has given it one. */
+  /**
+   * Pairs that have expired or were revoked are dropped. A key without pairs works once RotateAccessKey has given it
+   * one.
+   */
   key: AccessKeySecrets | undefined;
 }
 
@@ -182,7 +185,7 @@ export interface ImportAccessKeyResponse {
 }
 
 export interface WatchAccessKeysRequest {
-  /** The caller's release knows bucket settings. A cluster gets its first settings only when all gateways do. */
+  /** The caller's release supports bucket settings. Settings are refused until all connected gateways support them. */
   knowsBucketSettings?: boolean | undefined;
 }
 
@@ -247,7 +250,7 @@ export interface CreateLinkResponse {
   url: string;
   /** No later than the key's expiry. */
   expiresAtMs: number;
-  /** The name of the key that has signed it. */
+  /** The name of the key that signed it. */
   key: string;
 }
 
@@ -2610,7 +2613,8 @@ export const CreateLinkResponse: MessageFns<CreateLinkResponse> = {
 };
 
 /**
- * Access keys and their rules. A key has a name, rules, and the pairs of access key and secret that clients sign with.
+ * Access keys and their rules. A key has a name, rules, and the pairs (access key id and secret) that clients sign
+ * with.
  *
  * Secrets are returned only by CreateAccessKey and RotateAccessKey (once), ExportAccessKeys and WatchAccessKeys.
  */
@@ -2641,8 +2645,8 @@ export const AccessServiceService = {
     responseDeserialize: (value: Buffer): ListAccessKeysResponse => ListAccessKeysResponse.decode(value),
   },
   /**
-   * Changes a key in place. Idempotent. Fails with `precondition_failed` if the pair belongs to another key, or is given
-   * to a key that was revoked.
+   * Changes a key in place. Idempotent. Fails with `precondition_failed` if the pair belongs to another key, or is
+   * given to a key that was revoked.
    */
   setAccessKey: {
     path: "/quorumfs.v1.AccessService/SetAccessKey" as const,
@@ -2764,7 +2768,10 @@ export const AccessServiceService = {
       asBuffer(ListGatewaysResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListGatewaysResponse => ListGatewaysResponse.decode(value),
   },
-  /** Presigns an S3 URL with the caller's key. Fails with `precondition_failed` if it needs a gateway and none is running. */
+  /**
+   * Presigns an S3 URL with the caller's key. Fails with `precondition_failed` if it needs a gateway and none is
+   * running.
+   */
   createLink: {
     path: "/quorumfs.v1.AccessService/CreateLink" as const,
     requestStream: false as const,
@@ -2782,8 +2789,8 @@ export interface AccessServiceServer extends UntypedServiceImplementation {
   /** In order of name. */
   listAccessKeys: handleUnaryCall<ListAccessKeysRequest, ListAccessKeysResponse>;
   /**
-   * Changes a key in place. Idempotent. Fails with `precondition_failed` if the pair belongs to another key, or is given
-   * to a key that was revoked.
+   * Changes a key in place. Idempotent. Fails with `precondition_failed` if the pair belongs to another key, or is
+   * given to a key that was revoked.
    */
   setAccessKey: handleUnaryCall<SetAccessKeyRequest, SetAccessKeyResponse>;
   setAccessKeyEnabled: handleUnaryCall<SetAccessKeyEnabledRequest, SetAccessKeyEnabledResponse>;
@@ -2808,7 +2815,10 @@ export interface AccessServiceServer extends UntypedServiceImplementation {
   reportGateway: handleUnaryCall<ReportGatewayRequest, ReportGatewayResponse>;
   /** The gateways that have reported to this leader within an hour, in order of address. */
   listGateways: handleUnaryCall<ListGatewaysRequest, ListGatewaysResponse>;
-  /** Presigns an S3 URL with the caller's key. Fails with `precondition_failed` if it needs a gateway and none is running. */
+  /**
+   * Presigns an S3 URL with the caller's key. Fails with `precondition_failed` if it needs a gateway and none is
+   * running.
+   */
   createLink: handleUnaryCall<CreateLinkRequest, CreateLinkResponse>;
 }
 
@@ -2846,8 +2856,8 @@ export interface AccessServiceClient extends Client {
     callback: (error: ServiceError | null, response: ListAccessKeysResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Changes a key in place. Idempotent. Fails with `precondition_failed` if the pair belongs to another key, or is given
-   * to a key that was revoked.
+   * Changes a key in place. Idempotent. Fails with `precondition_failed` if the pair belongs to another key, or is
+   * given to a key that was revoked.
    */
   setAccessKey(
     request: SetAccessKeyRequest,
@@ -3006,7 +3016,10 @@ export interface AccessServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ListGatewaysResponse) => void,
   ): ClientUnaryCall;
-  /** Presigns an S3 URL with the caller's key. Fails with `precondition_failed` if it needs a gateway and none is running. */
+  /**
+   * Presigns an S3 URL with the caller's key. Fails with `precondition_failed` if it needs a gateway and none is
+   * running.
+   */
   createLink(
     request: CreateLinkRequest,
     callback: (error: ServiceError | null, response: CreateLinkResponse) => void,

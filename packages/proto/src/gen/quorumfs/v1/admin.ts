@@ -68,7 +68,7 @@ export interface UsageSample {
 export interface ReplicationReport {
   /** The part of the bucket that is replicated. */
   prefix: string;
-  /** Where to, for people. */
+  /** A human-readable description of the target. */
   target: string;
   lagMs: number;
   pending: number;
@@ -104,7 +104,10 @@ export interface CreateBucketRequest {
   audit?:
     | AuditMode
     | undefined;
-  /** Its first settings, like SetBucketSettingsRequest.documents. SuperNodes without FindLeaderResponse.store_format ignore this. */
+  /**
+   * The initial settings, as in SetBucketSettingsRequest.documents. SuperNodes that report no
+   * FindLeaderResponse.store_format ignore this.
+   */
   settings?:
     | string
     | undefined;
@@ -166,7 +169,7 @@ export interface SetBucketAuditResponse {
   bucket: Bucket | undefined;
 }
 
-/** Schemes are written `4+2`, `2x` or `default`. What is absent stays as it is. */
+/** Schemes are written `4+2`, `2x` or `default`. Absent fields are left unchanged. */
 export interface BucketStoreChange {
   scheme?: string | undefined;
   afterMs?:
@@ -225,7 +228,7 @@ export interface Protection {
   cost: number;
   /** What the cluster would hold if all files were stored like this. */
   usableBytes: number;
-  /** What the shards or copies survive, and what the quorums of the records do. A file needs both. */
+  /** The failures that the content (shards or copies) and the records' quorums survive. A file needs both. */
   content: Failures | undefined;
   records:
     | Failures
@@ -234,7 +237,7 @@ export interface Protection {
   crowded: boolean;
 }
 
-/** How many of each may fail at the same time, whichever they are. */
+/** How many of each may fail at the same time, in the worst case. */
 export interface Failures {
   disks: number;
   machines: number;
@@ -245,7 +248,7 @@ export interface SchemeUses {
   uses: SchemeUse[];
 }
 
-/** The buckets that have the same quorums, and the same scheme for themselves or for a storage class. */
+/** Buckets that share the same quorums and the same scheme, either as their own or in a storage class. */
 export interface SchemeUse {
   protection: Protection | undefined;
   buckets: string[];
@@ -258,7 +261,7 @@ export interface StoredBucketSettings {
   revision: number;
   /** A JSON object with a member for each document, as in the SDK's BucketSettings. */
   documents: string;
-  /** For each notification target that has rules: the cursor of the bucket's change feed from when it got the first one. */
+  /** For each notification target with rules: the change feed's cursor at the time when its first rule was added. */
   notificationCursors: Map<string, string>;
 }
 
@@ -301,7 +304,7 @@ export interface SetBucketSettingsResponse {
 
 export interface GetLifecycleRequest {
   name: string;
-  /** The caller is going to apply the rules, so fail unless it may report the result. */
+  /** The caller intends to apply the rules. The call fails unless it also has the right to report the result. */
   toRun: boolean;
 }
 
@@ -427,7 +430,7 @@ export interface NodeShare {
   node: number;
   /** Partitions that it holds or is taking over. */
   partitions: number;
-  /** Of these, the ones that it is the preferred coordinator of. */
+  /** How many of these have it as their preferred coordinator. */
   preferred: number;
   /** Its share of all partitions according to its weight. Evenness measures how close `partitions` is to this. */
   idealPartitions: number;
@@ -435,7 +438,7 @@ export interface NodeShare {
 
 export interface PlanLayoutRequest {
   changes: NodeChange[];
-  /** The new N. Absent: it stays. */
+  /** The new N. Absent: N is unchanged. */
   replicas?: number | undefined;
 }
 
@@ -459,7 +462,10 @@ export interface LayoutPlan {
   replicas?:
     | number
     | undefined;
-  /** Slots of the shard tables that get another DataNode; `transfers` includes their bytes. Absent if no scheme is in use. */
+  /**
+   * The number of shard table slots that move to another DataNode; `transfers` includes their bytes. Absent if no
+   * scheme is in use.
+   */
   shardMoves?: number | undefined;
 }
 
@@ -482,7 +488,7 @@ export interface ApplyLayoutRequest {
   changes: NodeChange[];
   /** Fails with PRECONDITION_FAILED if the layout has changed since; 0: no check. */
   baseLayout: number;
-  /** The new N. Absent: it stays. */
+  /** The new N. Absent: N is unchanged. */
   replicas?: number | undefined;
 }
 
@@ -583,7 +589,7 @@ export interface ListEventsRequest {
 export interface ListEventsResponse {
   /** Newest first. */
   events: Event[];
-  /** There are older ones. */
+  /** Older events exist. */
   more: boolean;
 }
 
@@ -6662,7 +6668,7 @@ export const AdminServiceService = {
       asBuffer(CreateBucketResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): CreateBucketResponse => CreateBucketResponse.decode(value),
   },
-  /** DataNodes answer this too, from what they have last heard. */
+  /** DataNodes answer this too, from their last view of the cluster. */
   getBucket: {
     path: "/quorumfs.v1.AdminService/GetBucket" as const,
     requestStream: false as const,
@@ -6705,8 +6711,8 @@ export const AdminServiceService = {
     responseDeserialize: (value: Buffer): SetBucketAuditResponse => SetBucketAuditResponse.decode(value),
   },
   /**
-   * Idempotent. DataNodes convert the bucket's files in the background. Fails with `precondition_failed` if a scheme does
-   * not fit the cluster, and until all SuperNodes and DataNodes know schemes.
+   * Idempotent. DataNodes convert the bucket's files in the background. Fails with `precondition_failed` if a scheme
+   * does not fit the cluster, and until all SuperNodes and DataNodes support schemes.
    */
   setBucketStore: {
     path: "/quorumfs.v1.AdminService/SetBucketStore" as const,
@@ -6742,7 +6748,7 @@ export const AdminServiceService = {
       asBuffer(GetBucketSettingsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): GetBucketSettingsResponse => GetBucketSettingsResponse.decode(value),
   },
-  /** Fails with `precondition_failed` until all SuperNodes, DataNodes and connected gateways know bucket settings. */
+  /** Fails with `precondition_failed` until all SuperNodes, DataNodes and connected gateways support bucket settings. */
   setBucketSettings: {
     path: "/quorumfs.v1.AdminService/SetBucketSettings" as const,
     requestStream: false as const,
@@ -6754,7 +6760,7 @@ export const AdminServiceService = {
       asBuffer(SetBucketSettingsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): SetBucketSettingsResponse => SetBucketSettingsResponse.decode(value),
   },
-  /** A lifecycle pass asks for this when it begins, and before each batch of removals. */
+  /** Returns a bucket's lifecycle rules. A pass calls this when it begins, and before each batch of removals. */
   getLifecycle: {
     path: "/quorumfs.v1.AdminService/GetLifecycle" as const,
     requestStream: false as const,
@@ -6777,7 +6783,7 @@ export const AdminServiceService = {
       asBuffer(ReportLifecyclePassResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ReportLifecyclePassResponse => ReportLifecyclePassResponse.decode(value),
   },
-  /** The size of a bucket over time. It is measured anew first, if that is cheap. */
+  /** The size of a bucket over time. Takes a new measurement first, if that is cheap. */
   getBucketUsage: {
     path: "/quorumfs.v1.AdminService/GetBucketUsage" as const,
     requestStream: false as const,
@@ -6789,7 +6795,7 @@ export const AdminServiceService = {
       asBuffer(GetBucketUsageResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): GetBucketUsageResponse => GetBucketUsageResponse.decode(value),
   },
-  /** A replication tells how far it is behind. The leader keeps the last report of each in memory. */
+  /** Reports a replication's lag. The leader keeps the last report of each in memory. */
   reportReplication: {
     path: "/quorumfs.v1.AdminService/ReportReplication" as const,
     requestStream: false as const,
@@ -6977,7 +6983,7 @@ export const AdminServiceService = {
 
 export interface AdminServiceServer extends UntypedServiceImplementation {
   createBucket: handleUnaryCall<CreateBucketRequest, CreateBucketResponse>;
-  /** DataNodes answer this too, from what they have last heard. */
+  /** DataNodes answer this too, from their last view of the cluster. */
   getBucket: handleUnaryCall<GetBucketRequest, GetBucketResponse>;
   listBuckets: handleUnaryCall<ListBucketsRequest, ListBucketsResponse>;
   /** Only an empty bucket, and only while every DataNode is up, since each must refuse late writes. */
@@ -6985,22 +6991,22 @@ export interface AdminServiceServer extends UntypedServiceImplementation {
   /** Applies to future operations; DataNodes learn of the change almost at once. */
   setBucketAudit: handleUnaryCall<SetBucketAuditRequest, SetBucketAuditResponse>;
   /**
-   * Idempotent. DataNodes convert the bucket's files in the background. Fails with `precondition_failed` if a scheme does
-   * not fit the cluster, and until all SuperNodes and DataNodes know schemes.
+   * Idempotent. DataNodes convert the bucket's files in the background. Fails with `precondition_failed` if a scheme
+   * does not fit the cluster, and until all SuperNodes and DataNodes support schemes.
    */
   setBucketStore: handleUnaryCall<SetBucketStoreRequest, SetBucketStoreResponse>;
   /** What SetBucketStore would cost and protect against, without changing anything. The bucket need not exist. */
   planBucketStore: handleUnaryCall<PlanBucketStoreRequest, PlanBucketStoreResponse>;
   getBucketSettings: handleUnaryCall<GetBucketSettingsRequest, GetBucketSettingsResponse>;
-  /** Fails with `precondition_failed` until all SuperNodes, DataNodes and connected gateways know bucket settings. */
+  /** Fails with `precondition_failed` until all SuperNodes, DataNodes and connected gateways support bucket settings. */
   setBucketSettings: handleUnaryCall<SetBucketSettingsRequest, SetBucketSettingsResponse>;
-  /** A lifecycle pass asks for this when it begins, and before each batch of removals. */
+  /** Returns a bucket's lifecycle rules. A pass calls this when it begins, and before each batch of removals. */
   getLifecycle: handleUnaryCall<GetLifecycleRequest, GetLifecycleResponse>;
   /** Idempotent. */
   reportLifecyclePass: handleUnaryCall<ReportLifecyclePassRequest, ReportLifecyclePassResponse>;
-  /** The size of a bucket over time. It is measured anew first, if that is cheap. */
+  /** The size of a bucket over time. Takes a new measurement first, if that is cheap. */
   getBucketUsage: handleUnaryCall<GetBucketUsageRequest, GetBucketUsageResponse>;
-  /** A replication tells how far it is behind. The leader keeps the last report of each in memory. */
+  /** Reports a replication's lag. The leader keeps the last report of each in memory. */
   reportReplication: handleUnaryCall<ReportReplicationRequest, ReportReplicationResponse>;
   listReplications: handleUnaryCall<ListReplicationsRequest, ListReplicationsResponse>;
   listNotificationTargets: handleUnaryCall<ListNotificationTargetsRequest, ListNotificationTargetsResponse>;
@@ -7048,7 +7054,7 @@ export interface AdminServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: CreateBucketResponse) => void,
   ): ClientUnaryCall;
-  /** DataNodes answer this too, from what they have last heard. */
+  /** DataNodes answer this too, from their last view of the cluster. */
   getBucket(
     request: GetBucketRequest,
     callback: (error: ServiceError | null, response: GetBucketResponse) => void,
@@ -7112,8 +7118,8 @@ export interface AdminServiceClient extends Client {
     callback: (error: ServiceError | null, response: SetBucketAuditResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Idempotent. DataNodes convert the bucket's files in the background. Fails with `precondition_failed` if a scheme does
-   * not fit the cluster, and until all SuperNodes and DataNodes know schemes.
+   * Idempotent. DataNodes convert the bucket's files in the background. Fails with `precondition_failed` if a scheme
+   * does not fit the cluster, and until all SuperNodes and DataNodes support schemes.
    */
   setBucketStore(
     request: SetBucketStoreRequest,
@@ -7161,7 +7167,7 @@ export interface AdminServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: GetBucketSettingsResponse) => void,
   ): ClientUnaryCall;
-  /** Fails with `precondition_failed` until all SuperNodes, DataNodes and connected gateways know bucket settings. */
+  /** Fails with `precondition_failed` until all SuperNodes, DataNodes and connected gateways support bucket settings. */
   setBucketSettings(
     request: SetBucketSettingsRequest,
     callback: (error: ServiceError | null, response: SetBucketSettingsResponse) => void,
@@ -7177,7 +7183,7 @@ export interface AdminServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: SetBucketSettingsResponse) => void,
   ): ClientUnaryCall;
-  /** A lifecycle pass asks for this when it begins, and before each batch of removals. */
+  /** Returns a bucket's lifecycle rules. A pass calls this when it begins, and before each batch of removals. */
   getLifecycle(
     request: GetLifecycleRequest,
     callback: (error: ServiceError | null, response: GetLifecycleResponse) => void,
@@ -7209,7 +7215,7 @@ export interface AdminServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ReportLifecyclePassResponse) => void,
   ): ClientUnaryCall;
-  /** The size of a bucket over time. It is measured anew first, if that is cheap. */
+  /** The size of a bucket over time. Takes a new measurement first, if that is cheap. */
   getBucketUsage(
     request: GetBucketUsageRequest,
     callback: (error: ServiceError | null, response: GetBucketUsageResponse) => void,
@@ -7225,7 +7231,7 @@ export interface AdminServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: GetBucketUsageResponse) => void,
   ): ClientUnaryCall;
-  /** A replication tells how far it is behind. The leader keeps the last report of each in memory. */
+  /** Reports a replication's lag. The leader keeps the last report of each in memory. */
   reportReplication(
     request: ReportReplicationRequest,
     callback: (error: ServiceError | null, response: ReportReplicationResponse) => void,

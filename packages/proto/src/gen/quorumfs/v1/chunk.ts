@@ -155,7 +155,7 @@ export interface StatChunksRequest {
     | undefined;
   /** At most 65,536 chunks in all. */
   ranges: ChunkRange[];
-  /** Restarts the retention period of chunks that no version references yet, or any longer. */
+  /** Restarts the retention period of chunks that no version currently references. */
   renew: boolean;
   /**
    * Reports only chunks that a new version may reference. If one version referenced a chunk and a newer one does not,
@@ -201,17 +201,17 @@ export interface FindPiecesResponse {
 
 /** A copy or a shard. */
 export interface FoundPiece {
-  /** Which of the chunks asked for, from 0. */
+  /** The chunk's index in the request. */
   chunk: number;
   /** Absent: a copy. */
   shard?:
     | Shard
     | undefined;
-  /** Of the whole chunk. */
+  /** Size and checksums are those of the whole chunk. */
   size: number;
   crc32c: number;
   blockCrc32c: number[];
-  /** A chosen version has named its upload, and it is not retired. */
+  /** A chosen version references the piece's upload, and the piece is not retired. */
   kept: boolean;
 }
 
@@ -2837,8 +2837,8 @@ export const ChunkServiceService = {
     responseDeserialize: (value: Buffer): ReadChunkResponse => ReadChunkResponse.decode(value),
   },
   /**
-   * Stores one chunk with the bytes of another, which this node reads from its own disk or from another DataNode. Answers
-   * when the new chunk is durable.
+   * Stores one chunk with the bytes of another, which this node reads from its own disk or from another DataNode.
+   * Answers when the new chunk is durable.
    */
   copyChunk: {
     path: "/quorumfs.v1.ChunkService/CopyChunk" as const,
@@ -2872,7 +2872,10 @@ export const ChunkServiceService = {
     responseSerialize: (value: KeepChunksResponse): Buffer => asBuffer(KeepChunksResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): KeepChunksResponse => KeepChunksResponse.decode(value),
   },
-  /** Batches of StatChunks and KeepChunks on one stream; replies come in any order and are matched by id. For DataNodes only. */
+  /**
+   * Batches of StatChunks and KeepChunks on one stream; replies come in any order and are matched by id. For DataNodes
+   * only.
+   */
   exchangeCalls: {
     path: "/quorumfs.v1.ChunkService/ExchangeCalls" as const,
     requestStream: true as const,
@@ -2903,7 +2906,10 @@ export const ChunkServiceService = {
     responseSerialize: (value: ListUploadsResponse): Buffer => asBuffer(ListUploadsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListUploadsResponse => ListUploadsResponse.decode(value),
   },
-  /** Deletes the chunks of an upload at once, unless a vote may rely on them. Safe at any time, and in any order with other calls. */
+  /**
+   * Deletes the chunks of an upload at once, unless a vote may rely on them. Safe at any time, and in any order with
+   * other calls.
+   */
   abortUpload: {
     path: "/quorumfs.v1.ChunkService/AbortUpload" as const,
     requestStream: false as const,
@@ -2927,8 +2933,8 @@ export interface ChunkServiceServer extends UntypedServiceImplementation {
    */
   readChunk: handleServerStreamingCall<ReadChunkRequest, ReadChunkResponse>;
   /**
-   * Stores one chunk with the bytes of another, which this node reads from its own disk or from another DataNode. Answers
-   * when the new chunk is durable.
+   * Stores one chunk with the bytes of another, which this node reads from its own disk or from another DataNode.
+   * Answers when the new chunk is durable.
    */
   copyChunk: handleUnaryCall<CopyChunkRequest, CopyChunkResponse>;
   /** Reports which chunks of the given uploads are durable on this node, and optionally renews their leases. */
@@ -2938,13 +2944,19 @@ export interface ChunkServiceServer extends UntypedServiceImplementation {
    * fetches any that it lacks. For DataNodes only.
    */
   keepChunks: handleUnaryCall<KeepChunksRequest, KeepChunksResponse>;
-  /** Batches of StatChunks and KeepChunks on one stream; replies come in any order and are matched by id. For DataNodes only. */
+  /**
+   * Batches of StatChunks and KeepChunks on one stream; replies come in any order and are matched by id. For DataNodes
+   * only.
+   */
   exchangeCalls: handleBidiStreamingCall<ExchangeCallsRequest, ExchangeCallsResponse>;
   /** Reports the copies and shards of chunks that are durable on this node. For DataNodes only. */
   findPieces: handleUnaryCall<FindPiecesRequest, FindPiecesResponse>;
   /** Lists uploads that have chunks on this node and that no known version references. */
   listUploads: handleUnaryCall<ListUploadsRequest, ListUploadsResponse>;
-  /** Deletes the chunks of an upload at once, unless a vote may rely on them. Safe at any time, and in any order with other calls. */
+  /**
+   * Deletes the chunks of an upload at once, unless a vote may rely on them. Safe at any time, and in any order with
+   * other calls.
+   */
   abortUpload: handleUnaryCall<AbortUploadRequest, AbortUploadResponse>;
 }
 
@@ -2970,8 +2982,8 @@ export interface ChunkServiceClient extends Client {
     options?: Partial<CallOptions>,
   ): ClientReadableStream<ReadChunkResponse>;
   /**
-   * Stores one chunk with the bytes of another, which this node reads from its own disk or from another DataNode. Answers
-   * when the new chunk is durable.
+   * Stores one chunk with the bytes of another, which this node reads from its own disk or from another DataNode.
+   * Answers when the new chunk is durable.
    */
   copyChunk(
     request: CopyChunkRequest,
@@ -3023,7 +3035,10 @@ export interface ChunkServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: KeepChunksResponse) => void,
   ): ClientUnaryCall;
-  /** Batches of StatChunks and KeepChunks on one stream; replies come in any order and are matched by id. For DataNodes only. */
+  /**
+   * Batches of StatChunks and KeepChunks on one stream; replies come in any order and are matched by id. For DataNodes
+   * only.
+   */
   exchangeCalls(): ClientDuplexStream<ExchangeCallsRequest, ExchangeCallsResponse>;
   exchangeCalls(options: Partial<CallOptions>): ClientDuplexStream<ExchangeCallsRequest, ExchangeCallsResponse>;
   exchangeCalls(
@@ -3062,7 +3077,10 @@ export interface ChunkServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ListUploadsResponse) => void,
   ): ClientUnaryCall;
-  /** Deletes the chunks of an upload at once, unless a vote may rely on them. Safe at any time, and in any order with other calls. */
+  /**
+   * Deletes the chunks of an upload at once, unless a vote may rely on them. Safe at any time, and in any order with
+   * other calls.
+   */
   abortUpload(
     request: AbortUploadRequest,
     callback: (error: ServiceError | null, response: AbortUploadResponse) => void,

@@ -149,9 +149,10 @@ export interface JoinRequest {
   /** host:port of its HTTP metrics endpoint; empty: it has none. */
   metricsAddress: string;
   /**
-   * Which files this release can hold. 0, release 0.1.0: no path with a control character or an empty, "." or ".." segment, and
-   * at most 16 attributes of 2 KiB. 1: every path, and at most 128 attributes of 16 KiB. 2: the same, and the node keeps
-   * Bucket.settings_revision, answers GetBucket, and knows versions, Object Lock and quotas. 3: the same, and it knows shards.
+   * The feature level of the node's release. 0 (release 0.1.0): paths cannot have control characters or empty, "." or
+   * ".." segments, and a file has at most 16 attributes of 2 KiB. 1: any path, and at most 128 attributes of 16 KiB. 2:
+   * also stores Bucket.settings_revision, answers GetBucket, and supports versions, Object Lock and quotas. 3: also
+   * supports shards.
    */
   fileRules: number;
   /** DataNodes with the same machine name never hold the same partition. Absent: the node has none. */
@@ -211,11 +212,15 @@ export interface Load {
 }
 
 /**
- * A DataNode's work on the chunks of buckets that have a BucketStore. One node answers for each chunk, so the figures
- * of all nodes that are up can be added. Bytes are those of the whole chunks, except in `shard_bytes` and `leaving_bytes`.
+ * A DataNode's work on the chunks of buckets that have a BucketStore. Each chunk is reported by exactly one node, so
+ * the figures of all nodes that are up can be added. Bytes are those of the whole chunks, except in `shard_bytes` and
+ * `leaving_bytes`.
  */
 export interface CodingStatus {
-  /** The node has not yet gone through its chunks since it started or the cluster changed, so the rest is incomplete. */
+  /**
+   * The node has not finished scanning its chunks since it started or the cluster changed, so the other fields are
+   * incomplete.
+   */
   scanning: boolean;
   /** The shards that it holds. They are part of Load.chunks and Load.chunk_bytes. */
   shards: number;
@@ -228,7 +233,7 @@ export interface CodingStatus {
   degraded: DegradedChunks[];
   /** Shards and copies that it will drop once others have confirmed theirs. */
   leavingBytes: number;
-  /** Chunks for which it has stored shards or copies on their holders: since its start, and lately per second. */
+  /** Bytes of the chunks whose shards or copies it has distributed: the total since its start, and the recent rate. */
   doneBytes: number;
   bytesPerSecond: number;
   /** Why the last failed step failed; empty if no chunk is waiting for a retry. */
@@ -328,8 +333,8 @@ export interface Node {
     | string
     | undefined;
   /**
-   * Shared by the DataNodes that fail together: the machine name that the operator gave, or else the host of the address.
-   * Absent if an earlier release recorded the node.
+   * Shared by the DataNodes that fail together: the machine name that the operator gave, or else the host of the
+   * address. Absent if an earlier release recorded the node.
    */
   host?:
     | string
@@ -348,7 +353,7 @@ export interface Layout {
   /** N: how many DataNodes should hold a file. While it is being changed, some partitions still have another number. */
   replicas: number;
   partitions: Partition[];
-  /** Absent if N has never changed. Otherwise, the newest layout that had to do with a change of N. */
+  /** Absent if N has never changed. Otherwise, the newest layout that was part of a change of N. */
   resizedAt?:
     | number
     | undefined;
@@ -356,7 +361,7 @@ export interface Layout {
   recovery?: Recovery | undefined;
 }
 
-/** What remains of all recoveries so far; see PROTOCOL.md, "Recovery". */
+/** The accumulated state of all recoveries so far; see PROTOCOL.md, "Recovery". */
 export interface Recovery {
   /** The layout that began the last one. */
   layout: number;
@@ -378,8 +383,8 @@ export interface Partition {
   /** In order of preference as coordinator. */
   nodes: number[];
   /**
-   * While the partition moves: all the nodes that will hold it. Votes need their quorum in both sets. A node that is only in this
-   * set first drops whatever it held of the partition.
+   * While the partition moves: all the nodes that will hold it. Votes need their quorum in both sets. A node that is
+   * only in this set first drops whatever it held of the partition.
    */
   joining: number[];
   /** Number of the layout that changed this partition last. Every vote carries it. */
@@ -422,7 +427,10 @@ export interface ShardTable {
     | undefined;
   /** For each partition in turn, one node per shard. A node may hold several shards of a chunk. */
   nodes: number[];
-  /** The shards would not survive the loss of one machine, while N copies would. Chunks that are copies remain so. */
+  /**
+   * The shards would not survive the loss of one machine, while N copies would. Chunks that are still copies are not
+   * coded.
+   */
   crowded: boolean;
 }
 
@@ -528,8 +536,8 @@ export interface StateSummary {
   /** The limit was reached, so more files may follow. */
   truncated: boolean;
   /**
-   * Older versions and older delete markers, which `files` and `bytes` leave out. Absent if the query covers no versioned
-   * bucket, or has a limit or a place to resume.
+   * Older versions and older delete markers, which `files` and `bytes` leave out. Absent if the query covers no
+   * versioned bucket, or has a limit or a place to resume.
    */
   olderVersions?: number | undefined;
   olderBytes?: number | undefined;

@@ -138,8 +138,8 @@ export interface ExplainResponse {
   /** If the version found has chunks: every DataNode that should hold some of them. */
   chunkHolders: ChunkHolder[];
   /**
-   * For a file with chunks in a bucket with a BucketStore: how many more DataNodes, whichever they are, can be lost
-   * before its content or its record cannot be read. -1: its content cannot be read now.
+   * For a file with chunks in a bucket with a BucketStore: how many more DataNodes can be lost, in the worst case,
+   * before the file's content or record becomes unreadable. -1: its content cannot be read now.
    */
   spareNodes?: number | undefined;
 }
@@ -154,7 +154,7 @@ export interface ChunkHolder {
   held: number;
   /** Why the node did not answer; empty if it did. */
   failure: string;
-  /** The shards among them. */
+  /** How many of those are shards. */
   shardsWanted: number;
   shardsHeld: number;
 }
@@ -189,7 +189,7 @@ export interface ReplicaVote {
 
 export interface ReplicaCopy {
   state: CopyState;
-  /** Absent: it has promised nothing that is above what it has accepted. */
+  /** Absent: it has promised no ballot above the accepted one. */
   promised: Ballot | undefined;
   accepted:
     | Ballot

@@ -59,7 +59,7 @@ export interface FileRequest {
     /** Cancels the request with this id, unless it has already taken effect. Gets no reply. */
     { $case: "cancel"; value: number }
     | //
-    /** Not fields of the requests above, which an older node would ignore. */
+    /** Separate operations, because an older node would ignore new fields in the requests above. */
     { $case: "readVersion"; value: ReadVersionRequest }
     | { $case: "changeVersion"; value: ChangeVersionRequest }
     | { $case: "listVersions"; value: ListVersionsRequest }
@@ -78,8 +78,8 @@ export interface FileRequest {
     | string
     | undefined;
   /**
-   * This put or delete comes here to share frames with others, although the node is not the file's first replica. The node
-   * declines it if other clients seem to write the file too.
+   * A pinned write: the client sends it to this node, although it is not the file's first replica, so that it shares
+   * frames with other writes. The node declines it if other clients seem to be writing the file too.
    */
   pinned?: boolean | undefined;
 }
@@ -117,8 +117,8 @@ export interface FileResponse {
     | boolean
     | undefined;
   /**
-   * In the answer to a request without an operation, which clients send as a probe: the time since this node last completed a
-   * write for any client. Absent if it has completed none.
+   * In the answer to a request without an operation, which clients send as a probe: the time since this node last
+   * completed a write for any client. Absent if it has completed none.
    */
   lastWriteAgoMs?: number | undefined;
 }
@@ -146,8 +146,8 @@ export interface Mutation {
     | undefined;
   /**
    * The caller may send the request again while this attempt is still under way. An attempt that cannot prove that no
-   * other has run is then refused as UNAVAILABLE, with current_version, and has had no effect; a caller that has made no
-   * other attempt repeats it with that version as seen_version.
+   * other has run is then refused as UNAVAILABLE, with current_version, and has had no effect; a caller that has made
+   * no other attempt repeats it with that version as seen_version.
    */
   mayBeRepeated: boolean;
 }
@@ -205,9 +205,9 @@ export interface PutRequest {
     | Mutation
     | undefined;
   /**
-   * Instead of `content`, above 128 KiB: the manifest as it is stored (see Value.manifest). Its chunks are durable on W of
-   * their replicas already. They belong to the upload of this mutation's request id or, where the mutation has the condition
-   * if_version, also to that version or to any upload of this file. `size` and `etag` must be set.
+   * Instead of `content`, above 128 KiB: the manifest as it is stored (see Value.manifest). Its chunks are durable on W
+   * of their replicas already. They belong to the upload of this mutation's request id or, where the mutation has the
+   * condition if_version, also to that version or to any upload of this file. `size` and `etag` must be set.
    */
   manifest: Uint8Array;
   size: number;
@@ -283,7 +283,7 @@ export interface ListRequest {
   after: string;
   /** Maximum number of entries and common prefixes, up to 10000; 0: 1000. */
   limit: number;
-  /** The files may come as packed_files, which cost both sides much less to encode and decode. */
+  /** The caller accepts packed_files, which are much cheaper to encode and decode. */
   takesPackedFiles?: boolean | undefined;
 }
 
@@ -294,9 +294,9 @@ export interface ListResponse {
   /** Where the next page starts; empty on the last one. */
   nextAfter: string;
   /**
-   * In place of files, if the request allows it. For each file, little-endian: u16 bytes of the path, the path, f64 version,
-   * f64 size, f64 modified_at_ms, 32 bytes of etag, u16 number of attributes, and for each attribute u16 bytes of the name,
-   * u16 bytes of the value, the name, the value. Texts are UTF-8.
+   * In place of files, if the request allows it. For each file, little-endian: u16 bytes of the path, the path, f64
+   * version, f64 size, f64 modified_at_ms, 32 bytes of etag, u16 number of attributes, and for each attribute u16 bytes
+   * of the name, u16 bytes of the value, the name, the value. Texts are UTF-8.
    */
   packedFiles?: Uint8Array | undefined;
 }
@@ -342,12 +342,12 @@ export interface PurgeVersion {
 export interface RestoreVersion {
 }
 
-/** Changes the version in place. What is absent stays as it is. */
+/** Changes the version in place. Absent fields are left unchanged. */
 export interface AmendVersion {
   attributes?:
     | VersionAttributes
     | undefined;
-  /** One without a mode removes the retention. */
+  /** A Retention without a mode removes the retention. */
   retention?: Retention | undefined;
   legalHold?: boolean | undefined;
 }
@@ -380,8 +380,9 @@ export interface ListVersionsRequest {
   /** Resume after this path or common prefix. */
   after: string;
   /**
-   * Resume with the versions of `after` that are older than this one, which need not exist any more. If it is "null" and
-   * has been purged, they begin again with the newest; its sequence in decimal digits avoids that.
+   * Resume with the versions of `after` that are older than this one, which need not exist any more. If this is "null"
+   * and that version has been purged, the listing restarts at the file's newest version; to avoid that, send the
+   * version's sequence in decimal instead.
    */
   afterVersionId: string;
   /** Maximum number of versions and common prefixes, up to 10000; 0: 1000. */

@@ -60,7 +60,7 @@ export interface RecoveryPlan {
   /** N after the recovery. */
   replicas: number;
   partitions: number;
-  /** Partitions that go on with their survivors alone. */
+  /** Partitions that continue with their survivors alone. */
   partitionsWithoutQuorum: number;
   /** Of these, the ones that start empty. */
   partitionsWithoutSurvivor: number;
@@ -124,7 +124,7 @@ export interface FileLoss {
   versionId?:
     | string
     | undefined;
-  /** Of the surviving version; 0 if there is none. */
+  /** The size and time of the surviving version; 0 if there is none. */
   size: number;
   modifiedAtMs: number;
   /** UNREADABLE: how much of it is gone. */
@@ -1166,7 +1166,7 @@ export const FileLoss: MessageFns<FileLoss> = {
   },
 };
 
-/** Going on after more DataNodes were lost than the quorums allow (PROTOCOL.md, "Recovery"). */
+/** Recovery from the loss of more DataNodes than the quorums allow (PROTOCOL.md, "Recovery"). */
 export type RecoveryServiceService = typeof RecoveryServiceService;
 export const RecoveryServiceService = {
   /** SuperNode: what a recovery would do, without starting it. */
@@ -1191,7 +1191,10 @@ export const RecoveryServiceService = {
       asBuffer(StartRecoveryResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): StartRecoveryResponse => StartRecoveryResponse.decode(value),
   },
-  /** SuperNode: forgets which partitions may have lost writes, and lets chunks without a record be collected. Idempotent. */
+  /**
+   * SuperNode: forgets which partitions may have lost writes, and lets chunks without a record be collected.
+   * Idempotent.
+   */
   finishRecovery: {
     path: "/quorumfs.v1.RecoveryService/FinishRecovery" as const,
     requestStream: false as const,
@@ -1215,7 +1218,7 @@ export const RecoveryServiceService = {
       asBuffer(ReinstateVersionsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ReinstateVersionsResponse => ReinstateVersionsResponse.decode(value),
   },
-  /** DataNode: the files of which it has chunks of a version that is lost. */
+  /** DataNode: lists the files for which it holds chunks of a lost version. */
   listLostVersions: {
     path: "/quorumfs.v1.RecoveryService/ListLostVersions" as const,
     requestStream: false as const,
@@ -1227,7 +1230,7 @@ export const RecoveryServiceService = {
       asBuffer(ListLostVersionsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListLostVersionsResponse => ListLostVersionsResponse.decode(value),
   },
-  /** DataNode: the files of a bucket that may be old, or that lack chunks. */
+  /** DataNode: lists the files of a bucket that may be stale, or that lack chunks. */
   checkFiles: {
     path: "/quorumfs.v1.RecoveryService/CheckFiles" as const,
     requestStream: false as const,
@@ -1244,13 +1247,16 @@ export interface RecoveryServiceServer extends UntypedServiceImplementation {
   planRecovery: handleUnaryCall<PlanRecoveryRequest, PlanRecoveryResponse>;
   /** SuperNode: declares the nodes lost, and hands each partition that has lost its quorum to its survivors. */
   startRecovery: handleUnaryCall<StartRecoveryRequest, StartRecoveryResponse>;
-  /** SuperNode: forgets which partitions may have lost writes, and lets chunks without a record be collected. Idempotent. */
+  /**
+   * SuperNode: forgets which partitions may have lost writes, and lets chunks without a record be collected.
+   * Idempotent.
+   */
   finishRecovery: handleUnaryCall<FinishRecoveryRequest, FinishRecoveryResponse>;
   /** DataNode: makes the newest surviving version of each file of a versioned bucket current again. Idempotent. */
   reinstateVersions: handleUnaryCall<ReinstateVersionsRequest, ReinstateVersionsResponse>;
-  /** DataNode: the files of which it has chunks of a version that is lost. */
+  /** DataNode: lists the files for which it holds chunks of a lost version. */
   listLostVersions: handleServerStreamingCall<ListLostVersionsRequest, ListLostVersionsResponse>;
-  /** DataNode: the files of a bucket that may be old, or that lack chunks. */
+  /** DataNode: lists the files of a bucket that may be stale, or that lack chunks. */
   checkFiles: handleServerStreamingCall<CheckFilesRequest, CheckFilesResponse>;
 }
 
@@ -1287,7 +1293,10 @@ export interface RecoveryServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: StartRecoveryResponse) => void,
   ): ClientUnaryCall;
-  /** SuperNode: forgets which partitions may have lost writes, and lets chunks without a record be collected. Idempotent. */
+  /**
+   * SuperNode: forgets which partitions may have lost writes, and lets chunks without a record be collected.
+   * Idempotent.
+   */
   finishRecovery(
     request: FinishRecoveryRequest,
     callback: (error: ServiceError | null, response: FinishRecoveryResponse) => void,
@@ -1319,7 +1328,7 @@ export interface RecoveryServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ReinstateVersionsResponse) => void,
   ): ClientUnaryCall;
-  /** DataNode: the files of which it has chunks of a version that is lost. */
+  /** DataNode: lists the files for which it holds chunks of a lost version. */
   listLostVersions(
     request: ListLostVersionsRequest,
     options?: Partial<CallOptions>,
@@ -1329,7 +1338,7 @@ export interface RecoveryServiceClient extends Client {
     metadata?: Metadata,
     options?: Partial<CallOptions>,
   ): ClientReadableStream<ListLostVersionsResponse>;
-  /** DataNode: the files of a bucket that may be old, or that lack chunks. */
+  /** DataNode: lists the files of a bucket that may be stale, or that lack chunks. */
   checkFiles(request: CheckFilesRequest, options?: Partial<CallOptions>): ClientReadableStream<CheckFilesResponse>;
   checkFiles(
     request: CheckFilesRequest,

@@ -67,12 +67,15 @@ export interface ReplicaRequest {
     | { $case: "erase"; value: EraseVote }
     | //
     /**
-     * An ACCEPT that only a replica without a record of the file may vote for. It is not a flag of accept, because an older
-     * node would ignore the flag and vote.
+     * An ACCEPT that only a replica without a record of the file may vote for. It is not a flag of accept, because an
+     * older node would ignore the flag and vote.
      */
     { $case: "create"; value: AcceptVote }
     | //
-    /** A RangeRead of a few records, which costs less here than as a call of its own. Of the other fields, only id applies. */
+    /**
+     * A RangeRead of a few records, which is cheaper here than as a separate call. Of the other fields, only id
+     * applies.
+     */
     { $case: "range"; value: RangeReadRequest }
     | undefined;
   /** The client's request id, for the logs. */
@@ -103,8 +106,8 @@ export interface AcceptVote {
   /** The value being replaced is known to be chosen, and so are all requests in the ring except the newest. */
   followsChosen: boolean;
   /**
-   * Instead of ballot, value and next: the record that the vote stores, in format 1, of a live file whose content lies in
-   * it. Sent only to a node that has set takes_records.
+   * Instead of ballot, value and next: the record that the vote stores, in format 1, for a live file with inline
+   * content. Sent only to a node that has set takes_records.
    */
   record?: Uint8Array | undefined;
 }
@@ -189,7 +192,10 @@ export interface RangeReadRequest {
    * rest are skipped. Empty: every path is returned.
    */
   delimiter: string;
-  /** The sender reads the same range itself, so records of the partitions that it holds may come as shared_votes. */
+  /**
+   * The sender also reads this range from its own store, so records of partitions that it holds may be sent as
+   * shared_votes.
+   */
   takesSharedVotes?: boolean | undefined;
 }
 
@@ -204,8 +210,8 @@ export interface RangeReadResponse {
    */
   floor: number;
   /**
-   * Records that are not among the entries, in byte order of path, without their values. For each, little-endian: u16 bytes
-   * of the path, the path, and the accepted ballot as f64 counter, u32 node, u32 incarnation.
+   * Records that are not among the entries, in byte order of path, without their values. For each, little-endian: u16
+   * bytes of the path, the path, and the accepted ballot as f64 counter, u32 node, u32 incarnation.
    */
   sharedVotes?: Uint8Array | undefined;
 }
@@ -248,16 +254,19 @@ export interface ScanWindowResponse {
   truncated: boolean;
   lastPath: string;
   /**
-   * For each partition of which there is anything in the window, by number, 28 bytes, little-endian: u32 partition, u32 files
-   * that match, u32 damaged records, u64 digest, f64 bytes of the files that match. The digest is the XOR of a hash of (path,
-   * version) of each file; deleted files do not count.
+   * For each partition that has records in the window, in order: 28 bytes, little-endian: u32 partition, u32 files that
+   * match, u32 damaged records, u64 digest, f64 bytes of the files that match. The digest is the XOR of a hash of
+   * (path, version) of each file; deleted files do not count.
    */
   tallies: Uint8Array;
   /** In byte order of path. */
   rows:
     | FileColumns
     | undefined;
-  /** In byte order of path, without attributes and requests. A delete marker has a version block that says only that. */
+  /**
+   * In byte order of path, without attributes and requests. A delete marker's version block is reduced to the marker
+   * flag.
+   */
   copies: RangeEntry[];
 }
 

@@ -12,7 +12,10 @@ import { asBuffer, BinaryReader, BinaryWriter, inPieces, noBytes } from "../../.
  */
 export interface FileColumns {
   count: number;
-  /** In UTF-8 and byte order, joined by line feeds. In place of a line feed within a path there is a NUL, which no path has. */
+  /**
+   * In UTF-8 and byte order, joined by line feeds. In place of a line feed within a path there is a NUL, which no path
+   * has.
+   */
   paths: Uint8Array;
   /** f64: counters of the versions. */
   versions: Uint8Array;

@@ -40,7 +40,7 @@ export interface GroupMember {
   address: string;
   /** Gets no vote until an operator gives it one. */
   spare: boolean;
-  /** Is removed when the change under way ends. */
+  /** The member is removed when the current change of voters ends. */
   leaving: boolean;
   /** A ballot that it is known to have accepted. A store with a lower one is an old copy. */
   held: Ballot | undefined;

@@ -71,7 +71,7 @@ export interface PartitionSelection {
   subRanges: Uint8Array;
 }
 
-/** A message comes every few seconds at least, without records if none were found. */
+/** A message is sent at least every few seconds, even if no records were found. */
 export interface PullRecordsResponse {
   records: PulledRecord[];
   /** In the last message: the floors of all requested partitions. */

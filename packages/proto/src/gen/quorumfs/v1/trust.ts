@@ -879,7 +879,7 @@ export const TrustServiceService = {
       asBuffer(IssueCertificateResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): IssueCertificateResponse => IssueCertificateResponse.decode(value),
   },
-  /** Makes a token by which new nodes and gateways get their first certificate. */
+  /** Creates a token with which new nodes and gateways get their first certificate. */
   createJoinToken: {
     path: "/quorumfs.v1.TrustService/CreateJoinToken" as const,
     requestStream: false as const,
@@ -905,8 +905,8 @@ export const TrustServiceService = {
       IssueClientCertificateResponse.decode(value),
   },
   /**
-   * Proves to the holder of an access key that the authority of this connection is the cluster's. For the first contact, when
-   * the caller knows no authority yet.
+   * Proves to the holder of an access key that this connection's authority belongs to the cluster. Used on first
+   * contact, when the caller does not trust any authority yet.
    */
   proveAuthority: {
     path: "/quorumfs.v1.TrustService/ProveAuthority" as const,
@@ -936,13 +936,13 @@ export const TrustServiceService = {
 export interface TrustServiceServer extends UntypedServiceImplementation {
   /** Issues a certificate to a caller that presents a join token, or renews the certificate that the caller presents. */
   issueCertificate: handleUnaryCall<IssueCertificateRequest, IssueCertificateResponse>;
-  /** Makes a token by which new nodes and gateways get their first certificate. */
+  /** Creates a token with which new nodes and gateways get their first certificate. */
   createJoinToken: handleUnaryCall<CreateJoinTokenRequest, CreateJoinTokenResponse>;
   /** Issues a client certificate with the rights of an access key. */
   issueClientCertificate: handleUnaryCall<IssueClientCertificateRequest, IssueClientCertificateResponse>;
   /**
-   * Proves to the holder of an access key that the authority of this connection is the cluster's. For the first contact, when
-   * the caller knows no authority yet.
+   * Proves to the holder of an access key that this connection's authority belongs to the cluster. Used on first
+   * contact, when the caller does not trust any authority yet.
    */
   proveAuthority: handleUnaryCall<ProveAuthorityRequest, ProveAuthorityResponse>;
   /** Gives a new SuperNode the authority with its private key, in return for a SuperNode token. */
@@ -966,7 +966,7 @@ export interface TrustServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: IssueCertificateResponse) => void,
   ): ClientUnaryCall;
-  /** Makes a token by which new nodes and gateways get their first certificate. */
+  /** Creates a token with which new nodes and gateways get their first certificate. */
   createJoinToken(
     request: CreateJoinTokenRequest,
     callback: (error: ServiceError | null, response: CreateJoinTokenResponse) => void,
@@ -999,8 +999,8 @@ export interface TrustServiceClient extends Client {
     callback: (error: ServiceError | null, response: IssueClientCertificateResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Proves to the holder of an access key that the authority of this connection is the cluster's. For the first contact, when
-   * the caller knows no authority yet.
+   * Proves to the holder of an access key that this connection's authority belongs to the cluster. Used on first
+   * contact, when the caller does not trust any authority yet.
    */
   proveAuthority(
     request: ProveAuthorityRequest,

@@ -240,7 +240,7 @@ export interface Bucket {
   audit?:
     | AuditMode
     | undefined;
-  /** Absent: nobody has watched the bucket yet. */
+  /** Absent: the bucket's change feed has never been configured. */
   feed?:
     | BucketFeed
     | undefined;
@@ -265,8 +265,8 @@ export interface Bucket {
     | number
     | undefined;
   /**
-   * Set once N has changed: the quorums that the bucket was created with. Those of a group of any size follow from them
-   * (PROTOCOL.md, "Changing N"). read_quorum and write_quorum are always those for Cluster.replicas.
+   * Set once N has changed: the quorums that the bucket was created with. The quorums for any group size are derived
+   * from these (PROTOCOL.md, "Changing N"). read_quorum and write_quorum are always those for Cluster.replicas.
    */
   firstQuorums?:
     | Quorums

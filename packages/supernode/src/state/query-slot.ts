@@ -7,12 +7,12 @@ const handOverTimeoutMs = 30_000;
  * A state query's slot among the running queries, and its open calls to the DataNodes. Both are released when the
  * caller disconnects or stops reading, even though the query itself is then suspended, waiting for the caller.
  */
-export class QueryTurn {
+export class QuerySlot {
   readonly #clock: Clock;
   readonly #caller: CancelSignal;
-  readonly #leave: () => void;
-  readonly #cut = new AbortController();
-  readonly #onGone = (): void => this.#giveUp();
+  readonly #release: () => void;
+  readonly #abort = new AbortController();
+  readonly #onDisconnect = (): void => this.#giveUp();
   #cancelTimer: CancelTimer | undefined;
   #isOver = false;
 
@@ -20,14 +20,14 @@ export class QueryTurn {
   constructor(options: { readonly clock: Clock; readonly caller: CancelSignal; readonly leave: () => void }) {
     this.#clock = options.clock;
     this.#caller = options.caller;
-    this.#leave = options.leave;
+    this.#release = options.leave;
     if (this.#caller.aborted) this.#giveUp();
-    else this.#caller.addEventListener("abort", this.#onGone, { once: true });
+    else this.#caller.addEventListener("abort", this.#onDisconnect, { once: true });
   }
 
   /** Aborted if the query loses its slot before it has finished. */
   get signal(): AbortSignal {
-    return this.#cut.signal;
+    return this.#abort.signal;
   }
 
   /** Starts the time limit for the caller to take a message. */
@@ -44,14 +44,14 @@ export class QueryTurn {
 
   end(): void {
     this.#cancelTimer?.();
-    this.#caller.removeEventListener("abort", this.#onGone);
+    this.#caller.removeEventListener("abort", this.#onDisconnect);
     if (this.#isOver) return;
     this.#isOver = true;
-    this.#leave();
+    this.#release();
   }
 
   #giveUp(): void {
-    this.#cut.abort();
+    this.#abort.abort();
     this.end();
   }
 }

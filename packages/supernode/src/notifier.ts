@@ -4,7 +4,7 @@ import type { CancelSignal } from "@quorumfs/core";
  * A condition variable: lets many callers wait for the next change. It carries no data: a waiter reads the current
  * state when it wakes up, so a slow reader skips outdated states instead of queueing them.
  */
-export class News {
+export class Notifier {
   readonly #waiting = new Set<() => void>();
 
   announce(): void {

@@ -12,9 +12,9 @@ interface Interval {
 }
 
 /** An operation that is known to have taken effect, and so must be linearized. */
-export type Piece = Interval &
+export type Step = Interval &
   (
-    | { readonly kind: "sight"; readonly sight: Observed }
+    | { readonly kind: "observation"; readonly observation: Observed }
     | {
         readonly kind: "change";
         readonly change: Change;
@@ -32,18 +32,16 @@ export interface UncertainChanges {
   readonly startsAt: readonly number[];
 }
 
-export interface Puzzle {
+export interface Problem {
   /** In order of start. */
-  readonly pieces: readonly Piece[];
-  readonly maybes: readonly UncertainChanges[];
-  /**
-   * For each value: whether only one operation wrote it. Once overwritten, it never comes back.
-   */
+  readonly steps: readonly Step[];
+  readonly uncertainGroups: readonly UncertainChanges[];
+  /** For each value: whether only one operation wrote it. Once overwritten, it never comes back. */
   readonly writtenOnce: readonly boolean[];
 }
 
 /** Undefined if the operations contradict each other in a way that needs no search. */
-export function makePuzzle(operations: readonly Operation[]): Puzzle | undefined {
+export function makeProblem(operations: readonly Operation[]): Problem | undefined {
   const writes = operations.filter((operation): operation is WriteOperation => mayWrite(operation));
   const values = new Map<string, WriteOperation[]>();
   for (const write of writes) {
@@ -60,13 +58,13 @@ export function makePuzzle(operations: readonly Operation[]): Puzzle | undefined
   const asked = valuesAskedFor(operations);
   const read = valuesRead(operations);
 
-  const pieces: Piece[] = [];
-  const maybes = new Map<string, { change: Change; startsAt: number[] }>();
+  const steps: Step[] = [];
+  const uncertainGroups = new Map<string, { change: Change; startsAt: number[] }>();
   for (const operation of operations) {
     const { startedAt, endedAt } = operation;
-    const sight = observedBy(operation, numberOf);
-    if (sight) {
-      pieces.push({ kind: "sight", sight, startedAt, endedAt });
+    const observation = observedBy(operation, numberOf);
+    if (observation) {
+      steps.push({ kind: "observation", observation, startedAt, endedAt });
       continue;
     }
     if (operation.kind === "read" || operation.outcome.kind === "failed") continue;
@@ -75,8 +73,8 @@ export function makePuzzle(operations: readonly Operation[]): Puzzle | undefined
     const version = outcome.kind === "done" ? outcome.version : undefined;
     if (operation.kind === "delete") {
       const change = { test, content: absent, version };
-      if (outcome.kind === "done") pieces.push({ kind: "change", change, plain: false, startedAt, endedAt });
-      else addUncertainChange(maybes, `delete ${keyOf(test)}`, change, startedAt);
+      if (outcome.kind === "done") steps.push({ kind: "change", change, plain: false, startedAt, endedAt });
+      else addUncertainChange(uncertainGroups, `delete ${keyOf(test)}`, change, startedAt);
       continue;
     }
     const { value } = operation;
@@ -84,17 +82,18 @@ export function makePuzzle(operations: readonly Operation[]): Puzzle | undefined
     const change = { test, content, version: version ?? versions.get(value) };
     if (outcome.kind === "done") {
       const plain = test.kind === "none" && change.version === undefined && !asked.has(value);
-      pieces.push({ kind: "change", change, plain, startedAt, endedAt });
+      steps.push({ kind: "change", change, plain, startedAt, endedAt });
     } else if (read.has(value) && values.get(value)?.length === 1) {
       // The outcome is unknown, but a read saw the value, so the write took effect.
-      pieces.push({ kind: "change", change, plain: false, startedAt, endedAt: Infinity });
-    } else addUncertainChange(maybes, `write ${asked.has(value) ? content : ""} ${keyOf(test)}`, change, startedAt);
+      steps.push({ kind: "change", change, plain: false, startedAt, endedAt: Infinity });
+    } else
+      addUncertainChange(uncertainGroups, `write ${asked.has(value) ? content : ""} ${keyOf(test)}`, change, startedAt);
   }
-  pieces.sort((a, b) => a.startedAt - b.startedAt);
-  for (const { startsAt } of maybes.values()) startsAt.sort((a, b) => a - b);
+  steps.sort((a, b) => a.startedAt - b.startedAt);
+  for (const { startsAt } of uncertainGroups.values()) startsAt.sort((a, b) => a - b);
   return {
-    pieces,
-    maybes: [...maybes.values()],
+    steps,
+    uncertainGroups: [...uncertainGroups.values()],
     writtenOnce: [...values.values()].map((writers) => writers.length === 1),
   };
 }
@@ -175,12 +174,12 @@ function keyOf(test: Test): string {
 }
 
 function addUncertainChange(
-  maybes: Map<string, { change: Change; startsAt: number[] }>,
+  uncertainGroups: Map<string, { change: Change; startsAt: number[] }>,
   key: string,
   change: Change,
   startedAt: number,
 ): void {
-  const group = maybes.get(key);
+  const group = uncertainGroups.get(key);
   if (group) group.startsAt.push(startedAt);
-  else maybes.set(key, { change, startsAt: [startedAt] });
+  else uncertainGroups.set(key, { change, startsAt: [startedAt] });
 }

@@ -8,18 +8,18 @@ import type { Member } from "../cluster/member.js";
 import type { Health } from "../membership/membership.js";
 import type { EventLog } from "./event-log.js";
 
-export interface HealthNewsOptions {
+export interface HealthEventsOptions {
   readonly state: ClusterState;
   readonly events: EventLog;
   readonly clock: Clock;
 }
 
-export class HealthNews {
-  readonly #options: HealthNewsOptions;
+export class HealthEvents {
+  readonly #options: HealthEventsOptions;
   /** When each absent node stopped being up, on the monotonic clock, if that is known. */
   readonly #awaySinceMs = new Map<NodeId, number>();
 
-  constructor(options: HealthNewsOptions) {
+  constructor(options: HealthEventsOptions) {
     this.#options = options;
   }
 
@@ -33,15 +33,15 @@ export class HealthNews {
     if (how === "new") events.notice("node.joined", `${nameOf(member)} has joined the cluster`, { node, fields });
     else events.notice("node.back", `${nameOf(member)} has restarted`, { node, fields });
     this.#awaySinceMs.delete(node);
-    if (events.toldHealth(node) !== "up") events.tellHealth(node, "up");
+    if (events.reportedHealth(node) !== "up") events.setReportedHealth(node, "up");
   }
 
   /** Records an event unless this health was the last one reported. */
-  heardOf(node: NodeId, health: Health): void {
+  changed(node: NodeId, health: Health): void {
     const { state, events, clock } = this.#options;
     const member = state.member(node);
-    const told = events.toldHealth(node);
-    if (!member || told === health) return;
+    const reported = events.reportedHealth(node);
+    if (!member || reported === health) return;
     const awaySinceMs = this.#awaySinceMs.get(node);
     if (health === "up") this.#awaySinceMs.delete(node);
     else if (awaySinceMs === undefined) this.#awaySinceMs.set(node, clock.nowMs());
@@ -56,14 +56,14 @@ export class HealthNews {
       }
       case "suspect":
         // A node that is coming back passes through suspect, which is not worth an event.
-        if (told === "down") return;
+        if (reported === "down") return;
         events.notice("node.suspected", `${nameOf(member)} is missing heartbeats`, { node, fields: { address, zone } });
         break;
       case "down":
         events.notice("node.down", `${nameOf(member)} is down`, { node, fields: { address, zone } });
         break;
     }
-    events.tellHealth(node, health);
+    events.setReportedHealth(node, health);
   }
 }
 

@@ -1,16 +1,16 @@
 /** Bounds the list of addresses in the advice. */
-const strangersMax = 100;
+const nodesMax = 100;
 
 /**
  * DataNodes of another cluster that have tried to join. While this cluster has no layout, the likely cause is that this
  * is their SuperNode, which has lost its store and started a new cluster.
  */
-export class Strangers {
+export class ForeignNodes {
   /** By address. */
   readonly #clusters = new Map<string, string>();
 
   refused(address: string, clusterId: string): void {
-    if (this.#clusters.size < strangersMax) this.#clusters.set(address, clusterId);
+    if (this.#clusters.size < nodesMax) this.#clusters.set(address, clusterId);
   }
 
   /** The node at this address has now joined with another store. */
