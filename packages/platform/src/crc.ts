@@ -16,7 +16,7 @@ export function crc32c(bytes: Uint8Array, from = 0): number {
   return (fastest ?? portable.crc32c)(bytes, from);
 }
 
-/** The same CRC-32 as that of `node:zlib`, which is several times slower for more than a few KiB. */
+/** The standard CRC-32. `node:zlib` computes the same, but is several times slower for more than a few KiB. */
 export function crc32(bytes: Uint8Array, from = 0): number {
   return portable.crc32(bytes, from);
 }

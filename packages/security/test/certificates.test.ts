@@ -79,7 +79,7 @@ describe("a login", () => {
     ["truncated text", formatLogin(login).slice(0, -9)],
     ["no secret", formatLogin({ ...login, key: { accessKey: "A", secretKey: "" } })],
     ["no endpoints", formatLogin({ ...login, endpoints: [] })],
-  ])("with %s is rejected without revealing secrets", (_what, text) => {
+  ])("is rejected without revealing secrets if it has %s", (_what, text) => {
     const error = errorIn(() => parseLogin(text, "login.json"));
     expect(error).toMatch(/^invalid_argument: the login in login\.json cannot be used/);
     expect(error).not.toContain("a secret");

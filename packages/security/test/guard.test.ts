@@ -133,7 +133,7 @@ describe("an access key", () => {
     ["a wrong secret", () => withKey("another secret")],
     ["a proof for another server", () => withKey(pair.secretKey, now(), "datanode/n2")],
     ["no proof", () => callFrom({ identity: new Map([["quorumfs-access", "1 CIKEY 1"]]) })],
-  ])("with %s gets the same error as an unknown key", async (_what, callOf) => {
+  ])("gets the same error as an unknown key if it comes with %s", async (_what, callOf) => {
     const refusal = await answerTo(callOf(), put, file);
     expect(refusal).toContain("permission_denied: the access key or its secret is wrong");
     const known = withKey();
@@ -144,7 +144,7 @@ describe("an access key", () => {
   test.each([
     [-16, "behind"],
     [16, "ahead of"],
-  ])("used with a clock that is %d minutes off gets an error about the skew", async (minutes, words) => {
+  ])("gets an error about clock skew if the caller's clock is %d minutes off", async (minutes, words) => {
     const refusal = await answerTo(withKey(pair.secretKey, now() + minutes * 60_000), put, file);
     expect(refusal).toContain(`the caller's clock is 16 minutes ${words} the server's`);
     expect(
@@ -161,8 +161,8 @@ describe("an access key", () => {
   });
 });
 
-describe("a certificate", () => {
-  test("of a client has the rights of the key that it names, until that is revoked", async () => {
+describe("certificates", () => {
+  test("a client's certificate has the rights of the key that it names, until that is revoked", async () => {
     const client = { role: "client", id: "ci" } as const;
     expect(await answerTo(withCertificate(client), put, file)).toBe("let in");
     expect(await answerTo(withCertificate({ ...client, id: "cd" }), put, file)).toContain("permission_denied");
@@ -171,18 +171,18 @@ describe("a certificate", () => {
     expect(await answerTo(withCertificate(client, { issuedAtMs: 6 }), put, file)).toBe("let in");
   });
 
-  test("of a DataNode lets it vote only under its own id", async () => {
+  test("a DataNode's certificate lets it vote only under its own id", async () => {
     expect(await answerTo(withCertificate({}, { claims: "2" }), exchange)).toBe("let in");
     expect(await answerTo(withCertificate({}, { claims: "1" }), exchange)).toContain("permission_denied");
   });
 
-  test("of a member that has not learned its id lets it join again, but not vote", async () => {
+  test("a member that has not learned its id may join again, but not vote", async () => {
     const member = withCertificate({}, { claims: "0" });
     expect(await answerTo(member, join)).toBe("let in");
     expect(await answerTo(member, exchange)).toContain("unavailable: the calling DataNode is not known here yet");
   });
 
-  test("of a non-member DataNode only lets it join, whatever id it claims", async () => {
+  test("a DataNode that is not a member may only join, whatever id it claims", async () => {
     const stranger = withCertificate({ id: "n9" }, { claims: "2" });
     expect(await answerTo(stranger, exchange)).toContain("unavailable: the calling DataNode is not known here yet");
     for (const method of [put, FileServiceService.get, AccessServiceService.revokeAccessKey]) {
@@ -255,7 +255,7 @@ describe("an open stream", () => {
     expect(signal.aborted).toBe(true);
   });
 
-  test("of a DataNode is cut off when the node leaves the cluster", () => {
+  test("is cut off when its DataNode leaves the cluster", () => {
     const nodes = new Map([["n2", 2]]);
     members = (id) => nodes.get(id);
     const { failures } = open(withCertificate({}, { claims: "2" }), ReplicaServiceService.exchange);
@@ -264,7 +264,7 @@ describe("an open stream", () => {
     expect(failures).toMatchObject([{ code: "unavailable" }]);
   });
 
-  test("over plaintext is cut off when TLS becomes required", () => {
+  test("is cut off if it uses plaintext and TLS becomes required", () => {
     tlsMode = "optional";
     const { failures } = open(callFrom({ proved: undefined }));
     tlsMode = "required";

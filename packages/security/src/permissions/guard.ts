@@ -183,7 +183,7 @@ export class Guard {
 function check(permission: RoutePermission, principal: Principal, request: unknown): void {
   if (principal.kind === "trusted" || permission === "anyone") return;
   if (principal.kind === "datanode" && principal.node === undefined && !isOpenToNewcomers(permission)) {
-    // The node may have just joined. It may also have been removed and its certificate stolen.
+    // Refuse, since the node may have been removed, but as a temporary error, since it may also have just joined.
     throw new QuorumError({ code: "unavailable", message: "the calling DataNode is not known here yet" });
   }
   if (permission === "each request") return;

@@ -60,7 +60,7 @@ type NodeKind = Extract<Principal["kind"], "datanode" | "supernode" | "gateway">
 /**
  * - `anyone`: no credentials are needed.
  * - `known`: a caller with a key, or a node.
- * - `each request`: the handler does the check, because the call is a stream or names its bucket by id.
+ * - `each request`: the handler checks permissions itself, as for streams and calls that name a bucket by its id.
  * - `nodes`: only these kinds of nodes. A DataNode must be a member, unless `joins` is set.
  * - `cluster`: this right on the cluster.
  * - `access`: a right on the bucket or path in the request; `observe` if the function returns undefined.

@@ -7,7 +7,10 @@ const reportBytesMax = 256 * 1024;
 /** Small enough for all reports to fit into one response. */
 const totalBytesMax = 2 * 1024 * 1024;
 
-/** Keeps the results of the console's workloads. They name buckets, so each access key sees only its own. */
+/**
+ * Keeps the results of the console's workloads. Results contain bucket names, so each access key sees only its own
+ * results.
+ */
 export function workloadRoutes(options: { readonly disk: Disk; readonly log: Log }): readonly Route[] {
   const rows = new RowQueue({ ...options, table: "workload-reports", rowsMax: reportsMax, bytesMax: totalBytesMax });
   const reportsOf = (owner: string): string[] =>

@@ -8,7 +8,8 @@ import type { Member } from "./member.js";
 export const defaultBucketName = "files";
 
 /**
- * The members that can take part in the first layout. A node that joined and went down again would leave a hole in it.
+ * The members that can take part in the first layout. A node that joined and went down again is left out, since its
+ * partitions would start with a missing replica.
  */
 export function presentMembers(state: ClusterState): readonly Member[] {
   return state.members.filter((member) => state.healthOf(member.id) !== "down");

@@ -43,7 +43,7 @@ interface ChangeStart {
   readonly without: readonly NodeId[];
   /** The caller that asked for it. Default: the SuperNode itself. */
   readonly by?: string;
-  /** Publishes the plan's base, which is a new layout, in the same commit. */
+  /** Set if the plan starts from a new layout, as in a recovery. That layout is then published in the same commit. */
   readonly isNewBase?: boolean;
 }
 
@@ -200,7 +200,7 @@ export class LayoutChanges {
     }
   }
 
-  /** Plans the shard tables in use for the nodes that hold files now. @param rebalance as in `PlanRequest` */
+  /** Replans the shard tables in use, over the nodes that hold files now. `rebalance` is as in `PlanRequest`. */
   async replanTables(rebalance: boolean): Promise<void> {
     const { state, log } = this.#options;
     const terms = { ...currentTerms(state, this.requireLayout()), rebalance };
@@ -225,7 +225,7 @@ export class LayoutChanges {
     };
   }
 
-  /** Empty if the tables are as they were, since DataNodes scan all their chunks after each change. */
+  /** Omits unchanged tables, because publishing them makes every DataNode scan all its chunks. */
   #withTables(tables: readonly ShardTable[]): Pick<ControlChange, "shardTables"> {
     const { state } = this.#options;
     return isDeepStrictEqual(tables, tablesInUse(state)) ? {} : { shardTables: withTables(state.shardTables, tables) };

@@ -35,7 +35,7 @@ import { replacementDue } from "./replacement.js";
 /** The interval during a change: half the heartbeat interval, so that reports are acted on promptly. */
 const busyMs = 250;
 
-/** The interval otherwise. It only watches for dead nodes then, which is a matter of minutes. */
+/** The interval between changes, when the driver only watches for dead nodes, which takes minutes anyway. */
 const idleMs = 1000;
 
 export interface LayoutDriverOptions {
@@ -311,7 +311,7 @@ export class LayoutDriver {
   }
 }
 
-/** `15 minutes`, `90 s`. */
+/** Formats a duration, such as `15 minutes` or `90 s`. */
 function duration(ms: number): string {
   const minutes = ms / 60_000;
   if (Number.isInteger(minutes)) return minutes === 1 ? "1 minute" : `${minutes} minutes`;

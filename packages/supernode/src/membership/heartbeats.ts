@@ -103,7 +103,7 @@ export class Heartbeats {
       this.#streams.set(node, stream);
       this.#beat(node, beat);
       reply(node, beat.incarnation);
-      // Reply at once, since a node that is stopping sends no further heartbeat.
+      // Acknowledge events as soon as they are durable, since a node that is stopping sends no further heartbeat.
       void events.take(node, beat.incarnation, beat.events)?.then(() => reply(node, beat.incarnation));
     });
     stream.onDrain(() => (isWritable = true));

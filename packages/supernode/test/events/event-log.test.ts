@@ -198,7 +198,7 @@ describe("events of DataNodes", () => {
     expect(log.through(node, 2)).toBe(1);
   });
 
-  test("that do not fit into the queue are accepted when they are resent", async () => {
+  test("are accepted on a resend if the queue was full the first time", async () => {
     const many = noticed(1, 1200).map((event, index) => ({ ...event, kind: `kind.${"abcdefghij"[index % 10] ?? ""}` }));
     const nodes = Array.from({ length: 10 }, (_, index) => nodeId(index + 1));
     for (const one of nodes) void log.take(one, 1, many.slice(0, 200));

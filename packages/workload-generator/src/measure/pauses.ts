@@ -6,7 +6,7 @@ export interface Pause {
 
 /** Shorter pauses are ignored. */
 const shortestMs = 5;
-/** When there are more, the shorter half is dropped. */
+/** The most pauses that are kept. Beyond that, the shorter half is dropped. */
 const pausesMax = 1_000;
 
 /** Records intervals in which no operation succeeded. */

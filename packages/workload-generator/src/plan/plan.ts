@@ -7,7 +7,7 @@ export interface PlannedOperation {
   /** 0, 1, 2, ... */
   readonly sequence: number;
   readonly kind: OperationKind;
-  /** Number of the file. */
+  /** The file's index in the run's `FileSpace`. */
   readonly file: number;
   /** The size of the content, for writes. */
   readonly sizeBytes: number;

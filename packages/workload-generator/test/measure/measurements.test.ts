@@ -61,7 +61,7 @@ describe("measurements", () => {
 });
 
 describe("pauses", () => {
-  test("of several processes are the intervals in which all of them paused", () => {
+  test("an interval counts as a pause only if all processes paused during it", () => {
     const first = [
       { fromMs: 0, toMs: 10 },
       { fromMs: 20, toMs: 60 },

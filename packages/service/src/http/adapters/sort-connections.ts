@@ -26,7 +26,7 @@ export function sortConnections(server: Server, source: TlsSource, log: Log): So
     asksForCertificates: false,
     onPlaintext: (socket) => {
       serve(socket);
-      // It was paused after its first bytes.
+      // `TlsPort` paused the socket after peeking at its first byte.
       socket.resume();
     },
     onTls: serve,
