@@ -188,7 +188,7 @@ interface DataNodeConfig {
   readonly retireAfterMs: number;
   /** Fraction of the volume. With less free space than this, new content goes to other nodes. */
   readonly fullBelow: number;
-  /** How many files per second the background checks of chunk ownership examine. */
+  /** Rate, in files per second, at which the background scans check whether stored chunks are still needed. */
   readonly ownersPerSecond: number;
   /** The maximum number of records per second that this node fetches when it catches up with other replicas. */
   readonly catchUpRecordsPerSecond: number;
