@@ -1,8 +1,8 @@
 /**
  * Injects faults until time is up, in several concurrent loops ("lanes"). The `lasting` lane changes data or
- * membership, one fault at a time, each repaired before the next. The `passing` lanes inject transient faults of
- * processes, links and disks, which may overlap. Usually so few DataNodes are impaired at once that every file keeps
- * its quorums. Occasionally more are, but then no durable data is touched.
+ * membership, one fault at a time, and waits for each repair. The `transient` lanes inject faults of processes, links
+ * and disks, which may overlap. Usually, so few DataNodes are impaired at once that every file keeps its quorums.
+ * Occasionally more are impaired, but only while no fault touches durable data.
  */
 import { type Clock, QuorumError } from "@quorumfs/core";
 import type { Party } from "@quorumfs/local-cluster";
@@ -22,18 +22,18 @@ export interface DriverOptions {
   readonly onInjected: (fault: Fault) => void;
 }
 
-const passingLanes = 2;
+const transientLanes = 2;
 /** Share of faults that may impair so many nodes that some files lose their quorum. */
 const beyondShare = 0.08;
 /** Share of faults that run alone until clients are served again, so that their effect on clients can be measured. */
 const soloShare = 0.35;
-/** Between two faults of a lane. */
+/** The pause between two faults of a lane. */
 const gapMs = { least: 200, most: 1_800 } as const;
 const retryMs = 100;
 /** A fault that did not go as planned has tested nothing, so its kind is retried, at most this often per run. */
 const extraTurnsMax = 5;
 /** How long a solo fault waits for the other faults to end. */
-const stagePatienceMs = 4_000;
+const soloWaitMs = 4_000;
 
 interface Active {
   readonly fault: Fault;
@@ -49,8 +49,8 @@ export class Driver {
   /** The lane whose next fault must run alone. */
   #solo: object | undefined;
   /**
-   * Set if lost copies are not being restored. One more lost disk could then destroy data through no fault of the
-   * cluster.
+   * Set if the cluster has failed to restore lost copies. The run then ends, because one more lost disk could destroy
+   * data.
    */
   #isDegraded = false;
   #untilMs = 0;
@@ -64,9 +64,9 @@ export class Driver {
   async run(forMs: number): Promise<void> {
     const { clock, kinds } = this.#options;
     this.#untilMs = clock.nowMs() + forMs;
-    const lanes = { passing: passingLanes, lasting: 1 };
+    const lanes = { transient: transientLanes, lasting: 1 };
     await Promise.all(
-      (["passing", "lasting"] as const).flatMap((lane) => {
+      (["transient", "lasting"] as const).flatMap((lane) => {
         const own = kinds.filter((kind) => kind.lane === lane);
         if (own.length === 0) return [];
         const bag = new WeightedShuffle(own, this.#options.tools.dice);
@@ -103,31 +103,33 @@ export class Driver {
       const kind = bag.draw();
       const isWanted = !this.#isTimeUp || !this.#done.has(kind.name);
       // Leaders should also be killed during joins and drains, so leader faults do not wait for those to finish.
-      if (isWanted && tools.leaderKills === 0 && tools.dice.chance(soloShare)) await this.#getStage(lane);
+      if (isWanted && tools.leaderKills === 0 && tools.dice.chance(soloShare)) await this.#acquireSolo(lane);
       const planned = isWanted && (this.#solo === undefined || this.#solo === lane) ? this.#plan(kind) : undefined;
       if (!planned) {
-        if (!this.#done.has(kind.name)) bag.giveBack(kind);
-        this.#leaveStage(lane);
+        if (!this.#done.has(kind.name)) bag.postpone(kind);
+        this.#releaseSolo(lane);
         await this.#pause(retryMs);
         continue;
       }
-      await progress.waitUntil(`this fault is over: ${planned.fault.what}`, () => this.#play(kind, planned));
-      this.#leaveStage(lane);
+      await progress.waitUntil(`this fault is over: ${planned.fault.what}`, () => this.#runFault(kind, planned));
+      this.#releaseSolo(lane);
       await this.#pause(tools.pace * tools.dice.between(gapMs.least, gapMs.most));
     }
   }
 
-  /** Waits until no other fault is active, and blocks new ones until this one is over. Gives up after a short wait. */
-  async #getStage(lane: object): Promise<void> {
+  /**
+   * Waits until no other fault is active, and blocks new faults until this lane's is over. Gives up after a short wait.
+   */
+  async #acquireSolo(lane: object): Promise<void> {
     if (this.#solo) return;
     this.#solo = lane;
     const { clock } = this.#options;
-    const giveUpAt = clock.nowMs() + stagePatienceMs;
+    const giveUpAt = clock.nowMs() + soloWaitMs;
     while (this.#active.size > 0 && clock.nowMs() < giveUpAt && !this.#isOver) await this.#pause(retryMs);
-    if (this.#active.size > 0) this.#leaveStage(lane);
+    if (this.#active.size > 0) this.#releaseSolo(lane);
   }
 
-  #leaveStage(lane: object): void {
+  #releaseSolo(lane: object): void {
     if (this.#solo === lane) this.#solo = undefined;
   }
 
@@ -137,18 +139,21 @@ export class Driver {
     const active = [...this.#active].map(({ fault }) => fault);
     const impaired = new Set(active.flatMap(({ impairs }) => impairs));
     const busy = new Set(active.flatMap(({ mayEnd }) => mayEnd));
-    const sound = bed.dataNodes.filter(
+    const healthy = bed.dataNodes.filter(
       (party) => !impaired.has(party) && !busy.has(party) && bed.node(party).member.running,
     );
     const tolerated = toleratedOf(replicas);
     const durableTouched = kind.lane === "lasting" || active.some(({ name }) => isDestructive(name));
     const isBeyond = !durableTouched && kind.name !== "disk-full" && dice.chance(beyondShare);
-    const most = isBeyond ? 1 + dice.whole(sound.length) : Math.min(1, Math.max(0, tolerated - impaired.size));
-    const fault = kind.plan(tools, { sound, most });
+    const impairedMax = isBeyond ? 1 + dice.below(healthy.length) : Math.min(1, Math.max(0, tolerated - impaired.size));
+    const fault = kind.plan(tools, { healthy, impairedMax });
     return fault && { fault, beyond: impaired.size + fault.impairs.length > tolerated };
   }
 
-  async #play(kind: FaultKind, { fault, beyond }: { readonly fault: Fault; readonly beyond: boolean }): Promise<void> {
+  async #runFault(
+    kind: FaultKind,
+    { fault, beyond }: { readonly fault: Fault; readonly beyond: boolean },
+  ): Promise<void> {
     const { clock, served, onRecord, onInjected } = this.#options;
     const entry: Active = { fault, beyond, alone: this.#active.size === 0 };
     for (const other of this.#active) other.alone = false;
@@ -228,7 +233,7 @@ class WeightedShuffle {
   readonly #kinds: readonly FaultKind[];
   readonly #dice: FaultTools["dice"];
   #left: FaultKind[];
-  #owed: FaultKind[] = [];
+  #postponed: FaultKind[] = [];
 
   constructor(kinds: readonly FaultKind[], dice: FaultTools["dice"]) {
     this.#kinds = kinds;
@@ -240,13 +245,13 @@ class WeightedShuffle {
     const next = this.#left.pop();
     if (next) return next;
     const all = this.#kinds.flatMap((kind) => Array.from({ length: kind.weight }, () => kind));
-    this.#left = this.#dice.shuffled([...all, ...this.#owed]);
-    this.#owed = [];
+    this.#left = this.#dice.shuffled([...all, ...this.#postponed]);
+    this.#postponed = [];
     return this.draw();
   }
 
-  /** Adds a kind that could not be injected now to the next round. */
-  giveBack(kind: FaultKind): void {
-    this.#owed.push(kind);
+  /** Postpones a kind that cannot be injected now to the next round. */
+  postpone(kind: FaultKind): void {
+    this.#postponed.push(kind);
   }
 }

@@ -28,24 +28,24 @@ export interface NemesisConfig {
   readonly superNodes: number;
   /** S3 gateways. There is an S3 client process for each, in addition to `clients`. */
   readonly gateways: number;
-  /** TLS and access keys. */
+  /** Whether the cluster requires TLS and access keys. */
   readonly tls: boolean;
-  /** Encryption at rest. */
+  /** Whether DataNodes encrypt their data. */
   readonly encrypt: boolean;
   /** If not 0, the run lasts for this many leader kills instead of `minutes`. */
   readonly leaderKills: number;
-  /** N. */
+  /** The replication factor N. */
   readonly replicas: number;
   readonly zones: readonly string[];
   readonly clients: number;
   readonly operationsPerSecond: number;
-  /** Where report.html and report.json go; undefined: nowhere. */
+  /** The directory for report.html and report.json, if they are wanted. */
   readonly reportDir: string | undefined;
-  /** Where the table goes as Markdown; undefined: nowhere. */
+  /** The file for the table in Markdown, if it is wanted. */
   readonly markdown: string | undefined;
   readonly json: boolean;
   readonly keep: boolean;
-  /** Limit for the whole run; undefined: none. */
+  /** The time limit for the whole run, if any. */
   readonly timeoutMinutes: number | undefined;
 }
 
@@ -91,7 +91,7 @@ export const settings = {
   },
 } as const;
 
-/** What the flags hold once they are parsed. */
+/** The parsed values of the flags. */
 export interface SettingValues {
   readonly minutes: number;
   readonly faults?: string | undefined;
@@ -114,7 +114,7 @@ export interface SettingValues {
 }
 
 /**
- * @param randomSeed taken if no seed was given
+ * @param randomSeed used if no seed was given
  * @throws QuorumError `invalid_argument`
  */
 export function nemesisConfig(values: SettingValues, randomSeed: number): NemesisConfig {
@@ -127,12 +127,12 @@ export function nemesisConfig(values: SettingValues, randomSeed: number): Nemesi
   if (timeoutMinutes !== undefined && !(timeoutMinutes > 0 && timeoutMinutes <= 7 * 24 * 60)) {
     throw invalidArgument("--timeout-minutes must be above 0 and at most 10080, a week");
   }
-  const gateways = whole("--gateways", values.gateways, { min: 0, max: 8 });
-  // One swap-disk takes minutes, during which no other fault may change data or membership.
+  const gateways = requireInteger("--gateways", values.gateways, { min: 0, max: 8 });
+  // swap-disk is not a default, because it takes minutes, during which no other fault may change data or membership.
   const possible = faultNames.filter((name) => name !== "swap-disk" && (name !== "gateway" || gateways > 0));
   const faults = values.faults === undefined ? possible : faultsOf(values.faults);
   if (gateways === 0 && faults.includes("gateway")) throw invalidArgument("the fault gateway needs --gateways");
-  const leaderKills = whole("--leader-kills", values["leader-kills"], { min: 0, max: 10_000 });
+  const leaderKills = requireInteger("--leader-kills", values["leader-kills"], { min: 0, max: 10_000 });
   if (![1, 3, 5].includes(values.supernodes)) throw invalidArgument("--supernodes must be 1, 3 or 5");
   if (leaderKills > 0 && (values.supernodes === 1 || !faults.includes("supernode"))) {
     throw invalidArgument("--leader-kills needs --supernodes 3 or 5, and the fault supernode");
@@ -145,12 +145,12 @@ export function nemesisConfig(values: SettingValues, randomSeed: number): Nemesi
     tls: values.tls,
     encrypt: values.encrypt,
     leaderKills,
-    seed: values.seed === undefined ? randomSeed : whole("--seed", values.seed, { min: 0, max: 2 ** 32 - 1 }),
+    seed: values.seed === undefined ? randomSeed : requireInteger("--seed", values.seed, { min: 0, max: 2 ** 32 - 1 }),
     // One node may be down at any time, and its data must have somewhere to go.
-    nodes: whole("--nodes", nodes, { min: replicas, max: 12 }),
-    replicas: whole("--replicas", replicas, { min: 3, max: 7 }),
+    nodes: requireInteger("--nodes", nodes, { min: replicas, max: 12 }),
+    replicas: requireInteger("--replicas", replicas, { min: 3, max: 7 }),
     zones: listOf(values.zones),
-    clients: whole("--clients", values.clients, { min: 1, max: 16 }),
+    clients: requireInteger("--clients", values.clients, { min: 1, max: 16 }),
     operationsPerSecond: values["ops-rate"],
     reportDir: values.report,
     markdown: values.markdown,
@@ -179,7 +179,7 @@ function listOf(text: string): readonly string[] {
     .filter((part) => part !== "");
 }
 
-function whole(flag: string, value: number, range: { readonly min: number; readonly max: number }): number {
+function requireInteger(flag: string, value: number, range: { readonly min: number; readonly max: number }): number {
   if (Number.isInteger(value) && value >= range.min && value <= range.max) return value;
   throw invalidArgument(`${flag} must be a whole number from ${range.min} to ${range.max}`);
 }

@@ -73,7 +73,7 @@ export class Progress {
     });
   }
 
-  /** The oldest wait comes first. Equal ones are listed once. */
+  /** Describes the waits that have lasted at least `leastMs`, oldest first and without duplicates. */
   #describe(leastMs: number): readonly string[] {
     const lines = new Map<string, string>();
     for (const { what, sinceMs } of this.#waits) {

@@ -4,7 +4,7 @@ import { type Clock, pause, QuorumError, type Random } from "@quorumfs/core";
 import { partyName } from "@quorumfs/local-cluster";
 import { checkLinearizable, formatTimeline, type Operation, type Plot } from "@quorumfs/workload-generator";
 import type { Machine } from "./adapters/machine.js";
-import { compareReplicas, type Copies, noChunksLeft, readAll } from "./audit/final-state.js";
+import { compareReplicas, type Copies, untilNoOrphanedChunks, readAll } from "./audit/final-state.js";
 import { findViolations, type Violation } from "./audit/violations.js";
 import { ClusterHealth } from "./bed/health.js";
 import { TestBed } from "./bed/test-bed.js";
@@ -13,7 +13,7 @@ import { Dice } from "./faults/dice.js";
 import { kindsOf } from "./faults/kinds.js";
 import { writeColdFiles } from "./load/cold-files.js";
 import { ControlLoad } from "./load/control-load.js";
-import { Crew } from "./load/crew.js";
+import { ClientPool } from "./load/client-pool.js";
 import type { FileSet, Target } from "./load/messages.js";
 import { Samples } from "./load/samples.js";
 import { versionedBucket, VersionLoad, type VersionsReport } from "./load/version-load.js";
@@ -40,14 +40,14 @@ export interface RunResult {
 }
 
 const bucket = "files";
-/** R = 1, W = N: reads that need one replica, writes that need all. */
+/** A bucket with R = 1 and W = N, so reads need one replica and writes need all. */
 const narrowBucket = "narrow";
-/** A bucket that keeps N copies, whatever the fault `scheme` does to the other bucket. */
+/** A bucket that always keeps N copies, since the fault `scheme` changes only the main bucket. */
 const copiesBucket = "copies";
 const operationTimeoutMs = 10_000;
-/** Runs shorter than this scale their fault durations by `hurry`. */
+/** Runs shorter than this scale their fault durations by `shortRunPace`. */
 const fullPaceMinutes = 3;
-const hurry = 0.4;
+const shortRunPace = 0.4;
 /** Long enough for upload leases to expire and for the next sweep to find them. */
 const chunksTimeoutMs = 150_000;
 const briefMinutes = 1;
@@ -91,13 +91,13 @@ function targetsOf(bed: TestBed, { clients }: NemesisConfig): readonly Target[] 
 
 export async function runNemesis(options: RunOptions): Promise<RunResult> {
   const { machine, config, say } = options;
-  const { kinds, skipped, volumes } = await possible(options);
+  const { kinds, skipped, volumes } = await supportedFaults(options);
   const workspace = await machine.workspace();
   const run = new Run({ ...options, dataDir: workspace.path, volumes, names: kinds, skipped });
   const { progress } = run;
   try {
     await progress.phase("starting the cluster", () => run.start());
-    await progress.phase("injecting faults", () => run.injure());
+    await progress.phase("injecting faults", () => run.injectFaults());
     await progress.phase("checking the healed cluster", () => run.settle());
     const result = run.result();
     const keep = config.keep || result.report.violations.length > 0;
@@ -114,7 +114,7 @@ export async function runNemesis(options: RunOptions): Promise<RunResult> {
 }
 
 /** Determines which of the requested faults this machine supports. */
-async function possible({ config, machine }: RunOptions) {
+async function supportedFaults({ config, machine }: RunOptions) {
   const skipped: { name: FaultName; why: string }[] = [];
   const without = (names: readonly FaultName[], why: string): void => {
     for (const name of names) if (config.faults.includes(name)) skipped.push({ name, why });
@@ -153,7 +153,7 @@ class Run {
   #bed: TestBed | undefined;
   #admin: QuorumFs | undefined;
   #health: ClusterHealth | undefined;
-  #crew: Crew | undefined;
+  #clientPool: ClientPool | undefined;
   #control: ControlLoad | undefined;
   #versionLoad: VersionLoad | undefined;
   #versions: VersionsReport | undefined;
@@ -190,7 +190,7 @@ class Run {
       progress,
       ...{ superNodes, gateways, tls, encrypt, buckets: [bucket, narrowBucket] },
       uploadLease: config.minutes < briefMinutes ? "12s" : "40s",
-      clientPids: () => this.#crew?.pids ?? [],
+      clientPids: () => this.#clientPool?.pids ?? [],
       onExit: (party, how) => this.#onExit(party, how),
     });
     this.#bed = bed;
@@ -208,7 +208,7 @@ class Run {
     await admin.buckets.create(narrowBucket, { readQuorum: 1, writeQuorum: config.replicas });
     await admin.buckets.create(copiesBucket);
     await admin.buckets.create(versionedBucket, { versioning: "enabled" });
-    const crew = new Crew({
+    const clientPool = new ClientPool({
       ...{ targets: targetsOf(bed, config), operationsPerSecond: config.operationsPerSecond, files: this.#files },
       ...{ timeoutMs: operationTimeoutMs, random: this.#random, clock: this.#clock },
       samples: this.#samples,
@@ -219,10 +219,10 @@ class Run {
         this.#stop.abort();
       },
     });
-    this.#crew = crew;
-    crew.history.add(await writeColdFiles({ client: admin, files: coldFiles, clock: this.#clock }));
+    this.#clientPool = clientPool;
+    clientPool.history.add(await writeColdFiles({ client: admin, files: coldFiles, clock: this.#clock }));
     this.#startedAt = this.#clock.nowMs();
-    crew.start();
+    clientPool.start();
     const { operationsPerSecond, seed } = config;
     this.#versionLoad = new VersionLoad({ client: admin, operationsPerSecond, seed, clock: this.#clock });
     const { endpoints, login } = bed;
@@ -234,11 +234,11 @@ class Run {
   }
 
   /** Injects faults until time is up, and resolves when their causes are gone. */
-  async injure(): Promise<void> {
+  async injectFaults(): Promise<void> {
     const { config, names, machine, say } = this.#options;
-    const { bed, admin, health, crew } = this.#parts();
+    const { bed, admin, health, clientPool } = this.#parts();
     const dice = new Dice(this.#random);
-    const pace = config.minutes < fullPaceMinutes ? hurry : 1;
+    const pace = config.minutes < fullPaceMinutes ? shortRunPace : 1;
     const kinds = kindsOf(names);
     const driver = new Driver({
       kinds,
@@ -248,7 +248,7 @@ class Run {
       tools: {
         ...{
           bed,
-          crew,
+          clientPool,
           admin,
           bucket,
           health,
@@ -258,7 +258,7 @@ class Run {
           clock: this.#clock,
           disks: machine.disks,
         },
-        ...{ nodesAtFirst: config.nodes, replicas: config.replicas },
+        ...{ initialNodes: config.nodes, replicas: config.replicas },
         control: this.#control,
         leaderKills: config.leaderKills,
       },
@@ -273,21 +273,21 @@ class Run {
   /** Stops the load, waits for the cluster to heal, and audits its data. */
   async settle(): Promise<void> {
     const { config, say } = this.#options;
-    const { bed, admin, health, crew } = this.#parts();
+    const { bed, admin, health, clientPool } = this.#parts();
     const { progress } = this;
     const stopped = this.#stop.signal;
     say(`${this.#elapsed()}  faults are over; the load ends`);
     await progress.waitUntil("the clients have ended", () =>
-      Promise.all([stopped.aborted ? crew.killAll() : crew.stop(), this.#versionLoad?.stop()]),
+      Promise.all([stopped.aborted ? clientPool.killAll() : clientPool.stop(), this.#versionLoad?.stop()]),
     );
     this.#endedAt = this.#clock.nowMs();
-    await progress.waitUntil("the changes of buckets have ended", async () => this.#control?.stop());
+    await progress.waitUntil("the bucket changes have ended", async () => this.#control?.stop());
     if (stopped.aborted) return;
-    await this.#must("not-recovered", async () => this.#control?.ledger.verify(admin));
+    await this.#check("not-recovered", async () => this.#control?.ledger.verify(admin));
     for (const what of new Set(this.#control?.ledger.violations)) this.#violate("lost", what, undefined);
     const addresses = () => bed.dataNodes.map((party) => bed.node(party).address);
-    await this.#must("not-recovered", () => health.until("all DataNodes are up", () => health.allUp(addresses())));
-    await this.#must("not-recovered", () => health.until("all files are on all replicas", () => health.inSync()));
+    await this.#check("not-recovered", () => health.until("all DataNodes are up", () => health.allUp(addresses())));
+    await this.#check("not-recovered", () => health.until("all files are on all replicas", () => health.inSync()));
     if (stopped.aborted) return;
     say(`${this.#elapsed()}  healed; reading everything`);
     this.#healedAt = this.#clock.nowMs();
@@ -295,17 +295,17 @@ class Run {
     const { reads, unreadable } = await progress.waitUntil("all files are read", () =>
       readAll({ client: admin, files, clock: this.#clock }),
     );
-    crew.history.add(reads);
+    clientPool.history.add(reads);
     for (const { file, why } of unreadable) this.#violate("lost", why, file);
-    await this.#must("not-recovered", () => health.scrubbed());
-    await this.#must("not-recovered", async () => {
+    await this.#check("not-recovered", () => health.scrubbed());
+    await this.#check("not-recovered", async () => {
       this.#copies = await compareReplicas({ client: admin, health });
     });
     await this.#auditVersions();
     if (config.minutes >= briefMinutes && !stopped.aborted) {
       const versionChunks = (this.#versions?.chunks ?? 0) * config.replicas;
-      await this.#must("leaked", () =>
-        noChunksLeft({ client: admin, health, versionChunks, timeoutMs: chunksTimeoutMs }),
+      await this.#check("leaked", () =>
+        untilNoOrphanedChunks({ client: admin, health, versionChunks, timeoutMs: chunksTimeoutMs }),
       );
       // Audit again, to show that the remaining chunks are the right ones.
       await this.#auditVersions();
@@ -315,9 +315,9 @@ class Run {
 
   result(): RunResult {
     const { config, version, command, skipped, say, machine } = this.#options;
-    const { crew } = this.#parts();
-    say(`${this.#elapsed()}  checking ${crew.history.size} operations`);
-    const history = crew.history.operations;
+    const { clientPool } = this.#parts();
+    say(`${this.#elapsed()}  checking ${clientPool.history.size} operations`);
+    const history = clientPool.history.operations;
     const verification = this.#verify(history);
     const violations = [
       ...this.#violations,
@@ -356,7 +356,7 @@ class Run {
 
   async close(keepData: boolean): Promise<void> {
     this.#stop.abort();
-    await this.#crew?.killAll();
+    await this.#clientPool?.killAll();
     await Promise.all([this.#control?.stop(), this.#versionLoad?.stop()]);
     await this.#admin?.close();
     await this.#bed?.close({ keepData });
@@ -370,7 +370,7 @@ class Run {
   }
 
   #auditVersions(): Promise<void> {
-    return this.#must("lost", async () => {
+    return this.#check("lost", async () => {
       this.#versions = await this.progress.waitUntil("all versions are read", async () => this.#versionLoad?.audit());
     });
   }
@@ -412,7 +412,7 @@ class Run {
     this.#violations.push({ kind, file, what, atMs: this.#clock.nowMs() });
   }
 
-  async #must(kind: Violation["kind"], action: () => Promise<void>): Promise<void> {
+  async #check(kind: Violation["kind"], action: () => Promise<void>): Promise<void> {
     try {
       await action();
     } catch (thrown) {
@@ -427,8 +427,8 @@ class Run {
   }
 
   #parts() {
-    const [bed, admin, health, crew] = [this.#bed, this.#admin, this.#health, this.#crew];
-    if (bed && admin && health && crew) return { bed, admin, health, crew };
+    const [bed, admin, health, clientPool] = [this.#bed, this.#admin, this.#health, this.#clientPool];
+    if (bed && admin && health && clientPool) return { bed, admin, health, clientPool };
     throw new QuorumError({ code: "internal", message: "the run has not started" });
   }
 }

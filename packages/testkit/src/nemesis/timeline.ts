@@ -1,12 +1,12 @@
 import type { FaultName } from "./options.js";
 
-/** The course of one fault, on the run's clock. */
+/** The timeline of one fault, on the run's clock. */
 export interface FaultRecord {
   readonly name: FaultName;
   readonly what: string;
   readonly count: number;
   readonly injectedAt: number;
-  /** When its cause was removed; undefined if it could not be injected, or the run ended first. */
+  /** When the fault was healed; undefined if it could not be injected, or the run ended first. */
   readonly healedAt: number | undefined;
   /** When clients were served everywhere again. */
   readonly servedAt: number | undefined;

@@ -21,7 +21,7 @@ async function afterFault(parts: Partial<Fault>) {
   };
   const tools = { bed: { dataNodes: [] }, dice: new Dice(systemRandom()), replicas: 3, leaderKills: 0, pace: 0 };
   const driver = new Driver({
-    kinds: [{ name: "disk-full", lane: "passing", weight: 1, plan: () => fault }],
+    kinds: [{ name: "disk-full", lane: "transient", weight: 1, plan: () => fault }],
     tools: tools as unknown as FaultTools,
     clock: { ...systemClock(), nowMs: () => time.nowMs },
     signal: new AbortController().signal,

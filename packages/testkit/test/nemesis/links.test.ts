@@ -15,7 +15,7 @@ let proxy: LinkProxy;
 let server: Server;
 let socket: Socket;
 let serverSide: Socket;
-/** What each side has received. */
+/** The data that each side has received. */
 let atServer: string;
 let atClient: string;
 
@@ -36,12 +36,12 @@ beforeEach(async () => {
   await new Promise<void>((resolve) => server.listen({ host, port }, resolve));
   proxy = await LinkProxy.start({
     ...{ host, port: port + 1, targetPort: port, to: 2, links },
-    whoConnects: async () => "client",
+    identifyPeer: async () => "client",
   });
   socket = connect({ host, port: port + 1 }).setEncoding("utf8");
   socket.on("error", () => undefined).on("data", (text: string) => (atClient += text));
   socket.write("a");
-  await until("the connection is through", () => atServer === "a");
+  await until("the connection is established", () => atServer === "a");
 });
 
 afterEach(async () => {
@@ -55,15 +55,15 @@ describe("LinkProxy", () => {
     const undo = links.apply({ from: ["client"], to: [2], passage: "held" });
     socket.write("b");
     serverSide.write("x");
-    await until("the answer is there", () => atClient === "x");
+    await until("the client has received the answer", () => atClient === "x");
     await settled();
     expect(atServer).toBe("a");
     undo();
     undo();
-    await until("it goes on", () => atServer === "ab");
+    await until("the server has received the held data", () => atServer === "ab");
   });
 
-  test("a broken link ends connections", async () => {
+  test("a broken link closes its connections", async () => {
     const ended = new Promise<void>((resolve) => socket.once("close", () => resolve()));
     links.apply({ from: [2], to: ["client"], passage: "broken" });
     await ended;
@@ -73,7 +73,7 @@ describe("LinkProxy", () => {
     links.apply({ from: [1, "supernode"], to: [2], passage: "broken" }, { from: [2], to: [3], passage: "held" });
     socket.write("b");
     serverSide.write("x");
-    await until("both have arrived", () => atServer === "ab" && atClient === "x");
+    await until("data has arrived in both directions", () => atServer === "ab" && atClient === "x");
   });
 
   test("delays data without reordering it", async () => {
@@ -81,7 +81,7 @@ describe("LinkProxy", () => {
     const startedMs = performance.now();
     socket.write("b");
     socket.write("c");
-    await until("it is there", () => atServer === "abc");
+    await until("the server has received all the data", () => atServer === "abc");
     expect(performance.now() - startedMs).toBeGreaterThan(25);
   });
 

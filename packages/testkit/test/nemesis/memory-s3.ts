@@ -4,7 +4,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from "node:ht
 import type { AddressInfo } from "node:net";
 import { buffer } from "node:stream/consumers";
 
-/** One way to give wrong answers. */
+/** A kind of wrong answer that the store can be told to give. */
 export type Defect =
   | "serves an overwritten object"
   | "lists an overwritten object"

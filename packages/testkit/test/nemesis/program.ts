@@ -1,4 +1,4 @@
-/** `npm run nemesis` as a process. */
+/** Runs `npm run nemesis` as a process. */
 import { spawn, spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import type { NemesisReport } from "../../src/nemesis/report/report.js";

@@ -4,7 +4,7 @@ import { Progress } from "../../src/nemesis/progress.js";
 
 const never = () => new Promise<void>(() => undefined);
 
-/** A run that has waited 25 s for one thing and 5 s for another, and has finished waiting for a third. */
+/** Simulates a run with one wait of 25 s and one of 5 s in progress, and a third wait that has finished. */
 async function stuckRun() {
   const lines: string[] = [];
   const timers: (() => void)[] = [];
@@ -28,7 +28,7 @@ test("a long wait is reported while it lasts", async () => {
   expect(lines).toEqual(["waiting for 25 s until DataNode 3 is ready"]);
 });
 
-test("giving up ends a phase that hangs, and names the phase and its waits", async () => {
+test("giving up ends a hung phase, with an error that names the phase and its waits", async () => {
   const { progress, phase } = await stuckRun();
   progress.giveUp("time is up");
   await expect(phase).rejects.toThrow(

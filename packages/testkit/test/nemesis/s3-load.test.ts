@@ -24,13 +24,13 @@ async function load(defect: Defect | undefined, isEnough: (history: History, sam
   const target = { api: "s3", gateways: [await server.listen()], key, authority: undefined } as const;
   const task = { target, name: "s3", seed: 1, operationsPerSecond: 1_000, files, timeoutMs: 60_000 };
   const [api, history, samples] = [new S3Api(target, seededDraw(1)), new History(), new Samples()];
-  const tell = async (message: FromClient) => {
+  const send = async (message: FromClient) => {
     history.record(task.name, message);
     if (message.kind !== "ended") return;
     samples.add(message.sample);
     if (samples.all.length % 100 === 0 && (samples.all.length >= 5_000 || isEnough(history, samples))) running.stop();
   };
-  const running = new LoadClient({ task, api, clock: machineClock(), tell }).start();
+  const running = new LoadClient({ task, api, clock: machineClock(), send }).start();
   await running.ended;
   await api.close();
   return { history, samples };
@@ -60,7 +60,7 @@ test.each<[Defect, string]>([
   ["ignores deletes", "resurrected"],
   ["drops a completed upload", "not-linearizable"],
   ["refuses the repetition of a write that took effect", "not-linearizable"],
-])("a store that %s is reported: %s", async (defect, kind) => {
+])("a store that %s is reported as %s", async (defect, kind) => {
   // The linearizability check is slow to explain a violation, so use the simpler rules where they suffice.
   const isFound = ({ operations }: History) =>
     kind === "not-linearizable"

@@ -3,7 +3,7 @@ import { QuorumError } from "@quorumfs/core";
 import type { ClientTask, FromClient, ToClient } from "../load/messages.js";
 import type { Watchdog } from "./watchdog.js";
 
-/** A client in a process of its own. */
+/** A handle to a client process. */
 export interface ClientChild {
   readonly pid: number;
   readonly exited: Promise<void>;

@@ -21,10 +21,10 @@ process.on("SIGINT", () => undefined);
 
 async function run(task: ClientTask): Promise<void> {
   const api = await open(task);
-  const load = new LoadClient({ task, api, clock: machineClock(), tell }).start();
+  const load = new LoadClient({ task, api, clock: machineClock(), send }).start();
   stop = () => load.stop();
   await load.ended;
-  await tell({ kind: "stopped" });
+  await send({ kind: "stopped" });
   await api.close();
   process.exit(0);
 }
@@ -40,10 +40,10 @@ async function open({ target, seed }: ClientTask): Promise<FileApi> {
 }
 
 /** Resolves once the OS has the message, after which it is delivered even if this process is killed. */
-function tell(message: FromClient): Promise<void> {
+function send(message: FromClient): Promise<void> {
   return new Promise((resolve) => process.send?.(message, undefined, undefined, () => resolve()));
 }
 
 function fail({ message }: QuorumError): void {
-  void tell({ kind: "failed", message }).then(() => process.exit(1));
+  void send({ kind: "failed", message }).then(() => process.exit(1));
 }

@@ -38,13 +38,13 @@ export class ConnectingProcesses {
 
   /** @returns undefined if no candidate still has this connection */
   find(connection: Connection): Promise<number | undefined> {
-    if (this.#waiting.length === 0) setImmediate(() => this.#look());
+    if (this.#waiting.length === 0) setImmediate(() => this.#scan());
     return new Promise((resolve) => {
       this.#waiting.push({ ...connection, resolve });
     });
   }
 
-  #look(): void {
+  #scan(): void {
     const waiting = this.#waiting;
     this.#waiting = [];
     const inodes = socketInodes(this.#proc);
@@ -61,8 +61,8 @@ function hex(port: number): string {
 }
 
 /**
- * Keyed by the ports of both ends. Columns of net/tcp: number, local address, remote address, state, ..., inode
- * (tenth).
+ * The inodes of all TCP sockets, keyed by the ports of both ends. The columns of net/tcp are: number, local address,
+ * remote address, state, ..., inode (tenth).
  */
 function socketInodes(proc: string): ReadonlyMap<string, string> {
   const inodes = new Map<string, string>();

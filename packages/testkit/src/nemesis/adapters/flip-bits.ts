@@ -45,10 +45,10 @@ async function flip(path: string, dice: Dice): Promise<number> {
     if (size === 0) return 0;
     const file = await open(path, "r+");
     try {
-      const at = dice.whole(size);
+      const at = dice.below(size);
       const byte = Buffer.alloc(1);
       await file.read(byte, 0, 1, at);
-      byte.writeUInt8(byte.readUInt8(0) ^ (1 << dice.whole(8)));
+      byte.writeUInt8(byte.readUInt8(0) ^ (1 << dice.below(8)));
       await file.write(byte, 0, 1, at);
       return 1;
     } finally {

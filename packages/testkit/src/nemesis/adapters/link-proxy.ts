@@ -15,7 +15,7 @@ export interface LinkProxyOptions {
   readonly to: Party;
   readonly links: Links;
   /** Resolves with undefined if the connecting process has exited or is not part of the test. */
-  readonly whoConnects: (connection: Connection) => Promise<Party | undefined>;
+  readonly identifyPeer: (connection: Connection) => Promise<Party | undefined>;
 }
 
 /** Buffer limit per direction of a connection. Beyond it, the proxy stops reading and the sender sees backpressure. */
@@ -24,14 +24,14 @@ const heldBytesMax = 256 * 1024;
 export class LinkProxy {
   readonly #options: LinkProxyOptions;
   readonly #server: Server;
-  readonly #crossings = new Set<Crossing>();
+  readonly #connections = new Set<ProxiedConnection>();
   readonly #unwatch: () => void;
 
   private constructor(options: LinkProxyOptions, server: Server) {
     this.#options = options;
     this.#server = server;
     this.#unwatch = options.links.watch(() => {
-      for (const crossing of this.#crossings) crossing.onLinksChanged();
+      for (const proxied of this.#connections) proxied.onLinksChanged();
     });
   }
 
@@ -48,67 +48,67 @@ export class LinkProxy {
 
   async close(): Promise<void> {
     this.#unwatch();
-    for (const crossing of this.#crossings) crossing.end();
+    for (const proxied of this.#connections) proxied.end();
     await new Promise<void>((resolve) => this.#server.close(() => resolve()));
   }
 
-  #onConnection(near: Socket): void {
-    const { remotePort = 0, localPort = 0 } = near;
-    const { host, targetPort, to, links, whoConnects } = this.#options;
-    const crossing = new Crossing({
-      near,
-      far: connect({ host, port: targetPort, noDelay: true }),
-      identify: () => whoConnects({ remotePort, localPort }),
+  #onConnection(incoming: Socket): void {
+    const { remotePort = 0, localPort = 0 } = incoming;
+    const { host, targetPort, to, links, identifyPeer } = this.#options;
+    const proxied = new ProxiedConnection({
+      incoming,
+      upstream: connect({ host, port: targetPort, noDelay: true }),
+      identify: () => identifyPeer({ remotePort, localPort }),
       to,
       links,
-      onEnd: () => this.#crossings.delete(crossing),
+      onEnd: () => this.#connections.delete(proxied),
     });
-    this.#crossings.add(crossing);
-    crossing.onLinksChanged();
+    this.#connections.add(proxied);
+    proxied.onLinksChanged();
   }
 }
 
-interface CrossingOptions extends Pick<LinkProxyOptions, "to" | "links"> {
-  readonly near: Socket;
-  readonly far: Socket;
+interface ProxiedConnectionOptions extends Pick<LinkProxyOptions, "to" | "links"> {
+  readonly incoming: Socket;
+  readonly upstream: Socket;
   readonly identify: () => Promise<Party | undefined>;
   readonly onEnd: () => void;
 }
 
 /** One connection through a proxy. */
-class Crossing {
-  readonly #options: CrossingOptions;
-  readonly #there: OneWay;
-  readonly #back: OneWay;
+class ProxiedConnection {
+  readonly #options: ProxiedConnectionOptions;
+  readonly #toTarget: OneWay;
+  readonly #fromTarget: OneWay;
   #from: Party | undefined;
   #identifying: Promise<void> | undefined;
 
-  constructor(options: CrossingOptions) {
-    const { near, far } = options;
+  constructor(options: ProxiedConnectionOptions) {
+    const { incoming, upstream } = options;
     this.#options = options;
-    this.#there = new OneWay({ source: near, sink: far, state: () => this.#state("there") });
-    this.#back = new OneWay({ source: far, sink: near, state: () => this.#state("back") });
-    for (const socket of [near, far]) {
+    this.#toTarget = new OneWay({ source: incoming, sink: upstream, state: () => this.#state("to target") });
+    this.#fromTarget = new OneWay({ source: upstream, sink: incoming, state: () => this.#state("from target") });
+    for (const socket of [incoming, upstream]) {
       socket.on("error", () => undefined);
       socket.once("close", () => this.#onSocketClosed());
     }
-    near.resume();
+    incoming.resume();
   }
 
   onLinksChanged(): void {
     const { links, to } = this.#options;
     // Look the process up only if a fault needs it: a lookup blocks all proxies for tens of milliseconds.
     if (links.affects(to)) this.#identifying ??= this.#identify();
-    if (this.#state("there").passage === "broken" || this.#state("back").passage === "broken") this.end();
+    if (this.#state("to target").passage === "broken" || this.#state("from target").passage === "broken") this.end();
     else {
-      this.#there.pump();
-      this.#back.pump();
+      this.#toTarget.pump();
+      this.#fromTarget.pump();
     }
   }
 
   end(): void {
-    this.#options.near.destroy();
-    this.#options.far.destroy();
+    this.#options.incoming.destroy();
+    this.#options.upstream.destroy();
     this.#options.onEnd();
   }
 
@@ -118,21 +118,21 @@ class Crossing {
     else this.onLinksChanged();
   }
 
-  #state(direction: "there" | "back"): LinkState {
+  #state(direction: "to target" | "from target"): LinkState {
     const { links, to } = this.#options;
     const from = this.#from;
-    if (from !== undefined) return direction === "there" ? links.state(from, to) : links.state(to, from);
+    if (from !== undefined) return direction === "to target" ? links.state(from, to) : links.state(to, from);
     return { passage: links.affects(to) ? "held" : "open", delayMs: 0, bytesPerSecond: Infinity };
   }
 
   /** The close reaches the other side after the data in flight, and not at all while the link is held. */
   #onSocketClosed(): void {
-    if (this.#options.near.destroyed && this.#options.far.destroyed) this.end();
+    if (this.#options.incoming.destroyed && this.#options.upstream.destroyed) this.end();
   }
 }
 
 interface Held {
-  /** Undefined: the end of the connection. */
+  /** Undefined marks the end of the connection. */
   readonly bytes: Buffer | undefined;
   readonly dueMs: number;
 }

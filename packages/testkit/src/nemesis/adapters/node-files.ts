@@ -17,7 +17,7 @@ export async function writeEncryptionKey(path: string): Promise<void> {
   await writeFile(path, randomBytes(32).toString("hex"), { mode: 0o600 });
 }
 
-/** Keeps the directory itself, which may be a mount point. */
+/** Deletes a directory's contents. Keeps the directory itself, which may be a mount point. */
 export async function emptyDirectory(directory: string): Promise<void> {
   for (const name of await readdir(directory)) await removeDirectory(join(directory, name));
 }

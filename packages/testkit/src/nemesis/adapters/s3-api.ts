@@ -32,7 +32,7 @@ import {
 } from "../load/file-api.js";
 import type { S3Target } from "../load/messages.js";
 
-/** The minimum that S3 allows. */
+/** The smallest part that S3 allows. */
 const partBytes = 5 * 2 ** 20;
 const abortTimeoutMs = 2_000;
 
@@ -174,7 +174,8 @@ export class S3Api implements FileApi {
   }
 
   /**
-   * Sends each attempt of a command to the next gateway. That happens after signing and leaves the Host header as it is.
+   * Sends each attempt of a command to the next gateway. The address is changed after signing, and the Host header
+   * stays the same.
    *
    * @param onAttempt is called again only after an attempt that may have reached a gateway
    */
@@ -204,7 +205,7 @@ export class S3Api implements FileApi {
   }
 }
 
-/** The part that all commands share, whatever their input and output. */
+/** The structure that all SDK commands share, whatever their input and output. */
 interface Sendable {
   readonly middlewareStack: {
     add(

@@ -60,10 +60,10 @@ export async function freeVolume(path: string): Promise<void> {
 function run(command: string, args: readonly string[]): Promise<void> {
   return new Promise((resolve, reject) => {
     const child = spawn(command, args, { stdio: ["ignore", "ignore", "pipe"] });
-    let said = "";
-    child.stderr.setEncoding("utf8").on("data", (text: string) => (said += text));
+    let stderr = "";
+    child.stderr.setEncoding("utf8").on("data", (text: string) => (stderr += text));
     child.once("error", (cause) => reject(failure(command, cause.message)));
-    child.once("close", (code) => (code === 0 ? resolve() : reject(failure(command, said.trim()))));
+    child.once("close", (code) => (code === 0 ? resolve() : reject(failure(command, stderr.trim()))));
   });
 }
 

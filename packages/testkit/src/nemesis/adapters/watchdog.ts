@@ -37,19 +37,19 @@ export function startWatchdog(): Watchdog {
 }
 
 async function watch(): Promise<void> {
-  // Ctrl-C reaches the whole terminal; the parent decides when we stop.
+  // Ctrl-C reaches every process on the terminal. The watchdog ignores it, and stops when its stdin closes.
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => undefined);
-  const there = new Map(kinds.map((kind) => [kind, new Set<string>()]));
+  const registered = new Map(kinds.map((kind) => [kind, new Set<string>()]));
   for await (const line of createInterface({ input: process.stdin })) {
     const [, sign, kind, what] = /^([+-]) (\w+) (.*)$/.exec(line) ?? [];
-    const set = [...there].find(([name]) => name === kind)?.[1];
+    const set = [...registered].find(([name]) => name === kind)?.[1];
     if (what === undefined) continue;
     if (sign === "+") set?.add(what);
     else set?.delete(what);
   }
-  for (const pid of there.get("process") ?? []) end(Number(pid));
-  for (const path of there.get("mount") ?? []) spawnSync("umount", ["-l", path], { stdio: "ignore" });
-  for (const path of there.get("directory") ?? []) rmSync(path, { recursive: true, force: true, maxRetries: 5 });
+  for (const pid of registered.get("process") ?? []) end(Number(pid));
+  for (const path of registered.get("mount") ?? []) spawnSync("umount", ["-l", path], { stdio: "ignore" });
+  for (const path of registered.get("directory") ?? []) rmSync(path, { recursive: true, force: true, maxRetries: 5 });
 }
 
 function end(pid: number): void {

@@ -1,4 +1,4 @@
-/** Checks on the healed cluster after the load has stopped. */
+/** Audits the healed cluster after the load has stopped. */
 import type { QuorumFs } from "@quorumfs/client";
 import { type Clock, inlineBytesMax, QuorumError } from "@quorumfs/core";
 import type { Operation } from "@quorumfs/workload-generator";
@@ -32,9 +32,9 @@ export async function readAll(options: {
   return { reads, unreadable };
 }
 
-/** What was compared at the end of a run. */
+/** The totals of the final comparison of all replicas. */
 export interface Copies {
-  /** Files, and their records on all replicas. */
+  /** The number of files, and of their records on all replicas. */
   readonly files: number;
   readonly records: number;
   /** The number of chunk copies and shards, and how many of those are shards. */
@@ -80,27 +80,27 @@ async function countCopies(client: QuorumFs): Promise<Copies> {
 }
 
 /** Resolves when the DataNodes hold only the chunks of existing files and versions. */
-export async function noChunksLeft(options: {
+export async function untilNoOrphanedChunks(options: {
   client: QuorumFs;
   health: ClusterHealth;
-  /** The copies of the chunks in the versioned bucket. */
+  /** The number of chunk copies in the versioned bucket. */
   versionChunks: number;
   timeoutMs: number;
 }): Promise<void> {
   const { client, health, versionChunks, timeoutMs } = options;
-  let said = "";
+  let summary = "";
   const settled = async (): Promise<boolean> => {
     const needed = (await countCopies(client)).chunks + versionChunks;
     const loads = (await health.nodes()).map(({ load }) => load);
     const sum = (of: "chunks" | "uploadingBytes" | "reclaimableBytes") =>
       loads.reduce((total, load) => total + (load?.[of] ?? 0), 0);
-    said = `${sum("chunks")} chunks for ${needed}, ${sum("uploadingBytes")} bytes of uploads, ${sum("reclaimableBytes")} to go`;
+    summary = `${sum("chunks")} chunks for ${needed}, ${sum("uploadingBytes")} bytes of uploads, ${sum("reclaimableBytes")} to go`;
     return sum("chunks") === needed && sum("uploadingBytes") === 0 && sum("reclaimableBytes") === 0;
   };
   try {
-    await health.until("only the chunks of present files are held, and all of them", settled, timeoutMs);
+    await health.until("the nodes hold exactly the chunks of existing files", settled, timeoutMs);
   } catch (thrown) {
     const { code, message } = QuorumError.from(thrown);
-    throw new QuorumError({ code, message: `${message}: ${said}`, cause: thrown });
+    throw new QuorumError({ code, message: `${message}: ${summary}`, cause: thrown });
   }
 }

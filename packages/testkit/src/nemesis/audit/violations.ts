@@ -36,7 +36,7 @@ interface Known {
   readonly fromMs: number;
   /** When the response that revealed this state arrived. */
   readonly atMs: number;
-  /** Undefined: it was seen through S3. */
+  /** Undefined if the state was seen through S3, which shows no versions. */
   readonly version: number | undefined;
   readonly isDelete: boolean;
 }
@@ -113,7 +113,10 @@ function knownFrom({ kind, outcome, startedAt, endedAt }: Operation): readonly K
   return [{ fromMs: startedAt, atMs: endedAt, version: outcome.version, isDelete: kind === "delete" }];
 }
 
-/** Indexes by value the writes whose value is unique. Once overwritten, such a value must never reappear. */
+/**
+ * Maps each written value to its write, or to undefined if several writes share it. Once overwritten, a unique value
+ * must never reappear.
+ */
 function soleWrites(operations: readonly Operation[]): ReadonlyMap<string, Operation | undefined> {
   const writes = new Map<string, Operation | undefined>();
   for (const operation of operations) {

@@ -5,7 +5,7 @@ import type { KeyPair } from "@quorumfs/core";
 export interface Access {
   /** The access key for the load, through the SDK and S3. It can use only the buckets of the run. */
   readonly loadKey: KeyPair;
-  /** Undefined: the cluster has no TLS. */
+  /** Undefined if the cluster has no TLS. */
   readonly tls: TlsAccess | undefined;
 }
 
@@ -20,7 +20,10 @@ interface TlsAccess {
 const tokenValidMs = 48 * 3_600_000;
 const timeoutMs = 20_000;
 
-/** Asks the first SuperNode for keys and tokens, as an operator would. @param options.admin undefined: no TLS */
+/**
+ * Asks the first SuperNode for keys and tokens, as an operator would.
+ * @param options.admin undefined without TLS
+ */
 export async function grantAccess(options: {
   readonly endpoint: string;
   readonly admin: Login | undefined;

@@ -3,30 +3,27 @@ import type { DamageInfo, NodeChange, NodeInfo, QuorumFs } from "@quorumfs/clien
 import { type Clock, QuorumError } from "@quorumfs/core";
 import type { Progress } from "../progress.js";
 
-const lookEveryMs = 250;
+const pollIntervalMs = 250;
 const callTimeoutMs = 5_000;
 /** A cluster that has not healed after this time counts as not recovered. */
-const patienceMs = 120_000;
-/**
- * Longer, because a layout change takes several steps, and each competes with clients for files that they write
- * constantly.
- */
-const layoutPatienceMs = 300_000;
+const healTimeoutMs = 120_000;
+/** Layout changes get longer, because they take several steps, and each competes with clients that write constantly. */
+const layoutTimeoutMs = 300_000;
 /** Well below what a test machine's disk can deliver. */
 const scrubBytesPerSecond = 256 * 2 ** 20;
 /**
- * Damage still unrepaired after this long is in obsolete chunks and records, which are dropped without counting as
- * repaired.
+ * If the scrub's counts do not change for this long, the remaining damage is in obsolete chunks and records. Those are
+ * dropped without counting as repaired.
  */
-const restMs = 6_000;
+const scrubSettleMs = 6_000;
 /**
  * The SuperNode automatically replaces a node whose disk has changed. If a bucket has R = 1, that node may hold the
  * only vote, so an operator must confirm that the old disk is gone for good. We confirm after this delay.
  */
 const replaceAfterMs = 5_000;
-/** Enough files to have some on every DataNode. */
+/** Enough probe files that every DataNode holds some. */
 const probes = 12;
-/** Doubles with each attempt, so that a slow machine also succeeds. */
+/** The timeout doubles with each attempt, so that probes also succeed on a slow machine. */
 const probeTimeoutMs = { first: 1_000, most: 8_000 } as const;
 
 export class ClusterHealth {
@@ -47,8 +44,11 @@ export class ClusterHealth {
     this.#progress = progress;
   }
 
-  /** @throws QuorumError `unavailable` if the condition does not hold in time; `cancelled` */
-  until(what: string, condition: () => Promise<boolean>, timeoutMs = patienceMs): Promise<void> {
+  /**
+   * Polls a condition until it holds.
+   * @throws QuorumError `unavailable` on timeout, or `cancelled` if the run is stopped
+   */
+  until(what: string, condition: () => Promise<boolean>, timeoutMs = healTimeoutMs): Promise<void> {
     const startedMs = this.#clock.nowMs();
     let cause: unknown;
     const describe = () => (cause === undefined ? what : `${what} (${QuorumError.from(cause).message})`);
@@ -61,7 +61,7 @@ export class ClusterHealth {
         } catch (thrown) {
           cause = thrown;
         }
-        await this.pause(lookEveryMs);
+        await this.pause(pollIntervalMs);
       } while (this.#clock.nowMs() - startedMs < timeoutMs);
       const message = `waited ${timeoutMs / 1000} s in vain until ${describe()}`;
       throw new QuorumError({ code: "unavailable", message, cause });
@@ -87,7 +87,7 @@ export class ClusterHealth {
 
   #probe(path: string): Promise<void> {
     let attempts = 0;
-    return this.until("clients are served everywhere", async () => {
+    return this.until("all probe writes succeed", async () => {
       const timeoutMs = Math.min(probeTimeoutMs.first * 2 ** attempts++, probeTimeoutMs.most);
       await this.#client.put(`${this.#bucket}/${path}`, `${this.#clock.nowMs()}`, { timeoutMs });
       return true;
@@ -98,10 +98,10 @@ export class ClusterHealth {
     return this.#client.nodes({ timeoutMs: callTimeoutMs });
   }
 
-  /** Ids of the members at an address: the current one, and earlier ones with other disks. */
+  /** The ids of the members at an address: the current one, and earlier ones that had other disks. */
   async idsAt(address: string): Promise<readonly number[]> {
     let ids: readonly number[] = [];
-    await this.until("the SuperNode tells who is a member", async () => {
+    await this.until("the SuperNode lists its members", async () => {
       ids = (await this.nodes()).filter((node) => node.address === address).map(({ id }) => id);
       return true;
     });
@@ -109,7 +109,7 @@ export class ClusterHealth {
   }
 
   /** Resolves with the id of the DataNode at an address when it is up. */
-  async known(address: string): Promise<number> {
+  async idWhenUp(address: string): Promise<number> {
     let id = 0;
     await this.until(`the DataNode at ${address} is up`, async () => {
       const node = (await this.nodes()).find((other) => other.address === address && other.state === "up");
@@ -129,15 +129,18 @@ export class ClusterHealth {
     });
     const gone = async () => !(await this.nodes()).some(({ id }) => before.includes(id));
     try {
-      await this.until(`node ${fresh} has taken the place of ${before.join(", ")}`, gone, replaceAfterMs);
+      await this.until(`node ${fresh} has replaced ${before.join(", ")}`, gone, replaceAfterMs);
     } catch {
       const left = (await this.nodes()).filter(({ id }) => before.includes(id));
       await this.apply(left.map(({ id }) => ({ node: id, role: "lost" })));
-      await this.until(`node ${fresh} has taken the place of ${before.join(", ")}`, gone, layoutPatienceMs);
+      await this.until(`node ${fresh} has replaced ${before.join(", ")}`, gone, layoutTimeoutMs);
     }
   }
 
-  /** Applies a change of the layout, and resolves when it is done. @param replicas the new N */
+  /**
+   * Applies a layout change, and resolves when it has finished.
+   * @param replicas the new N
+   */
   async apply(changes: readonly NodeChange[], replicas?: number): Promise<void> {
     let begun = false;
     const isDone = async (): Promise<boolean> => {
@@ -148,7 +151,7 @@ export class ClusterHealth {
       const { change } = await this.#client.layout.show({ timeoutMs: callTimeoutMs });
       return change === undefined || change.endedAt !== undefined;
     };
-    await this.until("the change of the layout is done", isDone, layoutPatienceMs);
+    await this.until("the layout change has finished", isDone, layoutTimeoutMs);
   }
 
   /** @throws QuorumError `unavailable`, naming the nodes that are not up */
@@ -182,7 +185,7 @@ export class ClusterHealth {
     }
     const first = await this.#behind();
     if (first.size === 0) return true;
-    await this.pause(lookEveryMs);
+    await this.pause(pollIntervalMs);
     const second = [...(await this.#behind())].filter((entry) => first.has(entry));
     if (second.length > 0) throw notYet(`${second.length} files are, such as ${second.slice(0, 3).join("; ")}`);
     return true;
@@ -206,7 +209,7 @@ export class ClusterHealth {
 
   /** Scrubs one DataNode, or all of them, and resolves once the damage found is repaired. */
   async scrubbed(address?: string): Promise<void> {
-    const ids = address === undefined ? undefined : [await this.known(address)];
+    const ids = address === undefined ? undefined : [await this.idWhenUp(address)];
     const nodes = ids === undefined ? {} : { nodes: ids };
     const call = { ...nodes, timeoutMs: callTimeoutMs };
     await this.until("a scrub has begun", async () => {
@@ -217,14 +220,14 @@ export class ClusterHealth {
     });
     let last = "";
     let sinceMs = this.#clock.nowMs();
-    await this.until("what a scrub found is repaired", async () => {
+    await this.until("the damage that the scrub found is repaired", async () => {
       const all = await this.#client.scrub.status(call);
       if (all.some(({ scrub }) => !scrub || scrub.state === "running")) return false;
       const left = all.filter(({ scrub }) => scrub && hasUnrepaired(scrub.damage));
       if (left.length === 0) return true;
       const now = left.map(({ node, scrub }) => `node ${node}: ${JSON.stringify(scrub?.damage)}`).join("; ");
       if (now !== last) [last, sinceMs] = [now, this.#clock.nowMs()];
-      if (this.#clock.nowMs() - sinceMs > restMs) return true;
+      if (this.#clock.nowMs() - sinceMs > scrubSettleMs) return true;
       throw notYet(now);
     });
   }

@@ -1,7 +1,7 @@
-/** The network faults between the cluster's processes, per direction. All proxies consult this one place. */
+/** The table of network faults between the cluster's processes, per direction. All proxies consult it. */
 import type { Party } from "@quorumfs/local-cluster";
 
-/** What happens to bytes that go one way between two parties. */
+/** The state of one direction of a link between two parties. */
 export interface LinkState {
   /**
    * `held`: bytes are buffered, as if a cable were unplugged, and flow again afterwards.

@@ -36,7 +36,7 @@ import { Links } from "./links.js";
 
 const host = "127.0.0.1";
 
-/** Several times what a run writes, but small enough to fill quickly. */
+/** The size of a DataNode's volume: several times what a run writes, but small enough to fill quickly. */
 const volumeBytes = 512 * 2 ** 20;
 
 /** A process that exits unexpectedly is restarted after this delay, as a service manager would do. */
@@ -51,7 +51,7 @@ const failedStartsMax = 20;
 interface BedNode {
   readonly member: ProcessMember;
   readonly proxy: LinkProxy;
-  /** `host:port` under which all others reach it. */
+  /** The `host:port` of the proxy, which all other processes connect to. */
   readonly address: string;
   /** Whether its data is on a small volume of its own. */
   readonly hasVolume: boolean;
@@ -79,7 +79,7 @@ export interface TestBedOptions {
   readonly encrypt: boolean;
   /** The buckets that the load may use. */
   readonly buckets: readonly string[];
-  /** N. */
+  /** The replication factor N. */
   readonly replicas: number;
   readonly zones: readonly string[];
   readonly dataDir: string;
@@ -215,7 +215,7 @@ export class TestBed {
   async #dataNodeArgs(id: number): Promise<readonly string[]> {
     const { dataDir, zones, encrypt, uploadLease } = this.#options;
     const zone = zones[(id - 1) % zones.length];
-    // Not in the data directory: the key outlives the disk that it protects.
+    // The key file is outside the data directory, so that it survives the loss of the disk.
     const keyFile = join(dataDir, "keys", `datanode-${id}.key`);
     if (encrypt) await writeEncryptionKey(keyFile);
     return [
@@ -224,9 +224,9 @@ export class TestBed {
       // Each DataNode stands for a machine that fails independently, although they share a host.
       ...["--machine", `machine-${id}`],
       ...(encrypt ? ["--encrypt-with", keyFile] : []),
-      // Short, so that unused chunks are deleted before the end of the run.
+      // Short leases, so that unused chunks are deleted before the end of the run.
       ...["--upload-lease", uploadLease, "--retire-after", "3s", "--scrub-period", "0"],
-      // The neighbouring port may belong to another member that is currently down.
+      // No metrics, because their default port may belong to another member that is currently down.
       ...["--metrics-port", "off"],
     ];
   }
@@ -334,7 +334,7 @@ export class TestBed {
     return grantAccess({ endpoint: address, admin: tls ? await readAdminLogin(member.directory) : undefined, buckets });
   }
 
-  /** For DataNodes and gateways. */
+  /** The `--join` arguments of DataNodes and gateways. */
   get #joinArgs(): readonly string[] {
     const { tls } = this.access;
     return tls ? ["--join", tls.nodeJoin] : [];
@@ -374,7 +374,7 @@ export class TestBed {
       targetPort: port,
       to: party,
       links: this.links,
-      whoConnects: (connection) => this.#whoConnects(connection),
+      identifyPeer: (connection) => this.#identifyPeer(connection),
     });
     this.#nodes.set(party, { member, proxy, address, hasVolume });
   }
@@ -413,12 +413,12 @@ export class TestBed {
     });
   }
 
-  async #whoConnects(connection: Connection): Promise<Party | undefined> {
+  async #identifyPeer(connection: Connection): Promise<Party | undefined> {
     const pid = await this.#processes.find(connection);
     return pid === undefined ? undefined : this.#parties.get(pid);
   }
 
-  /** Keyed by process id. */
+  /** The party of each running process, keyed by process id. */
   get #parties(): ReadonlyMap<number, Party> {
     const parties = new Map<number, Party>([[process.pid, "client"]]);
     for (const pid of this.#options.clientPids()) parties.set(pid, "client");

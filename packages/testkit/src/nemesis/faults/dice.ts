@@ -17,18 +17,18 @@ export class Dice {
   }
 
   /** An integer in [0, bound). */
-  whole(bound: number): number {
+  below(bound: number): number {
     return Math.floor(this.#random.fraction() * bound);
   }
 
   pick<T>(among: readonly T[]): T | undefined {
-    return among[this.whole(among.length)];
+    return among[this.below(among.length)];
   }
 
   shuffled<T>(all: readonly T[]): T[] {
     const left = [...all];
     const result: T[] = [];
-    while (left.length > 0) result.push(...left.splice(this.whole(left.length), 1));
+    while (left.length > 0) result.push(...left.splice(this.below(left.length), 1));
     return result;
   }
 }

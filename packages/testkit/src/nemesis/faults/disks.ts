@@ -3,7 +3,7 @@ import { insertDisk, pullDisk } from "../adapters/node-files.js";
 import { fillVolume, freeVolume } from "../adapters/volumes.js";
 import type { DisksMachine } from "../bed/test-bed.js";
 import type { FaultKind } from "./fault.js";
-import { pickSound } from "./processes.js";
+import { pickHealthy } from "./processes.js";
 
 /**
  * A node notices a failed background write at its next commit, and then exits. That may be after the disk was freed.
@@ -12,11 +12,11 @@ const lateExitMs = 3000;
 
 export const diskFull: FaultKind = {
   name: "disk-full",
-  lane: "passing",
+  lane: "transient",
   weight: 3,
   plan: (tools, targets) => {
     const { dice, bed, pace } = tools;
-    const node = pickSound(tools, targets);
+    const node = pickHealthy(tools, targets);
     if (node === undefined || !bed.node(node).hasVolume) return undefined;
     const { directory } = bed.node(node).member;
     // A nearly full node rejects new content. A completely full one rejects every write and may exit.
@@ -38,7 +38,7 @@ export const diskFull: FaultKind = {
 };
 
 /** Limit per fault. The damage on one node is repaired before another node is hit. */
-const bitsMost = 120;
+const bitsMax = 120;
 
 export const bitFlip: FaultKind = {
   name: "bit-flip",
@@ -46,7 +46,7 @@ export const bitFlip: FaultKind = {
   weight: 4,
   plan: (tools, targets) => {
     const { dice, bed, disks, health, pace } = tools;
-    const node = pickSound(tools, targets);
+    const node = pickHealthy(tools, targets);
     if (node === undefined) return undefined;
     const { directory } = bed.node(node).member;
     const stopped = dice.chance(0.6);
@@ -60,7 +60,7 @@ export const bitFlip: FaultKind = {
       holdMs: pace * dice.between(100, 1_000),
       count: () => flipped,
       inject: async () => {
-        const bits = 1 + dice.whole(bitsMost);
+        const bits = 1 + dice.below(bitsMax);
         if (!stopped) {
           flipped += await disks.flipInChunks(directory, bits, dice);
           return;
@@ -82,7 +82,7 @@ export const loseDisk: FaultKind = {
   weight: 2,
   plan: (tools, targets) => {
     const { dice, bed, clock, health, pace } = tools;
-    const node = pickSound(tools, targets);
+    const node = pickHealthy(tools, targets);
     if (node === undefined) return undefined;
     const { address } = bed.node(node);
     const rolledBack = dice.chance(0.5);
@@ -115,7 +115,7 @@ export const loseDisk: FaultKind = {
   },
 };
 
-/** A machine with `--disks` joins, loses one disk while it runs, gets a new one by the manual's command, and leaves. */
+/** A machine with `--disks` joins, loses one disk while running, gets a new one as the manual describes, and leaves. */
 export const swapDisk: FaultKind = {
   name: "swap-disk",
   lane: "lasting",
@@ -123,7 +123,7 @@ export const swapDisk: FaultKind = {
   plan: (tools, targets) => {
     const { dice, bed, admin, health, pace } = tools;
     // The disk counts toward the limit on impaired nodes, so reserve a healthy node and keep other faults away from it.
-    const reserved = pickSound(tools, targets);
+    const reserved = pickHealthy(tools, targets);
     if (reserved === undefined) return undefined;
     let machine: DisksMachine | undefined;
     return {
@@ -135,7 +135,7 @@ export const swapDisk: FaultKind = {
       inject: async () => {
         machine = await bed.addDisksMachine();
         await bed.startMember(machine.member);
-        for (const { address } of machine.disks) await health.known(address);
+        for (const { address } of machine.disks) await health.idWhenUp(address);
         await health.apply([]);
         await pullDisk(machine.disks[0].path);
       },
@@ -143,12 +143,12 @@ export const swapDisk: FaultKind = {
         if (!machine) return;
         const [{ path, address }] = machine.disks;
         const before = await health.idsAt(address);
-        await health.until("the DataNode of the dead disk is down", async () =>
+        await health.until("the DataNode on the pulled disk is down", async () =>
           (await health.nodes()).every(({ id, state }) => !before.includes(id) || state === "down"),
         );
         await insertDisk(path, bed.access.tls && (await admin.security.createJoinToken()).token);
         await health.replaced(address, before);
-        const ids = await Promise.all(machine.disks.map((disk) => health.known(disk.address)));
+        const ids = await Promise.all(machine.disks.map((disk) => health.idWhenUp(disk.address)));
         await health.apply(ids.map((node) => ({ node, role: "leaving" })));
         await bed.dropDisksMachine(machine);
       },

@@ -5,35 +5,35 @@ import type { Disks } from "../adapters/flip-bits.js";
 import type { ClusterHealth } from "../bed/health.js";
 import type { TestBed } from "../bed/test-bed.js";
 import type { ControlLoad } from "../load/control-load.js";
-import type { Crew } from "../load/crew.js";
+import type { ClientPool } from "../load/client-pool.js";
 import type { FaultName } from "../options.js";
 import type { Dice } from "./dice.js";
 
-/** One fault that is about to happen. */
+/** A planned fault, which can be injected and healed. */
 export interface Fault {
   readonly name: FaultName;
   /** A description, such as `kill -9 of DataNode 3`. */
   readonly what: string;
-  /** DataNodes that cannot be counted on while it lasts. */
+  /** The DataNodes that may be unavailable while the fault lasts. */
   readonly impairs: readonly number[];
   /** Processes that are allowed to exit because of this fault. */
   readonly mayEnd: readonly Party[];
-  /** How long after the fault they may still exit because of it. Default 0. */
+  /** How long after the fault those processes may still exit because of it. Default 0. */
   readonly mayEndLateMs?: number;
   readonly holdMs: number;
   /** The number of individual faults, such as flipped bits. Default 1. */
   readonly count?: () => number;
   /** Resolves when the fault is in effect. */
   inject(): Promise<void>;
-  /** Removes the cause; the cluster must repair the effects itself. Resolves when nothing prevents that any more. */
+  /** Removes the fault's cause. The cluster must repair the effects itself. Resolves when it is free to do so. */
   heal(): Promise<void>;
 }
 
 /** What faults need in order to act on the cluster. */
 export interface FaultTools {
   readonly bed: TestBed;
-  readonly crew: Crew;
-  /** Undefined: there is only one SuperNode. */
+  readonly clientPool: ClientPool;
+  /** Undefined if there is only one SuperNode. */
   readonly control: ControlLoad | undefined;
   /** The run continues until this many leaders have been killed. */
   readonly leaderKills: number;
@@ -48,26 +48,26 @@ export interface FaultTools {
   readonly clock: Clock;
   /** Scales durations: below 1 in short runs, otherwise 1. */
   readonly pace: number;
-  readonly nodesAtFirst: number;
+  readonly initialNodes: number;
   readonly replicas: number;
 }
 
 /** Which nodes a new fault may hit right now. */
 export interface FaultTargets {
   /** The DataNodes that no fault currently impairs. */
-  readonly sound: readonly number[];
-  /** How many more of them may be impaired. */
-  readonly most: number;
+  readonly healthy: readonly number[];
+  /** How many more DataNodes may be impaired. */
+  readonly impairedMax: number;
 }
 
 export interface FaultKind {
   readonly name: FaultName;
   /**
-   * `passing`: touches no durable data.
-   * `lasting`: changes data or membership, so these run one at a time, each repaired before the next.
+   * A `transient` fault touches no durable data. `lasting` faults change data or membership, so they run one at a time,
+   * and each is repaired before the next.
    */
-  readonly lane: "passing" | "lasting";
-  /** How often it is picked, relative to the other kinds in its lane. */
+  readonly lane: "transient" | "lasting";
+  /** How often this kind is picked, relative to the others in its lane. */
   readonly weight: number;
   /** Returns undefined if the fault is not possible right now. */
   plan(tools: FaultTools, targets: FaultTargets): Fault | undefined;

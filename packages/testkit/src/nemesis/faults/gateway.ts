@@ -7,13 +7,13 @@ const faulty = new WeakSet<ProcessMember>();
 /** Kills or pauses an S3 gateway while it serves requests. */
 export const gateway: FaultKind = {
   name: "gateway",
-  lane: "passing",
+  lane: "transient",
   weight: 4,
   plan: ({ bed, dice, pace }) => {
-    const sound = bed.gateways.filter((one) => one.running && !faulty.has(one));
-    const member = dice.pick(sound);
+    const healthy = bed.gateways.filter((one) => one.running && !faulty.has(one));
+    const member = dice.pick(healthy);
     // With several gateways, keep one up: clients that cannot connect at all test nothing.
-    if (!member || (sound.length === 1 && bed.gateways.length > 1)) return undefined;
+    if (!member || (healthy.length === 1 && bed.gateways.length > 1)) return undefined;
     const kills = dice.chance(0.75);
     return {
       name: "gateway",

@@ -4,38 +4,38 @@ import type { TestBed } from "../bed/test-bed.js";
 import type { ControlLoad } from "../load/control-load.js";
 import type { Fault, FaultTools } from "./fault.js";
 
-interface Harm {
+interface LeaderFault {
   readonly what: string;
   /** @returns a function that undoes the fault */
-  inflict(bed: TestBed, leader: Party): Promise<() => unknown>;
+  inject(bed: TestBed, leader: Party): Promise<() => unknown>;
 }
 
-const kill: Harm = {
+const kill: LeaderFault = {
   what: "kill -9 of the leader",
-  inflict: async (bed, leader) => {
+  inject: async (bed, leader) => {
     await bed.kill(leader);
     return () => bed.start(leader);
   },
 };
 
-const pause: Harm = {
+const pause: LeaderFault = {
   what: "SIGSTOP of the leader",
-  inflict: async (bed, leader) => {
+  inject: async (bed, leader) => {
     const { member } = bed.node(leader);
     member.pause();
     return () => member.resume();
   },
 };
 
-const cutOff = (whom: string, partiesOf: (bed: TestBed) => readonly Party[]): Harm => ({
-  what: `the leader cut off from ${whom}`,
-  inflict: async (bed, leader) => {
+const cutOff = (description: string, partiesOf: (bed: TestBed) => readonly Party[]): LeaderFault => ({
+  what: `the leader cut off from ${description}`,
+  inject: async (bed, leader) => {
     const [from, to] = [[leader], partiesOf(bed)];
     return bed.links.apply({ from, to, passage: "held" }, { from: to, to: from, passage: "held" });
   },
 });
 
-const harms = [
+const leaderFaults = [
   kill,
   pause,
   cutOff("everybody", (bed) => [...bed.superNodes, ...bed.dataNodes, "client"]),
@@ -46,14 +46,15 @@ const harms = [
 export function leaderFault(tools: FaultTools, control: ControlLoad): Fault | undefined {
   const { bed, admin, health, dice, pace, leaderKills } = tools;
   if (control.isLeaderFaulty) return undefined;
-  const harm = leaderKills > 0 ? kill : (harms[control.report.takeoversMs.length % harms.length] ?? kill);
+  const chosen =
+    leaderKills > 0 ? kill : (leaderFaults[control.report.takeoversMs.length % leaderFaults.length] ?? kill);
   let undo: (() => unknown) | undefined;
   return {
     name: "supernode",
-    what: harm.what,
+    what: chosen.what,
     impairs: [],
     mayEnd: [],
-    holdMs: harm === kill ? 0 : pace * dice.between(0, 3_000),
+    holdMs: chosen === kill ? 0 : pace * dice.between(0, 3_000),
     inject: async () => {
       control.isLeaderFaulty = true;
       let leader: Party = "supernode";
@@ -63,7 +64,7 @@ export function leaderFault(tools: FaultTools, control: ControlLoad): Fault | un
         leader = bed.superNodes.find((party) => bed.node(party).address === address) ?? leader;
         return all.every(({ state }) => state === "up");
       });
-      await control.timeTakeover(async () => (undo = await harm.inflict(bed, leader)));
+      await control.timeTakeover(async () => (undo = await chosen.inject(bed, leader)));
     },
     heal: async () => {
       try {

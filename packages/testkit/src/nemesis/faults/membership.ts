@@ -1,20 +1,20 @@
-/** DataNodes that come and go, and changes of N, while clients work. */
+/** Membership faults: DataNodes join and leave, and N changes, while clients work. */
 import type { FaultKind, FaultTools } from "./fault.js";
 
 /** How far the number of DataNodes may deviate from the initial one. */
 const drift = 2;
 
 /** Drains leave at least N + 1 DataNodes, so that one may fail meanwhile. */
-export function fewestNodes({ nodesAtFirst, replicas }: FaultTools): number {
-  return Math.max(nodesAtFirst - drift, replicas + 1);
+export function fewestNodes({ initialNodes, replicas }: FaultTools): number {
+  return Math.max(initialNodes - drift, replicas + 1);
 }
 
 export const join: FaultKind = {
   name: "join",
   lane: "lasting",
   weight: 4,
-  plan: ({ bed, health, nodesAtFirst }) => {
-    if (bed.dataNodes.length >= nodesAtFirst + drift) return undefined;
+  plan: ({ bed, health, initialNodes }) => {
+    if (bed.dataNodes.length >= initialNodes + drift) return undefined;
     let joined: number | undefined;
     return {
       name: "join",
@@ -28,7 +28,7 @@ export const join: FaultKind = {
       },
       heal: async () => {
         if (joined === undefined) return;
-        await health.known(bed.node(joined).address);
+        await health.idWhenUp(bed.node(joined).address);
         await health.apply([]);
       },
     };
@@ -41,7 +41,7 @@ export const drain: FaultKind = {
   weight: 4,
   plan: (tools, targets) => {
     const { bed, dice, health } = tools;
-    const node = dice.pick(targets.sound);
+    const node = dice.pick(targets.healthy);
     if (bed.dataNodes.length <= fewestNodes(tools) || node === undefined) return undefined;
     return {
       name: "drain",
@@ -50,7 +50,7 @@ export const drain: FaultKind = {
       mayEnd: [node],
       holdMs: 0,
       inject: async () => {
-        const id = await health.known(bed.node(node).address);
+        const id = await health.idWhenUp(bed.node(node).address);
         await health.apply([{ node: id, role: "leaving" }]);
       },
       heal: () => bed.dropNode(node),

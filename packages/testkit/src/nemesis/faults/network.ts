@@ -2,17 +2,17 @@
 import type { Party } from "@quorumfs/local-cluster";
 import type { LinkRule } from "../bed/links.js";
 import type { Fault, FaultKind, FaultTools, FaultTargets } from "./fault.js";
-import { namesOf, pickSound } from "./processes.js";
+import { namesOf, pickHealthy } from "./processes.js";
 
 export const partition: FaultKind = {
   name: "partition",
-  lane: "passing",
+  lane: "transient",
   weight: 4,
   plan: (tools, targets) => {
     const { dice, bed } = tools;
-    const few = dice.shuffled(targets.sound).slice(0, targets.most);
-    if (few.length === 0) return undefined;
-    const others = bed.dataNodes.filter((party) => !few.includes(party));
+    const isolated = dice.shuffled(targets.healthy).slice(0, targets.impairedMax);
+    if (isolated.length === 0) return undefined;
+    const others = bed.dataNodes.filter((party) => !isolated.includes(party));
     // Cut off from the other DataNodes, from everything, from the SuperNodes or from the clients.
     const from = dice.pick<readonly Party[]>([
       others,
@@ -25,12 +25,12 @@ export const partition: FaultKind = {
     const passage = dice.chance(0.6) ? ("held" as const) : ("broken" as const);
     return cut(tools, {
       name: "partition",
-      what: `${namesOf(few)} cut off from ${namesOf(from)}, connections ${passage}`,
-      impairs: few,
+      what: `${namesOf(isolated)} cut off from ${namesOf(from)}, connections ${passage}`,
+      impairs: isolated,
       holdMs: tools.pace * dice.between(300, 6_000),
       rules: [
-        { from: few, to: from, passage },
-        { from, to: few, passage },
+        { from: isolated, to: from, passage },
+        { from, to: isolated, passage },
       ],
     });
   },
@@ -38,11 +38,11 @@ export const partition: FaultKind = {
 
 export const oneWay: FaultKind = {
   name: "one-way",
-  lane: "passing",
+  lane: "transient",
   weight: 3,
   plan: (tools, targets) => {
     const { dice, bed } = tools;
-    const node = pickSound(tools, targets);
+    const node = pickHealthy(tools, targets);
     if (node === undefined) return undefined;
     const others = bed.dataNodes.filter((party) => party !== node);
     const partners = dice.pick<readonly Party[]>([
@@ -65,21 +65,21 @@ export const oneWay: FaultKind = {
 
 export const slow: FaultKind = {
   name: "slow",
-  lane: "passing",
+  lane: "transient",
   weight: 2,
   plan: (tools, targets: FaultTargets) => {
     const { dice, bed } = tools;
     // A slow node does not count as impaired. Pick a healthy one, since the delay would not show on an impaired one.
-    const node = dice.pick(targets.sound);
+    const node = dice.pick(targets.healthy);
     if (node === undefined) return undefined;
     const all: readonly Party[] = [...bed.dataNodes.filter((party) => party !== node), ...bed.superNodes, "client"];
     const how = dice.chance(0.6)
       ? { delayMs: dice.between(20, 400) }
       : { bytesPerSecond: Math.round(dice.between(50_000, 1_000_000)) };
-    const says = "delayMs" in how ? `${Math.round(how.delayMs)} ms late` : `at ${how.bytesPerSecond} bytes/s`;
+    const description = "delayMs" in how ? `${Math.round(how.delayMs)} ms late` : `at ${how.bytesPerSecond} bytes/s`;
     return cut(tools, {
       name: "slow",
-      what: `all from and to ${namesOf([node])} ${says}`,
+      what: `all from and to ${namesOf([node])} ${description}`,
       impairs: [],
       holdMs: tools.pace * dice.between(1_000, 7_000),
       rules: [

@@ -8,31 +8,31 @@ const clientShare = 0.2;
 
 export const kill: FaultKind = {
   name: "kill",
-  lane: "passing",
+  lane: "transient",
   weight: 8,
   plan: (tools, targets) => {
-    const { crew, dice, clients, pace } = tools;
+    const { clientPool, dice, clients, pace } = tools;
     const holdMs = pace * dice.between(100, 4_000);
     if (dice.chance(clientShare)) {
-      const place = dice.whole(clients);
+      const slot = dice.below(clients);
       return {
-        ...{ name: "kill", what: `kill -9 of client ${place + 1}`, impairs: [], mayEnd: [], holdMs },
-        inject: () => crew.kill(place),
-        heal: async () => crew.replace(place),
+        ...{ name: "kill", what: `kill -9 of client ${slot + 1}`, impairs: [], mayEnd: [], holdMs },
+        inject: () => clientPool.kill(slot),
+        heal: async () => clientPool.replace(slot),
       };
     }
-    const victims = dice.shuffled(targets.sound).slice(0, targets.most);
+    const victims = dice.shuffled(targets.healthy).slice(0, targets.impairedMax);
     return victims.length === 0 ? undefined : killOf(tools, "kill", victims, holdMs);
   },
 };
 
 export const pause: FaultKind = {
   name: "pause",
-  lane: "passing",
+  lane: "transient",
   weight: 4,
   plan: (tools, targets) => {
     const { dice, pace } = tools;
-    const victims = dice.shuffled(targets.sound).slice(0, targets.most);
+    const victims = dice.shuffled(targets.healthy).slice(0, targets.impairedMax);
     // Short pauses go unnoticed; long ones exceed every vote and membership timeout.
     const holdMs = pace * (dice.chance(0.4) ? dice.between(50, 600) : dice.between(600, 7_000));
     return victims.length === 0 ? undefined : pauseOf(tools, "pause", victims, holdMs);
@@ -41,7 +41,7 @@ export const pause: FaultKind = {
 
 export const superNode: FaultKind = {
   name: "supernode",
-  lane: "passing",
+  lane: "transient",
   weight: 4,
   plan: (tools) => {
     const { dice, pace, bed, control } = tools;
@@ -87,6 +87,6 @@ export function namesOf(parties: readonly Party[]): string {
   return parties.map(partyName).join(" and ");
 }
 
-export function pickSound({ dice }: FaultTools, targets: FaultTargets): number | undefined {
-  return targets.most === 0 ? undefined : dice.pick(targets.sound);
+export function pickHealthy({ dice }: FaultTools, targets: FaultTargets): number | undefined {
+  return targets.impairedMax === 0 ? undefined : dice.pick(targets.healthy);
 }

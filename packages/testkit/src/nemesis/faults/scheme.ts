@@ -3,21 +3,21 @@ import { parseScheme, widthOf } from "@quorumfs/core";
 import type { FaultKind } from "./fault.js";
 import { fewestNodes } from "./membership.js";
 
-/** Each survives the loss of one DataNode, which is the most that the lasting faults destroy at a time. */
+/** Each scheme survives the loss of one DataNode, and lasting faults never destroy more than one at a time. */
 const schemes = ["2x", "2+1", "2+2", "4+2"];
 
 /**
- * Changes the scheme twice, so that the second conversion starts before the first has finished. It runs in a `passing`
- * lane and waits for neither, so that conversions overlap with lost disks and layout changes.
+ * Changes the scheme twice, so that the second conversion starts before the first has finished. The fault runs in a
+ * `transient` lane and waits for neither conversion, so that they overlap with lost disks and layout changes.
  */
 export const scheme: FaultKind = {
   name: "scheme",
-  lane: "passing",
+  lane: "transient",
   weight: 2,
   plan: (tools) => {
-    const { admin, bucket, dice, health, pace, nodesAtFirst } = tools;
+    const { admin, bucket, dice, health, pace, initialNodes } = tools;
     // A scheme needs one DataNode per shard, even after all drains.
-    const nodes = Math.min(nodesAtFirst, fewestNodes(tools));
+    const nodes = Math.min(initialNodes, fewestNodes(tools));
     const [first, second] = dice.shuffled(schemes.filter((name) => widthOf(parseScheme(name)) <= nodes));
     const interim = dice.chance(0.4) ? "default" : first;
     if (interim === undefined || second === undefined) return undefined;

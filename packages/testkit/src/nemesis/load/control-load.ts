@@ -6,15 +6,15 @@ import { knownAuthority, proveAccess } from "@quorumfs/security";
 import { ControlLedger } from "../../control-ledger.js";
 
 const reconnectMs = 100;
-/** Keeps this many buckets, so that each outlives several leaders. */
+/** The number of buckets to keep, enough that each outlives several leaders. */
 const bucketsKept = 50;
 
 export interface ControlReport {
   /** For each leader fault, the time until the next bucket was created; in ascending order. */
   readonly takeoversMs: readonly number[];
-  /** Creations and deletions of buckets. */
+  /** The number of acknowledged bucket creations and deletions. */
   readonly acknowledged: number;
-  /** By operation and error code. A deletion is refused while any DataNode is not up. */
+  /** Failures by operation and error code. Deletions are refused while any DataNode is not up. */
   readonly failed: Readonly<Record<string, number>>;
   /** The number of distinct layouts that were published. */
   readonly layouts: number;
@@ -23,7 +23,7 @@ export interface ControlReport {
 export interface ControlLoadOptions {
   readonly admin: QuorumFs;
   readonly endpoints: readonly string[];
-  /** False: the cluster has no TLS. */
+  /** False if the cluster has no TLS. */
   readonly login: Login | false;
   /** The pause between two creations of buckets, and between two deletions. */
   readonly changeEveryMs: number;

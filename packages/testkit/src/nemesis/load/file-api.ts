@@ -15,13 +15,13 @@ export type OperationKind =
   | "delete"
   | "delete if match";
 
-/** One version of a file. */
+/** One version of a file, as a client saw it. */
 export interface Seen {
   /** See {@link valueOf}. An S3 listing has only the ETag, which the history then translates. */
   readonly value: string;
   /** The S3 ETag of this content. */
   readonly etag: string;
-  /** S3 does not show versions. */
+  /** Undefined for S3, which does not show versions. */
   readonly version?: number | undefined;
 }
 
@@ -39,7 +39,7 @@ interface Mutation {
 export interface Write extends Mutation {
   readonly content: Uint8Array;
   readonly condition: WriteCondition | undefined;
-  /** As a multipart upload. */
+  /** Whether to use a multipart upload. */
   readonly inParts: boolean;
 }
 
@@ -66,9 +66,16 @@ export interface FileApi {
   readonly mix: readonly (readonly [OperationKind, number])[];
   /** Whether deleting a file that does not exist is a success. */
   readonly deletesMissingFiles: boolean;
-  /** Undefined: there is no such file. @throws what {@link failureOf} understands */
+  /**
+   * Resolves with undefined if the file does not exist.
+   * @throws an error that {@link failureOf} can describe
+   */
   get(file: string, timeoutMs: number): Promise<Seen | undefined>;
-  /** By `bucket/path`. @param directory `bucket/prefix` @throws what {@link failureOf} understands */
+  /**
+   * Lists a directory's files, keyed by `bucket/path`.
+   * @param directory `bucket/prefix`
+   * @throws an error that {@link failureOf} can describe
+   */
   list(directory: string, timeoutMs: number): Promise<ReadonlyMap<string, Seen>>;
   /** Never rejects. */
   put(write: Write): Promise<Change>;

@@ -4,7 +4,7 @@ import type { BegunMutation, FromClient } from "./messages.js";
 /** Each operation takes about 400 bytes. Operations beyond this limit are not checked. */
 export const operationsMax = 3_000_000;
 
-/** What all clients of a run saw. The value of a content is its SHA-256. */
+/** The operations of all clients in a run. A content is represented by its SHA-256. */
 export class History {
   readonly #ended: Operation[] = [];
   readonly #open = new Map<string, MutationOperation>();

@@ -46,10 +46,10 @@ interface LoadClientOptions {
   readonly api: FileApi;
   readonly clock: Clock;
   /** Resolves once the message will be delivered even if this process dies. */
-  readonly tell: (message: FromClient) => Promise<void>;
+  readonly send: (message: FromClient) => Promise<void>;
 }
 
-/** What an operation adds to the history and, if it got no answer, why. */
+/** An operation's entries for the history and, if it got no answer, the failure. */
 type Ending = Pick<Extract<FromClient, { kind: "ended" }>, "attempts" | "reads"> & {
   readonly failure?: Failure | undefined;
 };
@@ -61,8 +61,8 @@ export class LoadClient {
   readonly #seen = new Map<string, Seen>();
   #writes = 0;
   #attempts = 0;
-  #bigUnderWay = 0;
-  #narrowUnderWay = 0;
+  #bigInFlight = 0;
+  #narrowInFlight = 0;
 
   constructor(options: LoadClientOptions) {
     const { task } = options;
@@ -86,10 +86,10 @@ export class LoadClient {
   #plan(): Planned {
     const { files, timeoutMs } = this.#options.task;
     let kind = this.#drawKind();
-    if (bigKinds.has(kind) && this.#bigUnderWay >= bigConcurrency) kind = "get";
+    if (bigKinds.has(kind) && this.#bigInFlight >= bigConcurrency) kind = "get";
     const isBig = bigKinds.has(kind);
     const all = isBig ? files.big : kind === "list" ? files.directories.map(({ name }) => name) : files.small;
-    const among = this.#narrowUnderWay < narrowConcurrency ? all : all.filter((file) => !this.#needsAll(file));
+    const among = this.#narrowInFlight < narrowConcurrency ? all : all.filter((file) => !this.#needsAll(file));
     const file = among[Math.floor(this.#draw() * among.length)] ?? "";
     return { kind, file, isBig, sizeBytes: this.#drawSize(isBig), timeoutMs: timeoutMs * (isBig ? 3 : 1) };
   }
@@ -117,20 +117,20 @@ export class LoadClient {
   }
 
   async #perform(operation: Planned): Promise<void> {
-    const { task, clock, tell } = this.#options;
+    const { task, clock, send } = this.#options;
     const { kind, file, isBig } = operation;
     const needsAll = this.#needsAll(file);
-    if (isBig) this.#bigUnderWay += 1;
-    if (needsAll) this.#narrowUnderWay += 1;
+    if (isBig) this.#bigInFlight += 1;
+    if (needsAll) this.#narrowInFlight += 1;
     try {
       const startedAt = clock.nowMs();
       const { failure, ...results } = await this.#execute(operation);
       const group = kind.startsWith("put") || kind.startsWith("delete") ? "writes" : "reads";
       const sample = { api: task.target.api, kind, group, needsAll, startedAt, endedAt: clock.nowMs() } as const;
-      await tell({ kind: "ended", sample: { ...sample, failure }, ...results });
+      await send({ kind: "ended", sample: { ...sample, failure }, ...results });
     } finally {
-      if (isBig) this.#bigUnderWay -= 1;
-      if (needsAll) this.#narrowUnderWay -= 1;
+      if (isBig) this.#bigInFlight -= 1;
+      if (needsAll) this.#narrowInFlight -= 1;
     }
   }
 
@@ -241,14 +241,14 @@ export class LoadClient {
     mutation: WithoutAttempt<BegunMutation>,
     call: (onAttempt: () => Promise<void>) => Promise<Change>,
   ): Promise<{ readonly ending: Ending; readonly change: Change }> {
-    const { clock, tell } = this.#options;
+    const { clock, send } = this.#options;
     const ids: number[] = [];
     let startedAt: number | undefined;
     const change = await call(() => {
       const id = this.#attempts++;
       ids.push(id);
       startedAt ??= clock.nowMs();
-      return tell({ kind: "began", mutation: { ...mutation, id, startedAt } });
+      return send({ kind: "began", mutation: { ...mutation, id, startedAt } });
     });
     const { outcome, failure } = change;
     const earlier: MutationOutcome = { kind: outcome.kind === "condition_failed" ? "failed" : "unknown" };
@@ -256,7 +256,10 @@ export class LoadClient {
     return { ending: { attempts, failure }, change };
   }
 
-  /** Responses may arrive out of order. Without versions, the last one to arrive wins. */
+  /**
+   * Remembers the newest known version of a file. Responses may arrive out of order; without versions, the last to
+   * arrive wins.
+   */
   #saw(file: string, seen: Seen): void {
     if ((this.#seen.get(file)?.version ?? 0) < (seen.version ?? Infinity)) this.#seen.set(file, seen);
   }

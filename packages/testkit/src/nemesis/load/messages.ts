@@ -9,7 +9,7 @@ export type Target = SdkTarget | S3Target;
 interface SdkTarget {
   readonly api: "sdk";
   readonly endpoints: readonly string[];
-  /** False: the cluster has no TLS. */
+  /** False if the cluster has no TLS. */
   readonly login: Login | false;
 }
 
@@ -18,11 +18,11 @@ export interface S3Target {
   /** `host:port` of each gateway. */
   readonly gateways: readonly string[];
   readonly key: KeyPair;
-  /** PEM of the authority that has signed the gateways' certificates; undefined: plain HTTP. */
+  /** The PEM of the authority that signed the gateways' certificates; undefined for plain HTTP. */
   readonly authority: string | undefined;
 }
 
-/** What a client process is to do. */
+/** The instructions for a client process. */
 export interface ClientTask {
   readonly target: Target;
   /** Unique within the run, and the prefix of all content that this client writes. */
@@ -30,7 +30,7 @@ export interface ClientTask {
   readonly seed: number;
   readonly operationsPerSecond: number;
   readonly files: FileSet;
-  /** For listings and small files. Operations on big files may take three times as long. */
+  /** The timeout for listings and small files. Operations on big files may take three times as long. */
   readonly timeoutMs: number;
 }
 
@@ -40,7 +40,7 @@ export interface FileSet {
   /** Files too large to be inline, and so stored as chunks. */
   readonly big: readonly string[];
   readonly bigBytesMax: number;
-  /** The bucket with W = N. The names of its files start with this. */
+  /** The name of the bucket with W = N. */
   readonly narrowBucket: string;
   /** The directories to list: a prefix, `bucket/path/`, and all files below it. */
   readonly directories: readonly { readonly name: string; readonly files: readonly string[] }[];
@@ -75,7 +75,7 @@ export type FromClient =
   | {
       readonly kind: "ended";
       readonly sample: ClientSample;
-      /** The attempts whose outcome is known now. */
+      /** The attempts whose outcomes are now known. */
       readonly attempts?: readonly { readonly id: number; readonly outcome: MutationOutcome }[];
       /** Reads are reported only when they end, since an unfinished read proves nothing. */
       readonly reads?: readonly Operation[];

@@ -10,7 +10,7 @@ export interface Window {
 export interface ClientImpact {
   readonly answered: number;
   readonly failed: number;
-  /** The longest that an operation took, answered or not. */
+  /** The duration of the slowest operation, whether it was answered or not. */
   readonly slowestMs: number;
   /** The longest period in which no client got an answer. */
   readonly silentMs: number;
@@ -58,7 +58,7 @@ export class Samples {
   }
 
   /** Summarises the operations that overlap any of these windows. */
-  experience(windows: readonly Window[]): ClientImpact {
+  impactDuring(windows: readonly Window[]): ClientImpact {
     let [answered, failed, slowestMs] = [0, 0, 0];
     for (const { startedAt, endedAt, failure, needsAll } of this.#samples) {
       if (needsAll || !windows.some(({ fromMs, toMs }) => startedAt < toMs && endedAt > fromMs)) continue;

@@ -1,4 +1,4 @@
-/** The load on a versioned bucket. It runs in this process: the simulator covers clients that die. */
+/** The load on a versioned bucket. It runs in this process, because the simulator already covers clients that die. */
 import type { QuorumFs } from "@quorumfs/client";
 import { type Clock, pause, QuorumError } from "@quorumfs/core";
 import { Prng } from "../../simulation/prng.js";

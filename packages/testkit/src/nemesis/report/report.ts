@@ -13,7 +13,10 @@ export interface FaultRow {
   readonly times: number;
   readonly injected: number;
   readonly violations: Readonly<Record<ViolationKind, number>>;
-  /** What clients experienced while this was the only fault and all files kept their quorums; undefined if never. */
+  /**
+   * What clients experienced while this was the only fault and all files kept their quorums; undefined if that never
+   * happened.
+   */
   readonly alone: ClientImpact | undefined;
   /** What clients experienced during this fault, whether or not others were active. */
   readonly together: ClientImpact;
@@ -49,12 +52,12 @@ export interface NemesisReport {
   readonly answered: number;
   /** The part of `answered` that went through a gateway, by kind of operation. */
   readonly answeredByS3: Readonly<Record<string, number>>;
-  /** What the final comparison of all replicas covered; undefined: it did not succeed. */
+  /** The totals of the final comparison of all replicas; undefined if it did not succeed. */
   readonly copies: Copies | undefined;
-  /** The operations on the versioned bucket, and what it held in the end; undefined: it could not be read. */
+  /** The versioned bucket's operations and final contents; undefined if it could not be read. */
   readonly versions: VersionsReport | undefined;
   readonly failures: Readonly<Record<string, Failures>>;
-  /** Undefined: there was only one SuperNode. */
+  /** Undefined if there was only one SuperNode. */
   readonly control: ControlReport | undefined;
   readonly verification: Verification;
   readonly violations: readonly Violation[];
@@ -78,7 +81,7 @@ export function rowsOf(options: {
     return [rowOf({ name, own, samples, violations: violations.filter(({ atMs }) => isDuring(own, atMs)) })];
   });
   const total = rowOf({ name: "all", own: records, samples, violations });
-  return [...rows, { ...total, alone: undefined, together: samples.experience([whole]) }];
+  return [...rows, { ...total, alone: undefined, together: samples.impactDuring([whole]) }];
 }
 
 function rowOf(options: {
@@ -106,8 +109,8 @@ function rowOf(options: {
       leaked: counts("leaked"),
       crashed: counts("crashed"),
     },
-    alone: alone.length === 0 ? undefined : samples.experience(alone.map(windowOf)),
-    together: samples.experience(own.map(windowOf)),
+    alone: alone.length === 0 ? undefined : samples.impactDuring(alone.map(windowOf)),
+    together: samples.impactDuring(own.map(windowOf)),
     serveMs: longest(alone.map(({ healedAt, servedAt }) => between(healedAt, servedAt))),
     syncMs: longest(own.map(({ healedAt, syncedAt }) => between(healedAt, syncedAt))),
   };

@@ -73,16 +73,16 @@ const head = [
 function faultCells(rows: readonly FaultRow[]): readonly (readonly string[])[] {
   return rows.map(({ name, times, injected, violations, alone, together, serveMs, syncMs }) => {
     // If the fault never ran alone, its effect cannot be isolated, so the numbers are upper bounds.
-    const met = alone ?? together;
+    const impact = alone ?? together;
     const mixed = alone === undefined && name !== "all" ? "≤ " : "";
     return [
       name,
       times === injected ? count.format(times) : `${count.format(injected)} in ${count.format(times)}`,
       ...[violations.lost, violations.stale, violations.corrupt].map(String),
       ...[violations["double-winner"], violations.resurrected].map(String),
-      mixed + count.format(met.failed),
-      mixed + seconds(met.silentMs),
-      mixed + seconds(met.slowestMs),
+      mixed + count.format(impact.failed),
+      mixed + seconds(impact.silentMs),
+      mixed + seconds(impact.slowestMs),
       serveMs === undefined ? "" : seconds(serveMs),
       syncMs === undefined ? "" : seconds(syncMs),
     ];

@@ -5,8 +5,8 @@ import { History, operationsMax } from "./history.js";
 import type { Samples } from "./samples.js";
 import type { ClientTask, FileSet, FromClient, Target } from "./messages.js";
 
-export interface CrewOptions {
-  /** One for each client. */
+export interface ClientPoolOptions {
+  /** One target for each client. */
   readonly targets: readonly Target[];
   readonly operationsPerSecond: number;
   readonly files: FileSet;
@@ -15,9 +15,9 @@ export interface CrewOptions {
   readonly clock: Clock;
   readonly samples: Samples;
   readonly startChild: (task: ClientTask, onMessage: (message: FromClient) => void) => ClientChild;
-  /** Called when a client fails. Another one takes its place. */
+  /** Called when a client fails. A new client then replaces it. */
   readonly onFailure: (message: string) => void;
-  /** Called when the history holds as many operations as can be checked. */
+  /** Called when the history has reached the maximum size that can be checked. */
   readonly onFull: () => void;
 }
 
@@ -27,14 +27,14 @@ const replaceAfterMs = 1_000;
 /** A client that has not exited this long after its last operation's deadline is stuck. */
 const stopSlackMs = 5_000;
 
-export class Crew {
+export class ClientPool {
   readonly history = new History();
-  readonly #options: CrewOptions;
+  readonly #options: ClientPoolOptions;
   readonly #children = new Map<number, ClientChild>();
   #started = 0;
   #stopping = false;
 
-  constructor(options: CrewOptions) {
+  constructor(options: ClientPoolOptions) {
     this.#options = options;
   }
 
@@ -43,20 +43,20 @@ export class Crew {
   }
 
   start(): void {
-    for (const place of this.#options.targets.keys()) this.#startAt(place);
+    for (const slot of this.#options.targets.keys()) this.#startAt(slot);
   }
 
   /** Kills one client with SIGKILL, and resolves once all its messages have been received. */
-  async kill(place: number): Promise<void> {
-    const child = this.#children.get(place);
+  async kill(slot: number): Promise<void> {
+    const child = this.#children.get(slot);
     child?.kill();
     await child?.exited;
-    this.#children.delete(place);
+    this.#children.delete(slot);
   }
 
-  /** Puts a new client in the place of one that was killed. */
-  replace(place: number): void {
-    if (!this.#stopping && !this.#children.has(place)) this.#startAt(place);
+  /** Starts a new client in the slot of one that was killed. */
+  replace(slot: number): void {
+    if (!this.#stopping && !this.#children.has(slot)) this.#startAt(slot);
   }
 
   /** Lets all clients finish their operations in flight, and kills those that take too long. */
@@ -79,20 +79,20 @@ export class Crew {
     await Promise.all(children.map(({ exited }) => exited));
   }
 
-  #startAt(place: number): void {
+  #startAt(slot: number): void {
     const { targets, operationsPerSecond, files, timeoutMs, random, startChild } = this.#options;
-    const target = targets[place];
+    const target = targets[slot];
     assert(target !== undefined, "each client has a target");
     const name = `${target.api}-${(this.#started++).toString(36)}`;
     const seed = Math.floor(random.fraction() * 2 ** 32);
     const task = { target, name, seed, operationsPerSecond: operationsPerSecond / targets.length, files, timeoutMs };
     this.#children.set(
-      place,
-      startChild(task, (message) => this.#onMessage(name, place, message)),
+      slot,
+      startChild(task, (message) => this.#onMessage(name, slot, message)),
     );
   }
 
-  #onMessage(client: string, place: number, message: FromClient): void {
+  #onMessage(client: string, slot: number, message: FromClient): void {
     const { samples, onFailure, onFull, clock } = this.#options;
     this.history.record(client, message);
     switch (message.kind) {
@@ -104,8 +104,8 @@ export class Crew {
         break;
       case "failed":
         onFailure(`client ${client}: ${message.message}`);
-        this.#children.delete(place);
-        if (!this.#stopping) clock.after(replaceAfterMs, () => this.replace(place));
+        this.#children.delete(slot);
+        if (!this.#stopping) clock.after(replaceAfterMs, () => this.replace(slot));
         break;
       case "stopped":
         break;
