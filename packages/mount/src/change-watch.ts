@@ -2,24 +2,24 @@ import { type CancelTimer, type Log, noop, pause, QuorumError } from "@quorumfs/
 import type { InodeTable } from "./inode-table.js";
 import type { RemoteOptions } from "./remote.js";
 
-// An idle feed sends an empty batch every two seconds.
+// The feed counts as broken after this long without a batch. An idle one sends an empty batch every two seconds.
 const silenceMs = 5000;
-// Without a pause, the DataNodes would answer one request of each mount for each write.
+// Lets changes accumulate between requests. Otherwise every write would cost the DataNodes one request per mount.
 const pauseMs = 200;
 const restartMs = 10_000;
 
-/** Feeds the changes of other machines into the inode table, until the signal ends it. Never fails. */
+/** Passes the change feed to the inode table until the signal aborts. Never fails. */
 export async function watchChanges(
   { cluster, bucket, prefix, clock, log }: RemoteOptions & { readonly log: Log },
   inodes: InodeTable,
   signal: AbortSignal,
 ): Promise<void> {
   let cancelTimer: CancelTimer = noop;
-  let reported = "";
+  let lastLoggedCode = "";
   while (!signal.aborted) {
     try {
       for await (const { changes, caughtUp } of cluster.watch(bucket, { prefix, signal }).batches()) {
-        for (const { path, version } of changes) inodes.changed(path.slice(prefix.length), version);
+        for (const { path, version } of changes) inodes.onFeedChange(path.slice(prefix.length), version);
         if (!caughtUp) continue;
         inodes.setWatched(true);
         cancelTimer();
@@ -31,8 +31,8 @@ export async function watchChanges(
       if (signal.aborted) return;
       inodes.setWatched(false);
       const { code, message } = QuorumError.from(thrown);
-      if (code !== reported) log.warn("mount.not-watching", { error: message });
-      reported = code;
+      if (code !== lastLoggedCode) log.warn("mount.not-watching", { error: message });
+      lastLoggedCode = code;
       await pause(clock, restartMs, signal);
     }
   }

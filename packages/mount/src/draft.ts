@@ -5,7 +5,7 @@
 
 /** Local space for unsaved changes. */
 export interface Scratch {
-  /** A file without a name, which is gone once it is closed. */
+  /** Creates an anonymous file, which disappears when it is closed. */
   create(): ScratchFile;
   /** Durably saves content that could not be stored. @returns the path of the local file */
   keep(name: string, content: AsyncIterable<Uint8Array>): Promise<string>;
@@ -27,19 +27,19 @@ interface Range {
 }
 
 export const pieceBytes = 1024 * 1024;
-// What a written range may take on the disk beyond its bytes.
+// The disk space that a written range may take beyond its length.
 const rangeOverheadBytes = 4096;
 
 export class Draft {
   readonly #scratch: Scratch;
   #file: ScratchFile | undefined;
-  /** Sorted, with gaps between them. */
+  /** Sorted by offset. Ranges never overlap or touch. */
   #written: Range[] = [];
   /** How much of the stored version has not been truncated away. */
   #baseBytes: number;
   size: number;
   scratchBytes = 0;
-  /** The file was empty, and each write has begun at its end. */
+  /** The file started empty, and every write has appended to it. */
   isSequential: boolean;
 
   constructor(scratch: Scratch, baseBytes: number) {
@@ -49,8 +49,8 @@ export class Draft {
     this.isSequential = baseBytes === 0;
   }
 
-  /** Whether the first `bytes` bytes are those of the stored version. */
-  keeps(bytes: number): boolean {
+  /** Whether the first `bytes` bytes still equal those of the stored version. */
+  isUnchangedUpTo(bytes: number): boolean {
     return this.#baseBytes >= bytes && (this.#written[0]?.start ?? Infinity) >= bytes;
   }
 
@@ -58,7 +58,7 @@ export class Draft {
     (this.#file ??= this.#scratch.create()).write(offset, bytes);
     if (offset !== this.size) this.isSequential = false;
     const end = offset + bytes.length;
-    const first = this.#firstReaching(offset);
+    const first = this.#firstEndingAtOrAfter(offset);
     let after = first;
     while ((this.#written[after]?.start ?? Infinity) <= end) after += 1;
     const touched = this.#written.slice(first, after);
@@ -85,7 +85,7 @@ export class Draft {
   /** Fills `into`, which must end within the file. */
   async read(offset: number, into: Uint8Array, readBase: ReadBase): Promise<Uint8Array> {
     const end = offset + into.length;
-    let index = this.#firstReaching(offset + 1);
+    let index = this.#firstEndingAtOrAfter(offset + 1);
     let range = this.#written[index];
     if (!range || range.start > offset || range.end < end) {
       const length = Math.max(0, Math.min(end, this.#baseBytes) - offset);
@@ -114,7 +114,7 @@ export class Draft {
   }
 
   /** The index of the first range that ends at `offset` or later. */
-  #firstReaching(offset: number): number {
+  #firstEndingAtOrAfter(offset: number): number {
     let [low, high] = [0, this.#written.length];
     while (low < high) {
       const middle = (low + high) >>> 1;

@@ -1,7 +1,7 @@
 import { type ErrorCode, QuorumError } from "@quorumfs/core";
 import { isNodeError } from "@quorumfs/platform";
 
-/** Linux's numbers, which go to the kernel. */
+/** The error numbers of Linux, as sent to the kernel. */
 export const errnos = {
   EPERM: 1,
   ENOENT: 2,
@@ -27,7 +27,7 @@ export const errnos = {
 
 export type Errno = keyof typeof errnos;
 
-/** An expected answer to a system call. */
+/** An expected failure of a system call. It is returned to the kernel without being logged. */
 export class SystemError extends Error {
   override readonly name = "SystemError";
   readonly code: Errno;
@@ -41,7 +41,7 @@ export class SystemError extends Error {
 const errnoOfCode: Partial<Record<ErrorCode, Errno>> = {
   invalid_argument: "EINVAL",
   not_found: "ENOENT",
-  // The only condition whose failure is passed on is `ifAbsent`.
+  // `ifAbsent` is the only precondition whose failure reaches the kernel.
   precondition_failed: "EEXIST",
   resource_exhausted: "ENOSPC",
   permission_denied: "EACCES",

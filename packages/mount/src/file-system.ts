@@ -1,5 +1,5 @@
 /**
- * The names of a mount and their metadata. It knows nothing of FUSE's messages.
+ * The namespace of a mount: lookups, creation, deletion, renaming and metadata. It is independent of FUSE's messages.
  *
  * A directory is a prefix. It exists while it has a marker (an empty file `name/`, which holds its metadata) or any file
  * below it. A file hides a directory of the same name.
@@ -37,7 +37,7 @@ export interface FileSystemOptions extends RemoteOptions, OpenFilesOptions {
 }
 
 /** A name in a directory. */
-export interface Place {
+export interface NameInDirectory {
   readonly parent: Inode;
   readonly name: string;
 }
@@ -51,7 +51,7 @@ type StatFile = () => Promise<FileInfo | undefined>;
 
 const linkBytesMax = 4095;
 const spaceTimeoutMs = 2000;
-// Programs refuse to write to a file system that reports no room.
+// Programs refuse to write to a file system that reports no free space.
 const unknownSpace: Space = { totalBytes: 2 ** 50, freeBytes: 2 ** 50 };
 
 export class FileSystem {
@@ -63,8 +63,8 @@ export class FileSystem {
   readonly #closed = new AbortController();
   readonly #watching: Promise<void> | undefined;
   #space = unknownSpace;
-  /** The last path that was asked for did not exist. */
-  #wasMissing = false;
+  /** The last path that was looked up did not exist. */
+  #lastWasMissing = false;
 
   constructor(options: FileSystemOptions) {
     const { scratch, clock, log, owner, kernel, asOf } = options;
@@ -73,17 +73,17 @@ export class FileSystem {
     this.#context = { remote: this.#remote, scratch, clock, log, owner, mountedAtMs: clock.wallMs(), dirty: new Set() };
     this.inodes = new InodeTable(this.#context, kernel);
     this.files = new OpenFiles(this.#context, this.inodes, options);
-    // The past does not change.
+    // A view of the past never changes, so it can be cached without the feed.
     if (asOf) this.inodes.setWatched(true);
     else this.#watching = watchChanges(options, this.inodes, this.#closed.signal);
   }
 
   /** Always asks the cluster, so that a file is found as soon as another machine has closed it. */
-  async lookup(place: Place, caller: Caller): Promise<Inode> {
+  async lookup(place: NameInDirectory, caller: Caller): Promise<Inode> {
     const path = this.#pathOf(place);
     const { earlyOpens } = this.files;
     let handle: FileHandle | undefined;
-    // A file whose content cannot be read must still be found, if only to be deleted.
+    // If the open fails, fall back to `stat`: an unreadable file must still be found, so that it can be deleted.
     const open = () =>
       this.#remote.openOnce(path, caller).then(
         (opened) => (handle = opened)?.file,
@@ -100,40 +100,40 @@ export class FileSystem {
     const known = this.inodes.at(path);
     if (known?.isDirty) return known;
     const { epoch } = this.inodes;
-    const found = await this.#ask(path, call, stat);
-    if (found) return this.inodes.found(path, found, epoch);
+    const found = await this.#fetch(path, call, stat);
+    if (found) return this.inodes.findOrAdd(path, found, epoch);
     if (known && !known.isDirty) this.inodes.detach(known);
     return undefined;
   }
 
-  async #ask(
+  async #fetch(
     path: string,
     call: Call,
     stat: StatFile = () => this.#remote.stat(path, call),
   ): Promise<Found | undefined> {
     if (path === "") return { kind: "directory", file: await stat() };
     const prefix = directoryPrefix(path);
-    if (this.#wasMissing) {
-      // Missing names come in runs, as when files are being created. One listing shows that a name is neither a file nor a
-      // directory, unless a name such as `a.txt` comes between `a` and `a/`.
+    if (this.#lastWasMissing) {
+      // Lookups of missing names come in runs, for example while files are being created. A single listing can show
+      // that a name is neither a file nor a directory, unless a name such as `a.txt` sorts between `a` and `a/`.
       const [first] = await this.#remote.list(path, { count: 1 }, call);
       if (!first || comparePaths(first.path, prefix) > 0) return undefined;
-      this.#wasMissing = false;
+      this.#lastWasMissing = false;
       if (first.file && first.path === path) return { kind: kindOfFile(first.file.attributes), file: first.file };
     }
     const file = await stat();
     if (file) return { kind: kindOfFile(file.attributes), file };
-    const [first] = this.#fits(prefix) ? await this.#remote.list(prefix, { count: 1 }, call) : [];
-    this.#wasMissing = !first;
+    const [first] = this.#fitsPathLimit(prefix) ? await this.#remote.list(prefix, { count: 1 }, call) : [];
+    this.#lastWasMissing = !first;
     return first && { kind: "directory", file: first.path === prefix ? first.file : undefined };
   }
 
-  /** Brings an inode's metadata up to date, unless it is recent or belongs to an open version. */
+  /** Refreshes an inode's metadata, unless it is still valid or the inode is pinned to a version. */
   async revalidate(inode: Inode, call: Call): Promise<Inode> {
     const { path } = inode;
     if (inode.isPinned || this.inodes.validMs(inode) > 0 || this.inodes.at(path) !== inode) return inode;
     const { epoch } = this.inodes;
-    const found = await this.#ask(path, call);
+    const found = await this.#fetch(path, call);
     if (inode.path === path && found && inode.adopt(found.kind, found.file)) this.inodes.refresh(inode, epoch);
     return inode;
   }
@@ -145,40 +145,49 @@ export class FileSystem {
   /** The inode of a listed file, if the listing is recent enough to save a lookup. */
   inodeOf({ kind, seen }: DirectoryEntry): Inode | undefined {
     if (!seen || this.inodes.hasChanged(seen.path, seen.epoch)) return undefined;
-    return this.inodes.found(seen.path, { kind, file: seen.file }, seen.epoch);
+    return this.inodes.findOrAdd(seen.path, { kind, file: seen.file }, seen.epoch);
   }
 
-  /** An exclusive or appending file is stored at once, because other machines must find it. Others wait for the close. */
+  /**
+   * With O_EXCL or O_APPEND, the file is stored at once, because other machines must see it. Any other new file is
+   * stored when it is closed.
+   */
   async create(
-    place: Place,
-    how: OpenMode & { mode: number; isExclusive: boolean },
+    place: NameInDirectory,
+    openMode: OpenMode & { mode: number; isExclusive: boolean },
     caller: Caller,
   ): Promise<OpenFile> {
     const path = this.#pathOf(place);
-    const edits = this.#editsForNew(place, "file", how.mode, caller);
-    if (!how.isExclusive && !how.appends) {
+    const edits = this.#editsForNew(place, "file", openMode.mode, caller);
+    if (!openMode.isExclusive && !openMode.appends) {
       const inode = this.inodes.add(path, "file");
       inode.create(edits);
       this.inodes.refresh(inode, this.inodes.epoch);
-      return this.files.attach(inode, how);
+      return this.files.attach(inode, openMode);
     }
-    const creating = this.#storeNew(path, "file", how.appends ? { ...edits, mtime: undefined } : edits, "", caller);
-    const created = await (how.isExclusive ? creating : creating.catch(ignore("precondition_failed")));
-    if (created) return this.files.attach(created, how);
+    const creating = this.#storeNew(
+      path,
+      "file",
+      openMode.appends ? { ...edits, mtime: undefined } : edits,
+      "",
+      caller,
+    );
+    const created = await (openMode.isExclusive ? creating : creating.catch(ignore("precondition_failed")));
+    if (created) return this.files.attach(created, openMode);
     const other = await this.#find(path, caller);
     // The kernel checks the permissions of a file only if it has looked the file up. ESTALE makes it do so.
     if (other?.kind !== "file" || other.stat.uid !== caller.uid) throw new SystemError("ESTALE");
-    return this.files.open(other, how, caller);
+    return this.files.open(other, openMode, caller);
   }
 
   /** Makes a directory, an empty file or a link. */
   async make(
-    place: Place,
+    place: NameInDirectory,
     { kind, mode, target = "" }: { kind: Kind; mode: number; target?: string },
     caller: Caller,
   ): Promise<Inode> {
     const path = this.#pathOf(place);
-    if (kind === "directory" && !this.#fits(directoryPrefix(path))) throw new SystemError("ENAMETOOLONG");
+    if (kind === "directory" && !this.#fitsPathLimit(directoryPrefix(path))) throw new SystemError("ENAMETOOLONG");
     return this.#storeNew(path, kind, this.#editsForNew(place, kind, mode, caller), target, caller);
   }
 
@@ -192,7 +201,7 @@ export class FileSystem {
     return inode;
   }
 
-  #editsForNew({ parent }: Place, kind: Kind, mode: number, caller: Caller): Edits {
+  #editsForNew({ parent }: NameInDirectory, kind: Kind, mode: number, caller: Caller): Edits {
     const { owner, clock } = this.#options;
     const inherited = parent.stat.mode & setGid;
     const gid = inherited ? parent.stat.gid : caller.gid;
@@ -212,38 +221,46 @@ export class FileSystem {
     return await handle.read({ offset: 0, length: linkBytesMax });
   }
 
-  async unlink(place: Place, call: Call): Promise<void> {
+  async unlink(place: NameInDirectory, call: Call): Promise<void> {
     const path = this.#pathOf(place);
-    await this.#keepDirectory(place.parent, call);
-    await this.#replacing(path, call, async (inode) => {
+    await this.#ensureMarker(place.parent, call);
+    await this.#replaceOrDelete(path, call, async (inode) => {
       const isStored = !inode || inode.file !== undefined;
       if (isStored) await this.#remote.delete(path, {}, call);
     });
   }
 
-  async removeDirectory(place: Place, call: Call): Promise<void> {
+  async removeDirectory(place: NameInDirectory, call: Call): Promise<void> {
     const path = this.#pathOf(place);
     const prefix = directoryPrefix(path);
     const entries = await this.#remote.list(prefix, { count: 2 }, call);
     const isEmpty = entries.every((entry) => entry.path === prefix) && unsavedIn(this.#context, path).length === 0;
     if (!isEmpty) throw new SystemError("ENOTEMPTY");
-    await this.#keepDirectory(place.parent, call);
-    await this.#replacing(path, call, () => this.#remote.delete(prefix, {}, call));
+    await this.#ensureMarker(place.parent, call);
+    await this.#replaceOrDelete(path, call, () => this.#remote.delete(prefix, {}, call));
   }
 
-  /** A copy, then a delete of the version that was copied. What another machine writes in between stays at the old name. */
-  async rename(from: Place, to: Place, { ifAbsent }: { ifAbsent: boolean }, call: Call): Promise<void> {
+  /**
+   * Copies the file, then deletes the version that was copied. A version that another machine writes in between stays
+   * at the old name.
+   */
+  async rename(
+    from: NameInDirectory,
+    to: NameInDirectory,
+    { ifAbsent }: { ifAbsent: boolean },
+    call: Call,
+  ): Promise<void> {
     const [source, target] = [this.#pathOf(from), this.#pathOf(to)];
     const inode = this.inodes.at(source) ?? (await this.#find(source, call));
     if (!inode) throw new SystemError("ENOENT");
-    // As between file systems, which makes `mv` copy the directory.
+    // EXDEV makes `mv` fall back to copying the directory, as it does between file systems.
     if (inode.kind === "directory") throw new SystemError("EXDEV");
-    if (from.parent !== to.parent) await this.#keepDirectory(from.parent, call);
+    if (from.parent !== to.parent) await this.#ensureMarker(from.parent, call);
     if (inode.isDirty) await this.files.sync(inode, call);
     await inode.exclusive(call, async () => {
       const file = await this.#remote.stat(source, call);
       if (!file) throw new SystemError("ENOENT");
-      const copy = await this.#replacing(target, call, () => this.#remote.copy(file, target, { ifAbsent }, call));
+      const copy = await this.#replaceOrDelete(target, call, () => this.#remote.copy(file, target, { ifAbsent }, call));
       const { epoch } = this.inodes;
       await this.#remote
         .delete(source, { ifVersion: file.version }, call)
@@ -256,11 +273,14 @@ export class FileSystem {
     });
   }
 
-  /** Runs an operation that takes a path from its inode. Programs that have the file open keep it. */
-  async #replacing<Result>(path: string, call: Call, act: (inode?: Inode) => Promise<Result>): Promise<Result> {
+  /**
+   * Runs `act`, which deletes or overwrites `path`, and detaches the old inode. Programs that have the file open can
+   * still read it.
+   */
+  async #replaceOrDelete<Result>(path: string, call: Call, act: (inode?: Inode) => Promise<Result>): Promise<Result> {
     const inode = this.inodes.at(path);
     const replace = async (): Promise<Result> => {
-      await inode?.holdContent(call);
+      await inode?.retainContent(call);
       const result = await act(inode);
       this.inodes.noteChange(path);
       if (inode) {
@@ -273,7 +293,7 @@ export class FileSystem {
   }
 
   /** Gives a directory a marker, so that it does not vanish with its last file. */
-  async #keepDirectory(directory: Inode, call: Call): Promise<void> {
+  async #ensureMarker(directory: Inode, call: Call): Promise<void> {
     if (directory.file || directory.path === "") return;
     const time = editsOf("directory", { mtimeNs: directory.stat.mtimeNs });
     await directory.exclusive(call, () => directory.edit(time, call)).catch(ignore("permission_denied"));
@@ -295,7 +315,10 @@ export class FileSystem {
     return text === undefined ? undefined : decodeValue(text);
   }
 
-  /** @param change.value undefined removes it; `change.exists` is what must hold before */
+  /**
+   * Sets an extended attribute, or removes it if `value` is undefined. If `exists` is given, the call fails unless the
+   * attribute exists (true) or is absent (false) beforehand.
+   */
   async setExtended(
     inode: Inode,
     change: { name: string; value?: Buffer; exists?: boolean },
@@ -309,7 +332,7 @@ export class FileSystem {
     await inode.exclusive(call, () => inode.edit({ [name]: value && encodeValue(value) }, call));
   }
 
-  /** The room for files in the whole cluster. If the SuperNode does not tell, the last answer stands. */
+  /** The total and free space of the whole cluster. Returns the last known figures if the SuperNode does not answer. */
   async space({ signal }: Call): Promise<Space> {
     const status = await this.#options.cluster.status({ signal, timeoutMs: spaceTimeoutMs }).catch(() => undefined);
     const loads = status?.nodes.flatMap(({ load }) => load ?? []) ?? [];
@@ -328,13 +351,13 @@ export class FileSystem {
     await Promise.all([this.files.close(), this.#watching]);
   }
 
-  #pathOf({ parent, name }: Place): string {
+  #pathOf({ parent, name }: NameInDirectory): string {
     const path = directoryPrefix(parent.path) + name;
-    if (Buffer.byteLength(name) > nameBytesMax || !this.#fits(path)) throw new SystemError("ENAMETOOLONG");
+    if (Buffer.byteLength(name) > nameBytesMax || !this.#fitsPathLimit(path)) throw new SystemError("ENAMETOOLONG");
     return path;
   }
 
-  #fits(path: string): boolean {
+  #fitsPathLimit(path: string): boolean {
     return Buffer.byteLength(this.#options.prefix + path) <= pathBytesMax;
   }
 }

@@ -1,6 +1,6 @@
 /**
  * The inodes that the kernel knows, and how long it may cache them. While the change feed works, it tells us what to
- * invalidate, so entries can be cached for long. Opening a file never relies on this.
+ * invalidate, so entries can be cached for a long time. Opening a file never relies on this cache.
  */
 import type { FileInfo } from "@quorumfs/client";
 import { SystemError } from "./errno.js";
@@ -9,11 +9,14 @@ import type { Kind } from "./metadata.js";
 
 /** The kernel's caches. */
 export interface KernelCache {
-  /** Takes effect before it returns. */
+  /** Drops the cached attributes, synchronously. */
   expireAttributes(id: number): void;
-  /** Caches a file's content. It would block if a read were in progress. */
+  /**
+   * Puts a file's content into the page cache. This blocks if a read of the file is in progress, so callers must rule
+   * that out.
+   */
   storePages(id: number, content: Uint8Array): void;
-  /** Drops the cached content from `offset` on. The kernel may first need the answers to other requests. */
+  /** Drops the cached content from `offset` on. The kernel may first wait for our replies to other requests. */
   expirePages(id: number, offset: number): Promise<void>;
   /** Makes the kernel look a name up again. With `evict`, it also forgets the inode if that is unused. */
   expireName(directory: number, name: string, options: { readonly evict: boolean }): void;
@@ -37,14 +40,18 @@ export class InodeTable {
   readonly #kernel: KernelCache;
   readonly #byId = new Map<number, Inode>();
   readonly #byPath = new Map<string, Inode>();
-  /** Goes round the inodes to find ones to evict. */
-  #hand = this.#byPath.values();
+  /** Cycles through the inodes to find candidates for eviction, like the hand of the CLOCK algorithm. */
+  #evictionCursor = this.#byPath.values();
   #nextId = rootId;
   #isWatched = false;
   /** The recently changed paths, each with the `epoch` of its last change. */
   readonly #changes = new Map<string, number>();
-  #forgottenEpoch = 0;
-  /** Counts changes. Note it before asking the cluster, to learn afterwards whether the answer is outdated already. */
+  /** The epoch at which `#changes` was last cleared. Any path may have changed up to then. */
+  #clearedAtEpoch = 0;
+  /**
+   * Increases with each change. Read it before a request to the cluster, and pass it to `hasChanged` afterwards to
+   * learn whether the answer is already outdated.
+   */
   epoch = 0;
 
   constructor(context: InodeContext, kernel: KernelCache) {
@@ -63,7 +70,7 @@ export class InodeTable {
     return this.#byPath.get(path);
   }
 
-  /** Makes a new inode, which takes the path from any other. */
+  /** Creates an inode for a path, replacing any inode that had it. */
   add(path: string, kind: Kind): Inode {
     if (this.#byPath.size >= inodesMax) this.#evict();
     const inode = new Inode(this.#context, { id: this.#nextId++, kind, path });
@@ -72,10 +79,14 @@ export class InodeTable {
     return inode;
   }
 
-  /** The inode for what the cluster has reported at a path, in answer to a request from `epoch`. */
-  found(path: string, { kind, file }: Found, epoch: number): Inode {
+  /**
+   * Returns the inode for what the cluster reported at a path, creating one if necessary.
+   *
+   * @param epoch the epoch at which the request began
+   */
+  findOrAdd(path: string, { kind, file }: Found, epoch: number): Inode {
     let inode = this.at(path);
-    // Unsaved changes stay visible until storing them decides the conflict.
+    // Unsaved changes stay visible. Any conflict is detected when they are stored.
     if (inode?.isDirty) return inode;
     if (!inode?.adopt(kind, file)) {
       inode = this.add(path, kind);
@@ -96,7 +107,7 @@ export class InodeTable {
     return Math.max(0, inode.freshUntilMs - this.#context.clock.nowMs());
   }
 
-  /** The inode no longer stands for its path. */
+  /** Separates the inode from its path. The kernel can still use it by its id. */
   detach(inode: Inode): void {
     if (this.at(inode.path) === inode) this.#byPath.delete(inode.path);
   }
@@ -107,8 +118,8 @@ export class InodeTable {
     this.#byPath.set(path, inode);
   }
 
-  /** Counts that the kernel is given the inode, which it may have forgotten during a store. */
-  remember(inode: Inode): void {
+  /** Counts one lookup by the kernel. Also registers the id again, in case the kernel forgot it during a store. */
+  countLookup(inode: Inode): void {
     inode.lookups += 1;
     this.#byId.set(inode.id, inode);
   }
@@ -122,16 +133,18 @@ export class InodeTable {
 
   noteChange(path: string): void {
     this.epoch += 1;
-    if (this.#changes.size >= changesMax) this.#forgetChanges();
+    if (this.#changes.size >= changesMax) this.#clearChanges();
     this.#changes.set(path, this.epoch);
   }
 
   hasChanged(path: string, epoch: number): boolean {
-    return (this.#changes.get(path) ?? this.#forgottenEpoch) > epoch;
+    return (this.#changes.get(path) ?? this.#clearedAtEpoch) > epoch;
   }
 
-  /** Takes a change from the feed, which also reports those of this mount. */
-  changed(filePath: string, version: number): void {
+  /**
+   * Handles a change from the feed. The feed also reports this mount's own changes, which are skipped by their version.
+   */
+  onFeedChange(filePath: string, version: number): void {
     const path = filePath.replace(/\/$/, "");
     const inode = this.at(path);
     if (inode?.file && version <= inode.file.version && (inode.kind === "directory") === (path !== filePath)) return;
@@ -139,12 +152,12 @@ export class InodeTable {
     if (inode) this.expire(inode);
   }
 
-  /** Says whether the feed is reporting all changes. */
+  /** Records whether the feed is currently reporting all changes. */
   setWatched(isWatched: boolean): void {
     if (isWatched === this.#isWatched) return;
     this.#isWatched = isWatched;
     this.epoch += 1;
-    this.#forgetChanges();
+    this.#clearChanges();
     if (!isWatched) for (const inode of this.#byPath.values()) if (this.validMs(inode) > 0) this.expire(inode);
   }
 
@@ -154,16 +167,16 @@ export class InodeTable {
     this.#expireName(inode, { evict: false });
   }
 
-  #forgetChanges(): void {
+  #clearChanges(): void {
     this.#changes.clear();
-    this.#forgottenEpoch = this.epoch;
+    this.#clearedAtEpoch = this.epoch;
   }
 
-  /** Tries two inodes for each new one, because some are in use. */
+  /** Asks the kernel to evict two inodes for each new one, because some are in use and will stay. */
   #evict(): void {
     for (let tries = 0; tries < 2; tries += 1) {
-      const { value: inode } = this.#hand.next();
-      if (!inode) this.#hand = this.#byPath.values();
+      const { value: inode } = this.#evictionCursor.next();
+      if (!inode) this.#evictionCursor = this.#byPath.values();
       else if (inode.kind !== "directory" && !inode.isPinned) this.#expireName(inode, { evict: true });
     }
   }

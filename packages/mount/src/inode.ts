@@ -31,9 +31,9 @@ export interface InodeContext {
   readonly scratch: Scratch;
   readonly clock: Clock;
   readonly log: Log;
-  /** Owns the files that have no owner. */
+  /** The owner shown for files that have none stored. */
   readonly owner: Owner;
-  /** The time of directories that have none. */
+  /** The time shown for directories that have none stored. */
   readonly mountedAtMs: number;
   /** The inodes that have unsaved changes. */
   readonly dirty: Set<Inode>;
@@ -49,7 +49,7 @@ export interface Stat extends Metadata {
 
 type Reader = Pick<FileHandle, "read" | "close">;
 
-// Each holds a buffer, even while its writer pauses. Further files are uploaded at their close.
+// Each streaming put holds a buffer, even while its writer pauses. Further files are uploaded when they are closed.
 const streamingPutsMax = 16;
 
 export class Inode {
@@ -61,29 +61,29 @@ export class Inode {
   path: string;
   /** The stored version, or a directory's marker. Undefined for a new file, and for a directory without a marker. */
   file: FileInfo | undefined;
-  /** How often the kernel was given this inode. */
+  /** FUSE's lookup count: how many references to this inode the kernel holds. */
   lookups = 0;
   handles = 0;
   /** Open handles, except those that only append. */
   pins = 0;
-  /** Until then, `file` counts as current. */
+  /** `file` counts as current until this time. */
   freshUntilMs = 0;
-  /** The content that the kernel may have cached. */
+  /** The ETag of the content that the kernel may have cached. */
   cachedEtag: string | undefined;
   /** The kernel has been allowed to cache its name. */
   isNameCached = false;
   /** It has been opened through the kernel's page cache. */
-  isPaged = false;
+  usesPageCache = false;
   /** It was deleted or replaced through this mount, so it is never stored again. */
   isRemoved = false;
-  /** Its changes have lost against those of another machine. */
+  /** Its changes cannot be stored, because another machine changed the file first. */
   hasConflict = false;
   #draft: Draft | undefined;
   #streaming: StreamingPut | undefined;
   #edits: Edits = {};
   #reader: Reader | undefined;
-  /** It was appended to, so it shows what others append as well. */
-  #follows = false;
+  /** After an append, reads use the latest version, so that they include the appends of other machines. */
+  #readsLatest = false;
 
   constructor(context: InodeContext, { id, kind, path }: Pick<Inode, "id" | "kind" | "path">) {
     this.#context = context;
@@ -92,7 +92,7 @@ export class Inode {
     this.path = path;
   }
 
-  /** Runs one operation at a time. All methods that change the content or the attributes need this. */
+  /** Runs `act` under the inode's lock. Callers must hold it for every method that changes content or attributes. */
   exclusive<Result>(call: Call, act: () => Promise<Result>): Promise<Result> {
     return this.#lock.run(act, call.signal);
   }
@@ -131,9 +131,9 @@ export class Inode {
   }
 
   /**
-   * Takes over what the cluster has reported, unless this inode knows a later version.
+   * Updates the inode to the version that the cluster reported, unless it already has a later one.
    *
-   * @returns false if that needs another inode
+   * @returns false if that version needs a new inode
    */
   adopt(kind: Kind, file: FileInfo | undefined): boolean {
     if (kind !== this.kind || this.hasConflict) return false;
@@ -147,25 +147,28 @@ export class Inode {
     return true;
   }
 
-  /** The file was copied to this inode's new path. */
+  /** Records that a rename has copied the file to this inode's new path. */
   renamed(copy: FileInfo): void {
     if (copy.etag === this.file?.etag || !this.isPinned) {
       if (copy.etag !== this.file?.etag) this.closeReader();
       this.file = copy;
     } else {
-      // It is open with content that another machine has replaced.
+      // The file is open here, and another machine has replaced its content.
       this.hasConflict = true;
     }
   }
 
-  /** Reads from `handle` from now on if it has the right content, and closes it otherwise. */
+  /** Keeps `handle` as the reader if there is none yet and its content matches. Otherwise closes it. */
   offerReader(handle: FileHandle): void {
     if (!this.#reader && handle.file.etag === this.file?.etag) this.#reader = handle;
     else handle.close();
   }
 
-  /** Holds on to the stored version for the open handles. If that fails, their next read or write says so. */
-  async holdContent(call: Call): Promise<void> {
+  /**
+   * Opens the stored version, so that open handles can read it even after it is replaced. If that fails, their next
+   * read or write reports the error.
+   */
+  async retainContent(call: Call): Promise<void> {
     if (this.handles > 0) await this.#openReader(call).catch(noop);
   }
 
@@ -184,22 +187,23 @@ export class Inode {
     };
     const reader = this.#reader;
     if (!reader || this.isDirty || this.isBusy) return this.exclusive(call, read);
-    // Reads of a stored version run side by side. A writer may close the reader under them.
+    // Reads of a stored version run concurrently, without the lock. If a writer closes the reader meanwhile, retry
+    // under the lock.
     return read().catch((thrown: unknown) => {
       if (this.#reader === reader) throw thrown;
       return this.exclusive(call, read);
     });
   }
 
-  /** The stored content, if it has arrived with the vote. */
-  async smallContent(): Promise<Uint8Array | undefined> {
+  /** The stored content of an inline file, which came with the vote and so costs no further request. */
+  async inlineContent(): Promise<Uint8Array | undefined> {
     if (this.isDirty || this.size === 0 || this.size > inlineBytesMax) return undefined;
     return this.#reader?.read({ offset: 0, length: this.size });
   }
 
   async write(offset: number, bytes: Uint8Array, call: Call): Promise<void> {
     await this.#openReader(call);
-    const draft = this.#change();
+    const draft = this.#beginChange();
     if (offset !== draft.size || this.isRemoved) this.#stopStreaming();
     draft.write(offset, bytes);
     if (draft.isSequential && offset < chunkBytesMax && draft.size >= chunkBytesMax) this.#startStreaming(draft);
@@ -220,30 +224,30 @@ export class Inode {
   async truncate(size: number, call: Call): Promise<void> {
     if (size > 0) await this.#openReader(call);
     if (size !== this.size) this.#stopStreaming();
-    this.#change().truncate(size);
+    this.#beginChange().truncate(size);
   }
 
-  /** Begins a file that is not stored yet. */
+  /** Starts a new, empty file, which is not stored yet. */
   create(edits: Edits): void {
-    this.#change();
+    this.#beginChange();
     this.#edits = edits;
   }
 
   async append(bytes: Uint8Array, call: Call): Promise<void> {
     const { remote } = this.#context;
     if (this.isDirty || this.isRemoved) return this.write(this.size, bytes, call);
-    // An append keeps the attributes. Without `mtime`, the file shows the time of its last version.
+    // An append leaves the attributes unchanged, so remove `mtime`: the file then shows the time of its latest version.
     const edits = { mtime: undefined, ...this.withoutPrivileges() };
     if (Object.keys(edits).some((name) => name in this.attributes))
       await remote.edit(this.path, edits, this.file, call);
     const file = await remote.append(this.path, bytes, call);
     if (file.version > (this.file?.version ?? 0)) this.file = file;
     this.closeReader();
-    this.#follows = true;
+    this.#readsLatest = true;
     this.cachedEtag = undefined;
   }
 
-  /** Changes attributes: with the unsaved content if there is any, otherwise at once. */
+  /** Changes attributes. They are stored at once, or together with the content if that has unsaved changes. */
   async edit(edits: Edits, call: Call): Promise<void> {
     const { remote } = this.#context;
     const attributes = edited(this.attributes, edits);
@@ -280,7 +284,7 @@ export class Inode {
   /**
    * Stores the unsaved changes as one version, unless another machine has changed the content.
    *
-   * @throws SystemError `ESTALE` if it has; the changes are then kept in a local file
+   * @throws SystemError `ESTALE` on such a conflict; the changes are then kept in a local file
    */
   async store(call: Call): Promise<void> {
     if (this.hasConflict) throw new SystemError("ESTALE");
@@ -291,11 +295,11 @@ export class Inode {
       draft.size <= inlineBytesMax ? await draft.read(0, Buffer.alloc(draft.size), this.#readBase(call)) : undefined;
     for (;;) {
       const stored = await this.#put(draft, small, call).catch(ignore("precondition_failed"));
-      if (stored) return this.#stored(stored, small, call);
+      if (stored) return this.#afterStore(stored, small, call);
       const current = await remote.stat(this.path, call);
       // A change of attributes is no conflict, and neither is an empty file that another machine has created first.
-      const isSame = this.file ? current?.etag === this.file.etag : !current?.size;
-      if (!isSame) break;
+      const isUnchanged = this.file ? current?.etag === this.file.etag : !current?.size;
+      if (!isUnchanged) break;
       this.file = current;
     }
     this.hasConflict = true;
@@ -306,17 +310,17 @@ export class Inode {
   async #put(draft: Draft, small: Uint8Array | undefined, call: Call): Promise<FileInfo> {
     const { remote } = this.#context;
     const { path, file: base } = this;
-    // The mode and the time may be what makes the attributes too large.
+    // Throws ENOSPC if adding the mode and the time has made the attributes too large.
     edited(this.attributes, {});
     const streamed = await this.#streaming?.finish(call).finally(() => (this.#streaming = undefined));
     if (streamed) return streamed;
-    const from = (offset: number) => () => small ?? draft.pieces(offset, this.#readBase(call));
-    if (base && base.size >= chunkBytesMax && draft.size > base.size && draft.keeps(base.size)) {
-      const grown = await remote.extend(path, { base, content: from(base.size) }, call);
+    const contentFrom = (offset: number) => () => small ?? draft.pieces(offset, this.#readBase(call));
+    if (base && base.size >= chunkBytesMax && draft.size > base.size && draft.isUnchangedUpTo(base.size)) {
+      const grown = await remote.extend(path, { base, content: contentFrom(base.size) }, call);
       const file = await remote.edit(path, this.#edits, grown, call);
       return file?.etag === grown.etag ? file : grown;
     }
-    return this.#replace(from(0), call);
+    return this.#replace(contentFrom(0), call);
   }
 
   #replace(content: Content, call: Call): Promise<FileInfo> {
@@ -324,15 +328,15 @@ export class Inode {
     return this.#context.remote.put(this.path, { base: this.file, content, attributes }, call);
   }
 
-  async #stored(file: FileInfo, small: Uint8Array | undefined, call: Call): Promise<void> {
+  async #afterStore(file: FileInfo, small: Uint8Array | undefined, call: Call): Promise<void> {
     this.discard();
     this.closeReader();
     this.file = file;
     this.cachedEtag = file.etag;
-    this.#follows = false;
+    this.#readsLatest = false;
     if (small)
       this.#reader = { read: async ({ offset, length }) => small.subarray(offset, offset + length), close: noop };
-    else await this.holdContent(call);
+    else await this.retainContent(call);
   }
 
   /** Moves the unsaved content to a local file, and logs where that is. */
@@ -365,7 +369,7 @@ export class Inode {
     this.#context.dirty.delete(this);
   }
 
-  #change(): Draft {
+  #beginChange(): Draft {
     const { scratch, clock, dirty } = this.#context;
     if (this.hasConflict) throw new SystemError("ESTALE");
     const time = editsOf("file", { mtimeNs: nanoseconds(clock.wallMs()) });
@@ -377,7 +381,7 @@ export class Inode {
   async #openReader(call: Call): Promise<void> {
     if (this.#reader || this.isDirty || !this.file?.size) return;
     const handle = this.isRemoved ? undefined : await this.#context.remote.open(this.path, call);
-    if (handle && this.#follows) this.file = handle.file;
+    if (handle && this.#readsLatest) this.file = handle.file;
     if (handle) this.offerReader(handle);
     if (!this.#reader) throw new SystemError("ESTALE");
   }
@@ -390,7 +394,7 @@ export class Inode {
   }
 }
 
-/** What the paths in a directory begin with. It is also the path of the directory's marker. */
+/** The prefix of all paths in a directory, which is also the path of the directory's marker. */
 export function directoryPrefix(path: string): string {
   return path === "" ? "" : `${path}/`;
 }

@@ -9,7 +9,7 @@ import type { Call, Listed } from "./remote.js";
 export interface DirectoryEntry {
   readonly name: string;
   readonly kind: Kind;
-  /** What the listing has shown of a file, and the inode table's epoch before it. */
+  /** The file as listed, and the inode table's epoch from before the listing. */
   readonly seen?: { readonly path: string; readonly file: FileInfo; readonly epoch: number };
 }
 
@@ -27,8 +27,10 @@ export class Listing {
   #after: string | undefined;
   /** New files that were not stored yet when the pass began, in order. */
   #unsaved: string[] = [];
-  /** Files that may yet hide a directory: `a` sorts before `a.txt`, and that before `a/`. */
-  #hiding: string[] = [];
+  /**
+   * Names of listed files that may hide a directory still to come: `a` sorts before `a.txt`, which sorts before `a/`.
+   */
+  #fileNames: string[] = [];
 
   constructor(context: InodeContext, inodes: InodeTable, directory: string) {
     this.#context = context;
@@ -36,7 +38,7 @@ export class Listing {
     this.#directory = directory;
   }
 
-  /** Some of the entries from a position on; none at the end. */
+  /** Returns up to a page of entries, starting at `position`. An empty result means the end of the directory. */
   async from(position: number, call: Call): Promise<readonly DirectoryEntry[]> {
     if (position === 0 || position < this.#start) await this.#rewind(call);
     while (position >= this.#start + this.#entries.length && this.#after !== undefined) {
@@ -49,7 +51,7 @@ export class Listing {
 
   async #rewind(call: Call): Promise<void> {
     this.#start = Infinity;
-    this.#hiding = [];
+    this.#fileNames = [];
     this.#unsaved = unsavedIn(this.#context, this.#directory).sort(comparePaths);
     const dots = [".", ".."].map((name) => ({ name, kind: "directory" }) as const);
     this.#entries = [...dots, ...(await this.#fetch("", call))];
@@ -62,15 +64,17 @@ export class Listing {
     const page = await this.#context.remote.list(prefix, { after, count: pageEntries }, call);
     const last = page.length < pageEntries ? undefined : page.at(-1)?.path;
     this.#after = last;
-    const due = this.#unsaved.filter((path) => last === undefined || comparePaths(path, last) <= 0);
-    this.#unsaved = this.#unsaved.slice(due.length);
-    const listed: Listed[] = [...page, ...due.map((path) => ({ path }))].sort((a, b) => comparePaths(a.path, b.path));
+    const unsavedInPage = this.#unsaved.filter((path) => last === undefined || comparePaths(path, last) <= 0);
+    this.#unsaved = this.#unsaved.slice(unsavedInPage.length);
+    const listed: Listed[] = [...page, ...unsavedInPage.map((path) => ({ path }))].sort((a, b) =>
+      comparePaths(a.path, b.path),
+    );
     return listed.flatMap(({ path, file }): DirectoryEntry[] => {
       const name = path.slice(prefix.length).replace(/\/$/, "");
-      this.#hiding = this.#hiding.filter((other) => name.startsWith(other));
-      if (this.#hiding.includes(name) || !isShown(name)) return [];
+      this.#fileNames = this.#fileNames.filter((other) => name.startsWith(other));
+      if (this.#fileNames.includes(name) || !isValidName(name)) return [];
       if (path.endsWith("/")) return [{ name, kind: "directory" }];
-      this.#hiding.push(name);
+      this.#fileNames.push(name);
       return [file ? { name, kind: kindOfFile(file.attributes), seen: { path, file, epoch } } : { name, kind: "file" }];
     });
   }
@@ -83,6 +87,6 @@ export function unsavedIn({ dirty }: InodeContext, directory: string): string[] 
   );
 }
 
-function isShown(name: string): boolean {
+function isValidName(name: string): boolean {
   return name !== "" && name !== "." && name !== ".." && Buffer.byteLength(name) <= nameBytesMax;
 }

@@ -21,7 +21,7 @@ export interface Owner {
 }
 
 export interface Metadata extends Owner {
-  /** Without the type. */
+  /** The permission bits, without the file type. */
   readonly mode: number;
   readonly mtimeNs: bigint;
 }
@@ -70,7 +70,7 @@ export function merged(attributes: Attributes, edits: Edits): Attributes {
   return Object.fromEntries(entries.filter((entry): entry is [string, string] => entry[1] !== undefined));
 }
 
-/** As {@link merged}. @throws SystemError `ENOSPC` if a file cannot have that many attributes */
+/** Like {@link merged}, but checks the limits. @throws SystemError `ENOSPC` if the attributes exceed them */
 export function edited(attributes: Attributes, edits: Edits): Attributes {
   const result = merged(attributes, edits);
   try {
@@ -81,7 +81,7 @@ export function edited(attributes: Attributes, edits: Edits): Attributes {
   return result;
 }
 
-/** Attributes with such a name are the extended attributes. */
+/** Whether the attribute with this name is shown as an extended attribute. */
 export function isExtended(name: string): boolean {
   return name.startsWith("user.") && !name.includes("\0");
 }

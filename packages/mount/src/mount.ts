@@ -1,4 +1,4 @@
-/** Puts a mount together. */
+/** The composition root of a mount: connects the mount point, the FUSE device and the session. */
 import { checkPrefix, invalidArgument, QuorumError } from "@quorumfs/core";
 import { systemRandom } from "@quorumfs/platform";
 import { Device } from "./adapters/device.js";
@@ -16,7 +16,7 @@ export interface MountOptions
   readonly directory: string;
   /** Shows the versions that were current at this time, in ms since 1970, and refuses changes. */
   readonly asOfMs?: number | undefined;
-  /** For unsaved changes, and those that could not be stored. */
+  /** Holds unsaved changes, and changes that could not be stored. */
   readonly stateDirectory: string;
   /** Where the client caches chunks, if it does. */
   readonly cacheDirectory?: string | undefined;
@@ -38,8 +38,9 @@ export async function startMount(options: MountOptions): Promise<Mount> {
   const { log, stateDirectory, cacheDirectory } = options;
   const prefix = checkPrefix(options.prefix.replace(/[^/]$/, "$&/"));
   const point = await MountPoint.prepare(options.directory);
-  for (const own of [stateDirectory, cacheDirectory]) {
-    if (own !== undefined && point.contains(own)) throw invalidArgument(`${own} must not be inside the mount`);
+  for (const directory of [stateDirectory, cacheDirectory]) {
+    if (directory !== undefined && point.contains(directory))
+      throw invalidArgument(`${directory} must not be inside the mount`);
   }
   const asOf = options.asOfMs === undefined ? undefined : wallDate(options.asOfMs);
   await checkBucket({ ...options, prefix });
@@ -72,7 +73,7 @@ export async function startMount(options: MountOptions): Promise<Mount> {
   return { unmounted, close: () => (closing ??= close()) };
 }
 
-/** Fails now, with a message, where each later call would fail with an errno. */
+/** Checks the bucket before mounting, while a failure can still be reported with a message instead of an errno. */
 async function checkBucket({ cluster, bucket, prefix, asOfMs, timeoutMs, clock }: MountOptions): Promise<void> {
   for await (const _ of cluster.list(bucket, { prefix, pageSize: 1, timeoutMs })) break;
   if (asOfMs === undefined) return;

@@ -29,15 +29,16 @@ export interface OpenFile extends OpenMode {
 }
 
 export interface OpenFilesOptions {
-  /** Beyond this, the file with the most unsaved changes is stored before it is closed. */
+  /** The limit for all unsaved changes. When it is reached, the file with the most is stored before it is closed. */
   readonly scratchBytesMax: number;
   /** Whether a process still has a descriptor of the file at this path. */
   readonly isOpenIn: (pid: number, path: string) => boolean;
   readonly kernel: KernelCache;
 }
 
-// The kernel repeats an open at once; this only has to cover a stalled machine.
-const repeatMs = 5000;
+// How long we remember an open that got ESTALE. The kernel retries at once, so this only has to cover a stalled
+// machine.
+const retryWindowMs = 5000;
 // When the mount ends, changes are kept locally once storing them has stalled for this long.
 const stalledMs = 10_000;
 
@@ -46,10 +47,10 @@ export class OpenFiles {
   readonly #context: InodeContext;
   readonly #inodes: InodeTable;
   readonly #options: OpenFilesOptions;
-  /** The opens that were sent to a new inode, by thread and path. */
-  readonly #repeating = new Set<string>();
-  /** Ends the stores, which outlive an interrupted call. */
-  readonly #givingUp = new AbortController();
+  /** The opens that got ESTALE and that the kernel will retry on a new inode, keyed by thread and path. */
+  readonly #awaitingRetry = new Set<string>();
+  /** Aborts the stores at shutdown. They do not use the caller's signal, because they outlive an interrupted call. */
+  readonly #shutdown = new AbortController();
   #progress = 0;
 
   constructor(context: InodeContext, inodes: InodeTable, options: OpenFilesOptions) {
@@ -57,7 +58,7 @@ export class OpenFiles {
     this.#inodes = inodes;
     this.#options = options;
     this.earlyOpens = new EarlyOpens(context.clock);
-    setMaxListeners(0, this.#givingUp.signal);
+    setMaxListeners(0, this.#shutdown.signal);
   }
 
   /** @throws SystemError `ESTALE` if the path has another inode by now; the kernel then looks it up and tries once more */
@@ -65,10 +66,10 @@ export class OpenFiles {
     return inode.exclusive(caller, async () => {
       if (!inode.isRemoved) await this.#validate(inode, caller);
       if (mode.truncates) await inode.truncate(0, caller);
-      // Other machines must be able to append, which they could not to a draft.
+      // Store the truncation now: other machines cannot append to a local draft.
       if (mode.truncates && mode.appends) await inode.store(caller);
-      // This saves a READ. No other one can be in progress, since the inode has never been open for reading.
-      const content = mode.reads && !mode.appends && !inode.isPaged ? await inode.smallContent() : undefined;
+      // Filling the page cache saves a READ. It cannot block, since the inode has never been open for reading.
+      const content = mode.reads && !mode.appends && !inode.usesPageCache ? await inode.inlineContent() : undefined;
       if (content) this.#options.kernel.storePages(inode.id, content);
       return this.attach(inode, mode);
     });
@@ -77,7 +78,7 @@ export class OpenFiles {
   async #validate(inode: Inode, caller: Caller): Promise<void> {
     const { path } = inode;
     const key = `${caller.pid}:${path}`;
-    const isRepeat = this.#repeating.delete(key);
+    const isRetry = this.#awaitingRetry.delete(key);
     if (inode.isDirty) return;
     const { epoch } = this.#inodes;
     const early = this.earlyOpens.take(caller.pid, inode);
@@ -91,13 +92,13 @@ export class OpenFiles {
       return inode.offerReader(handle);
     }
     handle?.close();
-    // The kernel would not try a third time. This inode is at least as new as the vote of the first try.
-    if (isRepeat && inode.isPinned && !inode.hasConflict) return;
+    // The kernel retries only once, so accept this inode. It is at least as new as the vote of the first attempt.
+    if (isRetry && inode.isPinned && !inode.hasConflict) return;
     this.#inodes.detach(inode);
     if (handle && kind) {
-      this.#inodes.found(path, { kind, file: handle.file }, epoch);
-      this.#repeating.add(key);
-      this.#context.clock.after(repeatMs, () => this.#repeating.delete(key));
+      this.#inodes.findOrAdd(path, { kind, file: handle.file }, epoch);
+      this.#awaitingRetry.add(key);
+      this.#context.clock.after(retryWindowMs, () => this.#awaitingRetry.delete(key));
     }
     throw new SystemError("ESTALE");
   }
@@ -110,27 +111,27 @@ export class OpenFiles {
     // Otherwise the kernel would read with the old size.
     if (!keepsCache) this.#options.kernel.expireAttributes(inode.id);
     inode.handles += 1;
-    if (pins(mode)) inode.pins += 1;
-    // The kernel does not know where an append will land, so it must not cache it. For a file that nobody reads, the cache
-    // would only cost a copy.
-    const isDirect = mode.appends === true || (!mode.reads && !inode.isPaged);
-    if (!isDirect) inode.isPaged = true;
+    if (pinsVersion(mode)) inode.pins += 1;
+    // Appends bypass the page cache, because the kernel does not know at which offset they will land. So do writes to a
+    // file that nobody reads, where the cache would only cost a copy.
+    const isDirect = mode.appends === true || (!mode.reads && !inode.usesPageCache);
+    if (!isDirect) inode.usesPageCache = true;
     return { ...mode, inode, keepsCache, isDirect };
   }
 
-  /** @param offset undefined appends */
+  /** @param offset undefined to append */
   async write({ inode, isDirect }: OpenFile, offset: number | undefined, bytes: Uint8Array, call: Call): Promise<void> {
     const start = offset ?? inode.size;
     checkSize(start + bytes.length);
-    await this.#makeRoom(inode, call);
+    await this.#freeScratchSpace(inode, call);
     await inode.exclusive(call, () =>
       offset === undefined ? inode.append(bytes, call) : inode.write(offset, bytes, call),
     );
-    // Older kernels do not do this themselves, and newer ones do it only before the write.
-    if (isDirect && inode.isPaged) await this.#options.kernel.expirePages(inode.id, start);
+    // Drop the pages that a direct write made stale. Older kernels do not, and newer ones do so only before the write.
+    if (isDirect && inode.usesPageCache) await this.#options.kernel.expirePages(inode.id, start);
   }
 
-  /** Without an open file, the change is stored at once. */
+  /** Unless the caller has the file open (`ftruncate`), the new size is stored at once. */
   async truncate(inode: Inode, { size, isOpen }: { size: number; isOpen: boolean }, caller: Caller): Promise<void> {
     checkSize(size);
     const file = isOpen ? undefined : await this.open(inode, { reads: true, writes: true }, caller);
@@ -142,7 +143,7 @@ export class OpenFiles {
     }
   }
 
-  async #makeRoom(writer: Inode, call: Call): Promise<void> {
+  async #freeScratchSpace(writer: Inode, call: Call): Promise<void> {
     for (;;) {
       let [usedBytes, largest] = [0, undefined as Inode | undefined];
       for (const inode of this.#context.dirty) {
@@ -152,7 +153,7 @@ export class OpenFiles {
       if (usedBytes < this.#options.scratchBytesMax) return;
       if (!largest) throw new SystemError("ENOSPC");
       await this.sync(largest, call).catch((thrown: unknown) => {
-        // A conflict of another file frees its space as well, and is reported when that file is closed.
+        // A conflict in another file also frees its scratch space. It is reported when that file is closed.
         if (largest === writer || !largest?.hasConflict) throw thrown;
       });
     }
@@ -161,19 +162,19 @@ export class OpenFiles {
   /** Called for each `close` of a descriptor, of which one open file can have many. */
   async flush({ inode, writes }: OpenFile, caller: Caller): Promise<void> {
     if (!writes || !(inode.isDirty || inode.hasConflict)) return;
-    // A shell's `> file` closes a duplicate before anything is written. Others should not see that empty file.
+    // A shell's `> file` closes a duplicate descriptor before it writes. Other machines should not see that empty file.
     if (inode.size === 0 && !inode.hasConflict && this.#options.isOpenIn(caller.pid, inode.path)) return;
     await this.sync(inode, caller);
   }
 
   /** Stores the unsaved changes. If the call is interrupted, the store goes on. */
   sync(inode: Inode, call: Call): Promise<void> {
-    const own = this.#background(call.onProgress);
+    const storeCall = this.#backgroundCall(call.onProgress);
     return new Promise((resolve, reject) => {
       const interrupt = (): void => reject(new SystemError("EINTR"));
       call.signal.addEventListener("abort", interrupt);
       inode
-        .exclusive(own, () => this.#store(inode, own))
+        .exclusive(storeCall, () => this.#store(inode, storeCall))
         .finally(() => call.signal.removeEventListener("abort", interrupt))
         .then(resolve, reject);
     });
@@ -197,24 +198,24 @@ export class OpenFiles {
     }
   }
 
-  /** The last descriptor and mapping of an open file are gone. Nobody hears of an error here. */
+  /** Called when the last descriptor and mapping of an open file are gone. Errors cannot reach the program any more. */
   async release(file: OpenFile): Promise<void> {
     const { inode } = file;
     inode.handles -= 1;
-    if (pins(file)) inode.pins -= 1;
+    if (pinsVersion(file)) inode.pins -= 1;
     if (inode.pins > 0) return;
     await inode.exclusive(neverInterrupted, async () => {
       if (inode.pins > 0) return;
-      await this.#save(inode);
+      await this.#storeOrKeep(inode);
       if (inode.handles === 0) inode.closeReader();
     });
   }
 
   /** Stores the unsaved changes, or else keeps them locally. */
-  async #save(inode: Inode): Promise<void> {
+  async #storeOrKeep(inode: Inode): Promise<void> {
     if (inode.isRemoved && inode.handles === 0) inode.discard();
     if (inode.isRemoved || !inode.isDirty) return;
-    const call = this.#background(noop);
+    const call = this.#backgroundCall(noop);
     await this.#store(inode, call).catch(async (thrown: unknown) => {
       await inode.keepLocally(thrown instanceof Error ? thrown.message : errnoOf(thrown), call);
       if (!inode.file) this.#inodes.detach(inode);
@@ -225,21 +226,21 @@ export class OpenFiles {
   /** Saves the files that are still open. */
   async close(): Promise<void> {
     const { clock, dirty } = this.#context;
-    const watch = (progress: number): void => {
+    const abortIfStalled = (progress: number): void => {
       cancel = clock.after(stalledMs, () =>
-        progress === this.#progress ? this.#givingUp.abort() : watch(this.#progress),
+        progress === this.#progress ? this.#shutdown.abort() : abortIfStalled(this.#progress),
       );
     };
     let cancel: () => void = noop;
-    watch(this.#progress);
-    await Promise.all([...dirty].map((inode) => inode.exclusive(neverInterrupted, () => this.#save(inode))));
+    abortIfStalled(this.#progress);
+    await Promise.all([...dirty].map((inode) => inode.exclusive(neverInterrupted, () => this.#storeOrKeep(inode))));
     cancel();
-    this.#givingUp.abort();
+    this.#shutdown.abort();
   }
 
-  #background(onProgress: () => void): Call {
+  #backgroundCall(onProgress: () => void): Call {
     return {
-      signal: this.#givingUp.signal,
+      signal: this.#shutdown.signal,
       onProgress: () => {
         this.#progress += 1;
         onProgress();
@@ -251,8 +252,8 @@ export class OpenFiles {
 const neverInterrupted: Call = { signal: new AbortController().signal, onProgress: noop };
 setMaxListeners(0, neverInterrupted.signal);
 
-/** A handle that only appends does not depend on the content. */
-function pins({ reads, appends = false }: OpenMode): boolean {
+/** Whether a handle pins its inode to a version. One that only appends does not depend on the content. */
+function pinsVersion({ reads, appends = false }: OpenMode): boolean {
   return reads || !appends;
 }
 

@@ -1,6 +1,6 @@
 /**
- * The mounted part of a bucket. Paths are relative to its prefix. While the cluster cannot answer, calls wait and try again
- * until their signal ends them.
+ * The mounted part of a bucket. Paths are relative to its prefix. While the cluster is unavailable, calls are retried
+ * until their signal aborts.
  */
 import type { FileHandle, FileInfo, QuorumFs } from "@quorumfs/client";
 import { backOffMs, type Clock, pause, QuorumError, type Random } from "@quorumfs/core";
@@ -10,7 +10,7 @@ import { type Attributes, edited, type Edits, editsOf, kindOfFile, nanoseconds }
 /** One system call. */
 export interface Call {
   readonly signal: AbortSignal;
-  /** Reports that a long transfer is moving. */
+  /** Reports that a long transfer is making progress. */
   readonly onProgress: () => void;
 }
 
@@ -21,7 +21,7 @@ export interface RemoteOptions {
   readonly prefix: string;
   /** Shows the versions that were current at this time. */
   readonly asOf?: FileInfo["modifiedAt"] | undefined;
-  /** For one attempt. */
+  /** The timeout of one attempt. */
   readonly timeoutMs: number;
   readonly clock: Clock;
   readonly random: Random;
@@ -33,13 +33,13 @@ export interface Listed {
   readonly file?: FileInfo;
 }
 
-/** Called for each attempt. */
+/** Produces the content to store. It is called again for each attempt. */
 export type Content = () => Uint8Array | AsyncIterable<Uint8Array>;
 
 const backOff = { firstMs: 50, longestMs: 1000 } as const;
 // An append cannot be repeated, so one attempt has to outlast an outage.
 const appendTimeoutMs = 60 * 60_000;
-// An outcome that stays unknown although the cluster answers will never be known.
+// Give up after this many unknown outcomes that were not timeouts: the cluster is answering, and still cannot tell.
 const quickUnknownsMax = 3;
 
 export class Remote {
@@ -58,7 +58,9 @@ export class Remote {
 
   async stat(path: string, call: Call): Promise<FileInfo | undefined> {
     const { asOf } = this.#options;
-    const stating = this.#retry(call, (terms) => this.#cluster.stat(this.nameOf(path), { ...terms, asOf }));
+    const stating = this.#retry(call, (attemptOptions) =>
+      this.#cluster.stat(this.nameOf(path), { ...attemptOptions, asOf }),
+    );
     return (await stating.catch(ignore("not_found")))?.file;
   }
 
@@ -66,7 +68,7 @@ export class Remote {
     return this.#retry(call, () => this.openOnce(path, call));
   }
 
-  /** Fails where {@link open} would try again. */
+  /** Like {@link open}, but without retries. */
   openOnce(path: string, { signal }: Call): Promise<FileHandle | undefined> {
     const { asOf, timeoutMs } = this.#options;
     return this.#cluster.open(this.nameOf(path), { signal, timeoutMs, asOf }).catch(ignore("not_found"));
@@ -85,13 +87,13 @@ export class Remote {
     });
   }
 
-  /** The first entries after `after` whose paths begin with `start`. Fewer than `count` mean the end. */
+  /** Lists up to `count` entries after `after` whose paths begin with `start`. Fewer mean that there are no more. */
   list(start: string, page: { readonly after?: string; readonly count: number }, call: Call): Promise<Listed[]> {
     const { prefix } = this.#options;
     const range = { prefix: prefix + start, after: page.after ? prefix + page.after : "", delimiter: "/" };
-    return this.#retry(call, async (terms) => {
+    return this.#retry(call, async (attemptOptions) => {
       const listed: Listed[] = [];
-      for await (const { path, ...rest } of this.#entries({ ...range, ...terms }, page.count)) {
+      for await (const { path, ...rest } of this.#entries({ ...range, ...attemptOptions }, page.count)) {
         if (listed.push({ path: path.slice(prefix.length), ...rest }) === page.count) break;
       }
       return listed;
@@ -99,7 +101,7 @@ export class Remote {
   }
 
   async *#entries(
-    range: Terms & Record<"prefix" | "after" | "delimiter", string>,
+    range: AttemptOptions & Record<"prefix" | "after" | "delimiter", string>,
     pageSize: number,
   ): AsyncIterable<Listed> {
     const { bucket, asOf } = this.#options;
@@ -109,18 +111,18 @@ export class Remote {
       }
       return;
     }
-    let decided = range.after;
+    let resolvedPath = range.after;
     for await (const entry of this.#cluster.versions(bucket, range)) {
       const { path } = entry;
-      if (path === decided) continue;
+      if (path === resolvedPath) continue;
       if (entry.kind === "prefix") {
-        // The prefix may hold nothing but later versions.
+        // Show the prefix only if it contained a file at that time.
         for await (const _ of this.#entries({ ...range, prefix: path, after: "", delimiter: "" }, 1)) {
           yield { path };
           break;
         }
       } else if (entry.modifiedAt <= asOf) {
-        decided = path;
+        resolvedPath = path;
         if (!entry.isDeleteMarker) yield { path, file: entry };
       }
     }
@@ -138,10 +140,10 @@ export class Remote {
   ): Promise<FileInfo> {
     const condition = base ? { ifVersion: base.version } : { ifAbsent: true };
     const options = { ...condition, attributes, keepOnFailure: false };
-    const putting = this.#mutate(call, (terms) => {
+    const putting = this.#mutate(call, (attemptOptions) => {
       const bytes = content();
       const progress = bytes instanceof Uint8Array ? {} : { onProgress: call.onProgress };
-      return this.#cluster.put(this.nameOf(path), bytes, { ...options, ...progress, ...terms });
+      return this.#cluster.put(this.nameOf(path), bytes, { ...options, ...progress, ...attemptOptions });
     });
     return (await putting).file;
   }
@@ -155,7 +157,7 @@ export class Remote {
     return (await appending).file;
   }
 
-  /** Appends after whatever others have appended. */
+  /** Appends to the latest version, unconditionally. */
   async append(path: string, bytes: Uint8Array, call: Call): Promise<FileInfo> {
     const appending = this.#retry(call, ({ signal }) =>
       this.#cluster.append(this.nameOf(path), bytes, { signal, timeoutMs: appendTimeoutMs }),
@@ -166,16 +168,16 @@ export class Remote {
   /**
    * Edits the attributes of the current version, and keeps those that others have set.
    *
-   * @param known saves a read if it is still current
+   * @param known the last known version, which saves a read if it is still current
    * @returns undefined if there is no such file
    */
   async edit(path: string, edits: Edits, known: FileInfo | undefined, call: Call): Promise<FileInfo | undefined> {
     for (let file = known ?? (await this.stat(path, call)); file; file = await this.stat(path, call)) {
-      // A link that has become a file meanwhile, or the reverse, must not change its kind again.
+      // The mode includes the file type. If a link has become a file meanwhile, or the reverse, do not change it back.
       if (edits.mode !== undefined && kindOfFile({ mode: edits.mode }) !== kindOfFile(file.attributes)) break;
-      const [attributes, ifVersion] = [edited(keepingTime(file), edits), file.version];
-      const result = await this.#retry(call, (terms) =>
-        this.#cluster.setAttributes(this.nameOf(path), attributes, { ...terms, ifVersion }),
+      const [attributes, ifVersion] = [edited(withMtime(file), edits), file.version];
+      const result = await this.#retry(call, (attemptOptions) =>
+        this.#cluster.setAttributes(this.nameOf(path), attributes, { ...attemptOptions, ifVersion }),
       )
         .catch(ignore("precondition_failed"))
         .catch(ignore("not_found"))
@@ -186,26 +188,31 @@ export class Remote {
   }
 
   async copy(source: FileInfo, to: string, { ifAbsent }: { ifAbsent: boolean }, call: Call): Promise<FileInfo> {
-    const options = { ifAbsent, attributes: keepingTime(source), onProgress: call.onProgress };
-    const copying = this.#mutate(call, (terms) =>
-      this.#cluster.copy(source.name, this.nameOf(to), { ...options, ...terms }),
+    const options = { ifAbsent, attributes: withMtime(source), onProgress: call.onProgress };
+    const copying = this.#mutate(call, (attemptOptions) =>
+      this.#cluster.copy(source.name, this.nameOf(to), { ...options, ...attemptOptions }),
     );
     return (await copying).file;
   }
 
   async delete(path: string, condition: { ifVersion?: number }, call: Call): Promise<void> {
-    await this.#mutate(call, (terms) => this.#cluster.delete(this.nameOf(path), { ...condition, ...terms }));
+    await this.#mutate(call, (attemptOptions) =>
+      this.#cluster.delete(this.nameOf(path), { ...condition, ...attemptOptions }),
+    );
   }
 
   /** Repeats a mutation whose outcome is unknown under the same request id, so that it takes effect once. */
-  async #mutate<Result>(call: Call, attempt: (terms: Terms & Repeat) => Promise<Result>): Promise<Result> {
+  async #mutate<Result>(
+    call: Call,
+    attempt: (attemptOptions: AttemptOptions & Repeat) => Promise<Result>,
+  ): Promise<Result> {
     const { clock, timeoutMs } = this.#options;
     let unknown: QuorumError | undefined;
     let repeat: Repeat = {};
     for (let quickUnknowns = 0; ;) {
       const startedMs = clock.nowMs();
       try {
-        return await this.#retry(call, (terms) => attempt({ ...terms, ...repeat }));
+        return await this.#retry(call, (attemptOptions) => attempt({ ...attemptOptions, ...repeat }));
       } catch (thrown) {
         if (!(thrown instanceof QuorumError)) throw thrown;
         if (thrown.code === "cancelled") throw unknown ?? thrown;
@@ -218,7 +225,10 @@ export class Remote {
     }
   }
 
-  async #retry<Result>({ signal }: Call, attempt: (terms: Terms) => Promise<Result>): Promise<Result> {
+  async #retry<Result>(
+    { signal }: Call,
+    attempt: (attemptOptions: AttemptOptions) => Promise<Result>,
+  ): Promise<Result> {
     const { clock, random, timeoutMs } = this.#options;
     for (let failures = 1; ; failures += 1) {
       try {
@@ -231,7 +241,7 @@ export class Remote {
   }
 }
 
-interface Terms {
+interface AttemptOptions {
   readonly signal: AbortSignal;
   readonly timeoutMs: number;
 }
@@ -243,12 +253,15 @@ interface Repeat {
 
 function isTemporary(thrown: unknown): boolean {
   if (!(thrown instanceof QuorumError)) return false;
-  // An overloaded node says when to come back; a full one does not.
+  // Retry if the node is overloaded (it sends `retryAfterMs`), but not if it is full.
   if (thrown.code === "resource_exhausted") return thrown.details.retryAfterMs !== undefined;
   return thrown.code === "unavailable" || thrown.code === "quorum_unavailable";
 }
 
-/** A file without `mtime` shows the time of its version, which a new version with the same content must not change. */
-function keepingTime({ attributes, modifiedAt }: FileInfo): Attributes {
+/**
+ * The file's attributes, with an explicit `mtime`. A file without one shows the time of its version, so a rename or a
+ * change of attributes would otherwise change its time.
+ */
+function withMtime({ attributes, modifiedAt }: FileInfo): Attributes {
   return edited(attributes, { ...editsOf("file", { mtimeNs: nanoseconds(modifiedAt.getTime()) }), ...attributes });
 }

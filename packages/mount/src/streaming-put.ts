@@ -1,6 +1,7 @@
 /**
- * A put that follows a sequential writer, so that the close has only the last chunk and the vote left to do. Other machines
- * see nothing before that vote. The draft keeps every byte, so a put that fails or is overtaken can simply be made again.
+ * A put that uploads while a program writes sequentially, so that only the last chunk and the vote remain for the
+ * close. Other machines see nothing before that vote. The draft keeps every byte, so a put that fails or is cancelled
+ * can be repeated from it.
  */
 import type { FileInfo } from "@quorumfs/client";
 import { chunkBytesMax, noop, QuorumError } from "@quorumfs/core";
@@ -13,9 +14,11 @@ export class StreamingPut {
   readonly #draft: Draft;
   readonly #cancelled = new AbortController();
   readonly #result: Promise<FileInfo>;
-  /** The call that waits for the result. From then on, the draft does not change. */
+  /** The call that waits in `finish`. Once it is set, the draft no longer changes. */
   #closing: Call | undefined;
-  /** Each attempt of the put reads the content anew. */
+  /**
+   * Resumes the readers that wait for more content. There can be several, since each attempt of the put has its own.
+   */
   readonly #waiting: (() => void)[] = [];
 
   constructor(draft: Draft, put: (content: Content, call: Call) => Promise<FileInfo>) {
@@ -25,7 +28,7 @@ export class StreamingPut {
     this.#result.catch(noop);
   }
 
-  /** Says that the draft has grown. */
+  /** Call this when the draft has grown. */
   wake(): void {
     for (const resume of this.#waiting.splice(0)) resume();
   }
@@ -52,7 +55,7 @@ export class StreamingPut {
     }
   }
 
-  /** Frees the chunks that were sent. */
+  /** Aborts the put, which frees the chunks that it has sent. */
   cancel(): void {
     this.#cancelled.abort();
     this.wake();
@@ -63,7 +66,8 @@ export class StreamingPut {
     for (let at = 0; ;) {
       this.#cancelled.signal.throwIfAborted();
       const { size } = this.#draft;
-      // Part of a chunk would hold one of the client's few upload buffers for as long as the writer pauses.
+      // Send only whole chunks: a partial one would hold one of the client's few upload buffers while the writer
+      // pauses.
       const end = this.#closing ? size : size - (size % chunkBytesMax);
       if (at < end) {
         const piece = buffer.subarray(0, end - at);

@@ -46,7 +46,7 @@ describe("a FUSE session", () => {
   test.each([
     [false, 0x402],
     [true, 0],
-  ])("with localLocks %s, it asks for the lock requests %d", async (localLocks, flags) => {
+  ])("with localLocks %s, INIT sets the lock flags to %d", async (localLocks, flags) => {
     const { body } = await start({ localLocks }).send(opcodes.init, struct(7, 40, 131_072, -1));
     expect([body.length, body.readUInt32LE(0), body.readUInt32LE(12) & 0x402]).toEqual([64, 7, flags]);
   });
@@ -73,7 +73,7 @@ describe("a FUSE session", () => {
     expect((await start().send(opcode, body)).error).toBe(errno);
   });
 
-  test("a signal interrupts a call only once that has stalled", async () => {
+  test("a signal interrupts a call only after the call has stalled", async () => {
     const { clock, send } = start();
     const startedMs = clock.nowMs();
     const lookup = send(opcodes.lookup, "slow\0");

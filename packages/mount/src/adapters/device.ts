@@ -12,19 +12,19 @@ interface PipeBinding {
   readonly constants: { readonly SOCKET: number };
 }
 
-// If more pile up, the kernel's caches expire by time.
-const noticesMax = 200_000;
+// Further name notifications are dropped; the kernel's cached entries then expire by their timeout.
+const notificationsMax = 200_000;
 const writeInBackground = promisify(writev);
 
 export class Device implements Channel {
   readonly #fd: number;
   readonly #log: Log;
   #socket: Socket | undefined;
-  readonly #notices = { names: Promise.resolve(), pages: Promise.resolve() };
-  #noticeCount = 0;
+  readonly #queues = { names: Promise.resolve(), pages: Promise.resolve() };
+  #notificationCount = 0;
   #isOpen = true;
 
-  /** Takes over a descriptor that is mounted. */
+  /** Takes ownership of `fd`, a descriptor of `/dev/fuse` that has been mounted. */
   constructor(fd: number, log: Log) {
     this.#fd = fd;
     this.#log = log;
@@ -33,8 +33,8 @@ export class Device implements Channel {
   /**
    * Passes each request to `receive`, and resolves when the file system has been unmounted.
    *
-   * `fs.read` would cost three times as much, and its blocked thread would keep the process from exiting. Sockets poll, but
-   * refuse a device unless they are given the handle behind them.
+   * Reads through a socket, which polls: `fs.read` would cost three times as much, and its blocked thread would keep
+   * the process from exiting. `net.Socket` rejects the descriptor of a device, so we pass it a pipe handle instead.
    */
   serve(receive: (request: Uint8Array) => void): Promise<void> {
     const { Pipe, constants } = (process as unknown as { binding(name: string): PipeBinding }).binding("pipe_wrap");
@@ -46,7 +46,7 @@ export class Device implements Channel {
     this.#socket = socket;
     socket.on("error", (error) => {
       this.#isOpen = false;
-      this.#failed(error);
+      this.#logFailure(error);
     });
     socket.resume();
     return new Promise((resolve) => socket.on("close", () => resolve()));
@@ -56,22 +56,22 @@ export class Device implements Channel {
     try {
       if (this.#isOpen) writevSync(this.#fd, parts);
     } catch (error) {
-      this.#failed(error);
+      this.#logFailure(error);
     }
   }
 
-  /** One at a time, so that they block at most one thread of the pool for each queue. */
+  /** Each queue sends one message at a time, so that it blocks at most one thread of the pool. */
   sendInBackground(queue: "names" | "pages", parts: readonly Uint8Array[]): Promise<void> {
-    if (queue === "names" && this.#noticeCount >= noticesMax) return Promise.resolve();
-    this.#noticeCount += 1;
-    this.#notices[queue] = this.#notices[queue]
+    if (queue === "names" && this.#notificationCount >= notificationsMax) return Promise.resolve();
+    this.#notificationCount += 1;
+    this.#queues[queue] = this.#queues[queue]
       .then(() => (this.#isOpen && this.#socket ? writeInBackground(this.#fd, parts).then(noop) : undefined))
-      .catch((error: unknown) => this.#failed(error))
-      .finally(() => (this.#noticeCount -= 1));
-    return this.#notices[queue];
+      .catch((error: unknown) => this.#logFailure(error))
+      .finally(() => (this.#notificationCount -= 1));
+    return this.#queues[queue];
   }
 
-  #failed(error: unknown): void {
+  #logFailure(error: unknown): void {
     // The kernel no longer knows the request or the inode, or the file system is unmounted.
     if (isNodeError(error) && (error.code === "ENOENT" || error.code === "ENODEV")) return;
     this.#log.warn("mount.device-failed", { error: String(error) });
@@ -79,8 +79,8 @@ export class Device implements Channel {
 
   /** Ends the connection; programs that still use the mount get `ENOTCONN`. */
   async close(): Promise<void> {
-    // A notice may be waiting for one of our replies.
-    await Promise.all(Object.values(this.#notices));
+    // A pending notification may be blocked until we reply to a request, so keep replying until all are sent.
+    await Promise.all(Object.values(this.#queues));
     this.#isOpen = false;
     this.#socket?.destroy();
   }

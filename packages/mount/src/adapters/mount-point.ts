@@ -8,7 +8,7 @@ import { isNodeError, localError } from "@quorumfs/platform";
 import type { Owner } from "../metadata.js";
 
 export interface AttachOptions {
-  /** What `mount` and `df` show. */
+  /** The name that `mount` and `df` show as the source. */
   readonly source: string;
   readonly readOnly: boolean;
   readonly allowOther: boolean;
@@ -19,10 +19,11 @@ const fuseMagic = 0x65735546;
 const recvmsgCalls: Partial<Record<string, number>> = { x64: 47, arm64: 212 };
 
 /**
- * For users other than root, `fusermount3` mounts and returns the descriptor over a socket, where Node.js cannot receive it.
- * This script does, and joins our own descriptor (number 3) to the same connection with FUSE_DEV_IOC_CLONE.
+ * For users other than root, `fusermount3` mounts and passes the descriptor back over a Unix socket, which Node.js
+ * cannot receive. This Perl script receives it, and attaches our own descriptor (number 3) to the same connection with
+ * FUSE_DEV_IOC_CLONE.
  */
-const receiver = String.raw`
+const receiveDescriptorScript = String.raw`
   use Socket;
   $^F = 255;
   my $recvmsg = shift;
@@ -47,13 +48,13 @@ export class MountPoint {
     this.user = user;
   }
 
-  /** Checks the directory, and clears what a crashed mount has left there. @throws QuorumError */
+  /** Checks the directory, and unmounts a dead mount that a crashed process has left there. @throws QuorumError */
   static async prepare(directory: string, user = currentUser()): Promise<MountPoint> {
     if (process.platform !== "linux" || !recvmsgCalls[process.arch]) {
       throw invalidArgument("mounting needs Linux on x86-64 or ARM64; elsewhere, use rclone with the S3 gateway");
     }
     try {
-      if (isDead(directory)) await new MountPoint(realPath(directory), user).detach();
+      if (isDeadMount(directory)) await new MountPoint(realPath(directory), user).detach();
       const path = realpathSync(directory);
       if (!statSync(path).isDirectory()) throw invalidArgument(`${directory} is not a directory`);
       if (statfsSync(path).type === fuseMagic && statSync(path).dev !== statSync(dirname(path)).dev) {
@@ -85,7 +86,7 @@ export class MountPoint {
         options.push("subtype=quorumfs", `fsname=${source.replace(/[\\,]/g, "\\$&")}`);
         await run(
           "perl",
-          ["-e", receiver, String(recvmsgCalls[process.arch]), "-o", options.join(), "--", this.path],
+          ["-e", receiveDescriptorScript, String(recvmsgCalls[process.arch]), "-o", options.join(), "--", this.path],
           fd,
         );
       }
@@ -97,7 +98,7 @@ export class MountPoint {
   }
 
   /**
-   * Makes the kernel ask for 1 MiB at a time instead of 128 KiB. Only root may do so, and only once the mount is being
+   * Raises the kernel's read-ahead from 128 KiB to 1 MiB. This works only for root, and only once the mount is being
    * served. Never fails.
    */
   async widenReadAhead(): Promise<void> {
@@ -119,8 +120,8 @@ export class MountPoint {
   /** Whether a process has a descriptor of a file in the mount. Reading these links sends no request to the mount. */
   isOpenIn(pid: number, path: string): boolean {
     const [descriptors, file] = [`/proc/${pid}/fd`, join(this.path, path)];
-    return (attempt(() => readdirSync(descriptors)) ?? []).some(
-      (fd) => attempt(() => readlinkSync(join(descriptors, fd))) === file,
+    return (unlessThrown(() => readdirSync(descriptors)) ?? []).some(
+      (fd) => unlessThrown(() => readlinkSync(join(descriptors, fd))) === file,
     );
   }
 }
@@ -129,7 +130,7 @@ function currentUser(): Owner {
   return { uid: process.getuid?.() ?? 0, gid: process.getgid?.() ?? 0 };
 }
 
-function isDead(directory: string): boolean {
+function isDeadMount(directory: string): boolean {
   try {
     // Unlike `stat`, this is never answered from a cache.
     statfsSync(directory);
@@ -141,7 +142,7 @@ function isDead(directory: string): boolean {
 
 /** Resolves the symbolic links in as much of the path as exists. */
 function realPath(path: string): string {
-  return attempt(() => realpathSync(path)) ?? join(realPath(dirname(resolve(path))), basename(path));
+  return unlessThrown(() => realpathSync(path)) ?? join(realPath(dirname(resolve(path))), basename(path));
 }
 
 function openDevice(): number {
@@ -152,7 +153,7 @@ function openDevice(): number {
   }
 }
 
-function attempt<Result>(act: () => Result): Result | undefined {
+function unlessThrown<Result>(act: () => Result): Result | undefined {
   try {
     return act();
   } catch {

@@ -6,7 +6,7 @@ import { inlineBytesMax } from "@quorumfs/core";
 import { localError } from "@quorumfs/platform";
 import type { Scratch, ScratchFile } from "../draft.js";
 
-// For all small files together.
+// The memory that all small scratch files may use together.
 const memoryBytesMax = 32 * 1024 * 1024;
 
 /** Several mounts can share the directory. @throws QuorumError if it cannot be written */
@@ -24,7 +24,10 @@ export function scratchDirectory(directory: string): Scratch {
   };
 }
 
-/** A file that moves to the disk once it is large. Creating one there costs more than all else that a small file needs. */
+/**
+ * A scratch file that stays in memory until it grows large. Creating a file on disk would dominate the cost of writing
+ * a small one.
+ */
 function createInMemory(directory: string, memory: { freeBytes: number }): ScratchFile {
   let buffer = Buffer.alloc(0);
   let file: ScratchFile | undefined;

@@ -81,7 +81,11 @@ export class Request {
     return Number(this.body.readBigUInt64LE(offset));
   }
 
-  /** The string at `offset`, or a later one of several. @throws SystemError `EILSEQ`, since paths are UTF-8 */
+  /**
+   * The NUL-terminated string at `offset`, after skipping `skipped` strings.
+   *
+   * @throws SystemError `EILSEQ` unless it is UTF-8, as paths must be
+   */
   text(offset: number, skipped = 0): string {
     const end = this.body.indexOf(0, offset);
     if (skipped > 0) return this.text(end + 1, skipped - 1);
@@ -153,7 +157,7 @@ const features = {
 /** Asynchronous reads stay off: a file's reads then arrive in order, which our own read-ahead needs. */
 export function initReply(request: Request, { localLocks }: { readonly localLocks: boolean }): Buffer {
   const all = Object.values(features).reduce((flags, flag) => flags | flag);
-  // The kernel handles the locks that we do not ask for.
+  // If we do not ask for lock requests, the kernel handles locks locally.
   const flags = request.u32(12) & (localLocks ? all & ~(features.posixLocks | features.flockLocks) : all);
   return struct(7, 31, request.u32(8), flags, 0, writeBytesMax, 1, writeBytesMax / pageBytes, 0n, 0n, 0n, 0n);
 }
@@ -198,7 +202,12 @@ export function directoryEntryBytes({ name }: DirectoryEntry): number {
   return entryReplyBytes + 24 + 8 * Math.ceil(Buffer.byteLength(name) / 8);
 }
 
-/** Encodes `fuse_direntplus`. @param next the position of the following entry; `lookup` is an {@link entryReply} */
+/**
+ * Encodes `fuse_direntplus`.
+ *
+ * @param next the position of the following entry
+ * @param lookup an {@link entryReply}, if the entry has an inode
+ */
 export function directoryEntry(entry: DirectoryEntry, next: number, lookup: Buffer | undefined): Buffer {
   const bytes = Buffer.alloc(directoryEntryBytes(entry));
   lookup?.copy(bytes);
@@ -208,20 +217,20 @@ export function directoryEntry(entry: DirectoryEntry, next: number, lookup: Buff
   return bytes;
 }
 
-/** The negative offset spares the cached pages, so the kernel takes no lock that a request could hold. */
-export function expireAttributesNotice(id: number): Uint8Array[] {
+/** The negative offset leaves the cached pages alone, so the kernel takes no lock that a pending request could hold. */
+export function expireAttributesNotification(id: number): Uint8Array[] {
   return message(0n, 2, [struct(BigInt(id), -1n, 0n)]);
 }
 
-export function expirePagesNotice(id: number, offset: number): Uint8Array[] {
+export function expirePagesNotification(id: number, offset: number): Uint8Array[] {
   return message(0n, 2, [struct(BigInt(id), BigInt(offset), 0n)]);
 }
 
-export function storePagesNotice(id: number, content: Uint8Array): Uint8Array[] {
+export function storePagesNotification(id: number, content: Uint8Array): Uint8Array[] {
   return message(0n, 4, [struct(BigInt(id), 0n, content.length, 0), content]);
 }
 
-export function expireNameNotice(directory: number, name: string, evict: boolean): Uint8Array[] {
+export function expireNameNotification(directory: number, name: string, evict: boolean): Uint8Array[] {
   const bytes = Buffer.from(`${name}\0`);
   return message(0n, 3, [struct(BigInt(directory), bytes.length - 1, Number(!evict)), bytes]);
 }

@@ -1,6 +1,6 @@
-/** What each request does: decode it, call the file system, encode the answer. */
+/** One handler for each FUSE request. It decodes the request, calls the file system and encodes the reply. */
 import { SystemError } from "../errno.js";
-import type { FileSystem, Place } from "../file-system.js";
+import type { FileSystem, NameInDirectory } from "../file-system.js";
 import type { Inode } from "../inode.js";
 import type { Listing } from "../listing.js";
 import { typeBits } from "../metadata.js";
@@ -22,7 +22,7 @@ import {
 
 export type Reply = Uint8Array | readonly Uint8Array[] | void;
 export type Operation = (request: Request, caller: Caller) => Reply | Promise<Reply>;
-/** The other requests get no reply. */
+/** The requests that get a reply. */
 type Answered = Exclude<keyof typeof opcodes, "forget" | "batchForget" | "interrupt">;
 
 const renameNoReplace = 1;
@@ -39,7 +39,7 @@ class Handles<Value> {
     return this.#next++;
   }
 
-  /** Every request for a handle begins with its number. */
+  /** The body of every request on a handle begins with the handle's number. */
   of(request: Request): Value {
     const value = this.#values.get(request.u64(0));
     if (!value) throw new SystemError("EBADF");
@@ -58,10 +58,13 @@ export function operationsOf(fs: FileSystem, options: { readonly localLocks: boo
   const openFiles = new Handles<OpenFile>();
   const listings = new Handles<Listing>();
   const inodeOf = (request: Request): Inode => inodes.get(request.inode);
-  const placeOf = (request: Request, offset = 0): Place => ({ parent: inodeOf(request), name: request.text(offset) });
+  const placeOf = (request: Request, offset = 0): NameInDirectory => ({
+    parent: inodeOf(request),
+    name: request.text(offset),
+  });
   const attributes = (inode: Inode): Buffer => attributesReply(inode.stat, inodes.validMs(inode));
   const entry = (inode: Inode, { cachesName = true } = {}): Buffer => {
-    inodes.remember(inode);
+    inodes.countLookup(inode);
     if (cachesName) inode.isNameCached = true;
     return entryReply(inode.stat, inodes.validMs(inode), { cachesName });
   };
@@ -87,7 +90,7 @@ export function operationsOf(fs: FileSystem, options: { readonly localLocks: boo
     async setattr(request, caller) {
       const inode = inodeOf(request);
       const { size, isOpen, mtimeNs, ...metadata } = changesOf(request);
-      // A truncation sets the time by itself.
+      // A truncation updates the modification time by itself.
       if (size !== undefined) await files.truncate(inode, { size, isOpen }, caller);
       await fs.setMetadata(
         inode,
@@ -143,9 +146,9 @@ export function operationsOf(fs: FileSystem, options: { readonly localLocks: boo
     opendir: (request) => openReply(listings.add(fs.list(inodeOf(request)))),
     async readdirplus(request, caller) {
       const parts: Buffer[] = [];
-      let [position, room] = [request.u64(8), request.u32(16)];
+      let [position, freeBytes] = [request.u64(8), request.u32(16)];
       for (const listed of await listings.of(request).from(position, caller)) {
-        if ((room -= directoryEntryBytes(listed)) < 0) break;
+        if ((freeBytes -= directoryEntryBytes(listed)) < 0) break;
         const inode = fs.inodeOf(listed);
         parts.push(directoryEntry(listed, ++position, inode && entry(inode)));
       }
@@ -158,11 +161,11 @@ export function operationsOf(fs: FileSystem, options: { readonly localLocks: boo
     async getxattr(request, caller) {
       const value = await fs.getExtended(inodeOf(request), request.text(8), caller);
       if (!value) throw new SystemError("ENODATA");
-      return sized(value, request.u32(0));
+      return xattrReply(value, request.u32(0));
     },
     async listxattr(request, caller) {
       const names = await fs.extendedNames(inodeOf(request), caller);
-      return sized(Buffer.from(names.map((name) => `${name}\0`).join("")), request.u32(0));
+      return xattrReply(Buffer.from(names.map((name) => `${name}\0`).join("")), request.u32(0));
     },
     setxattr(request, caller) {
       const [value, flags] = [request.body.subarray(request.body.length - request.u32(0)), request.u32(4)];
@@ -173,9 +176,9 @@ export function operationsOf(fs: FileSystem, options: { readonly localLocks: boo
   };
 }
 
-/** A caller that offers no room asks for the size. */
-function sized(value: Buffer, room: number): Buffer {
-  if (room === 0) return struct(value.length, 0);
-  if (value.length > room) throw new SystemError("ERANGE");
+/** Encodes the reply to `getxattr` or `listxattr`. A buffer size of 0 asks for the size of the value. */
+function xattrReply(value: Buffer, bufferBytes: number): Buffer {
+  if (bufferBytes === 0) return struct(value.length, 0);
+  if (value.length > bufferBytes) throw new SystemError("ERANGE");
   return value;
 }

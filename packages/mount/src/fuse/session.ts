@@ -5,22 +5,22 @@ import { errnoOf, errnos, SystemError } from "../errno.js";
 import { FileSystem, type FileSystemOptions } from "../file-system.js";
 import type { Caller } from "../open-files.js";
 import {
-  expireAttributesNotice,
-  expireNameNotice,
-  expirePagesNotice,
+  expireAttributesNotification,
+  expireNameNotification,
+  expirePagesNotification,
   message,
   opcodes,
   Request,
-  storePagesNotice,
+  storePagesNotification,
 } from "./messages.js";
 import { type Operation, operationsOf } from "./operations.js";
 
-/** The way to the kernel. */
+/** Sends replies and notifications to the kernel. */
 export interface Channel {
   send(parts: readonly Uint8Array[]): void;
   /**
-   * For messages that the kernel may take only after we have answered a request. A write waits for its notice about pages,
-   * and a notice about a name can wait for a write, so each kind has its own queue. Never fails.
+   * Sends a notification on which the kernel may block until we have answered another request. A write waits for its
+   * page notification, and a name notification can wait for a write, so a shared queue could deadlock. Never fails.
    */
   sendInBackground(queue: "names" | "pages", parts: readonly Uint8Array[]): Promise<void>;
 }
@@ -52,7 +52,7 @@ class PendingCall implements Caller {
     this.onProgress = () => (this.progressedAtMs = clock.nowMs());
   }
 
-  /** Node.js makes the signal on first use, and most calls need none. */
+  /** A getter, because Node.js creates the signal lazily and most calls never need it. */
   get signal(): AbortSignal {
     return this.#controller.signal;
   }
@@ -75,11 +75,11 @@ export class Session {
     this.#fs = new FileSystem({
       ...options,
       kernel: {
-        expireAttributes: (id) => channel.send(expireAttributesNotice(id)),
-        storePages: (id, content) => channel.send(storePagesNotice(id, content)),
-        expirePages: (id, offset) => channel.sendInBackground("pages", expirePagesNotice(id, offset)),
+        expireAttributes: (id) => channel.send(expireAttributesNotification(id)),
+        storePages: (id, content) => channel.send(storePagesNotification(id, content)),
+        expirePages: (id, offset) => channel.sendInBackground("pages", expirePagesNotification(id, offset)),
         expireName: (directory, name, { evict }) =>
-          void channel.sendInBackground("names", expireNameNotice(directory, name, evict)),
+          void channel.sendInBackground("names", expireNameNotification(directory, name, evict)),
       },
     });
     const operations: Partial<Record<string, Operation>> = operationsOf(this.#fs, options);
@@ -89,7 +89,7 @@ export class Session {
     }
   }
 
-  /** Takes one request. The caller may reuse `bytes` afterwards. */
+  /** Handles one request. The caller may reuse `bytes` afterwards. */
   receive(bytes: Uint8Array): void {
     const copy =
       bytes.length < Buffer.poolSize / 2 ? Buffer.allocUnsafe(bytes.length) : plainBuffers.take(bytes.length);
