@@ -23,9 +23,9 @@ async function entries(query: AuditQuery = {}): Promise<readonly AuditEntry[]> {
 /** After a restart, the client may take up to a second to connect again. */
 const untilAllAnswer = () => cluster.waitUntil("all nodes answer", async () => (await entries()).length > 0);
 
-const briefly = ({ operation, path, outcome }: AuditEntry): string => `${operation} ${path} ${outcome}`;
+const summaryOf = ({ operation, path, outcome }: AuditEntry): string => `${operation} ${path} ${outcome}`;
 const operations = async (bucket: string, more: AuditQuery = {}) =>
-  (await entries({ bucket, ...more })).filter(({ operation }) => operation !== "note").map(briefly);
+  (await entries({ bucket, ...more })).filter(({ operation }) => operation !== "note").map(summaryOf);
 
 const directoryOf = (node: number): string => join(cluster.dataDir, `datanode-${node}`, "audit");
 
@@ -43,12 +43,12 @@ test("each bucket has its own audit level, which can be changed", async () => {
   expect(put).toMatchObject({ version: expect.any(Number), size: 3, address: expect.stringContaining("127.0.0.1") });
 
   expect(await client.buckets.setAudit("builds", "all")).toMatchObject({ audit: "all" });
-  const told = async () => (await entries({ bucket: "builds" })).filter(({ note }) => note?.endsWith("to all"));
-  await cluster.waitUntil("every node has logged the new audit level", async () => (await told()).length === 3);
+  const levelChanges = async () => (await entries({ bucket: "builds" })).filter(({ note }) => note?.endsWith("to all"));
+  await cluster.waitUntil("every node has logged the new audit level", async () => (await levelChanges()).length === 3);
   await client.put("builds/b", "two");
   await client.get("builds/b");
   for await (const _entry of client.list("builds"));
-  const since = (await told())[0]?.at.getTime() ?? 0;
+  const since = (await levelChanges())[0]?.at.getTime() ?? 0;
   expect(await operations("builds", { since })).toEqual(["put b ok", "get b ok", "list  ok"]);
 });
 
@@ -100,7 +100,7 @@ test("a proxy can name the user that it acts for", async () => {
     ["for-nobody", undefined],
   ]);
   const hers = await entries({ key: "alice" });
-  expect(hers.filter(({ operation }) => operation !== "note").map(briefly)).toEqual(["put for-alice ok"]);
+  expect(hers.filter(({ operation }) => operation !== "note").map(summaryOf)).toEqual(["put for-alice ok"]);
 });
 
 test("if one node cannot write its log, the others serve audited buckets and no entry is lost", async () => {

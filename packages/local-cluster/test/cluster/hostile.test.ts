@@ -49,7 +49,7 @@ const addressOf = (id: number): string => {
   return node.address;
 };
 
-function reach(address: string, identity: Readonly<Record<string, string>> = {}): Channel {
+function channelTo(address: string, identity: Readonly<Record<string, string>> = {}): Channel {
   const channel = network.connect({ address, purpose: "files", identity: new Map(Object.entries(identity)) });
   channels.push(channel);
   return channel;
@@ -160,15 +160,15 @@ describe("gRPC messages", () => {
 describe("requests that our clients never send", () => {
   const timeoutMs = 5_000;
   const put = (request: Partial<PutRequest>) =>
-    errorOf(reach(addressOf(1)).unary(FileServiceService.put, PutRequest.fromPartial(request), { timeoutMs }));
+    errorOf(channelTo(addressOf(1)).unary(FileServiceService.put, PutRequest.fromPartial(request), { timeoutMs }));
 
   test.each([
     ["NUL", { path: "a\0" }],
     ["an empty path", { path: "" }],
     ["1,025 bytes", { path: "x".repeat(1025) }],
-    ["a bucket that is no name", { bucket: "__proto__", path: "a" }],
+    ["an invalid bucket name", { bucket: "__proto__", path: "a" }],
     ["an etag of 3 bytes", { path: "a", etag: new Uint8Array(3) }],
-    ["an etag of other content", { path: "a", content: Buffer.from("x"), etag: new Uint8Array(32) }],
+    ["an etag that does not match the content", { path: "a", content: Buffer.from("x"), etag: new Uint8Array(32) }],
     [
       "a request id of 3 bytes",
       {
@@ -192,7 +192,7 @@ describe("requests that our clients never send", () => {
     const bytes = Buffer.from(PutRequest.encode(good).finish());
     bytes[bytes.indexOf("a?") + 1] = 0xff;
     const method: Method<PutRequest, unknown> = { ...FileServiceService.put, requestSerialize: () => bytes };
-    expect((await errorOf(reach(addressOf(1)).unary(method, good, { timeoutMs }))).code).toBe("invalid_argument");
+    expect((await errorOf(channelTo(addressOf(1)).unary(method, good, { timeoutMs }))).code).toBe("invalid_argument");
   });
 
   test("an unknown bucket fails with not_found", async () => {
@@ -217,13 +217,13 @@ describe("requests that our clients never send", () => {
   });
 
   test("a listing with an invalid prefix fails with invalid_argument", async () => {
-    const channel = reach(addressOf(1));
+    const channel = channelTo(addressOf(1));
     const bad = ListRequest.fromPartial({ bucket: "files", prefix: "a\0", limit: 10 });
     expect((await errorOf(channel.unary(FileServiceService.list, bad, { timeoutMs }))).code).toBe("invalid_argument");
   });
 
   test("a session handles empty requests, duplicate ids and cancellations of unknown ids", async () => {
-    const session = reach(addressOf(1)).duplex(FileServiceService.session, {});
+    const session = channelTo(addressOf(1)).duplex(FileServiceService.session, {});
     const answers: SessionResponse["responses"] = [];
     session.onMessage(({ responses }) => answers.push(...responses));
     session.onEnd(() => undefined);
@@ -253,7 +253,7 @@ describe("requests that our clients never send", () => {
       operation: { $case: "stat", value: { bucket: "files", path: "none" } },
     });
     const floods = Array.from({ length: sessions }, (_, number) => {
-      const session = reach(addressOf(1)).duplex(FileServiceService.session, {});
+      const session = channelTo(addressOf(1)).duplex(FileServiceService.session, {});
       session.onMessage(({ responses }) => {
         for (const { result } of responses) {
           const code = result?.$case === "error" ? errorFromDetail(result.value).code : "done";
@@ -288,7 +288,7 @@ describe("requests that our clients never send", () => {
 
   test("a client that never reads gets backpressure instead of unbounded buffering", async () => {
     await client.put("files/big", new Uint8Array(100 * 1024));
-    const session = reach(addressOf(1)).duplex(FileServiceService.session, {});
+    const session = channelTo(addressOf(1)).duplex(FileServiceService.session, {});
     let ended = false;
     session.onMessage(() => undefined);
     session.onEnd(() => {
@@ -331,7 +331,7 @@ describe("votes", () => {
     identity: Readonly<Record<string, string>>,
     requests: readonly ReplicaRequest[],
   ): Promise<{ answers: ExchangeResponse["responses"]; error: Error | undefined }> {
-    const stream = reach(addressOf(1), identity).duplex(ReplicaServiceService.exchange, {});
+    const stream = channelTo(addressOf(1), identity).duplex(ReplicaServiceService.exchange, {});
     const answers: ExchangeResponse["responses"] = [];
     let ended = false;
     let error: Error | undefined;
@@ -402,7 +402,7 @@ describe("votes", () => {
   });
 
   test("range reads and scans from a client fail with permission_denied", async () => {
-    const channel = reach(addressOf(1));
+    const channel = channelTo(addressOf(1));
     const range = { bucket: 1, prefix: "", after: "", limit: 10, layout: 1 };
     expect((await errorOf(channel.unary(ReplicaServiceService.rangeRead, range, { timeoutMs: 2_000 }))).code).toBe(
       "permission_denied",
@@ -413,7 +413,7 @@ describe("votes", () => {
 describe("members", () => {
   test("a DataNode of another cluster may not join", async () => {
     const error = await errorOf(
-      reach(cluster.endpoints[0] ?? "").unary(
+      channelTo(cluster.endpoints[0] ?? "").unary(
         ClusterServiceService.join,
         {
           clusterId: "00000000000000000000000000000000",
@@ -444,7 +444,7 @@ describe("members", () => {
     const disk = openLmdbDisk({ directory: `${dataDir}-elsewhere` });
     await disk.close();
     const error = await errorOf(
-      reach(cluster.endpoints[0] ?? "").unary(
+      channelTo(cluster.endpoints[0] ?? "").unary(
         ClusterServiceService.join,
         {
           clusterId,

@@ -131,17 +131,17 @@ test("state queries work in full, by prefix and page by page", async () => {
 
 describe("the command line", () => {
   // Terminal control characters, except newlines.
-  const acted = /[\u0000-\u0009\u000b-\u001f\u007f-\u009f\u202e]/u;
+  const controlCharacters = /[\u0000-\u0009\u000b-\u001f\u007f-\u009f\u202e]/u;
 
   test.each([
     ["ls", ["ls", "-r", bucket]],
     ["state", ["state", bucket]],
     ["stat", ["stat", "--literal", `${bucket}/\u001b]0;owned\u0007\u001b[2J`]],
     ["explain", ["explain", `${bucket}/\u0085\u009b31m`]],
-    ["of what is not there", ["stat", `${bucket}/\u009b`]],
+    ["stat of a missing file", ["stat", `${bucket}/\u009b`]],
   ])("%s prints one line per name and no control characters", async (_, args) => {
     const { out, err } = await run(args);
-    expect(out + err).not.toMatch(acted);
+    expect(out + err).not.toMatch(controlCharacters);
   });
 
   test("-o json prints exact names that resolve to their files", async () => {
@@ -169,7 +169,7 @@ describe("the command line", () => {
       const { code, err } = await run(["sync", `${bucket}`, join(directory, "in")]);
       expect(code).toBe(9);
       expect(err).toContain(`${bucket}/../../../../etc/passwd cannot be stored below a directory`);
-      expect(err).not.toMatch(acted);
+      expect(err).not.toMatch(controlCharacters);
       expect(await readdir(directory)).toEqual(["in"]);
       expect(await readFile(join(directory, "in", "line\nbreak"), "utf8")).toBe("content of line\nbreak");
       await client.buckets.create("copy");
@@ -185,9 +185,9 @@ test("internal buckets work like others, but are listed only on request", async 
   const internal = ".s3-uploads";
   await client.buckets.create(internal);
   await client.put(`${internal}/a/`, "x");
-  const named = (buckets: readonly { readonly name: string }[]) => buckets.map(({ name }) => name);
-  expect(named(await client.buckets.list())).not.toContain(internal);
-  expect(named(await client.buckets.list({ internal: true }))).toContain(internal);
+  const namesOf = (buckets: readonly { readonly name: string }[]) => buckets.map(({ name }) => name);
+  expect(namesOf(await client.buckets.list())).not.toContain(internal);
+  expect(namesOf(await client.buckets.list({ internal: true }))).toContain(internal);
   for (const args of [["ls"], ["bucket", "list"], ["state"], ["status"]]) {
     expect((await run(args)).out).not.toContain(internal);
   }

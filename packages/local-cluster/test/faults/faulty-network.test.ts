@@ -272,7 +272,7 @@ describe("a network cut", () => {
 });
 
 describe("power", () => {
-  test("a cut at the server breaks streams, refuses calls and frees the port", async () => {
+  test("a power cut at the server breaks streams, refuses calls and frees the port", async () => {
     const conversation = new Conversation();
     conversation.say(1);
     await until("the first message is answered", () => conversation.answers.length === 1);
@@ -283,7 +283,7 @@ describe("power", () => {
     expect(await ask()).toMatchObject({ code: "unavailable" });
   });
 
-  test("a cut at the caller stops all responses from reaching it", async () => {
+  test("a power cut at the caller stops all responses from reaching it", async () => {
     let heard = false;
     const conversation = new Conversation();
     conversation.say(1);

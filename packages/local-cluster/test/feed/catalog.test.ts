@@ -34,10 +34,10 @@ const ending = (code: number, text = "") => ({ code, stderr: expect.stringContai
 
 async function expectRows(select: string, expected: readonly unknown[]): Promise<void> {
   // Each query starts a process, so pause between them.
-  const isSo = async () =>
+  const hasExpectedRows = async () =>
     JSON.stringify(await postgres.rows(select)) === JSON.stringify(expected) || sleep(200, false);
   // Ignore a timeout, because the assertion below shows the difference.
-  await cluster.waitUntil(select, isSo, patienceMs).catch(() => undefined);
+  await cluster.waitUntil(select, hasExpectedRows, patienceMs).catch(() => undefined);
   expect(await postgres.rows(select)).toEqual(expected);
 }
 

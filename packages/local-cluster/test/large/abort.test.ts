@@ -20,7 +20,7 @@ const newId = () => randomBytes(16).toString("hex");
 const listed = async (prefix: string) => (await client.uploads.list("files", { prefix })).uploads;
 
 /** Content that throws once its first chunk is stored. */
-async function* breakingOff(prefix: string) {
+async function* failingContent(prefix: string) {
   yield sample(4 * mebibyte + 1, 2);
   await cluster.waitUntil(
     "the first chunk has all its copies",
@@ -31,7 +31,7 @@ async function* breakingOff(prefix: string) {
 
 test("an interrupted put is listed until it is aborted, and can then be sent again", async () => {
   const requestId = newId();
-  await expect(client.put("files/a", breakingOff("a"), { requestId })).rejects.toThrow("broke off");
+  await expect(client.put("files/a", failingContent("a"), { requestId })).rejects.toThrow("broke off");
   const [upload] = await listed("a");
   expect(upload).toMatchObject({ name: "files/a", uploadId: requestId, isS3: false });
   expect(Math.abs(Date.now() - Number(upload?.activeAt))).toBeLessThan(60_000);
@@ -44,8 +44,8 @@ test("an interrupted put is listed until it is aborted, and can then be sent aga
 });
 
 test("neither a failed append nor a failed non-resumable put leaves anything behind", async () => {
-  await expect(client.append("files/b", breakingOff("b"))).rejects.toThrow("broke off");
-  await expect(client.put("files/b", breakingOff("b"), { keepOnFailure: false })).rejects.toThrow("broke off");
+  await expect(client.append("files/b", failingContent("b"))).rejects.toThrow("broke off");
+  await expect(client.put("files/b", failingContent("b"), { keepOnFailure: false })).rejects.toThrow("broke off");
   expect(await listed("b")).toEqual([]);
 });
 

@@ -90,7 +90,7 @@ async function scrub(): Promise<void> {
 }
 
 /** Checks that the node holds every chunk intact and finds no more damage. */
-async function expectWhole(): Promise<void> {
+async function expectIntact(): Promise<void> {
   await cluster.waitUntil("the node has all its chunks", isComplete, 30_000);
   const { address } = cluster.nodes.find(({ id }) => id === victim) ?? { address: "" };
   const network = grpcNetwork({ log: silentLog });
@@ -141,7 +141,7 @@ describe.each(damages)("a chunk's file: $what", ({ damage, index }) => {
     const after = await damageOf();
     expect(after.chunksRepaired).toBeGreaterThan(before.chunksRepaired);
     await readEverything();
-    await expectWhole();
+    await expectIntact();
   });
 
   whileRunning("is repaired if damaged while the node runs", async () => {
@@ -153,7 +153,7 @@ describe.each(damages)("a chunk's file: $what", ({ damage, index }) => {
     const after = await damageOf();
     expect(after.chunksRepaired).toBeGreaterThan(before.chunksRepaired);
     await readEverything();
-    await expectWhole();
+    await expectIntact();
   });
 });
 
@@ -164,7 +164,7 @@ describe("all chunk files of a node", () => {
     await readEverything();
     await scrub();
     expect((await damageOf()).chunksRepaired - before.chunksRepaired).toBe(chunkCount);
-    await expectWhole();
+    await expectIntact();
   });
 });
 
@@ -180,7 +180,7 @@ describe("rows of the store, at rest", () => {
       await readEverything();
       await scrub();
       await readEverything();
-      await expectWhole();
+      await expectIntact();
     },
   );
 });
@@ -201,6 +201,6 @@ describe("rows of the store, while it runs", () => {
     for (let round = 0; round < 10; round += 1) await readEverything();
     await scrub();
     expect((await damageOf()).recordsRepaired).toBeGreaterThan(before.recordsRepaired);
-    await expectWhole();
+    await expectIntact();
   });
 });

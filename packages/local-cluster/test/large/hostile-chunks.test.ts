@@ -50,7 +50,7 @@ async function drafts(): Promise<string[]> {
   return names.flat();
 }
 
-function reach(node: number, purpose: "bulk" | "files" = "bulk"): Channel {
+function channelTo(node: number, purpose: "bulk" | "files" = "bulk"): Channel {
   const address = cluster.nodes.find(({ id }) => id === node)?.address ?? "";
   const channel = network.connect({ address, purpose, identity: new Map() });
   channels.push(channel);
@@ -58,7 +58,7 @@ function reach(node: number, purpose: "bulk" | "files" = "bulk"): Channel {
 }
 
 const callerTo = (node: number, path = "hostile"): ChunkCaller =>
-  new ChunkCaller({ channel: reach(node), bucket, path });
+  new ChunkCaller({ channel: channelTo(node), bucket, path });
 
 describe.each([
   { transport: "gRPC", isBulk: false, eager: undefined },
@@ -84,16 +84,16 @@ describe.each([
   });
 
   test.each([
-    ["its checksum lies", { crc32c: 1 }, pieces],
-    ["a bit was flipped on the way", {}, [Buffer.from(pieces[0] ?? []).fill(0, 100, 101), ...pieces.slice(1)]],
-    ["it is shorter than it says", { size: content.length + 1 }, pieces],
-    ["it is longer than it says", { size: content.length - 1 }, pieces],
-    ["it goes on and on", { size: 10 }, Array.from({ length: 64 }, () => Buffer.alloc(256 * 1024))],
-    ["it says that it is empty", { size: 0 }, []],
-    ["it says that it is huge", { size: chunkBytesMax + 1 }, pieces],
-    ["its upload has no proper id", { upload: randomBytes(5) }, pieces],
+    ["its checksum is wrong", { crc32c: 1 }, pieces],
+    ["a bit was flipped in transit", {}, [Buffer.from(pieces[0] ?? []).fill(0, 100, 101), ...pieces.slice(1)]],
+    ["it is shorter than declared", { size: content.length + 1 }, pieces],
+    ["it is longer than declared", { size: content.length - 1 }, pieces],
+    ["it is far longer than declared", { size: 10 }, Array.from({ length: 64 }, () => Buffer.alloc(256 * 1024))],
+    ["its declared size is 0", { size: 0 }, []],
+    ["its declared size is huge", { size: chunkBytesMax + 1 }, pieces],
+    ["its upload id is invalid", { upload: randomBytes(5) }, pieces],
     ["it has no owner", { owner: undefined }, pieces],
-    ["its owner has no proper path", { owner: { bucket: 1, path: "a\0b" } }, pieces],
+    ["its owner's path is invalid", { owner: { bucket: 1, path: "a\0b" } }, pieces],
     [
       "a message is larger than allowed",
       {},
@@ -159,7 +159,7 @@ describe("a stalled client", () => {
     for (let reader = 0; reader < 40; reader += 1) {
       const owner = { bucket, path: "hostile" };
       const request = { owner, upload, index: 0, offset: 0, length: 0 };
-      const answers = reach(1).serverStream(ChunkServiceService.readChunk, request, {});
+      const answers = channelTo(1).serverStream(ChunkServiceService.readChunk, request, {});
       // Read the first message only.
       await answers[Symbol.asyncIterator]().next();
     }
@@ -177,7 +177,7 @@ describe("a manifest", () => {
 
   function put(options: { path: string; manifest: Uint8Array; size?: number; requestId: Uint8Array }) {
     const { path, manifest, requestId } = options;
-    return reach(1, "files").unary(
+    return channelTo(1, "files").unary(
       FileServiceService.put,
       {
         bucket: "files",
@@ -252,8 +252,8 @@ describe("a manifest", () => {
   test.each([
     ["noise", () => randomBytes(500)],
     ["a flipped bit", () => flipped(encodeManifest(manifestOf(randomBytes(16))))],
-    ["nothing in it", () => encodeManifest({ extents: [], hashState: new Uint8Array(0) })],
-    ["chunks of another length than the file", () => encodeManifest(manifestOf(randomBytes(16), [1, 2]))],
+    ["no chunks", () => encodeManifest({ extents: [], hashState: new Uint8Array(0) })],
+    ["chunks that do not add up to the file's size", () => encodeManifest(manifestOf(randomBytes(16), [1, 2]))],
   ])("is refused if it is invalid: %s", async (_what, bytes) => {
     const requestId = randomBytes(16);
     await refused("noise", put({ path: "noise", manifest: bytes(), requestId }), /^(invalid_argument|corrupt)$/);

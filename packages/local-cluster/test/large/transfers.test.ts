@@ -27,7 +27,7 @@ async function* heldBack(content: Uint8Array, at: number, allowed: Promise<unkno
 describe("upload", () => {
   test.each(isSoak ? [1, 4] : [1])("succeeds when DataNode %d is killed halfway", async (victim) => {
     const content = sample(24 * mebibyte, victim);
-    const killed = signal();
+    const killed = deferred();
     const put = client.put(name, heldBack(content, 10 * mebibyte, killed.promise), {
       onProgress: ({ bytes }) => {
         if (bytes >= 4 * mebibyte) killed.resolve(cluster.kill(victim));
@@ -43,7 +43,7 @@ describe("upload", () => {
     await using small = await startCluster({ nodes: 3, superNode: { partitions: 64 } });
     const other = await small.client();
     const content = sample(24 * mebibyte, 5);
-    const stalled = signal();
+    const stalled = deferred();
     let fault: Fault | undefined;
     await other.put(name, heldBack(content, 10 * mebibyte, stalled.promise), {
       onProgress: ({ bytes }) => {
@@ -62,7 +62,7 @@ describe("upload", () => {
     const other = await small.client();
     const old = sample(5 * mebibyte, 6);
     await other.put(name, old);
-    const gone = signal();
+    const gone = deferred();
     const put = other.put(name, heldBack(sample(24 * mebibyte, 7), 10 * mebibyte, gone.promise), {
       timeoutMs: 3_000,
       onProgress: ({ bytes }) => {
@@ -79,7 +79,7 @@ describe("upload", () => {
     const old = sample(mebibyte, 8);
     await client.put(name, old);
     const abort = new AbortController();
-    const held = signal();
+    const held = deferred();
     const put = client.put(name, heldBack(sample(24 * mebibyte, 9), 10 * mebibyte, held.promise), {
       signal: abort.signal,
       onProgress: ({ bytes }) => {
@@ -98,7 +98,7 @@ describe("upload", () => {
     const content = sample(24 * mebibyte, 11);
     const requestId = "0f112233445566778899aabbccddeeff";
     const abort = new AbortController();
-    const held = signal();
+    const held = deferred();
     const other = await cluster.client();
     let hasCommitted = false;
     const put = client.put(name, heldBack(content, 20 * mebibyte, held.promise), {
@@ -121,7 +121,7 @@ describe("upload", () => {
   test("does not resend durable chunks when resumed", async () => {
     const content = sample(24 * mebibyte, 10);
     const abort = new AbortController();
-    const held = signal();
+    const held = deferred();
     const put = client.put(name, heldBack(content, 20 * mebibyte, held.promise), {
       requestId: "00112233445566778899aabbccddeeff",
       signal: abort.signal,
@@ -147,9 +147,9 @@ describe("download", () => {
   test("gives each of two readers one complete version while the file is overwritten and deleted", async () => {
     const [first, second] = [sample(24 * mebibyte, 11), sample(23 * mebibyte, 12)];
     await client.put(name, first);
-    const early = await begun(client, name);
+    const early = await startDownload(client, name);
     await client.put(name, second);
-    const late = await begun(client, name);
+    const late = await startDownload(client, name);
     await client.delete(name);
     const [a, b] = await Promise.all([early.rest(), late.rest()]);
     expect(same(a, first)).toBe("same");
@@ -179,7 +179,7 @@ describe("download", () => {
   test.each(isSoak ? [2, 3] : [2])("is unaffected when DataNode %d is killed mid-file", async (victim) => {
     const content = sample(24 * mebibyte, 20 + victim);
     await client.put(name, content);
-    const reading = await begun(client, name);
+    const reading = await startDownload(client, name);
     await cluster.kill(victim);
     expect(same(await reading.rest(), content)).toBe("same");
   });
@@ -187,7 +187,7 @@ describe("download", () => {
   test("continues from the third replica when two stall mid-file", async () => {
     const content = sample(24 * mebibyte, 30);
     await client.put(name, content);
-    const reading = await begun(client, name);
+    const reading = await startDownload(client, name);
     // Several chunks are read at a time, from the least busy replicas, so one of these two is asked for a remaining chunk.
     const faults = [2, 3].map((from) => cluster.dropMessages({ from, to: "client", fraction: 1 }));
     expect(same(await reading.rest(), content)).toBe("same");
@@ -197,7 +197,7 @@ describe("download", () => {
   test("resumes where a paused reader left off, and does not block others meanwhile", async () => {
     const content = sample(24 * mebibyte, 31);
     await client.put(name, content);
-    const idle = await Promise.all(Array.from({ length: 20 }, () => begun(client, name)));
+    const idle = await Promise.all(Array.from({ length: 20 }, () => startDownload(client, name)));
     const other = await cluster.client();
     expect(same((await other.get(name)).content, content)).toBe("same");
     const rest = await idle[0]?.rest();
@@ -207,7 +207,10 @@ describe("download", () => {
 });
 
 /** Starts a download and waits for its first bytes. */
-async function begun(reader: QuorumFs, file: string): Promise<{ rest(): Promise<Buffer>; cancel(): Promise<unknown> }> {
+async function startDownload(
+  reader: QuorumFs,
+  file: string,
+): Promise<{ rest(): Promise<Buffer>; cancel(): Promise<unknown> }> {
   const { body } = await reader.read(file);
   const pieces = body[Symbol.asyncIterator]();
   const first = await pieces.next();
@@ -218,7 +221,7 @@ async function begun(reader: QuorumFs, file: string): Promise<{ rest(): Promise<
   };
 }
 
-function signal(): { readonly promise: Promise<unknown>; resolve(value: unknown): void } {
+function deferred(): { readonly promise: Promise<unknown>; resolve(value: unknown): void } {
   let resolve: (value: unknown) => void = () => undefined;
   const promise = new Promise<unknown>((onResolve) => (resolve = onResolve));
   return { promise, resolve };

@@ -127,7 +127,7 @@ describe("a real Prometheus scraping a real cluster", () => {
         const queries = rows
           .flatMap(({ panels }) => panels)
           .flatMap(({ title, queries, quiet = false }) =>
-            queries.map(({ expr }) => ({ title, expr: chosen(expr), quiet })),
+            queries.map(({ expr }) => ({ title, expr: withVariablesFilled(expr), quiet })),
           );
         const empty: string[] = [];
         for (const { title, expr, quiet } of queries) {
@@ -188,6 +188,6 @@ async function readByS3(endpoint: string, url: string): Promise<void> {
 }
 
 /** Fills in Grafana's variables as if All were selected and samples were a second apart. */
-function chosen(expression: string): string {
+function withVariablesFilled(expression: string): string {
   return expression.replaceAll("$__rate_interval", "30s").replaceAll(/\$(node|bucket)\b/g, ".*");
 }

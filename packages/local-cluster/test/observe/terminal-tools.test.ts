@@ -23,7 +23,7 @@ async function quorumfs(...args: string[]) {
 }
 
 /** Terminal control characters, except newlines. */
-const acted = /[\u0000-\u0009\u000b-\u001f\u007f-\u009f]/u;
+const controlCharacters = /[\u0000-\u0009\u000b-\u001f\u007f-\u009f]/u;
 
 interface TopLine {
   readonly nodes: readonly { readonly node: number; readonly state: string }[];
@@ -65,7 +65,7 @@ describe("the terminal tools, run as processes", () => {
     await top.said(/files\/\\u202egnp\.exe/);
     top.signal("SIGINT");
     expect(await top.ended).toMatchObject({ code: 130 });
-    expect(top.stdout).not.toMatch(acted);
+    expect(top.stdout).not.toMatch(controlCharacters);
     expect(top.stderr).toBe("");
   });
 

@@ -70,14 +70,14 @@ describe.each(isSoak ? [1, 3] : [1])("DataNode %d takes seconds to answer", (slo
 });
 
 describe("only some of a DataNode's messages are delayed", () => {
-  test("operations on other nodes do not wait for its delayed votes", async () => {
+  test("operations on other nodes do not wait for the slow node's votes", async () => {
     delay(1, [2, 3]);
     const { readsMs, writesMs } = await timedLoad({ client, operations: 600, files, inFlight, writeEvery: 3 });
     expect(countOver(readsMs, delayMs)).toBe(0);
     expect(countOver(writesMs, delayMs)).toBeLessThanOrEqual(2);
   });
 
-  test("a write-only load also detects its delayed votes", async () => {
+  test("a client that only writes also learns to avoid the slow node", async () => {
     delay(1, [2, 3]);
     const { writesMs } = await timedLoad({ client, operations: 240, files, inFlight, writeEvery: 1 });
     expect(countOver(writesMs, delayMs)).toBeLessThanOrEqual(2);
@@ -85,7 +85,7 @@ describe("only some of a DataNode's messages are delayed", () => {
     expect(countOver(writesMs, 650)).toBeLessThanOrEqual(4 * inFlight);
   });
 
-  test("the client asks other nodes when its responses are delayed", async () => {
+  test("the client asks other nodes when one node's responses are delayed", async () => {
     cluster.delayMessages({ from: 2, to: "client", delayMs });
     const { readsMs, writesMs } = await timedLoad({ client, operations: 600, files, inFlight, writeEvery: 3 });
     expect(countOver(readsMs, delayMs)).toBe(0);

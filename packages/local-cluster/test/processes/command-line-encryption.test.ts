@@ -66,7 +66,7 @@ async function expectAllFiles(client: QuorumFs): Promise<void> {
 }
 
 /** The parts of the node's store in which the test's contents or paths appear in plaintext. */
-async function readable(cluster: ProcessCluster): Promise<readonly string[]> {
+async function plaintextParts(cluster: ProcessCluster): Promise<readonly string[]> {
   const parts = new Set<string>();
   for (const entry of await readdir(nodeDirectory(cluster), { recursive: true, withFileTypes: true })) {
     if (!entry.isFile()) continue;
@@ -100,7 +100,7 @@ describe("encryption at rest", () => {
     const plain = await started();
     for (const [path, content] of files) await plain.client.put(path, content);
     await plain.close();
-    expect(await readable(plain.cluster)).toEqual(["chunks", "records"]);
+    expect(await plaintextParts(plain.cluster)).toEqual(["chunks", "records"]);
 
     const encrypted = await started("--encrypt-with", keyFile(0));
     const [node] = encrypted.cluster.dataNodes;
@@ -111,7 +111,7 @@ describe("encryption at rest", () => {
     }
     await expectAllFiles(encrypted.client);
     await untilComplete(encrypted.cluster);
-    expect(await readable(encrypted.cluster)).toEqual([]);
+    expect(await plaintextParts(encrypted.cluster)).toEqual([]);
     await expectAllFiles(encrypted.client);
     await encrypted.close();
 
@@ -134,6 +134,6 @@ describe("encryption at rest", () => {
     const last = await started("--encrypt-with", keyFile(1));
     await expectAllFiles(last.client);
     await last.close();
-    expect(await readable(cluster)).toEqual([]);
+    expect(await plaintextParts(cluster)).toEqual([]);
   }, 180_000);
 });

@@ -79,6 +79,6 @@ test.each([
   ],
   [["create", "anonymous", "--allow", "write:files"], "only be allowed to read and list"],
   [["rotate", "ci", "--grace", "24"], "is not a duration"],
-])("%j is refused with advice", async (args, said) => {
-  expect(await key(args)).toMatchObject({ code: 2, stdout: "", stderr: expect.stringContaining(said) });
+])("%j is refused with advice", async (args, advice) => {
+  expect(await key(args)).toMatchObject({ code: 2, stdout: "", stderr: expect.stringContaining(advice) });
 });

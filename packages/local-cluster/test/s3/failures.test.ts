@@ -149,7 +149,7 @@ describe("a lost response", () => {
   afterAll(() => proxy[Symbol.asyncDispose]());
 
   /** Drops the response, so that the SDK retries a call that has already taken effect. */
-  async function losing<T>(call: () => Promise<T>): Promise<T> {
+  async function withLostResponse<T>(call: () => Promise<T>): Promise<T> {
     const before = proxy.lost;
     proxy.loseAnswers(1);
     const result = await call();
@@ -158,7 +158,7 @@ describe("a lost response", () => {
   }
 
   test("to a create-only write does not fail the retry", async () => {
-    await losing(() => put("created", "mine", { IfNoneMatch: "*" }, remote));
+    await withLostResponse(() => put("created", "mine", { IfNoneMatch: "*" }, remote));
     await expect(put("created", "other", { IfNoneMatch: "*" }, remote)).rejects.toMatchObject({
       name: "PreconditionFailed",
     });
@@ -167,9 +167,9 @@ describe("a lost response", () => {
 
   test("to a conditional write or delete does not fail the retry", async () => {
     const { ETag: first } = await put("versions", "1");
-    const { ETag: second } = await losing(() => put("versions", "2", { IfMatch: first }, remote));
+    const { ETag: second } = await withLostResponse(() => put("versions", "2", { IfMatch: first }, remote));
     expect((await get("versions")).toString()).toBe("2");
-    await losing(() => remote.send(new DeleteObjectCommand({ Bucket, Key: "versions", IfMatch: second })));
+    await withLostResponse(() => remote.send(new DeleteObjectCommand({ Bucket, Key: "versions", IfMatch: second })));
     await expect(get("versions")).rejects.toMatchObject({ name: "NoSuchKey" });
   });
 
@@ -177,10 +177,10 @@ describe("a lost response", () => {
     const target = { Bucket, Key: "completed" };
     const { UploadId } = await remote.send(new CreateMultipartUploadCommand(target));
     const part = { ...target, UploadId, PartNumber: 1, Body: "a part" };
-    const { ETag } = await losing(() => remote.send(new UploadPartCommand(part)));
+    const { ETag } = await withLostResponse(() => remote.send(new UploadPartCommand(part)));
     const MultipartUpload = { Parts: [{ PartNumber: 1, ETag }] };
     const complete = { ...target, UploadId, MultipartUpload, IfNoneMatch: "*" };
-    await losing(() => remote.send(new CompleteMultipartUploadCommand(complete)));
+    await withLostResponse(() => remote.send(new CompleteMultipartUploadCommand(complete)));
     expect((await get("completed")).toString()).toBe("a part");
   });
 });

@@ -113,10 +113,10 @@ describe("conditions", () => {
     const { ETag: first } = await put("lease", "1", { IfNoneMatch: "*" });
     const { ETag: second } = await put("lease", "2", { IfMatch: first });
     await expect(put("lease", "3", { IfMatch: first })).rejects.toMatchObject(refusedWith(412));
-    const give = (IfMatch: string | undefined) =>
+    const release = (IfMatch: string | undefined) =>
       client.send(new DeleteObjectCommand({ Bucket, Key: "lease", IfMatch }));
-    await expect(give(first)).rejects.toMatchObject(refusedWith(412));
-    await give(second);
+    await expect(release(first)).rejects.toMatchObject(refusedWith(412));
+    await release(second);
     await expect(put("lease", "4", { IfMatch: second })).rejects.toMatchObject(refusedWith(404));
   });
 
@@ -219,13 +219,13 @@ describe("transfers", () => {
       }),
     );
     let sendRest = (): void => undefined;
-    const mayGoOn = new Promise<void>((resolve) => (sendRest = resolve));
-    async function* inTwo() {
+    const resumed = new Promise<void>((resolve) => (sendRest = resolve));
+    async function* pausingBody() {
       yield content.subarray(0, 1000);
-      await mayGoOn;
+      await resumed;
       yield content.subarray(1000, 300_000);
     }
-    const sending = put("sent-slowly", Readable.from(inTwo()), { ContentLength: 300_000 });
+    const sending = put("sent-slowly", Readable.from(pausingBody()), { ContentLength: 300_000 });
     for (let index = 0; index < 50; index += 1) {
       await put(`quick-${index}`, "quick");
       expect((await get(`quick-${index}`)).toString()).toBe("quick");

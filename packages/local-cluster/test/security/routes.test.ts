@@ -121,7 +121,10 @@ async function answerOf(channel: Channel, method: AnyMethod): Promise<string> {
 }
 
 /** Calls every route of every server and returns the answers. Unimplemented routes are omitted. */
-async function walk(who: Login, identity?: Readonly<Record<string, string>>): Promise<ReadonlyMap<string, string>> {
+async function callAllRoutes(
+  who: Login,
+  identity?: Readonly<Record<string, string>>,
+): Promise<ReadonlyMap<string, string>> {
   const answers = new Map<string, string>();
   for (const where of places()) {
     const channel = open(where, who, identity);
@@ -138,22 +141,22 @@ async function walk(who: Login, identity?: Readonly<Record<string, string>>): Pr
 const isRefused = (answer: string): boolean => answer.startsWith("permission_denied") || answer.includes('"code":8');
 
 /** The routes that were not refused. */
-const letIn = (answers: ReadonlyMap<string, string>): readonly string[] =>
+const admittedRoutes = (answers: ReadonlyMap<string, string>): readonly string[] =>
   [...answers].flatMap(([route, answer]) => (isRefused(answer) ? [] : [route])).sort();
 
 /** A caller without credentials needs these routes to get started. They check a token or a key themselves. */
-const forEverybody = ["supernode TrustService/IssueCertificate", "supernode TrustService/ProveAuthority"];
+const publicRoutes = ["supernode TrustService/IssueCertificate", "supernode TrustService/ProveAuthority"];
 
 describe("every route of every service", () => {
   test("is covered by this test", async () => {
-    const answers = await walk(login);
+    const answers = await callAllRoutes(login);
     expect(answers.size).toBeGreaterThan(50);
   }, 60_000);
 
   test("tells a caller without a key only where the SuperNodes are", async () => {
-    const answers = await walk({ ...login, key: undefined });
-    expect(letIn(answers)).toEqual(["supernode ControlService/FindLeader"]);
-    for (const route of forEverybody) expect(answers.get(route)).toContain("permission_denied");
+    const answers = await callAllRoutes({ ...login, key: undefined });
+    expect(admittedRoutes(answers)).toEqual(["supernode ControlService/FindLeader"]);
+    for (const route of publicRoutes) expect(answers.get(route)).toContain("permission_denied");
   }, 60_000);
 
   test.each([
@@ -175,12 +178,12 @@ describe("every route of every service", () => {
       for (const method of methods) answers.set(`${address} ${method.path}`, await answerOf(channel, method));
       channel.close();
     }
-    expect(letIn(new Map([...answers].filter(([, answer]) => answer !== "not offered")))).toEqual([]);
+    expect(admittedRoutes(new Map([...answers].filter(([, answer]) => answer !== "not offered")))).toEqual([]);
   }, 60_000);
 
   test("lets a key for another prefix see the cluster, but no forbidden names", async () => {
-    const answers = await walk(reader);
-    expect(letIn(answers)).toEqual([
+    const answers = await callAllRoutes(reader);
+    expect(admittedRoutes(answers)).toEqual([
       "supernode AccessService/ListGateways",
       "supernode AdminService/GetStatus",
       "supernode AdminService/ListBuckets",
@@ -190,12 +193,12 @@ describe("every route of every service", () => {
       "supernode ControlService/FindLeader",
       "supernode SuperNodeService/ListSuperNodes",
     ]);
-    for (const route of letIn(answers)) expect(answers.get(route)).not.toContain("secret");
+    for (const route of admittedRoutes(answers)) expect(answers.get(route)).not.toContain("secret");
   }, 60_000);
 
   test.each([
-    ["by words alone", async () => ({ ...login, key: undefined })],
-    ["with an access key that may do everything", async () => login],
+    ["with no credentials", async () => ({ ...login, key: undefined })],
+    ["with an access key that has all rights", async () => login],
     ["with the certificate of a client", async () => admin.security.createCertificate("admin")],
     [
       "with the certificate of a node that has not joined",
@@ -210,7 +213,7 @@ describe("every route of every service", () => {
     "refuses a fake DataNode: %s",
     async (_what, whoOf) => {
       const identity = { "quorumfs-cluster": login.clusterId, "quorumfs-node": "2", "quorumfs-incarnation": "1" };
-      const answers = await walk(await whoOf(), identity);
+      const answers = await callAllRoutes(await whoOf(), identity);
       const forNodes = [...answers].filter(([route]) =>
         /(ReplicaService|SyncService|KeepChunks|ExchangeCalls|Heartbeat|GetMemory|WatchAccessKeys|ControlVote|JoinGroup)/.test(
           route,

@@ -163,7 +163,7 @@ class Worker {
 }
 
 /** Injects faults until `endMs`. At most a minority of the nodes is down at once, but network faults are unlimited. */
-async function trouble(cluster: LocalCluster, draw: (bound: number) => number, endMs: number): Promise<void> {
+async function injectFaults(cluster: LocalCluster, draw: (bound: number) => number, endMs: number): Promise<void> {
   const ids = cluster.nodes.map(({ id }) => id);
   const anyNode = () => ids[draw(ids.length)] ?? 1;
   while (performance.now() < endMs) {
@@ -240,18 +240,21 @@ describe("real cluster", () => {
       const dataNode = { uploadLeaseMs: 12_000, retireAfterMs: 500 };
       await using cluster = await startCluster({ nodes, replicas, seed, dataNode });
       const clients = await Promise.all(Array.from({ length: 4 }, () => cluster.client()));
-      const crew = Array.from({ length: workers }, (_, index) => {
+      const running = Array.from({ length: workers }, (_, index) => {
         const client = clients[index % clients.length];
         if (!client) throw new Error("there are clients");
         return new Worker({ client, name: `w${index}`, seed: seed + index, large });
       });
       const endMs = performance.now() + durationMs;
-      await Promise.all([...crew.map((worker) => worker.runUntil(endMs)), trouble(cluster, numbersFrom(seed), endMs)]);
+      await Promise.all([
+        ...running.map((worker) => worker.runUntil(endMs)),
+        injectFaults(cluster, numbersFrom(seed), endMs),
+      ]);
 
       await cluster.ready();
-      const last = crew[0];
+      const last = running[0];
       for (let index = 0; index < files; index += 1) await last?.read(`files/${index}`, 20_000);
-      const history = crew.flatMap((worker) => worker.history);
+      const history = running.flatMap((worker) => worker.history);
       const done = history.filter(({ outcome }) => ["done", "found", "absent"].includes(outcome.kind)).length;
       const verdict = checkLinearizable(history);
       console.log(`${nodes} DataNodes: ${done} of ${history.length} operations done`);
@@ -260,7 +263,7 @@ describe("real cluster", () => {
       // A healthy cluster can read every file, even after interrupted writes.
       const finalReads = last?.history.slice(-files) ?? [];
       for (const { outcome } of finalReads) expect(["found", "absent"]).toContain(outcome.kind);
-      expect(crew.flatMap((worker) => worker.faults)).toEqual([]);
+      expect(running.flatMap((worker) => worker.faults)).toEqual([]);
       if (large) await expectSwept(cluster);
     },
     180_000,

@@ -39,7 +39,7 @@ test("a process exit after a fault has ended counts as a crash", async () => {
   expect(driver.explains(1)).toBe(false);
 });
 
-test("a fault with a delayed effect explains the exit of its own node, for a limited time", async () => {
+test("a node may exit shortly after a fault with a delayed effect, but no other node may", async () => {
   const { driver, time } = await afterFault({ mayEndLateMs: 3000 });
   expect([driver.explains(1), driver.explains(2)]).toEqual([true, false]);
   time.nowMs = 3000;

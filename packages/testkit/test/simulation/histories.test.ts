@@ -22,12 +22,12 @@ const quorums = [
 ] as const;
 
 describe(`histories of one file, seeds from ${firstSeed}`, () => {
-  test.each(quorums)("N/R/W = %i/%i/%i: all are linearizable and lose nothing", (replicas, read, write) => {
+  test.each(quorums)("N/R/W = %i/%i/%i: every history is linearizable and loses no write", (replicas, read, write) => {
     const quorum = { replicas, read, write };
     const coverage = new Coverage();
     for (let seed = firstSeed; seed < firstSeed + historiesPerQuorum; seed += 1) {
-      const { violation, coverage: ofOne } = runHistory(drawAnyPlan(seed, quorum));
-      coverage.add(ofOne);
+      const { violation, coverage: covered } = runHistory(drawAnyPlan(seed, quorum));
+      coverage.add(covered);
       if (violation !== undefined) throw new Error(`seed ${seed}: ${violation}`);
     }
     const possible = mustHappen.filter((what) => !cannotHappen(what, { replicas, read, write }));
@@ -57,15 +57,15 @@ describe(`histories of one file, seeds from ${firstSeed}`, () => {
 });
 
 describe(`histories of one file that moves, seeds from ${firstSeed}`, () => {
-  test.each(quorums)("N/R/W = %i/%i/%i: all are linearizable and lose nothing", (replicas, read, write) => {
+  test.each(quorums)("N/R/W = %i/%i/%i: every history is linearizable and loses no write", (replicas, read, write) => {
     const quorum = { replicas, read, write };
     const coverage = new Coverage();
     for (let seed = firstSeed; seed < firstSeed + movesPerQuorum; seed += 1) {
-      const { violation, coverage: ofOne } = runHistory(drawMovingPlan(seed, quorum));
-      coverage.add(ofOne);
+      const { violation, coverage: covered } = runHistory(drawMovingPlan(seed, quorum));
+      coverage.add(covered);
       if (violation !== undefined) throw new Error(`seed ${seed}: ${violation}`);
     }
-    const possible = mustMove.filter((what) => !cannotHappen(what, quorum));
+    const possible = mustHappenInMoves.filter((what) => !cannotHappen(what, quorum));
     for (const what of possible) expect([what, coverage.get(what) > 0]).toEqual([what, true]);
   });
 
@@ -89,7 +89,7 @@ describe(`histories of one file that moves, seeds from ${firstSeed}`, () => {
   });
 });
 
-const mustMove = [
+const mustHappenInMoves = [
   "SuperNode crash",
   "layout: another move instead",
   "layout: member lost for good",

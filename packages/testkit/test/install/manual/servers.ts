@@ -19,7 +19,7 @@ const s3 = (user: string, rest: string): string =>
  * On a busy machine, the SuperNodes may change their leader during a command. This wrapper retries it, as an operator
  * would. If the first attempt did take effect, the retry finds nothing to do, and later checks verify the result.
  */
-const patiently = `quorumfs() {
+const retryingWrapper = `quorumfs() {
   local code=0 repeated=""
   for _ in 1 2 3 4 5 6 7 8; do
     command quorumfs "$@" && return || code=$?
@@ -32,7 +32,7 @@ export function describeServers(installation: Installation): void {
   describeHosts("servers", { installation, numbers: [11, 12, 13, 14] }, (host, step) => {
     const admin = async (script: Block | string): Promise<string> => (await host(11).run(script)).trim();
     const change = ({ text }: Block): Promise<string> =>
-      admin(`${patiently}\n${text.replace(/^quorumfs (layout|node) .*/gm, "$& --yes")}`);
+      admin(`${retryingWrapper}\n${text.replace(/^quorumfs (layout|node) .*/gm, "$& --yes")}`);
     const threeVoters = (machine = host(11)) => machine.until("quorumfs supernode list 2>&1 | grep '3 of 3'");
     const copySecret = async (): Promise<unknown> => {
       const input = await host(11).run("cat secret");
@@ -62,7 +62,7 @@ export function describeServers(installation: Installation): void {
       await Promise.all(servers.map((job) => job.said(/^ready /m)));
       await host(14).run(login);
       await host(14).run(
-        `${patiently}\necho '${apply.text.replace(/.*for example: /, "")}' > buckets.yaml; ${apply.text}`,
+        `${retryingWrapper}\necho '${apply.text.replace(/.*for example: /, "")}' > buckets.yaml; ${apply.text}`,
       );
       await host(14).run("echo hello | quorumfs put - app/a");
       await threeVoters(host(14));

@@ -6,9 +6,10 @@ import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { loadPatched, type SourcePatch } from "../../patched-sources.js";
 import type { stories } from "../recovery/stories.js";
 
-const versions = "older versions outlive their head, and chunks outlive their record until the recovery is finished";
-const onlyOne = "a write survives even if only one survivor has it";
-const alone = "one of three machines continues alone, and the cluster grows to three again";
+const versionsStory =
+  "older versions outlive their head, and chunks outlive their record until the recovery is finished";
+const singleCopyStory = "a write survives even if only one survivor has it";
+const loneMachineStory = "one of three machines continues alone, and the cluster grows to three again";
 
 /** Each patch replaces an expression. */
 const mutants: readonly (SourcePatch & { rule: string; story: keyof typeof stories; failure: RegExp })[] = [
@@ -22,7 +23,7 @@ const mutants: readonly (SourcePatch & { rule: string; story: keyof typeof stori
   },
   {
     rule: "2: a quorum of survivors is all of them",
-    story: onlyOne,
+    story: singleCopyStory,
     file: "core/src/layout/layout.ts",
     find: "{ members: nodes, read: nodes.length, write: nodes.length }",
     replace: "voterGroup(nodes, first)",
@@ -30,7 +31,7 @@ const mutants: readonly (SourcePatch & { rule: string; story: keyof typeof stori
   },
   {
     rule: "3: a partition without survivors starts empty on one node",
-    story: versions,
+    story: versionsStory,
     file: "datanode/src/cluster/local-partitions.ts",
     find: 'this.#written.get(partition)?.state !== "held"',
     replace: "false",
@@ -38,7 +39,7 @@ const mutants: readonly (SourcePatch & { rule: string; story: keyof typeof stori
   },
   {
     rule: "4: survivors run a takeover even if their group stays the same",
-    story: onlyOne,
+    story: singleCopyStory,
     file: "supernode/src/layout/next-step.ts",
     find: "survivors === true",
     replace: "false",
@@ -46,7 +47,7 @@ const mutants: readonly (SourcePatch & { rule: string; story: keyof typeof stori
   },
   {
     rule: "5: new counters are higher than any lost one",
-    story: alone,
+    story: loneMachineStory,
     file: "supernode/src/recovery/recovery-plan.ts",
     find: "(before?.counterBase ?? 0) + counterStride",
     replace: "2",
@@ -86,7 +87,7 @@ const mutants: readonly (SourcePatch & { rule: string; story: keyof typeof stori
   },
   {
     rule: "7: the newest entry replaces a head that is older",
-    story: versions,
+    story: versionsStory,
     file: "datanode/src/maintain/recovery/reinstate.ts",
     find: "revision <= head.revision",
     replace: "true",
@@ -94,7 +95,7 @@ const mutants: readonly (SourcePatch & { rule: string; story: keyof typeof stori
   },
   {
     rule: "8: chunks without a record stay until the recovery is finished",
-    story: versions,
+    story: versionsStory,
     file: "datanode/src/serve/large-files/retention/owner-walks.ts",
     find: "this.#options.store.view.isAtRisk(bucket, path)",
     replace: "false",
