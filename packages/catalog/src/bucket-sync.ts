@@ -24,6 +24,7 @@ interface Progress {
 }
 
 const rangeFiles = 2000;
+// How long the scan or the feed runs before the other gets its turn.
 const turnMs = 2000;
 // After this long, an outage of the cluster shows up in `progress.error`.
 const outageMs = 30_000;
@@ -77,7 +78,7 @@ export class BucketSync {
 
   async #progress(): Promise<Progress> {
     const { bucket, config, database, scans } = this.#options;
-    // A routine scan is skipped while other buckets are scanning, because waiting for its turn would stall the feed
+    // A routine scan is skipped while another bucket is being scanned, because waiting would stall this bucket's feed
     // too.
     const [progress] = await database.query<Progress>(
       `SELECT cursor, CASE
@@ -99,7 +100,7 @@ export class BucketSync {
     );
   }
 
-  /** Scans for one turn. @returns whether it has reached the end of the bucket */
+  /** Scans for about `turnMs`. @returns whether it has reached the end of the bucket */
   async #scan(start: string): Promise<boolean> {
     const { bucket, fs, signal, clock, log } = this.#options;
     const endMs = clock.nowMs() + turnMs;
@@ -128,7 +129,7 @@ export class BucketSync {
     });
   }
 
-  /** Applies changes until it is the scan's turn. @returns whether it had caught up by then */
+  /** Applies changes from the feed until a scan is due. @returns whether the feed had caught up by then */
   async #follow(since: string, { isScanned }: { readonly isScanned: boolean }): Promise<boolean> {
     const { bucket, config, fs, database, signal, clock } = this.#options;
     const watch = fs.watch(bucket.name, { since, follow: isScanned && !config.once, timeoutMs: outageMs, signal });

@@ -1,4 +1,7 @@
-/** Fills the table `chunk`. That takes a read for each large file, so it lags behind `file` instead of delaying it. */
+/**
+ * Fills the table `chunk`. This takes a read for each large file, so it runs separately and does not delay the table
+ * `file`.
+ */
 import type { ChunkInfo, FileChunks } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
 import type { Query } from "./database.js";

@@ -2,8 +2,8 @@
 export type Query = <Row extends object = object>(text: string, values?: readonly unknown[]) => Promise<readonly Row[]>;
 
 /**
- * One connection to PostgreSQL, which callers use in turn. It is also the one that holds the catalog's lock, so a
- * process that has lost the lock cannot write any more.
+ * One connection to PostgreSQL, used by one caller at a time. The same connection holds the catalog's lock, so a
+ * process that has lost the lock can no longer write.
  */
 export interface Database {
   readonly query: Query;

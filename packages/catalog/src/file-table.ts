@@ -1,5 +1,5 @@
 /**
- * Writes the rows of `file`, and keeps the totals in `bucket` in step. A row represents one version: a new version
+ * Writes the rows of `file`, and keeps the totals in `bucket` current. A row represents one version: a new version
  * replaces it, which also removes its chunks.
  */
 import type { FileChange, FileInfo } from "@quorumfs/client";
@@ -47,7 +47,7 @@ export class FileTable {
     const remove = `
       DELETE FROM file WHERE bucket_id = $1 AND ${scope}
         AND (path, version) NOT IN (SELECT * FROM unnest($2::text[], $3::bigint[]))`;
-    await query(counted(remove, "-"), [
+    await query(withTotalsUpdate(remove, "-"), [
       this.#bucket,
       files.map(({ path }) => path),
       files.map(({ version }) => version),
@@ -60,7 +60,7 @@ export class FileTable {
       FROM json_to_recordset($2)
         AS (path text, partition integer, version bigint, size bigint, etag text, ms float8, attributes jsonb)
       ON CONFLICT DO NOTHING`;
-    await query(counted(insert, "+"), [this.#bucket, JSON.stringify(files.map((file) => this.#rowOf(file)))]);
+    await query(withTotalsUpdate(insert, "+"), [this.#bucket, JSON.stringify(files.map((file) => this.#rowOf(file)))]);
   }
 
   #rowOf({ path, version, size, etag, modifiedAt, attributes }: FileInfo): object {
@@ -69,7 +69,7 @@ export class FileTable {
   }
 }
 
-function counted(statement: string, sign: "+" | "-"): string {
+function withTotalsUpdate(statement: string, sign: "+" | "-"): string {
   return `
     WITH changed AS (${statement} RETURNING size)
     UPDATE bucket SET files = files ${sign} total.count, bytes = bytes ${sign} total.sum

@@ -80,8 +80,8 @@ const tables = `
   )`;
 
 /**
- * Columns that were added after the first release. They are added to older catalogs, to which older releases can still
- * write.
+ * Columns that were added after the first release. Existing catalogs get them too, and older releases can still write
+ * to those.
  */
 const laterColumns = `
   ALTER TABLE bucket ADD COLUMN scheme text NOT NULL DEFAULT 'default', ADD COLUMN cost double precision;

@@ -16,7 +16,7 @@ export interface Position {
   readonly openFlag: string | undefined;
   /** False after `--`. */
   readonly takesFlags: boolean;
-  /** An unknown flag came first, so a word that looks like an operand may be its value. */
+  /** An unknown flag precedes the operands, so a word that looks like an operand may be that flag's value. */
   readonly isAmbiguous: boolean;
 }
 

@@ -20,7 +20,7 @@ export interface CommandSpec<Options extends Settings> {
   readonly operands: string;
   /** The operands as its help shows them: `LOCAL... BUCKET/PATH`. */
   readonly shape: string;
-  /** The kind of each operand; in a list, the last kind repeats. Default: what the words of `shape` say. */
+  /** The kind of each operand; in a list, the last kind repeats. By default, the kinds are inferred from `shape`. */
   readonly completes?: readonly OperandKind[];
   readonly describe: string;
   /** Additional help text. */
@@ -28,7 +28,7 @@ export interface CommandSpec<Options extends Settings> {
   readonly options: Options;
   /** The command only lists, so it stops when its output is closed (`| head`). Other commands finish their work. */
   readonly endsWithReader?: boolean;
-  /** Its exit code is all that a script needs, so `--quiet` drops its output for people. */
+  /** `--quiet` suppresses its table output, because the exit code is all that a script needs. */
   readonly canBeSilent?: boolean;
   readonly examples: readonly (readonly [command: string, what: string])[];
   readonly run: (input: Input<Options>, context: Context) => Promise<void>;
@@ -107,7 +107,7 @@ function kindOf(placeholder: string): OperandKind {
   return placeholder === "SRC" || placeholder === "DST" ? "either" : "text";
 }
 
-/** yargs makes a list of a flag that is given twice, whatever its type. */
+/** Rejects a repeated flag that is not a list. yargs would turn it into an array, whatever its type. */
 function refuseRepeats(options: Settings, given: Readonly<Record<string, unknown>>): void {
   for (const [flag, { array, type }] of Object.entries(options)) {
     if (!array && type !== "array" && Array.isArray(given[flag])) throw invalidArgument(`give --${flag} once`);
@@ -139,7 +139,7 @@ function decoded(value: unknown): unknown {
   return typeof value === "string" && value.startsWith(mark) ? value.slice(mark.length) : value;
 }
 
-/** Commands under one word: `bucket create`. */
+/** Defines a group of subcommands, such as `bucket` in `bucket create`. */
 export function group(options: {
   name: string;
   describe: string;

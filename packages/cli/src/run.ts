@@ -50,7 +50,7 @@ export async function runCommandLine(options: CommandRun): Promise<number> {
         await withCluster(
           {
             ...options,
-            config: withinFiles(parsed.config, options.filesMax, printer),
+            config: withinFileLimit(parsed.config, options.filesMax, printer),
             printer,
             advise: (line) => void advice.add(line),
           },
@@ -59,7 +59,7 @@ export async function runCommandLine(options: CommandRun): Promise<number> {
         return stopping.aborted ? 130 : 0;
     }
   } catch (thrown) {
-    const code = conclude(thrown, printer, stopping);
+    const code = reportFailure(thrown, printer, stopping);
     for (const line of advice) printer.note(`quorumfs: ${line}`);
     return code;
   }
@@ -69,7 +69,7 @@ export async function runCommandLine(options: CommandRun): Promise<number> {
  * Caps `--parallel` at half the open-file limit, since each transfer holds a file open. The other half is for
  * connections: running out of those would look like DataNode failures.
  */
-function withinFiles(config: CommonConfig, filesMax = Infinity, printer: Printer): CommonConfig {
+function withinFileLimit(config: CommonConfig, filesMax = Infinity, printer: Printer): CommonConfig {
   const parallel = Math.max(1, Math.floor(filesMax / 2));
   if (config.parallel <= parallel) return config;
   printer.note(
@@ -78,13 +78,13 @@ function withinFiles(config: CommonConfig, filesMax = Infinity, printer: Printer
   return { ...config, parallel };
 }
 
-function conclude(thrown: unknown, printer: Printer, stopping: AbortSignal): number {
+function reportFailure(thrown: unknown, printer: Printer, stopping: AbortSignal): number {
   if (thrown instanceof OutputClosed) return 0;
   if (thrown instanceof Reported) return stopping.aborted ? 130 : thrown.exitCode;
   const error = QuorumError.from(thrown);
   // After Ctrl-C, the user needs no message, unless the operation may have taken effect anyway.
-  const isNews = !stopping.aborted || error.code === "unknown_outcome";
-  if (isNews) printer.problem(error);
+  const shouldReport = !stopping.aborted || error.code === "unknown_outcome";
+  if (shouldReport) printer.problem(error);
   return stopping.aborted ? 130 : exitCodeOf(error.code);
 }
 

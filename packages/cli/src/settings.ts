@@ -82,7 +82,7 @@ export interface CommonConfig extends ClusterAddress {
 /** @throws QuorumError `invalid_argument` */
 export function commonConfigOf(values: InferredOptionTypes<typeof commonSettings>): CommonConfig {
   for (const [flag, value] of Object.entries(values)) {
-    // yargs makes a list of a flag that is given twice.
+    // yargs turns a repeated flag into an array.
     if (flag !== "endpoint" && Array.isArray(value) && flag in commonSettings)
       throw invalidArgument(`give --${flag} once`);
   }

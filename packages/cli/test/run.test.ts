@@ -107,7 +107,7 @@ it("lowers --parallel to fit the open-file limit, and says so", async () => {
     cluster.put = async (...args) => {
       open += 1;
       most = Math.max(most, open);
-      // The first puts wait for each other, since their files are not all read in the same turn.
+      // The first puts wait for each other, because their files are not all read in the same turn of the event loop.
       do await new Promise((resolve) => setImmediate(resolve));
       while (most < 8);
       open -= 1;

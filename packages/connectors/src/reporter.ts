@@ -1,6 +1,6 @@
 import type { QuorumError } from "@quorumfs/core";
 
-/** What a connector tells the person who runs it. */
+/** Receives a connector's messages for the user. */
 export interface Reporter {
   note(text: string): void;
   /** Shown only on request, such as a line for each file. */

@@ -27,7 +27,7 @@ export function describeProtection(protection: Protection): string {
   return `${schemeText(protection)}: ${costText(cost)} the size on disk; ${loss}${machines}`;
 }
 
-/** Undefined unless the records survive less than the shards do. */
+/** A note for schemes whose shards survive more failures than the files' records do. Otherwise undefined. */
 export function recordsLimitText({ scheme, content, survives }: Protection): string | undefined {
   if (failuresText(content) === failuresText(survives)) return undefined;
   return (
@@ -36,7 +36,7 @@ export function recordsLimitText({ scheme, content, survives }: Protection): str
   );
 }
 
-/** One line for each fact. */
+/** Describes a change of a bucket's scheme, as lines of text. */
 export function describeStorePlan({ store, before, after, classes, warnings }: StorePlan): readonly string[] {
   const all = [after, ...Object.values(classes)];
   const isWeaker = (["disks", "machines", "zones"] as const).some(
@@ -63,7 +63,7 @@ export function afterText(afterMs: number): string {
   return `new files are converted ${afterMs === 0 ? "at once" : `after ${after}`}`;
 }
 
-/** One line for each kind of work, the most urgent first. Empty if there is none. */
+/** Describes the pending coding and repair work, one line for each kind, the most urgent first. */
 export function describeCoding(coding: CodingInfo): readonly string[] {
   const { scanning, degraded, repairMs, convertingBytes, waitingBytes, leavingBytes, bytesPerSecond, obstacle } =
     coding;

@@ -1,4 +1,4 @@
-/** What keeps DataNodes from being up and in sync, and so keeps the next machine from being restarted. */
+/** Finds out why DataNodes are not yet up and in sync, which they must be before the next machine is restarted. */
 import type { ClusterStatus, NodeInfo, OperationOptions, QuorumFs, SyncInfo } from "@quorumfs/client";
 import { formatBytes } from "@quorumfs/core";
 
@@ -15,7 +15,7 @@ export async function goneNodes(
   call: OperationOptions,
 ): Promise<readonly NodeInfo[]> {
   const down = nodes.filter(({ state }) => state === "down");
-  // While files move, the old holder of a partition still votes on it, although the layout shows the new one.
+  // During a layout change, the old holder of a partition still votes on it, although the layout shows the new one.
   if (down.length === 0 || change || layout === undefined) return [];
   const { shares } = await cluster.layout.show(call);
   return down.filter(({ id }) => shares.find(({ node }) => node === id)?.partitions === 0);

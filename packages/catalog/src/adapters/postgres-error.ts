@@ -1,7 +1,7 @@
 import { type ErrorCode, QuorumError } from "@quorumfs/core";
 import pg from "pg";
 
-/** By SQLSTATE. Anything else may be temporary, so it counts as `unavailable`. */
+/** Our error codes by SQLSTATE. Any other error may be temporary, so it counts as `unavailable`. */
 const errorCodes: Readonly<Record<string, ErrorCode>> = {
   "28000": "permission_denied",
   "28P01": "permission_denied",
@@ -16,7 +16,10 @@ const errorCodes: Readonly<Record<string, ErrorCode>> = {
  */
 const endsSession = new Set(["25006", "42501", "42P01"]);
 
-/** Whether the connection is still usable. Unless the server itself has answered, its state is unknown. */
+/**
+ * Whether the connection is still usable. If the error did not come from the server, its state is unknown, so it is
+ * not.
+ */
 export function leavesSessionUsable(thrown: unknown): boolean {
   return thrown instanceof pg.DatabaseError && !endsSession.has(thrown.code ?? "");
 }

@@ -1,5 +1,5 @@
 /**
- * Reads a PostgreSQL URL as libpq does. The library `pg` knows only one host, and treats most values of `sslmode` as
+ * Reads a PostgreSQL URL as libpq does. The library `pg` supports only one host, and treats most values of `sslmode` as
  * `verify-full`.
  */
 import { existsSync } from "node:fs";
@@ -13,7 +13,7 @@ export interface PostgresServer {
   readonly name: string;
   /** Has a single host and no TLS parameters. */
   readonly url: string;
-  /** The ways to connect, in the order in which to try them; false is without TLS. */
+  /** The TLS options to try, in order; false means no TLS. */
   readonly transports: readonly (ConnectionOptions | false)[];
   readonly connectTimeoutMs: number;
 }

@@ -30,13 +30,13 @@ export async function connectPostgres(url: string): Promise<Database> {
   client.setTypeParser(pg.types.builtins.INT8, Number);
 
   let session: string | undefined;
-  const leaveIfReplaced = async (): Promise<void> => {
-    if (session === undefined || !(await isReplaced(servers, session))) return;
+  const closeAfterFailover = async (): Promise<void> => {
+    if (session === undefined || !(await hasFailedOver(servers, session))) return;
     ended.abort(postgresError(new Error("the server does not answer, and another one has become the primary")));
     await client.end();
   };
   const run: Query = async <Row extends object>(text: string, values: readonly unknown[] = []) => {
-    const failoverCheck = setInterval(() => void leaveIfReplaced(), failoverCheckMs);
+    const failoverCheck = setInterval(() => void closeAfterFailover(), failoverCheckMs);
     try {
       return (await client.query<Row>(text, [...values])).rows;
     } catch (thrown) {
@@ -71,10 +71,10 @@ export async function connectPostgres(url: string): Promise<Database> {
     await close();
     throw postgresError(thrown);
   }
-  const turns = new Semaphore({ unitsMax: 1 });
+  const mutex = new Semaphore({ unitsMax: 1 });
   return {
-    query: (text, values) => turns.run(() => run(text, values)),
-    transaction: (work) => turns.run(() => transaction(work)),
+    query: (text, values) => mutex.run(() => run(text, values)),
+    transaction: (work) => mutex.run(() => transaction(work)),
     ended: ended.signal,
     close,
   };
@@ -84,7 +84,7 @@ export async function connectPostgres(url: string): Promise<Database> {
  * Detects a failover. A server that loses power or its network does not close its connections, so a statement sent to
  * it just looks slow. This opens a second connection and checks whether the primary still has our session.
  */
-async function isReplaced(servers: readonly PostgresServer[], session: string): Promise<boolean> {
+async function hasFailedOver(servers: readonly PostgresServer[], session: string): Promise<boolean> {
   let client: pg.Client | undefined;
   try {
     client = await connectToPrimary(servers);

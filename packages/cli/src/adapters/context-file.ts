@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { invalidArgument, QuorumError } from "@quorumfs/core";
 import { localError, privateFile } from "@quorumfs/platform";
 import type { Environment } from "../settings.js";
-import { attempt } from "./part-file.js";
+import { withWriteError } from "./part-file.js";
 
 export interface NamedCluster {
   readonly name: string;
@@ -22,7 +22,7 @@ export interface Contexts {
 /** @throws QuorumError `invalid_argument` if the file is damaged */
 export async function readContexts(environment: Environment): Promise<Contexts> {
   const path = pathOf(environment);
-  // A service account may have a home that it cannot enter. It has no contexts, and can still run commands.
+  // A service account may be unable to enter its home directory. It then has no contexts, but can still run commands.
   if (path === undefined || !existsSync(path)) return { contexts: [] };
   try {
     const stored: unknown = JSON.parse(readFileSync(path, "utf8"));
@@ -36,7 +36,7 @@ export async function readContexts(environment: Environment): Promise<Contexts> 
 export async function writeContexts(environment: Environment, contexts: Contexts): Promise<void> {
   const path = pathOf(environment);
   if (path === undefined) throw invalidArgument("there is no place to store contexts; set HOME or XDG_CONFIG_HOME");
-  await attempt(path, () => privateFile(path).write(`${JSON.stringify(contexts, undefined, 2)}\n`));
+  await withWriteError(path, () => privateFile(path).write(`${JSON.stringify(contexts, undefined, 2)}\n`));
 }
 
 /** @throws QuorumError `not_found` */

@@ -31,7 +31,7 @@ export async function* findLocal(
   const { links, filter } = options;
   switch (await kindOfLocal(argument)) {
     case "file":
-      if (filter.accepts(basename(argument))) yield await look(argument, basename(argument));
+      if (filter.accepts(basename(argument))) yield await fileEntry(argument, basename(argument));
       return;
     case "directory":
       if (!options.recursive) throw invalidArgument(`${argument} is a directory; add -r to upload its files`);
@@ -42,7 +42,7 @@ export async function* findLocal(
   }
 }
 
-async function look(path: string, relative: string): Promise<LocalEntry> {
+async function fileEntry(path: string, relative: string): Promise<LocalEntry> {
   try {
     const stats = await stat(path);
     const size = stats.isFile() ? stats.size : undefined;
@@ -70,7 +70,7 @@ async function* expand(
     throw new QuorumError({ code: "not_found", message: `no local file matches ${argument}` });
   }
   for (const relative of found.filter((path) => filter.accepts(path)).sort())
-    yield await look(join(base, relative), relative.split(sep).join("/"));
+    yield await fileEntry(join(base, relative), relative.split(sep).join("/"));
 }
 
 /** Splits a pattern into its leading directories without wildcards, and the rest. */

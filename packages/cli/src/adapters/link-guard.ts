@@ -6,7 +6,7 @@ import { isMissing, localError } from "@quorumfs/platform";
 /** Stops writes below a directory from escaping it through a symbolic link. */
 export class LinkGuard {
   readonly #root: string;
-  #lastGood = ".";
+  #lastChecked = ".";
 
   constructor(root: string) {
     this.#root = root;
@@ -15,16 +15,16 @@ export class LinkGuard {
   /** @throws QuorumError if a directory on the way to the file is a symbolic link */
   async check(relative: string): Promise<void> {
     const directory = dirname(relative);
-    if (directory === this.#lastGood) return;
+    if (directory === this.#lastChecked) return;
     let path = this.#root;
     for (const segment of directory.split("/")) {
       path = join(path, segment);
-      if (!(await this.#exists(path))) return;
+      if (!(await this.#existsAndIsNoLink(path))) return;
     }
-    this.#lastGood = directory;
+    this.#lastChecked = directory;
   }
 
-  async #exists(path: string): Promise<boolean> {
+  async #existsAndIsNoLink(path: string): Promise<boolean> {
     try {
       const found = await lstat(path);
       if (!found.isSymbolicLink()) return true;

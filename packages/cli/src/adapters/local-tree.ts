@@ -35,7 +35,7 @@ interface Child {
 
 /** All files below a directory. @throws QuorumError if the directory itself cannot be read */
 export async function* walkLocal(walk: Walk): AsyncGenerator<LocalEntry, void, undefined> {
-  const top = await look(walk.root, stat);
+  const top = await tryStat(walk.root, stat);
   if (top instanceof QuorumError) throw top;
   yield* walkDirectory(walk, { path: walk.root, relative: "", identities: [identityOf(top)] });
 }
@@ -43,9 +43,12 @@ export async function* walkLocal(walk: Walk): AsyncGenerator<LocalEntry, void, u
 async function* walkDirectory(walk: Walk, directory: Directory): AsyncGenerator<LocalEntry, void, undefined> {
   const children = await childrenOf(walk, directory);
   for (let at = 0; at < children.length; at += statsAtOnce) {
-    const some = children.slice(at, at + statsAtOnce);
-    const looked = some.map(async (child) => ({ child, found: await look(pathOf(directory, child), statFor(walk)) }));
-    for (const { child, found } of await Promise.all(looked)) yield* entriesOf(walk, directory, child, found);
+    const batch = children.slice(at, at + statsAtOnce);
+    const stats = batch.map(async (child) => ({
+      child,
+      found: await tryStat(pathOf(directory, child), statFor(walk)),
+    }));
+    for (const { child, found } of await Promise.all(stats)) yield* entriesOf(walk, directory, child, found);
   }
 }
 
@@ -72,7 +75,7 @@ async function childrenOf(walk: Walk, { path, relative }: Directory): Promise<re
 const slash = Buffer.from("/");
 
 async function leadsToDirectory(directory: string, { name }: Dirent<Buffer>): Promise<boolean> {
-  const found = await look(join(directory, name.toString("utf8")), stat);
+  const found = await tryStat(join(directory, name.toString("utf8")), stat);
   return !(found instanceof QuorumError) && found.isDirectory();
 }
 
@@ -119,9 +122,9 @@ function entryOf({ path, relative }: { path: string; relative: string }, found: 
   return { kind: "problem", relative, problem: invalidArgument(`${path} ${fault}`), isSpecial };
 }
 
-async function look(path: string, how: (path: string) => Promise<Stats>): Promise<Stats | QuorumError> {
+async function tryStat(path: string, statCall: (path: string) => Promise<Stats>): Promise<Stats | QuorumError> {
   try {
-    return await how(path);
+    return await statCall(path);
   } catch (error) {
     return localError(`cannot access ${path}`, error);
   }

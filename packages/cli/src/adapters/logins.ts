@@ -1,5 +1,5 @@
 /**
- * Keeps the stored logins and the contexts in step.
+ * Keeps the stored logins and the contexts consistent with each other.
  *
  * The SDK finds a login by the address of a SuperNode, so a cluster's login is stored once for each of its SuperNodes. A context
  * with the same addresses makes that cluster the default of the command line.
@@ -10,19 +10,24 @@ import { type Login, loginPath, parseLogin, type QuorumFs, removeLogin, storeLog
 import { privateFile } from "@quorumfs/platform";
 import type { ClusterAddress, Environment } from "../settings.js";
 import { canStoreContexts, type NamedCluster, readContexts, writeContexts } from "./context-file.js";
-import { attempt } from "./part-file.js";
+import { withWriteError } from "./part-file.js";
 
 type Cluster = Pick<Login, "clusterId" | "endpoints">;
 
-/** Replaces the earlier login for the same cluster, also at addresses that it no longer has. @returns the files */
+/**
+ * Stores a login, and removes earlier ones for the same cluster at any address.
+ *
+ * @returns the files that were written
+ */
 export async function saveLogin(login: Login): Promise<readonly string[]> {
-  const files = await attempt(loginsDirectory(), () => storeLogin(login));
+  const files = await withWriteError(loginsDirectory(), () => storeLogin(login));
   await removeLogins(login, { except: files });
   return files;
 }
 
 /**
- * Makes the cluster the current context: one that the user has added for it, or else one that is named after its id.
+ * Makes the cluster the current context. Reuses a context that the user has added for it, or else adds one named after
+ * its id.
  *
  * @returns the name of the context; undefined if the user has no place to store contexts
  */
@@ -30,22 +35,26 @@ export async function useCluster(cluster: Cluster, environment: Environment): Pr
   if (!canStoreContexts(environment)) return undefined;
   const { endpoints } = cluster;
   const { contexts, current } = await readContexts(environment);
-  const fitting = contexts.filter(
+  const matching = contexts.filter(
     (context) => context.loginFile === undefined && context.endpoints.some((one) => endpoints.includes(one)),
   );
-  const own = fitting.filter((context) => !isAddedByLogin(context));
-  const chosen = own.find((context) => context.name === current) ?? own[0];
+  const addedByUser = matching.filter((context) => !isAddedByLogin(context));
+  const chosen = addedByUser.find((context) => context.name === current) ?? addedByUser[0];
   const name = chosen?.name ?? contextName(cluster);
   // Drop contexts that an earlier login added for these addresses, even for another cluster: they are outdated.
   const others = contexts.filter(
-    (context) => context.name !== name && !(isAddedByLogin(context) && fitting.includes(context)),
+    (context) => context.name !== name && !(isAddedByLogin(context) && matching.includes(context)),
   );
   const used = { name, endpoints: [...new Set([...endpoints, ...(chosen?.endpoints ?? [])])] };
   await writeContexts(environment, { current: name, contexts: [...others, used] });
   return name;
 }
 
-/** Removes the login at all SuperNodes of its cluster, and the context that it has added. @returns whether there was a login */
+/**
+ * Removes a cluster's login for all its SuperNodes, and the context that `quorumfs login` added.
+ *
+ * @returns whether there was a login
+ */
 export async function forgetLogin(endpoints: readonly string[], environment: Environment): Promise<boolean> {
   const login = await loginAt(endpoints);
   // Remove these even if they are damaged.
@@ -62,7 +71,7 @@ export async function forgetLogin(endpoints: readonly string[], environment: Env
   return removed.includes(true);
 }
 
-/** Extends the stored login that a command has used, and its context, to the SuperNodes that have joined since. */
+/** Adds newly joined SuperNodes to the stored login and the context that a command has used. */
 export async function followSuperNodes(
   client: QuorumFs,
   used: ClusterAddress,
@@ -75,7 +84,7 @@ export async function followSuperNodes(
   const learned = known.filter((endpoint) => !used.endpoints.includes(endpoint));
   const added: string[] = [];
   for (const endpoint of learned.filter((one) => !login.endpoints.includes(one))) {
-    // Only `quorumfs login` replaces the login for another cluster.
+    // Skip addresses whose login belongs to another cluster: only `quorumfs login` may replace those.
     if (((await loginAt([endpoint])) ?? login).clusterId === login.clusterId) added.push(endpoint);
   }
   if (added.length > 0) await storeLogin({ ...login, endpoints: [...login.endpoints, ...added] });

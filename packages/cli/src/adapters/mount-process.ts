@@ -1,17 +1,16 @@
-/** How a mount's process is started: by mount(8), and in the background. */
+/** Starts a mount's process as a helper of mount(8), or as a daemon. */
 import { spawn } from "node:child_process";
 import { closeSync, fstatSync, mkdirSync, openSync, readSync, realpathSync } from "node:fs";
 import { homedir } from "node:os";
 import { basename, join } from "node:path";
 import { QuorumError } from "@quorumfs/core";
 import { localError } from "@quorumfs/platform";
-import { mountHelperArguments } from "../options/mount-helper.js";
 import type { Environment } from "../settings.js";
 import type { Terminal } from "../terminal.js";
 import { Reported } from "../transfer/for-each-file.js";
 
 // Set for the background process, which gets the same arguments as its parent.
-const daemonMark = "_QUORUMFS_DAEMON";
+const daemonVariable = "_QUORUMFS_DAEMON";
 const reportBytesMax = 4096;
 
 /** Translates the arguments if the command was run through a link named `mount.quorumfs`. */
@@ -30,18 +29,18 @@ export function timeText(wallMs: number): string {
 /**
  * Runs this command again in the background, and waits until it has mounted.
  *
- * @returns false if this process is the one in the background
+ * @returns false if this process is already the daemon
  * @throws Reported if it has failed
  */
 export async function startDaemon(stateDirectory: string, terminal: Terminal): Promise<boolean> {
-  if (process.env[daemonMark]) return false;
+  if (process.env[daemonVariable]) return false;
   const log = openLog(stateDirectory);
   const { size } = fstatSync(log);
   const [, script = "", ...args] = process.argv;
   const child = spawn(process.execPath, [...process.execArgv, realpathSync(script), ...commandArguments(args)], {
     detached: true,
     stdio: ["ignore", log, log, "ipc"],
-    env: { ...process.env, [daemonMark]: "1" },
+    env: { ...process.env, [daemonVariable]: "1" },
   });
   try {
     const exitCode = await new Promise<number | undefined>((resolve, reject) => {
@@ -70,8 +69,31 @@ function openLog(directory: string): number {
 
 /** Tells the waiting parent, if there is one, that the directory is mounted. */
 export function announceReady(): void {
-  if (!process.env[daemonMark]) return;
+  if (!process.env[daemonVariable]) return;
   // Otherwise the working directory would keep its own file system busy.
   process.chdir("/");
   process.send?.("mounted", () => undefined);
+}
+
+// Options to ignore: mount(8) or systemd handles them, or they apply to every mount anyway.
+const ignoredOptions =
+  /^(defaults|rw|auto|noauto|nofail|_netdev|nouser|users?|user=.*|nosuid|nodev|noatime|nodiratime|relatime|exec|async|x-.*|comment=.*)$/;
+
+/**
+ * Turns the arguments that mount(8) gives to a helper, `SOURCE DIR -o a,b=c`, into those of `quorumfs mount`. Options are
+ * named like the flags. Unknown ones become unknown flags, which the parser refuses.
+ */
+export function mountHelperArguments(args: readonly string[]): readonly string[] {
+  const translated = args.flatMap((argument, index) => {
+    // -n is about /etc/mtab, -s permits us to ignore unknown options, and -v would make the daemon log every call.
+    if (["-o", "-n", "-s", "-v"].includes(argument)) return [];
+    if (argument === "-f") return "--dry-run";
+    return args[index - 1] === "-o" ? argument.split(",").flatMap(flagOf) : argument;
+  });
+  return ["mount", "--daemon", ...translated];
+}
+
+function flagOf(option: string): string | [] {
+  if (ignoredOptions.test(option)) return [];
+  return option === "ro" ? "--read-only" : `--${option.replace(/^[^=]*/, (name) => name.replaceAll("_", "-"))}`;
 }

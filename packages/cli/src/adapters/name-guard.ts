@@ -5,8 +5,8 @@ import { isMissing, localError } from "@quorumfs/platform";
 
 /** Keeps files such as `Readme` and `README` from overwriting each other on a case-insensitive file system. */
 export class NameGuard {
-  /** Files whose names differ only in case are written in turn, so that each sees the previous one. */
-  readonly #turns = new KeyedQueue();
+  /** Files whose names differ only in case are written one at a time, so that each write sees the previous one. */
+  readonly #queue = new KeyedQueue();
   readonly #nameOnDisk: (path: string) => Promise<string | undefined>;
 
   /** @param nameOnDisk returns the actual name of the entry at a path; for tests */
@@ -14,9 +14,9 @@ export class NameGuard {
     this.#nameOnDisk = nameOnDisk;
   }
 
-  /** @throws QuorumError `invalid_argument` if another file already has that name; what `write` throws */
+  /** @throws QuorumError `invalid_argument` if another file already has that name, and any error of `write` */
   write<T>(path: string, write: () => Promise<T>): Promise<T> {
-    return this.#turns.run(path.normalize().toLowerCase(), async () => {
+    return this.#queue.run(path.normalize().toLowerCase(), async () => {
       const found = await this.#nameOnDisk(path);
       // Some file systems store accents in a different Unicode normal form; that is still the same name.
       if (found !== undefined && found.normalize() !== basename(path).normalize()) {

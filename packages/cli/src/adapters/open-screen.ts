@@ -24,13 +24,13 @@ export function openScreen(): Screen | undefined {
     stdin.setRawMode(false);
     writeSync(stdout.fd, leave);
   };
-  const take = (): void => {
+  const takeOver = (): void => {
     stdin.setRawMode(true);
     stdout.write(enter);
   };
   process.once("exit", restore);
   emitKeypressEvents(stdin);
-  take();
+  takeOver();
   stdin.resume();
   const screen: Screen = {
     get size() {
@@ -68,7 +68,7 @@ export function openScreen(): Screen | undefined {
     restore();
     process.once("SIGCONT", () => {
       if (!isOpen) return;
-      take();
+      takeOver();
       stdout.emit("resize");
     });
     process.kill(process.pid, "SIGTSTP");

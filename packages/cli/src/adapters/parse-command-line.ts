@@ -39,7 +39,7 @@ export interface CommandLine {
 export async function parseCommandLine(line: CommandLine): Promise<Parsed> {
   const { environment } = line;
   const request = completionRequest(line.args);
-  if (request) return completing(line, request);
+  if (request) return parseCompletion(line, request);
   const args = withKnownCommand(line);
   const flags = earlyFlags(args);
   const configPath = flags.config ?? (environment[environmentName("config")] || undefined);
@@ -52,7 +52,7 @@ export async function parseCommandLine(line: CommandLine): Promise<Parsed> {
     chosen: (run) => (chosen = run),
   }).config({ ...fromFile, ...fromEnvironment });
   const { text, values, failure } = await parse(parser, args);
-  if (failure !== undefined) throw misuse(failure, entered);
+  if (failure !== undefined) throw usageError(failure, entered);
   if (text !== "") return { kind: "text", text };
   // Safe: yargs has validated the values against the settings that this type is inferred from.
   const common = commonConfigOf(values as InferredOptionTypes<typeof commonSettings>);
@@ -61,11 +61,14 @@ export async function parseCommandLine(line: CommandLine): Promise<Parsed> {
   const config = { ...common, ...(await chosenCluster(choice, environment)) };
   if (values["print-config"] === true) return { kind: "config", config };
   if (chosen) return { kind: "run", run: chosen, config: { ...config, isClusterNamed: choice !== undefined } };
-  throw misuse("missing command", entered);
+  throw usageError("missing command", entered);
 }
 
-/** Asks the cluster that the unfinished line names. Never fails, since an error would land in the middle of the prompt. */
-async function completing(line: CommandLine, request: CompletionRequest): Promise<Parsed> {
+/**
+ * Prepares shell completion against the cluster that the unfinished line names. Never fails, since an error message
+ * would land in the middle of the prompt.
+ */
+async function parseCompletion(line: CommandLine, request: CompletionRequest): Promise<Parsed> {
   const { endpoint, context, config } = earlyFlags(request.words);
   const flags = Object.entries({ endpoint, context, config }).flatMap(([flag, value]) =>
     value ? [`--${flag}=${value}`] : [],
@@ -100,7 +103,7 @@ function withKnownCommand({ commands, args }: Pick<CommandLine, "commands" | "ar
   const under = ["quorumfs", ...path.map(({ names }) => names[0])].join(" ");
   if (word !== undefined) {
     const guesses = suggest(word, choices, { isInGroup: path.length > 0 });
-    throw misuse(
+    throw usageError(
       `unknown command ${JSON.stringify(word)}${guesses.length > 0 ? `; did you mean ${guesses.join(" or ")}?` : ""}`,
       under,
     );
@@ -108,7 +111,7 @@ function withKnownCommand({ commands, args }: Pick<CommandLine, "commands" | "ar
   const group = path.at(-1);
   if (!group || openFlag || args.some((arg) => /^(-h|--help|-V|--version)$/.test(arg))) return args;
   if (group.defaultCommand !== undefined) return [...args, group.defaultCommand];
-  throw misuse(`${group.names[0]} needs a command: ${choices.map(({ names }) => names[0]).join(", ")}`, under);
+  throw usageError(`${group.names[0]} needs a command: ${choices.map(({ names }) => names[0]).join(", ")}`, under);
 }
 
 /** How a layer of settings names a cluster. */
@@ -118,7 +121,8 @@ interface ClusterChoice {
 }
 
 /**
- * If no setting names a cluster, the current context does, or else the file in QUORUMFS_LOGIN.
+ * The cluster of the named context. If no setting names a cluster, falls back to the current context, then to the login
+ * file in QUORUMFS_LOGIN.
  *
  * @returns undefined if the setting `endpoint` applies
  */
@@ -143,7 +147,7 @@ async function chosenCluster(
 
 function parserFor(
   { version, commands, args, environment }: CommandLine,
-  told: Pick<Registration, "entered" | "chosen">,
+  callbacks: Pick<Registration, "entered" | "chosen">,
 ): Argv {
   const parser = yargs()
     .scriptName("quorumfs")
@@ -179,7 +183,7 @@ function parserFor(
     .locale("en")
     .strict()
     .exitProcess(false);
-  for (const command of commands) command.register({ parser, under: "quorumfs", ...told });
+  for (const command of commands) command.register({ parser, under: "quorumfs", ...callbacks });
   if (!beforeDoubleDash(args).includes("--print-config")) parser.demandCommand(1, "missing command");
   return parser.wrap(Math.min(110, parser.terminalWidth()));
 }
@@ -218,7 +222,7 @@ async function parse(
   return { text, values, failure };
 }
 
-function misuse(failure: string, command: string): QuorumError {
+function usageError(failure: string, command: string): QuorumError {
   const line = failure.replace(/\s*\n\s*/g, " ");
   const message = `${line.charAt(0).toLowerCase()}${line.slice(1)}${line.endsWith("?") ? "" : ";"} see ${command} --help`;
   return invalidArgument(message);

@@ -11,7 +11,7 @@ const nameBytesMax = 200;
 const nameDigestDigits = 16;
 
 /** The part file's path, unique for each target: the end of a long name is replaced by a digest of the whole name. */
-export function besides(path: string, mark: string): string {
+export function partPathOf(path: string, mark: string): string {
   return join(dirname(path), `.${shortened(basename(path))}.${mark}.part`);
 }
 
@@ -24,7 +24,7 @@ function shortened(name: string): string {
 }
 
 /** Resolves a symbolic link, even a dangling one, so that its target is replaced and the link is kept. */
-export async function behindLink(path: string): Promise<string> {
+export async function resolveLink(path: string): Promise<string> {
   try {
     return (await lstat(path)).isSymbolicLink() ? await realpath(path) : path;
   } catch (error) {
@@ -32,7 +32,7 @@ export async function behindLink(path: string): Promise<string> {
   }
   const target = await readlink(path).catch(() => undefined);
   if (target === undefined) return path;
-  return behindLink(isAbsolute(target) ? target : join(await realpath(dirname(path)), target));
+  return resolveLink(isAbsolute(target) ? target : join(await realpath(dirname(path)), target));
 }
 
 /**
@@ -62,7 +62,7 @@ export function directoryInTheWay(path: string): QuorumError {
 }
 
 /** Runs `action`, and adds the file's name to any error. @throws QuorumError */
-export async function attempt<T>(path: string, action: () => Promise<T>): Promise<T> {
+export async function withWriteError<T>(path: string, action: () => Promise<T>): Promise<T> {
   try {
     return await action();
   } catch (error) {

@@ -8,7 +8,7 @@ import { dirname } from "node:path";
 import { invalidArgument, isContentHash, QuorumError } from "@quorumfs/core";
 import { lockFile, LockHeld } from "@quorumfs/platform";
 import { statOf } from "./find-local.js";
-import { attempt, behindLink, besides, directoryInTheWay, putInPlace, writeAll } from "./part-file.js";
+import { withWriteError, resolveLink, partPathOf, directoryInTheWay, putInPlace, writeAll } from "./part-file.js";
 import { restoreMetadata } from "./restore-metadata.js";
 import type { FileMetadata } from "../transfer/file-metadata.js";
 
@@ -36,14 +36,14 @@ export class PartialDownload {
    * @throws QuorumError `resource_exhausted` while another process is downloading the same file
    */
   static open(target: string, { etag, size }: { etag: string; size: number }): Promise<PartialDownload> {
-    return attempt(target, async () => {
-      const path = await behindLink(target);
+    return withWriteError(target, async () => {
+      const path = await resolveLink(target);
       const existing = await statOf(path);
       if (existing && !existing.isFile() && !existing.isDirectory()) {
         throw invalidArgument(`${target} is not a regular file; --resume works only with regular files`);
       }
       await mkdir(dirname(path), { recursive: true });
-      const part = besides(path, isContentHash(etag) ? etag.slice(0, markDigits) : etag.slice(-markDigits));
+      const part = partPathOf(path, isContentHash(etag) ? etag.slice(0, markDigits) : etag.slice(-markDigits));
       const unlock = lock(path, `${part}.lock`);
       let handle: FileHandle | undefined;
       try {
@@ -69,13 +69,13 @@ export class PartialDownload {
   }
 
   async append(bytes: Uint8Array): Promise<void> {
-    await attempt(this.#path, () => writeAll(this.#handle, bytes));
+    await withWriteError(this.#path, () => writeAll(this.#handle, bytes));
     this.#bytes += bytes.length;
   }
 
   /** The SHA-256 of the part file, read back from disk. */
   digest(): Promise<string> {
-    return attempt(this.#path, async () => {
+    return withWriteError(this.#path, async () => {
       const hash = createHash("sha256");
       const buffer = Buffer.allocUnsafeSlow(readBytes);
       for (let position = 0; ;) {
@@ -88,7 +88,7 @@ export class PartialDownload {
   }
 
   async publish(metadata: FileMetadata): Promise<void> {
-    await attempt(this.#path, async () => {
+    await withWriteError(this.#path, async () => {
       const existing = await statOf(this.#path);
       if (existing?.isDirectory()) throw directoryInTheWay(this.#path);
       if (existing) await this.#handle.chmod(existing.mode);

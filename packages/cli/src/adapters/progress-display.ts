@@ -2,7 +2,7 @@ import { SingleBar } from "cli-progress";
 
 // Operations that finish sooner show no progress.
 const delayMs = 500;
-// Often enough to look alive, at almost no cost.
+// Often enough to look smooth, at almost no cost.
 const intervalMs = 200;
 
 export interface Display {

@@ -9,7 +9,7 @@ const secretBytesMax = 4096;
 /**
  * Text from a local file, or for `-` from standard input.
  *
- * @throws QuorumError `invalid_argument` if it is larger than `bytesMax`, and what reading a local file throws
+ * @throws QuorumError `invalid_argument` if it is larger than `bytesMax`, or the error of reading the file
  */
 export async function readText(
   path: string,
@@ -28,7 +28,7 @@ export async function readText(
 /**
  * Reads a one-line secret from a file, or from standard input for `-`, and strips the line ending.
  *
- * @throws QuorumError `invalid_argument`, and what reading a local file throws
+ * @throws QuorumError `invalid_argument`, or the error of reading the file
  */
 export async function readSecret(path: string, terminal: Pick<Terminal, "input">): Promise<string> {
   const text = await readText(path, terminal, secretBytesMax);

@@ -46,13 +46,13 @@ export function processTerminal(): Terminal {
         display = undefined;
       };
     },
-    ask: async (question, { hidden }) => (isDialogue() ? ask(printable(question), hidden) : undefined),
+    ask: async (question, { hidden }) => (isInteractive() ? ask(printable(question), hidden) : undefined),
     confirm: async (question) =>
-      isDialogue() ? /^y(es)?$/i.test(await ask(`${printable(question)} [y/N] `, false)) : undefined,
+      isInteractive() ? /^y(es)?$/i.test(await ask(`${printable(question)} [y/N] `, false)) : undefined,
   };
 }
 
-function isDialogue(): boolean {
+function isInteractive(): boolean {
   return process.stdin.isTTY && process.stderr.isTTY;
 }
 

@@ -6,7 +6,7 @@ import { dirname } from "node:path";
 import { QuorumError } from "@quorumfs/core";
 import { isNodeError, localError } from "@quorumfs/platform";
 import { statOf } from "./find-local.js";
-import { attempt, behindLink, besides, directoryInTheWay, putInPlace, writeAll } from "./part-file.js";
+import { withWriteError, resolveLink, partPathOf, directoryInTheWay, putInPlace, writeAll } from "./part-file.js";
 import { restoreMetadata } from "./restore-metadata.js";
 import type { FileMetadata } from "../transfer/file-metadata.js";
 
@@ -47,14 +47,14 @@ export async function writeLocal(
   options: WriteOptions = {},
 ): Promise<void> {
   const existing = await statOf(path);
-  if (existing && !existing.isFile() && !existing.isDirectory()) return writeThrough(path, content);
-  const isAnything = options.replacing === undefined;
-  const place = isAnything ? await attempt(path, () => behindLink(path)) : path;
+  if (existing && !existing.isFile() && !existing.isDirectory()) return writeInPlace(path, content);
+  const isUnconditional = options.replacing === undefined;
+  const place = isUnconditional ? await withWriteError(path, () => resolveLink(path)) : path;
   let draft: LocalDraft;
   try {
     draft = await LocalDraft.create(place, existing, options.metadata?.mode);
   } catch (error) {
-    if (isAnything && existing?.isFile() && isClosedDirectory(error)) return writeThrough(path, content);
+    if (isUnconditional && existing?.isFile() && isReadOnlyDirectory(error)) return writeInPlace(path, content);
     throw error;
   }
   try {
@@ -74,17 +74,17 @@ export async function makeDirectory(path: string): Promise<void> {
   }
 }
 
-function isClosedDirectory(error: unknown): boolean {
+function isReadOnlyDirectory(error: unknown): boolean {
   const cause = error instanceof QuorumError ? error.cause : error;
   return isNodeError(cause) && ["EACCES", "EPERM", "EROFS"].includes(cause.code ?? "");
 }
 
 /** Writes in place, for targets that cannot be replaced by a rename. */
-async function writeThrough(path: string, content: AsyncIterable<Uint8Array>): Promise<void> {
-  const handle = await attempt(path, () => open(path, "w"));
+async function writeInPlace(path: string, content: AsyncIterable<Uint8Array>): Promise<void> {
+  const handle = await withWriteError(path, () => open(path, "w"));
   try {
-    for await (const bytes of content) await attempt(path, () => writeAll(handle, bytes));
-    if ((await handle.stat()).isFile()) await attempt(path, () => handle.sync());
+    for await (const bytes of content) await withWriteError(path, () => writeAll(handle, bytes));
+    if ((await handle.stat()).isFile()) await withWriteError(path, () => handle.sync());
   } finally {
     await handle.close();
   }
@@ -109,10 +109,10 @@ class LocalDraft {
 
   /** @param mode keeps a private file private while it is written */
   static create(path: string, existing: Stats | undefined, mode: number | undefined): Promise<LocalDraft> {
-    return attempt(path, async () => {
+    return withWriteError(path, async () => {
       if (existing?.isDirectory()) throw directoryInTheWay(path);
       await mkdir(dirname(path), { recursive: true });
-      const temporary = besides(path, randomUUID());
+      const temporary = partPathOf(path, randomUUID());
       unfinished.add(temporary);
       try {
         return new LocalDraft(path, temporary, await open(temporary, "wx", mode), existing?.mode);
@@ -124,11 +124,11 @@ class LocalDraft {
   }
 
   async write(bytes: Uint8Array): Promise<void> {
-    await attempt(this.#path, () => writeAll(this.#handle, bytes));
+    await withWriteError(this.#path, () => writeAll(this.#handle, bytes));
   }
 
   async publish({ replacing, metadata = {} }: WriteOptions): Promise<void> {
-    await attempt(this.#path, async () => {
+    await withWriteError(this.#path, async () => {
       if (this.#mode !== undefined) await this.#handle.chmod(this.#mode);
       await restoreMetadata(this.#temporary, metadata);
       await this.#handle.sync();

@@ -182,7 +182,7 @@ async function withRun<Result>(
   const progress: BackupRun["progress"] = { files: 0, bytes: 0, skippedBytes: 0 };
   const meter = new TransferMeter(clock);
   meter.expect(undefined);
-  meter.found();
+  meter.closeTotal();
   const whole = meter.begin(undefined);
   const endDisplay = printer.progress((columns) => {
     whole.progress({ ...progress, resumedBytes: progress.skippedBytes });

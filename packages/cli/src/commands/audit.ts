@@ -100,27 +100,27 @@ function entryLine(entry: AuditEntry): string {
   const { at, operation, bucket, path, outcome, note } = entry;
   if (note !== undefined) {
     const about = bucket === undefined ? "" : `bucket ${bucket}: `;
-    return `${timeText(at)}  ${`(DataNode ${entry.node})`.padEnd(whoChars)}  ${printable(`${about}${note}`)}`;
+    return `${timeText(at)}  ${`(DataNode ${entry.node})`.padEnd(callerChars)}  ${printable(`${about}${note}`)}`;
   }
-  const made = [
+  const details = [
     ...(entry.version === undefined ? [] : [`version ${entry.version}`]),
     ...(entry.size === undefined ? [] : [formatBytes(entry.size)]),
   ];
   return [
     timeText(at),
-    printable(whoOf(entry)).padEnd(whoChars),
+    printable(callerOf(entry)).padEnd(callerChars),
     printable(operation).padEnd("delete".length),
     printable(`${bucket}/${path}`),
     ...(outcome === undefined ? [] : [outcome]),
     ...(entry.reason === undefined ? [] : [printable(entry.reason)]),
-    ...(made.length === 0 ? [] : [made.join(", ")]),
+    ...(details.length === 0 ? [] : [details.join(", ")]),
   ].join("  ");
 }
 
 // Wide enough for most key names, and for an address with its port.
-const whoChars = 21;
+const callerChars = 21;
 
-function whoOf({ key, by, address = "" }: AuditEntry): string {
+function callerOf({ key, by, address = "" }: AuditEntry): string {
   return key ?? by ?? address;
 }
 

@@ -7,7 +7,7 @@ import { type Context, operationOptions } from "../context.js";
 type Kind = "lifecycle" | "notifications";
 type Rule<Of extends Kind> = NonNullable<BucketSettings[Of]>[number];
 
-/** Fails instead of overwriting a change that somebody else makes meanwhile. */
+/** Edits a bucket's rules. Fails if the settings change concurrently, instead of overwriting that change. */
 export async function changeRules<Of extends Kind>(
   context: Context,
   { bucket, kind }: { readonly bucket: string; readonly kind: Of },
@@ -28,7 +28,7 @@ export function unusedId(rules: readonly { readonly id: string }[]): string {
 
 export function removeRules(options: {
   readonly kind: Kind;
-  /** The group's name. */
+  /** The name of the command group, for the example in the help. */
   readonly command: string;
   readonly show: (context: Context, bucket: string) => Promise<void>;
 }): Command {

@@ -7,13 +7,14 @@ import { convertsFiles } from "../options/store-options.js";
 
 /** Smaller files are never converted. */
 const sizeMin = 256 * 1024;
-/** Adding up a huge bucket takes longer than anyone would wait for an estimate. */
+/** Skip the estimate if counting takes longer, as it does for a huge bucket. */
 const countWithinMs = 5000;
 
 /**
  * Shows what the change costs and protects against, and asks before files are converted.
  *
- * @throws QuorumError `cancelled`; `invalid_argument` if nobody can be asked; what the SuperNode would refuse the change with
+ * @throws QuorumError `cancelled`; `invalid_argument` without a terminal; the SuperNode's error if it refuses the
+ * change
  */
 export async function confirmStore(
   context: Context,

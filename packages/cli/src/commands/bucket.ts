@@ -83,10 +83,11 @@ const create = command({
     try {
       const settings = { ...wanted, ...protection, ...(audit !== undefined && { audit }), ...(store && { store }) };
       const bucket = await cluster.buckets.create(name, { ...operationOptions(context), ...settings });
-      await context.printer.one(bucket, block(bucket, await planOf(context, bucket)));
+      await context.printer.one(bucket, bucketBlock(bucket, await planOf(context, bucket)));
     } catch (thrown) {
-      const isThere = values["if-absent"] && thrown instanceof QuorumError && thrown.code === "precondition_failed";
-      if (!isThere) throw thrown;
+      const alreadyExists =
+        values["if-absent"] && thrown instanceof QuorumError && thrown.code === "precondition_failed";
+      if (!alreadyExists) throw thrown;
       const bucket = await cluster.buckets.info(name, operationOptions(context)).catch((failure: unknown) => {
         // The bucket was refused for another reason, such as an unfinished upgrade.
         throw QuorumError.from(failure).code === "not_found" ? thrown : failure;
@@ -186,7 +187,7 @@ const info = command({
   async run({ operands: [name = ""] }, context) {
     const cluster = await context.cluster();
     const bucket = await cluster.buckets.info(name, operationOptions(context));
-    await context.printer.one(bucket, block(bucket, await planOf(context, bucket)));
+    await context.printer.one(bucket, bucketBlock(bucket, await planOf(context, bucket)));
   },
 });
 
@@ -227,7 +228,7 @@ const remove = command({
   },
 });
 
-function block(bucket: BucketInfo, plan: StorePlan | undefined): string {
+function bucketBlock(bucket: BucketInfo, plan: StorePlan | undefined): string {
   const { name, id, replicas, readQuorum, writeQuorum, durability, createdAt } = bucket;
   const where = durability === "fsync" ? "on disk" : "in memory";
   const facts: [string, string][] = [
@@ -247,7 +248,7 @@ function block(bucket: BucketInfo, plan: StorePlan | undefined): string {
     ],
     ...(plan
       ? [...storeFacts(bucket), ...planFacts(plan)]
-      : [["survives", survival(bucket)] satisfies [string, string]]),
+      : [["survives", faultToleranceText(bucket)] satisfies [string, string]]),
     ["audit", auditTexts[bucket.audit]],
     ...protectionFacts(bucket),
   ];
@@ -270,8 +271,10 @@ const auditTexts: Readonly<Record<AuditSetting, string>> = {
   all: "all: who reads, writes, lists and deletes files is recorded",
 };
 
-/** A read may have to finish a write that it finds half-done, and then needs W as well. */
-function survival({ replicas, readQuorum, writeQuorum }: BucketInfo): string {
+/**
+ * How many replicas may be down. A read that finds an unfinished write must complete it, so it may need W replicas too.
+ */
+function faultToleranceText({ replicas, readQuorum, writeQuorum }: BucketInfo): string {
   const spare = replicas - Math.max(readQuorum, writeQuorum);
   if (spare === 0) return "writes need every replica, and so do reads that find an unfinished write";
   return `reads and writes work with ${spare} of ${replicas} replicas down`;

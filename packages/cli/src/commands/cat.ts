@@ -8,7 +8,7 @@ import { findChosen } from "../transfer/remote-versions.js";
 import { forEachFile } from "../transfer/for-each-file.js";
 
 // The content goes to standard output, so no progress is shown.
-const unwatched = { progress: () => undefined, end: () => undefined };
+const noProgress = { progress: () => undefined, end: () => undefined };
 
 export const cat = command({
   names: ["cat"],
@@ -24,12 +24,12 @@ export const cat = command({
   async run({ operands, values }, context) {
     const choice = versionChoiceOf(context, values);
     const find = (_: unknown, selection: Selection) => findChosen(context, selection, choice);
-    // One after another, in the order that was asked for.
-    const inTurn = { ...context, config: { ...context.config, parallel: 1 } };
-    await forEachFile(inTurn, findEach(context, operands, { recursive: false, literal: values.literal, find }), {
+    // Print the files sequentially, in the order of the arguments.
+    const sequential = { ...context, config: { ...context.config, parallel: 1 } };
+    await forEachFile(sequential, findEach(context, operands, { recursive: false, literal: values.literal, find }), {
       act: async (file) => {
         if (file instanceof QuorumError) throw file;
-        await downloadToOutput({ ...context, versionId: file.versionId }, { name: file.name, meter: unwatched });
+        await downloadToOutput({ ...context, versionId: file.versionId }, { name: file.name, meter: noProgress });
       },
     });
   },

@@ -38,9 +38,9 @@ export const diff = command({
       line: ({ status, path }) => `${marks[status]} ${printable(path)}`,
       under: "differences",
     });
-    const inTurn = { ...context, config: { ...context.config, parallel: 1 } };
+    const sequential = { ...context, config: { ...context.config, parallel: 1 } };
     try {
-      await forEachFile(inTurn, pairs, {
+      await forEachFile(sequential, pairs, {
         act: async (pair) => {
           const comparison = await compare(context, places, pair);
           if (!comparison) return;

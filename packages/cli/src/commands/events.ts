@@ -120,7 +120,7 @@ function filterOf(flags: {
   };
 }
 
-/** A mistyped kind would just show nothing. */
+/** Rejects unknown kinds, because a typo would otherwise silently match nothing. */
 function checkKind(kind: string): string {
   if (Object.hasOwn(eventKinds, kind) || areas.includes(kind)) return kind;
   throw invalidArgument(`unknown kind of event ${JSON.stringify(kind)}; known kinds: ${kindsText()}`);

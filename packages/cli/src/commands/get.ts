@@ -69,10 +69,10 @@ export const get = command({
     if (resume && (range || local === "-"))
       throw invalidArgument("--resume cannot be used with --range or standard output");
     if (local === "-" && many) throw invalidArgument("cannot write several files to standard output; use quorumfs cat");
-    const isTrial = values["dry-run"];
-    if (local === "-" && !isTrial) return toOutput(context, files, range);
+    const isDryRun = values["dry-run"];
+    if (local === "-" && !isDryRun) return toOutput(context, files, range);
     const targetOf = local === "-" ? () => "-" : await localTargets(selection, local);
-    if (isTrial) return printDownloads(context, { selection, files, targetOf, range });
+    if (isDryRun) return printDownloads(context, { selection, files, targetOf, range });
     const rows = context.printer.rows({ line: lineOf });
     const guard = new NameGuard();
     try {
@@ -83,8 +83,8 @@ export const get = command({
           const own = { ...context, versionId: file.versionId };
           const fetch = (): Promise<FileInfo> => {
             if (many && isDirectoryMarker(file.relative)) return makeMarkedDirectory(own, { name: file.name, path });
-            const how = resume ? downloadResumably : download;
-            return how(own, { name: file.name, path, meter, preserve, ...(range ? { range } : {}) });
+            const downloadFile = resume ? downloadResumably : download;
+            return downloadFile(own, { name: file.name, path, meter, preserve, ...(range ? { range } : {}) });
           };
           const info = await (many ? guard.write(path, fetch) : fetch());
           await rows.add({ ...info, local: path });
@@ -149,8 +149,8 @@ async function localTargets(selection: Selection, local: string | undefined): Pr
     const directory = local ?? defaultDirectory(selection);
     return (file) => placeBelow(directory, file);
   }
-  if (local === undefined) return (file) => ownPlace("", file);
-  if (local.endsWith("/") || (await isDirectory(local))) return (file) => ownPlace(local, file);
+  if (local === undefined) return (file) => pathWithSameName("", file);
+  if (local.endsWith("/") || (await isDirectory(local))) return (file) => pathWithSameName(local, file);
   return () => local;
 }
 
@@ -159,7 +159,7 @@ async function localTargets(selection: Selection, local: string | undefined): Pr
  *
  * @throws QuorumError `invalid_argument` if that is not a valid local file name
  */
-function ownPlace(directory: string, file: RemoteFile): string {
+function pathWithSameName(directory: string, file: RemoteFile): string {
   if (!isDirectoryMarker(file.relative)) return placeBelow(directory, file);
   throw invalidArgument(`${file.name} ends with a slash; to download what is under it, add -r; else give a local name`);
 }

@@ -45,7 +45,7 @@ import { uploads } from "./uploads.js";
 import { wait } from "./wait.js";
 import { watch } from "./watch.js";
 
-/** In the order of the help. */
+/** All commands, in the order in which `--help` lists them. */
 export const commands: readonly Command[] = [
   put,
   get,

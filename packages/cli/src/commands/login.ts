@@ -92,7 +92,7 @@ export const logout = command({
   },
 });
 
-/** A host without a port means the SuperNode's usual one. */
+/** A host without a port gets the SuperNode's default port. */
 function endpointsOf(address: string): readonly string[] {
   const hasPort = (text: string) => /[:/]/.test(text.replace(/^\[.*\]/, ""));
   return address.split(",").map((text) => parseEndpoint(hasPort(text) ? text : `${text}:7000`));

@@ -8,7 +8,7 @@ import type { PathFilter } from "../transfer/path-filter.js";
 import {
   directoryOf,
   filesUnder,
-  nothingThere,
+  noFilesFound,
   type SelectOptions,
   selectRemote,
   splitRemote,
@@ -75,7 +75,7 @@ async function* entriesOf(query: Query): AsyncGenerator<Entry> {
     const relative = path.slice(path.startsWith(base) ? base.length : path.lastIndexOf("/") + 1);
     if (kind === "prefix" ? query.filter.enters(relative) : query.filter.accepts(relative)) yield entry;
   }
-  if (!found) throw nothingThere(query.operand, glob !== undefined);
+  if (!found) throw noFilesFound(query.operand, glob !== undefined);
 }
 
 async function* matching({ context, versions }: Query, bucket: string, glob: RemoteGlob): AsyncGenerator<Entry> {

@@ -10,7 +10,8 @@ import { splitRemote } from "../transfer/remote-files.js";
 
 const text = { type: "string", requiresArg: true } as const;
 const flag = { type: "boolean", default: false } as const;
-// A file that outgrows the scratch space is stored in steps of that size, and smaller steps rewrite it each time.
+// A file that outgrows the scratch space is stored in steps of that size. Steps that are too small would each rewrite
+// the whole file.
 const scratchBytesMin = 16 * 1024 * 1024;
 
 export const mount = command({
@@ -60,7 +61,7 @@ export const mount = command({
 
     const { startMount } = await import("@quorumfs/mount");
     const chunkCache = cacheDirectory === undefined ? undefined : { directory: cacheDirectory, bytesMax };
-    // Several mounts often write the same files, which pinned writes do not suit.
+    // Write pinning is off, because it works badly when several mounts write the same files.
     await using cluster = await context.connect(config, { chunkCache, pinWrites: false });
     const log = mountLog(context);
     const mounted = await startMount({

@@ -81,7 +81,7 @@ export const put = command({
     const conditions = conditionsOf(values);
     requireOneFile({ conditions, isMany: !isSingle });
     const options = { ...conditions, ifAbsent: values["if-absent"], attributes: attributesOf(values.attribute ?? []) };
-    if (append) requirePlain({ isSingle, resume, ...options });
+    if (append) checkAppendFlags({ isSingle, resume, ...options });
     const send = async (path: string | undefined, name: string, meter: FileMeter): Promise<Sent> => {
       if (append) return appendTo(context, { path, name, meter });
       if (path === undefined)
@@ -176,7 +176,9 @@ async function printUploads(
   }
 }
 
-/** A stream has no checkpoint for --resume, but a user who can repeat it can continue with the request id. */
+/**
+ * Standard input has no checkpoint for --resume. A user who can send the same data again can continue with --repeat.
+ */
 async function fromStandardInput(
   context: Context,
   { name, meter, options, canBeEmpty }: { name: string; meter: FileMeter; options: PutOptions; canBeEmpty: boolean },
@@ -231,7 +233,7 @@ async function appendTo(
   }
 }
 
-function requirePlain(
+function checkAppendFlags(
   options: { isSingle: boolean; resume: boolean } & Pick<
     PutOptions,
     "ifAbsent" | "ifVersion" | "ifMatch" | "requestId" | "attributes"

@@ -97,7 +97,7 @@ async function confirm({ printer, terminal }: Context, question: string): Promis
   if (!answer) throw new QuorumError({ code: "cancelled", message: "nothing was changed" });
 }
 
-/** @param coded the buckets that may have shards */
+/** @param coded the names of the erasure-coded buckets */
 function planText(plan: RecoveryPlan, coded: readonly string[]): string {
   const { partitions, partitionsWithoutQuorum, partitionsWithoutSurvivor, replicas } = plan;
   const risks = sharesAtRisk(plan);

@@ -11,7 +11,7 @@ import { printable, timeText } from "../output/wording.js";
 import { dryRunOption } from "../transfer/dry-run.js";
 import { forEachFile } from "../transfer/for-each-file.js";
 import { type Selection, selectRemote, splitRemote } from "../transfer/remote-files.js";
-import { createdBy, findHistories, nothingThen } from "../transfer/remote-versions.js";
+import { createdBy, findHistories, noVersionAtThatTime } from "../transfer/remote-versions.js";
 
 const sharedOptions = {
   recursive: { alias: "r", type: "boolean", default: false, describe: "Everything under the path" },
@@ -61,7 +61,7 @@ export const restore = command({
         else newer += 1;
       }
       if (existed > 0 || values.delete) return;
-      if (versionId === undefined) throw nothingThen(selection);
+      if (versionId === undefined) throw noVersionAtThatTime(selection);
       throw new QuorumError({ code: "not_found", message: `${remote} has no version ${versionId} with content` });
     }
     await apply(context, steps(), { dryRun: values["dry-run"] });
@@ -96,7 +96,9 @@ export const undelete = command({
   },
 });
 
-/** @param options.mustBeOn files will be deleted, which can be final while versioning is suspended */
+/**
+ * @param options.mustBeOn set if files will be deleted, because a delete can be permanent while versioning is suspended
+ */
 async function requireVersioning(context: Context, selection: Selection, options: { mustBeOn: boolean }) {
   const { bucket } = splitRemote(selection.name);
   const { versioning } = await (await context.cluster()).buckets.info(bucket, operationOptions(context));
@@ -113,7 +115,7 @@ interface Row {
   readonly name: string;
   readonly action: "restore" | "delete";
   readonly from: Pick<VersionInfo, "versionId" | "modifiedAt"> | undefined;
-  /** Of the new version or delete marker. */
+  /** The id of the new version or delete marker. */
   readonly versionId?: string | undefined;
   readonly dryRun?: true;
 }
@@ -127,7 +129,7 @@ async function apply(context: Context, steps: AsyncIterable<Step>, { dryRun }: {
         const from = source && { versionId: source.versionId, modifiedAt: source.modifiedAt };
         const row: Row = { name, action: source ? "restore" : "delete", from };
         if (dryRun) return rows.add({ ...row, dryRun });
-        // A file that was written since it was listed fails, and stays as it is.
+        // If the file was written after it was listed, the condition fails and the file stays unchanged.
         const options = {
           ...operationOptions(context),
           ...(isDeleteMarker ? { ifAbsent: true } : { ifVersion: version }),

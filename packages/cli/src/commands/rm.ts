@@ -13,8 +13,8 @@ import { forEachFile } from "../transfer/for-each-file.js";
 import { findEach, mayLackPath, selectRemote } from "../transfer/remote-files.js";
 import { findAllVersions, versionsOf } from "../transfer/remote-versions.js";
 
-// Deletions hold neither content nor open files, and spend most of their time waiting for round trips and disks. With more than
-// this from one client, DataNodes begin to refuse some, and it is no faster.
+// The default for --parallel. It is higher than for transfers, because deletions hold no content or open files and
+// mostly wait. Beyond this, DataNodes begin to refuse some, and it is no faster.
 const deletionsMax = 64;
 
 export const rm = command({
@@ -52,8 +52,8 @@ export const rm = command({
   ],
   async run({ operands, values }, given) {
     const { recursive, force, explain, literal } = values;
-    const isTrial = values["dry-run"];
-    const isAgreed = values.yes || isTrial;
+    const isDryRun = values["dry-run"];
+    const isConfirmed = values.yes || isDryRun;
     const context = { ...given, explain };
     const conditions = conditionsOf(values);
     const [first = "", ...others] = operands;
@@ -71,7 +71,7 @@ export const rm = command({
     }
     const buckets = recursive ? operands.filter((operand) => !operand.includes("/") || mayLackPath(operand)) : [];
     const isFiltered = (values.include ?? values.exclude ?? values["ignore-file"]) !== undefined;
-    if (!isAgreed) await confirmBuckets(context, buckets, { isFiltered });
+    if (!isConfirmed) await confirmBuckets(context, buckets, { isFiltered });
     const found = findEach(context, only ? [only] : operands, { ...select, ...(isAll && { find: findAllVersions }) });
     const rows = context.printer.rows({ line: lineOf });
     const exists = async (name: string, versionId: string | undefined): Promise<boolean> => {
@@ -81,7 +81,7 @@ export const rm = command({
       return false;
     };
     try {
-      await forEachFile(context, isAgreed || buckets.length > 0 ? found : confirmMany(context, found), {
+      await forEachFile(context, isConfirmed || buckets.length > 0 ? found : confirmMany(context, found), {
         act: async (file) => {
           if (file instanceof QuorumError) {
             if (force && isNotFound(file)) return;
@@ -90,10 +90,10 @@ export const rm = command({
           const { name, versionId = chosenId } = file;
           const purged = versionId === undefined ? {} : { purged: versionId };
           try {
-            if (isTrial) {
+            if (isDryRun) {
               // A file that came from a listing is known to exist.
-              const isThere = file.size !== undefined || (await exists(name, versionId));
-              if (!isThere) throw new QuorumError({ code: "not_found", message: `${name} does not exist` });
+              const isPresent = file.size !== undefined || (await exists(name, versionId));
+              if (!isPresent) throw new QuorumError({ code: "not_found", message: `${name} does not exist` });
               return await rows.add({ name, ...purged, dryRun: true });
             }
             const result = await (

@@ -58,7 +58,7 @@ export const token = command({
   },
 });
 
-/** `--join` takes one address. Of several, the first may be down. */
+/** `--join` takes one address. If there are several, use the leader's, since the first may be down. */
 async function joinAddress(cluster: QuorumFs, context: Context): Promise<string | undefined> {
   const { endpoints } = context.config;
   if (endpoints.length === 1) return endpoints[0];

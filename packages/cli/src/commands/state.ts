@@ -53,7 +53,7 @@ export const state = command({
     const { limit, after } = values;
     const place = after === undefined ? {} : { after };
     const counting = cluster.state({ ...filter, ...place, totalsOnly: true, signal: context.signal });
-    const totals = await watched(context, counting, () => counting.totals());
+    const totals = await withProgress(context, counting, () => counting.totals());
     if (values.totals) return await context.printer.one({ totals }, totalsText(totals));
 
     const query = cluster.state({
@@ -107,7 +107,7 @@ function filterOf(target: string | undefined, flags: Flags): StateOptions {
 }
 
 /** Shows a query's progress while `run` waits for it. */
-async function watched<T>(context: Context, query: StateQuery, run: () => Promise<T>): Promise<T> {
+async function withProgress<T>(context: Context, query: StateQuery, run: () => Promise<T>): Promise<T> {
   const end = context.printer.progress((columns) => `counted ${query.filesSoFar} files`.slice(0, columns));
   try {
     return await run();

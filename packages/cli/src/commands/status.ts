@@ -1,11 +1,13 @@
-import { isInternalBucket } from "@quorumfs/core";
+import type { ClusterStatus } from "@quorumfs/client";
+import { formatBytes, isInternalBucket } from "@quorumfs/core";
+import { costText, describeCoding, failuresText, schemeText } from "@quorumfs/diagnostics";
 import { command } from "../command.js";
 import { operationOptions } from "../context.js";
 import { timeText } from "../output/wording.js";
 import { bucketTable } from "./bucket.js";
 import { changeText } from "../layout/layout-text.js";
 import { nodeTable } from "../output/node-table.js";
-import { protectionTable } from "../output/protection-table.js";
+import { tableText } from "../output/table.js";
 
 export const status = command({
   names: ["status"],
@@ -31,3 +33,22 @@ export const status = command({
     );
   },
 });
+
+/** What each scheme costs and survives, and what is left to code or repair. Undefined if no bucket has a scheme. */
+function protectionTable({ protection, coding, nodes }: ClusterStatus): string | undefined {
+  if (!protection || !coding) return undefined;
+  const rawBytes = nodes.reduce((sum, { role, capacityBytes }) => sum + (role === "active" ? capacityBytes : 0), 0);
+  const table = tableText(
+    ["STORE", "COST", "USABLE", "SURVIVES", "BUCKETS"],
+    protection.map((one) => [
+      schemeText(one),
+      costText(one.cost),
+      `${formatBytes(one.usableBytes)} of ${formatBytes(rawBytes)}`,
+      failuresText(one.survives),
+      one.buckets.join(", "),
+    ]),
+  );
+  const work = describeCoding(coding);
+  const shards = `${formatBytes(coding.shardBytes)} in shards${work.length === 0 ? "; nothing to convert or repair" : ""}`;
+  return [table, shards, ...work].join("\n");
+}

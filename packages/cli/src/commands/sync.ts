@@ -43,17 +43,17 @@ export const sync = command({
     await checkPlaces({ source, target });
     const canBeEmpty = values["allow-empty"];
     if (!canBeEmpty) await requireFiles(context, source);
-    const isTrial = values["dry-run"];
+    const isDryRun = values["dry-run"];
     const filter = await filterOf(context, values, await localRootOf({ source, target }));
-    const summary = new Summary(isTrial);
-    const rows = context.printer.rows<MirrorAction>({ line: (action) => lineOf(action, isTrial), under: "actions" });
+    const summary = new Summary(isDryRun);
+    const rows = context.printer.rows<MirrorAction>({ line: (action) => lineOf(action, isDryRun), under: "actions" });
     try {
       await mirror(context, {
         source,
         target,
-        isExact: values.delete,
+        deletesExtras: values.delete,
         canBeEmpty,
-        isTrial,
+        isDryRun,
         links: values.links,
         filter,
         preserve: values.preserve ?? true,
@@ -71,14 +71,14 @@ export const sync = command({
 });
 
 class Summary {
-  readonly #isTrial: boolean;
+  readonly #isDryRun: boolean;
   readonly #counts = { upload: 0, download: 0, copy: 0, delete: 0, skip: 0 };
   #bytes = 0;
   /** Skipped files that got a new mode or time. */
   #updated = 0;
 
-  constructor(isTrial: boolean) {
-    this.#isTrial = isTrial;
+  constructor(isDryRun: boolean) {
+    this.#isDryRun = isDryRun;
   }
 
   add({ action, bytes }: MirrorAction): void {
@@ -92,7 +92,7 @@ class Summary {
       ...this.#counts,
       ...(this.#updated > 0 && { update: this.#updated }),
       bytes: this.#bytes,
-      dryRun: this.#isTrial,
+      dryRun: this.#isDryRun,
     };
   }
 
@@ -105,14 +105,14 @@ class Summary {
       `delete ${deleted}`,
       `skip ${skip}${this.#updated > 0 ? ` (${this.#updated} with a new mode or time)` : ""}`,
     ];
-    return `${counts.join(", ")}: ${formatBytes(this.#bytes)}${this.#isTrial ? " (nothing was changed)" : ""}`;
+    return `${counts.join(", ")}: ${formatBytes(this.#bytes)}${this.#isDryRun ? " (nothing was changed)" : ""}`;
   }
 }
 
-function lineOf({ action, from, to, bytes }: MirrorAction, isTrial: boolean): string {
+function lineOf({ action, from, to, bytes }: MirrorAction, isDryRun: boolean): string {
   const what =
     from === undefined || action === "update"
       ? printable(to)
       : `${printable(from)} -> ${printable(to)}  ${formatBytes(bytes)}`;
-  return `${isTrial ? "would " : ""}${action}  ${what}`;
+  return `${isDryRun ? "would " : ""}${action}  ${what}`;
 }

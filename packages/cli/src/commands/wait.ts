@@ -6,13 +6,13 @@ import { command } from "../command.js";
 import type { Context } from "../context.js";
 import { nodesText } from "../output/wording.js";
 
-const lookEveryMs = 1000;
+const pollEveryMs = 1000;
 // Long enough for a busy SuperNode, and short enough to notice a restart quickly.
-const lookTimeoutMs = 5000;
+const pollTimeoutMs = 5000;
 // A restarted node still shows its old state until its next heartbeat, half a second later.
-const looksInARow = 2;
+const pollsInARow = 2;
 
-type Look =
+type Poll =
   | { readonly kind: "waiting"; readonly obstacles: readonly Obstacle[]; readonly cause?: QuorumError }
   | { readonly kind: "in_sync"; readonly nodes: readonly number[]; readonly gone: readonly number[] };
 
@@ -37,26 +37,26 @@ Exit codes: 0 all are in sync, 4 timed out and some are not, 5 timed out and the
     if (!values["in-sync"]) throw invalidArgument("missing condition; use quorumfs wait --in-sync");
     const { clock, config, printer, stopping } = context;
     const untilMs = clock.nowMs() + config.timeoutMs;
-    let told = "";
-    let good = 0;
+    let lastReported = "";
+    let inSyncPolls = 0;
     while (!stopping.aborted) {
       // Give the last poll time for an answer too, or a healthy SuperNode would be blamed.
-      const seen = await look(context, Math.max(lookEveryMs, Math.min(lookTimeoutMs, untilMs - clock.nowMs())));
-      good = seen.kind === "in_sync" ? good + 1 : 0;
+      const seen = await poll(context, Math.max(pollEveryMs, Math.min(pollTimeoutMs, untilMs - clock.nowMs())));
+      inSyncPolls = seen.kind === "in_sync" ? inSyncPolls + 1 : 0;
       if (seen.kind === "in_sync") {
-        if (good >= looksInARow) return printer.one({ inSync: true, nodes: seen.nodes }, inSyncText(seen));
+        if (inSyncPolls >= pollsInARow) return printer.one({ inSync: true, nodes: seen.nodes }, inSyncText(seen));
       } else {
         const text = seen.obstacles.map(({ what }) => what).join("; ");
-        if (text !== told) printer.note(`quorumfs: waiting: ${obstaclesText(seen.obstacles)}`);
-        told = text;
-        if (clock.nowMs() >= untilMs) throw timeOver(seen.obstacles, seen.cause);
+        if (text !== lastReported) printer.note(`quorumfs: waiting: ${obstaclesText(seen.obstacles)}`);
+        lastReported = text;
+        if (clock.nowMs() >= untilMs) throw timeoutError(seen.obstacles, seen.cause);
       }
-      await pause(clock, lookEveryMs, stopping);
+      await pause(clock, pollEveryMs, stopping);
     }
   },
 });
 
-async function look(context: Context, timeoutMs: number): Promise<Look> {
+async function poll(context: Context, timeoutMs: number): Promise<Poll> {
   const call = { timeoutMs, signal: context.signal };
   try {
     const cluster = await context.cluster();
@@ -87,7 +87,7 @@ function changeObstacle({ change }: ClusterStatus): readonly Obstacle[] {
   return [{ what: "files are being moved", detail: `${change.movesDone} of ${change.movesTotal} partitions done` }];
 }
 
-/** Chunks that only wait for their bucket's `--after` are fully protected, so they do not count. */
+/** Chunks that are only waiting for their bucket's `--after` delay are fully protected, so they are no obstacle. */
 function codingObstacle({ coding, nodes }: ClusterStatus): readonly Obstacle[] {
   if (!coding) return [];
   const { scanning, degraded, convertingBytes, leavingBytes } = coding;
@@ -102,12 +102,12 @@ function obstaclesText(obstacles: readonly Obstacle[]): string {
   return obstacles.map(({ what, detail }) => (detail === undefined ? what : `${what} (${detail})`)).join("; ");
 }
 
-function inSyncText({ nodes, gone }: Look & { kind: "in_sync" }): string {
+function inSyncText({ nodes, gone }: Poll & { kind: "in_sync" }): string {
   const rest = gone.length === 0 ? "" : `; not counted, because they are down and hold no files: ${nodesText(gone)}`;
   return `up and in sync: DataNodes ${nodesText(nodes)}${rest}`;
 }
 
-function timeOver(obstacles: readonly Obstacle[], cause: QuorumError | undefined): QuorumError {
+function timeoutError(obstacles: readonly Obstacle[], cause: QuorumError | undefined): QuorumError {
   const message = `timed out before all DataNodes were in sync: ${cause ? cause.message : obstaclesText(obstacles)}`;
   return new QuorumError({ code: cause ? "unavailable" : "precondition_failed", message, cause });
 }

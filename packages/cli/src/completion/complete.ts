@@ -7,11 +7,11 @@ import { splitRemote } from "../transfer/remote-files.js";
 import { completeFlag } from "./scripts.js";
 import { escapeWord, splitLine, type TypedLine } from "./shell-words.js";
 
-/** The prompt is frozen while the cluster is asked. */
+/** Short, because the user's prompt is frozen until the cluster answers. */
 export const completionTimeoutMs = 2000;
 const candidatesMax = 1000;
 
-/** Scripts that 0.1.0 printed pass separate words after this flag, and expect only candidates. */
+/** The completion scripts of release 0.1.0 pass separate words after this flag, and expect only candidates. */
 const wordsFlag = "--get-yargs-completions";
 
 export interface CompletionRequest extends TypedLine {
@@ -29,7 +29,7 @@ export function completionRequest([flag, ...rest]: readonly string[]): Completio
       words: rest.slice(0, -1),
       current: rest.at(-1) ?? "",
       openQuote: undefined,
-      // These scripts expand what they get.
+      // These scripts expand the candidates, so leave out any that contain special characters.
       format: (found) => (found === "files" ? [] : found.filter((word) => escapeWord(word, undefined) === word)),
     };
   }
@@ -114,7 +114,8 @@ async function remoteNames(context: Context, current: string): Promise<string[]>
   const cluster = await context.cluster();
   const names: string[] = [];
   for await (const { name } of cluster.list(bucket, { ...operationOptions(context), prefix, delimiter: "/" })) {
-    // The shell inserts what all candidates have in common, which the names that are left out may not share.
+    // The list is cut off. Adding `current` keeps the shell from inserting a common prefix that the omitted names may
+    // not share.
     if (names.push(name) === candidatesMax) return [current, ...names];
   }
   return names;

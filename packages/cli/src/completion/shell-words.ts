@@ -28,7 +28,7 @@ export function splitLine(line: string): TypedLine {
   return { words, current: current ?? "", openQuote };
 }
 
-/** Other people choose the names of files, so nothing in a name may run when the line does. */
+/** Escapes text for the shell. File names are untrusted, so nothing in them may be executed with the command line. */
 export function escapeWord(text: string, openQuote: TypedLine["openQuote"]): string {
   switch (openQuote) {
     case "'":

@@ -46,7 +46,7 @@ export async function applyChange(context: Context, request: ChangeRequest): Pro
   const { changes, replicas, caution, yes, detach } = request;
   const { printer } = context;
   const isForPeople = printer.format === "table";
-  if (!yes && !isForPeople) throw unasked(`-o ${printer.format} cannot ask for confirmation`);
+  if (!yes && !isForPeople) throw confirmationNeeded(`-o ${printer.format} cannot ask for confirmation`);
   const cluster = await context.cluster();
   const options = { ...operationOptions(context), replicas };
   const plan = await cluster.layout.plan(changes, options);
@@ -71,15 +71,15 @@ export async function applyChange(context: Context, request: ChangeRequest): Pro
  */
 export async function followToEnd(context: Context, begun: LayoutChange, plan?: LayoutPlan): Promise<LayoutChange> {
   const { printer } = context;
-  const onNews = async (change: LayoutChange): Promise<void> => {
+  const onUpdate = async (change: LayoutChange): Promise<void> => {
     if (printer.format === "jsonl") await printer.one({ change }, "");
   };
-  let ended = await followChange(context, begun, onNews);
+  let ended = await followChange(context, begun, onUpdate);
   while (ended.state === "superseded") {
     const next = await successorOf(context, ended);
     if (!next) break;
     printer.note(`quorumfs: change ${next.id} has replaced change ${ended.id}: ${next.reason}`);
-    ended = hasLayoutChangeEnded(next) ? next : await followChange(context, next, onNews);
+    ended = hasLayoutChangeEnded(next) ? next : await followChange(context, next, onUpdate);
   }
   const shown = plan ? { plan, change: ended } : { change: ended };
   if (ended.state === "done" || printer.format !== "table") await printer.one(shown, endText(ended));
@@ -110,10 +110,10 @@ async function requireRoles(context: Context, changes: readonly NodeChange[]): P
 
 async function ask(context: Context): Promise<void> {
   const answer = await context.terminal.confirm("Apply this?");
-  if (answer === undefined) throw unasked("there is no terminal to ask for confirmation");
+  if (answer === undefined) throw confirmationNeeded("there is no terminal to ask for confirmation");
   if (!answer) throw new QuorumError({ code: "cancelled", message: "nothing was changed" });
 }
 
-function unasked(why: string): QuorumError {
+function confirmationNeeded(why: string): QuorumError {
   return invalidArgument(`${why}; check the change with quorumfs layout plan, then add --yes`);
 }

@@ -61,7 +61,7 @@ export function changesOf(
     ...roleChanges(drain, "draining", nodes),
     ...roleChanges(activate, "active", nodes),
     ...roleChanges(remove, "leaving", nodes),
-    // A node can be both: --lost says how it left, --replace who takes over.
+    // A node can be both lost and replaced: --lost gives its role, and --replace its successor.
     ...lost.filter((change) => !replacements.some(({ node }) => node === change.node)),
     ...replacements.map((change) => ({ ...change, ...lost.find(({ node }) => node === change.node) })),
   ]);

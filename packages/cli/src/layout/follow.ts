@@ -10,27 +10,28 @@ import { endText } from "./layout-text.js";
  * Shows the progress of the current change until it ends. Ctrl-C stops the display, not the change.
  *
  * @param begun the change's initial state
- * @param onNews called with every state of the change
+ * @param onUpdate called with every state of the change
  * @returns the final state
  */
 export async function followChange(
   context: Context,
   begun: LayoutChange,
-  onNews: (change: LayoutChange) => Promise<void>,
+  onUpdate: (change: LayoutChange) => Promise<void>,
 ): Promise<LayoutChange> {
   const { printer, clock, stopping } = context;
   const cluster = await context.cluster();
-  const pace = new ChangePace(new TransferMeter(clock));
+  const progress = new ChangeProgress(new TransferMeter(clock));
   let last = begun;
-  let told: readonly string[] = [];
-  const endDisplay = printer.progress((columns) => pace.line(columns));
+  let reportedObstacles: readonly string[] = [];
+  const endDisplay = printer.progress((columns) => progress.line(columns));
   try {
     for await (const change of cluster.layout.watch({ ...operationOptions(context), signal: stopping })) {
       last = change;
-      pace.heard(change);
-      for (const obstacle of change.obstacles) if (!told.includes(obstacle)) printer.note(`quorumfs: ${obstacle}`);
-      told = change.obstacles;
-      await onNews(change);
+      progress.update(change);
+      for (const obstacle of change.obstacles)
+        if (!reportedObstacles.includes(obstacle)) printer.note(`quorumfs: ${obstacle}`);
+      reportedObstacles = change.obstacles;
+      await onUpdate(change);
     }
   } catch (thrown) {
     if (stopping.aborted) {
@@ -60,8 +61,8 @@ export function reported(context: Context, error: QuorumError): Reported {
   return new Reported(error, 9);
 }
 
-/** The rate of a change, from how many of its partitions have moved. */
-class ChangePace {
+/** Estimates the transfer rate of a change from the number of partitions that have moved. */
+class ChangeProgress {
   readonly #meter: TransferMeter;
   #file: ReturnType<TransferMeter["begin"]> | undefined;
   #change: LayoutChange | undefined;
@@ -71,7 +72,7 @@ class ChangePace {
     this.#meter = meter;
   }
 
-  heard(change: LayoutChange): void {
+  update(change: LayoutChange): void {
     const bytes = movedBytes(change);
     // Bytes moved before the watch began do not count toward the rate.
     if (!this.#change || this.#change.id !== change.id) this.#bytesBefore = bytes;

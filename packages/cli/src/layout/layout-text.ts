@@ -39,7 +39,7 @@ export function planText(plan: LayoutPlan, nodes: readonly NodeInfo[]): string {
   return [...summary, "", tableText(columns, rows), ...(warned.length === 0 ? [] : ["", ...warned])].join("\n");
 }
 
-/** The change that is under way, or that there is none. */
+/** Describes the change in progress, or says that there is none. */
 export function changeText(change: LayoutChange | undefined): string {
   if (!change) return "no change in progress";
   return [`${changeLine(change)}`, ...change.obstacles.map((obstacle) => `  ${obstacle}`)].join("\n");

@@ -1,4 +1,7 @@
-/** Versioning, Object Lock and the quota of a bucket, as `bucket create` and `bucket set` take and show them. */
+/**
+ * The flags for versioning, Object Lock and quota in `bucket create` and `bucket set`, and how these settings are
+ * shown.
+ */
 import type { BucketInfo, BucketSettingsChange, DefaultRetention, ObjectLockSettings } from "@quorumfs/client";
 import { countText, formatBytes, invalidArgument, parseBytes, type PolicyAction } from "@quorumfs/core";
 

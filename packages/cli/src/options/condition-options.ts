@@ -19,7 +19,7 @@ export const conditionOptions = {
   },
 } satisfies Settings;
 
-/** The conditions and the identity of a mutation. @throws QuorumError `invalid_argument` */
+/** The conditions and the request id of a mutation. @throws QuorumError `invalid_argument` */
 export function conditionsOf(values: Partial<InferredOptionTypes<typeof conditionOptions>>): MutationOptions {
   const { "if-version": ifVersion, "if-match": ifMatch, repeat } = values;
   if (ifVersion !== undefined && (!Number.isSafeInteger(ifVersion) || ifVersion < 1)) {

@@ -32,7 +32,7 @@ export async function filterOf(
   directory?: string,
 ): Promise<PathFilter> {
   const { include = [], exclude = [] } = values;
-  // Probably an unset variable, which was meant to protect files from being deleted.
+  // An empty pattern is probably an unset variable, which may have been meant to protect files from deletion.
   if ([...include, ...exclude].includes(""))
     throw invalidArgument("--include and --exclude need a pattern that is not empty");
   const paths = values["ignore-file"] ?? (await ignoreFilesIn(directory));

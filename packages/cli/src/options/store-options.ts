@@ -1,4 +1,4 @@
-/** How a bucket stores its large files, as `bucket create` and `bucket set` take and show it. */
+/** The flags for erasure coding in `bucket create` and `bucket set`, and how these settings are shown. */
 import type { BucketInfo, BucketStoreChange } from "@quorumfs/client";
 import { invalidArgument, parseDuration, parseScheme, schemeName } from "@quorumfs/core";
 import { afterText } from "@quorumfs/diagnostics";

@@ -23,7 +23,7 @@ export const bypassOption = {
   },
 } as const;
 
-/** At most one is set. Neither: the current versions. */
+/** At most one field is set. With neither, the current versions are used. */
 export interface VersionChoice {
   readonly versionId?: string | undefined;
   readonly asOfMs?: number | undefined;

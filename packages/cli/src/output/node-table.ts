@@ -1,4 +1,4 @@
-/** DataNodes in tables. */
+/** Formats the DataNode tables of `status` and `node list`. */
 import type { NodeInfo, NodeLoadInfo, SyncInfo } from "@quorumfs/client";
 import { byMachine, damagedCount, durationText, formatBytes, repairedCount } from "@quorumfs/core";
 import { behindText } from "@quorumfs/diagnostics";
@@ -12,7 +12,10 @@ interface Row {
   readonly nodes: readonly [NodeInfo, ...NodeInfo[]];
 }
 
-/** The nodes' state and activity, then their storage, then how far behind they are. By default, one row per machine, unless there are disks to name. */
+/**
+ * Three tables: the nodes' state and activity, their storage, and how far behind they are. Each machine gets one row,
+ * unless `perProcess` is set or the cluster uses `--disks`.
+ */
 export function nodeTable(all: readonly NodeInfo[], { perProcess = false } = {}): string {
   if (all.length === 0) return "no DataNodes have joined";
   const hasDisks = all.some(({ disk }) => disk !== undefined);

@@ -4,7 +4,7 @@ import { OutputClosed, type Terminal } from "../terminal.js";
 import { traceText } from "./trace-text.js";
 import { printable, printableLines } from "./wording.js";
 
-// A write to a pipe costs tens of microseconds, a line far less.
+// Output is batched up to this size, because a write to a pipe costs far more than formatting a line.
 const chunkChars = 64 * 1024;
 
 export interface RowsOptions<Row> {
@@ -114,7 +114,9 @@ export class Printer {
     }
   }
 
-  /** One of an endless series of results, which cannot be a single JSON document. */
+  /**
+   * Prints one of an endless series of results. JSON is printed as one line each, since an array would never be closed.
+   */
   line(value: object, text: string): Promise<void> {
     return this.#finish(`${this.format === "table" ? text : JSON.stringify(value)}\n`);
   }
@@ -142,7 +144,7 @@ export class Printer {
       this.#terminal.writeError(JSON.stringify({ error: problemOf(error) }));
       return;
     }
-    this.#terminal.writeError(printable(`quorumfs: ${error.message}${nameInLogs(error)}`));
+    this.#terminal.writeError(printable(`quorumfs: ${error.message}${requestIdSuffix(error)}`));
     if (error.details.trace) this.trace(error.details.trace);
   }
 
@@ -189,7 +191,7 @@ export class Printer {
 }
 
 /** The request id to search for in DataNode logs. Omitted for errors that the caller caused. */
-function nameInLogs({ code, message, details: { requestId } }: QuorumError): string {
+function requestIdSuffix({ code, message, details: { requestId } }: QuorumError): string {
   if (requestId === undefined || message.includes(requestId)) return "";
   switch (code) {
     case "invalid_argument":

@@ -28,7 +28,7 @@ export function retryNotices(clock: Clock, say: (line: string) => void): Log {
   return log;
 }
 
-/** Turns all that the SDK logs, such as retries and lost connections, into lines for `--verbose`. */
+/** Turns everything that the SDK logs, such as retries and lost connections, into lines for `--verbose`. */
 export function verboseLog(say: (line: string) => void): Log {
   const write = (event: string, fields: LogFields = {}): void =>
     say([event, ...Object.entries(fields).map(([name, value]) => `${name}=${JSON.stringify(value)}`)].join(" "));

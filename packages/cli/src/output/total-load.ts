@@ -1,6 +1,9 @@
 import type { NodeLoadInfo, SyncInfo } from "@quorumfs/client";
 
-/** The load of several DataNodes as one: amounts add up, and for the rest the worst counts. Undefined for none. */
+/**
+ * Combines the loads of several DataNodes: sums the amounts, and takes the worst of the other values. Undefined for an
+ * empty list.
+ */
 export function totalLoad(loads: readonly NodeLoadInfo[]): NodeLoadInfo | undefined {
   if (loads.length === 0) return undefined;
   return loads.reduce((a, b) => ({

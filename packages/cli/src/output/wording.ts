@@ -31,7 +31,7 @@ export function fileBlock(file: FileInfo & VoteInfo): string {
   return [printable(file.name), ...facts.map(([what, is]) => `  ${what.padEnd(13)} ${printable(is)}`)].join("\n");
 }
 
-/** The same as one line among many. */
+/** A file on one line, for commands that handle many files. */
 export function fileLine(file: FileInfo & VoteInfo): string {
   const votes = `on ${nodesText(file.acknowledged)} of ${nodesText(file.replicas)}`;
   const facts = [`version ${file.version}`, formatBytes(file.size), votes, file.durability, file.etag];

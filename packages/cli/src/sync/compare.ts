@@ -17,7 +17,7 @@ export interface Comparison {
   readonly targetSize?: number;
 }
 
-/** @returns undefined for what `sync` would not copy either: sockets, and markers of directories that exist */
+/** @returns undefined for entries that `sync` skips too: sockets, and markers of directories that exist */
 export async function compare(
   context: Context,
   places: { readonly source: Place; readonly target: Place },

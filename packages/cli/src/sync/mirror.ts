@@ -33,11 +33,10 @@ export interface Mirror {
   readonly source: Place;
   readonly target: Place;
   /** Delete what the source does not have. */
-  readonly isExact: boolean;
+  readonly deletesExtras: boolean;
   /** Allow an empty source to delete the whole target; otherwise that is an error. */
   readonly canBeEmpty: boolean;
-  /** A dry run. */
-  readonly isTrial: boolean;
+  readonly isDryRun: boolean;
   readonly links: Links;
   /** Applies to both sides, so excluded files are never deleted. */
   readonly filter: PathFilter;
@@ -66,7 +65,7 @@ type Difference = { readonly source: TreeFile; readonly target: TreeFile | undef
 
 /** @throws Reported, OutputClosed, QuorumError */
 export async function mirror(context: Context, job: Mirror): Promise<void> {
-  const { isExact, source, target, links } = job;
+  const { deletesExtras, source, target, links } = job;
   const isGuarded = target.kind === "local" && links !== "follow";
   const options: Guarded = {
     ...job,
@@ -76,30 +75,30 @@ export async function mirror(context: Context, job: Mirror): Promise<void> {
   let doneBefore = 0;
   const extras = new Extras({
     onSpecial: ({ message }) => context.printer.note(`quorumfs: ${message}; skipped`),
-    stays: (file) => isMarkerOfDirectory(source, file),
+    shouldKeep: (file) => isMarkerOfDirectory(source, file),
   });
   const blocked: Difference[] = [];
   const pairs = pairsOf(filesOf(context, source, options), filesOf(context, target, options));
   try {
-    doneBefore = await forEachFile(context, extras.without(pairs), {
+    doneBefore = await forEachFile(context, extras.filterOut(pairs), {
       bytesOf: (pair) => (pair.kind === "pair" && pair.source.size !== pair.target?.size ? pair.source.size : 0),
       act: async (pair, meter) => {
         if (pair.kind !== "pair") throw pair.problem;
         try {
-          await settle(context, options, pair, meter);
+          await syncFile(context, options, pair, meter);
         } catch (error) {
-          if (!isExact || !isInTheWay(error)) throw error;
+          if (!deletesExtras || !isInTheWay(error)) throw error;
           // The file that blocks this one may be about to be deleted, so retry afterwards.
           blocked.push(pair);
         }
       },
     });
   } catch (thrown) {
-    if (isExact && extras.files.length > 0)
+    if (deletesExtras && extras.files.length > 0)
       context.printer.note("quorumfs: nothing was deleted, because some files failed");
     throw thrown;
   }
-  if (!isExact || context.stopping.aborted) return;
+  if (!deletesExtras || context.stopping.aborted) return;
   if (!job.canBeEmpty) extras.requireSource(addressOfPlace(source));
   doneBefore = await forEachFile(context, extras.files, {
     doneBefore,
@@ -108,22 +107,22 @@ export async function mirror(context: Context, job: Mirror): Promise<void> {
   await forEachFile(context, blocked, {
     doneBefore,
     bytesOf: (pair) => pair.source.size,
-    act: (pair, meter) => settle(context, options, pair, meter),
+    act: (pair, meter) => syncFile(context, options, pair, meter),
   });
-  extras.conclude();
+  extras.requireNoOverflow();
 }
 
 interface ExtrasOptions {
   /** Called for sockets and similar files. They are not errors, or a tree that has one could never be mirrored. */
   readonly onSpecial: (problem: QuorumError) => void;
   /** Whether to keep the file because the source has it in another form. */
-  readonly stays: (file: TreeFile) => Promise<boolean>;
+  readonly shouldKeep: (file: TreeFile) => Promise<boolean>;
 }
 
 /** Collects the files that only the target has. */
 class Extras {
   readonly files: TreeFile[] = [];
-  #surplus = 0;
+  #overflow = 0;
   #isSourceEmpty = true;
   readonly #options: ExtrasOptions;
 
@@ -131,7 +130,7 @@ class Extras {
     this.#options = options;
   }
 
-  async *without(
+  async *filterOut(
     pairs: AsyncIterable<Pair>,
   ): AsyncGenerator<Exclude<Pair, { kind: "extra" | "special" }>, void, undefined> {
     for await (const pair of pairs) {
@@ -139,13 +138,17 @@ class Extras {
       else if (pair.kind !== "extra") {
         if (pair.kind !== "pair" || !isDirectoryMarker(pair.source.relative)) this.#isSourceEmpty = false;
         yield pair;
-      } else if (await this.#options.stays(pair.target)) continue;
+      } else if (await this.#options.shouldKeep(pair.target)) continue;
       else if (this.files.length < deletionsMax) this.files.push(pair.target);
-      else this.#surplus += 1;
+      else this.#overflow += 1;
     }
   }
 
-  /** An unmounted disk looks like an empty directory. @throws QuorumError if the whole target would be deleted */
+  /**
+   * Refuses an empty source, which may be an unmounted disk.
+   *
+   * @throws QuorumError if the whole target would be deleted
+   */
   requireSource(source: string): void {
     if (!this.#isSourceEmpty || this.files.length === 0) return;
     throw new QuorumError({
@@ -155,34 +158,34 @@ class Extras {
   }
 
   /** @throws QuorumError if there were more deletions than one run can hold */
-  conclude(): void {
-    if (this.#surplus === 0) return;
+  requireNoOverflow(): void {
+    if (this.#overflow === 0) return;
     throw new QuorumError({
       code: "resource_exhausted",
-      message: `${this.#surplus} files are still to be deleted, more than one run can handle; run the command again`,
+      message: `${this.#overflow} files are still to be deleted, more than one run can handle; run the command again`,
     });
   }
 }
 
 /** Brings one target file up to date. */
-async function settle(
+async function syncFile(
   context: Context,
   options: Guarded,
   { source, target }: Difference,
   meter: FileMeter,
 ): Promise<void> {
-  const { onAction, isTrial, preserve } = options;
+  const { onAction, isDryRun, preserve } = options;
   const action = { to: addressIn(options.target, source), from: addressOf(source), bytes: source.size };
   if (options.target.kind === "local" && isDirectoryMarker(source.relative)) {
-    return settleDirectory(options, source, action);
+    return syncDirectory(options, source, action);
   }
   if (target && (await haveSameContent(context, source, target))) {
     const wanted = metadataIn(source);
     const isStale = preserve && metadataDiffers(wanted, metadataIn(target));
-    const isUpdated = isStale && (isTrial || (await updateMetadata(context, target, wanted)));
+    const isUpdated = isStale && (isDryRun || (await updateMetadata(context, target, wanted)));
     return onAction({ action: isUpdated ? "update" : "skip", ...action });
   }
-  if (isTrial) return onAction({ action: verbOf(source, options.target), ...action });
+  if (isDryRun) return onAction({ action: verbOf(source, options.target), ...action });
   await options.guard?.check(source.relative);
   const { to } = action;
   const isLocal = options.target.kind === "local";
@@ -210,14 +213,14 @@ async function updateMetadata(context: Context, target: TreeFile, metadata: File
   }
 }
 
-async function settleDirectory(
-  { guard, isTrial, onAction }: Guarded,
+async function syncDirectory(
+  { guard, isDryRun, onAction }: Guarded,
   source: TreeFile,
   action: Omit<MirrorAction, "action">,
 ): Promise<void> {
   checkDirectoryMarker({ name: addressOf(source), size: source.size });
   if (await isDirectory(action.to)) return onAction({ action: "skip", ...action });
-  if (!isTrial) {
+  if (!isDryRun) {
     await guard?.check(source.relative);
     await makeDirectory(action.to);
   }
@@ -238,7 +241,7 @@ async function copy(context: Context, { source, target, to, isLocal, meter, pres
     await download(context, { name: source.name, path: to, meter, replacing, preserve });
     return;
   }
-  await copyRemote(context, { from: source.name, to, meter, options: unchanged(target) });
+  await copyRemote(context, { from: source.name, to, meter, options: ifUnchanged(target) });
 }
 
 async function send(
@@ -247,16 +250,16 @@ async function send(
 ): Promise<void> {
   const { path } = source;
   parseFileName(to);
-  const options = unchanged(target);
-  // Always resume an interrupted upload, since the goal is the same.
+  const options = ifUnchanged(target);
+  // Always resume an interrupted upload: it was sending the same file to the same name.
   const { isOutdated } = await upload(context, { path, name: to, meter, options, preserve, resume: true });
   // The earlier upload had taken effect after all, and was overwritten before this command listed the target.
   if (isOutdated) await upload(context, { path, name: to, meter, options, preserve, resume: false });
 }
 
 async function remove(context: Context, options: Mirror, file: TreeFile): Promise<void> {
-  const { isTrial, onAction, target } = options;
-  if (isTrial) return onAction({ action: "delete", to: addressOf(file), bytes: file.size });
+  const { isDryRun, onAction, target } = options;
+  if (isDryRun) return onAction({ action: "delete", to: addressOf(file), bytes: file.size });
   if (file.kind === "local") {
     if (target.kind === "local") await removeLocal(target.root, file);
   } else {
@@ -276,7 +279,7 @@ async function removeRemote(context: Context, { name, version }: RemoteTreeFile)
 }
 
 /** The condition that nobody has touched the target since it was listed. */
-function unchanged(target: TreeFile | undefined): { readonly ifVersion: number } | { readonly ifAbsent: true } {
+function ifUnchanged(target: TreeFile | undefined): { readonly ifVersion: number } | { readonly ifAbsent: true } {
   return target?.kind === "remote" ? { ifVersion: target.version } : { ifAbsent: true };
 }
 

@@ -6,7 +6,7 @@ import { walkLocal } from "../adapters/local-tree.js";
 import { type Context, operationOptions } from "../context.js";
 import type { Links } from "../transfer/local-file.js";
 import { hasPlaceBelow, isDirectoryMarker, placeBelow } from "../transfer/local-place.js";
-import { directoryOf, filesUnder, isLocalPath, nothingThere, splitRemote } from "../transfer/remote-files.js";
+import { directoryOf, filesUnder, isLocalPath, noFilesFound, splitRemote } from "../transfer/remote-files.js";
 import type { Place, TreeEntry, TreeFile } from "./tree.js";
 import type { PathFilter } from "../transfer/path-filter.js";
 
@@ -47,13 +47,13 @@ export async function checkPlaces(places: { source: Place; target: Place }): Pro
   }
 }
 
-/** A mistyped path looks like an empty one, which would delete the whole target. */
+/** Rejects a remote place without files. It may be a typo, and syncing from it would delete the whole target. */
 export async function requireFiles(context: Context, place: Place): Promise<void> {
   if (place.kind === "local") return;
   const cluster = await context.cluster();
   const { bucket, prefix } = place;
   for await (const _ of cluster.list(bucket, { ...operationOptions(context), prefix, pageSize: 1 })) return;
-  throw nothingThere(`${bucket}/${prefix}`, false);
+  throw noFilesFound(`${bucket}/${prefix}`, false);
 }
 
 async function requireDirectory(root: string, role: string): Promise<void> {
@@ -63,7 +63,7 @@ async function requireDirectory(root: string, role: string): Promise<void> {
   throw new QuorumError({ code: "not_found", message: `the ${role} ${root} does not exist` });
 }
 
-/** Two buckets were named, but perhaps one of them was meant to be a directory. */
+/** Rejects a remote operand that is also the name of a local directory, since the user may have meant that. */
 async function requireNoDirectory({ bucket, prefix }: Place & { kind: "remote" }): Promise<void> {
   const text = `${bucket}/${prefix}`.replace(/\/$/, "");
   if (!(await isDirectory(text))) return;
@@ -104,7 +104,10 @@ export async function localRootOf({ source, target }: { source: Place; target: P
   return root !== undefined && (await isDirectory(root)) ? root : undefined;
 }
 
-/** Directories are not among the files of a local tree, but a bucket may have a marker for one. */
+/**
+ * Whether `file` is the marker of a directory that exists in a local place. Local trees list only files, so it has no
+ * pair.
+ */
 export async function isMarkerOfDirectory(place: Place, file: TreeFile): Promise<boolean> {
   if (place.kind !== "local" || file.kind !== "remote" || !isDirectoryMarker(file.relative)) return false;
   return file.size === 0 && hasPlaceBelow(file.relative) && isDirectory(addressIn(place, file));

@@ -15,7 +15,7 @@ export async function haveSameContent(context: Context, source: TreeFile, target
   return areIdentical(context, source, target);
 }
 
-/** Reads a file only if its size and etag leave the answer open. */
+/** Whether two files have the same content. Reads them only if sizes and etags do not decide it. */
 export async function areIdentical(context: Context, source: TreeFile, target: TreeFile): Promise<boolean> {
   if (source.size !== target.size) return false;
   if (source.kind === "remote" && target.kind === "remote" && source.etag === target.etag) return true;

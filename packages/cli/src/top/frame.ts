@@ -4,10 +4,10 @@ import { shortEventLine } from "../events/event-text.js";
 import { graphemes } from "../output/columns.js";
 import type { Paint } from "../output/paint.js";
 import { summaryLines } from "./summary-lines.js";
-import { type TopChoice, type TopData, topViews } from "./top-state.js";
+import { type ViewState, type TopData, topViews } from "./top-state.js";
 import { type Table, tableOf } from "./views.js";
 
-// No colours, and one column for each character.
+// Matches text without colour codes, in which each character takes one column.
 const plainAscii = /^[ -~]*$/;
 const colourCodes = /(\x1b\[\d*m)/;
 
@@ -47,23 +47,23 @@ const help = [
   "BEHIND  what the node is known to lack; ? while it is comparing",
 ];
 
-export function frameOf(latest: TopData, choice: TopChoice, options: FrameOptions): Frame {
+export function frameOf(latest: TopData, viewState: ViewState, options: FrameOptions): Frame {
   const { columns: width, rows, paint, nowMs } = options;
-  const data = choice.held ?? latest;
-  const table = tableOf(choice.view, data, { sorting: choice.sortings[choice.view], isMarked: true, paint });
-  const summary = summaryLines(data, { width, paint, nowMs, isHeld: choice.held !== undefined });
+  const data = viewState.snapshot ?? latest;
+  const table = tableOf(viewState.view, data, { sorting: viewState.sortings[viewState.view], isMarked: true, paint });
+  const summary = summaryLines(data, { width, paint, nowMs, isPaused: viewState.snapshot !== undefined });
   const room = Math.max(0, rows - summary.length - 2);
-  const body = choice.isHelp ? help : undefined;
+  const body = viewState.isHelp ? help : undefined;
   const shownEvents =
-    choice.view === "nodes" ? Math.min(eventsMax, data.events.length, Math.max(0, room - table.rows - 3)) : 0;
+    viewState.view === "nodes" ? Math.min(eventsMax, data.events.length, Math.max(0, room - table.rows - 3)) : 0;
   const page = Math.max(0, room - 1 - (shownEvents > 0 ? shownEvents + 2 : 0));
-  const scroll = Math.max(0, Math.min(choice.scroll, table.rows - page));
+  const scroll = Math.max(0, Math.min(viewState.scroll, table.rows - page));
   const content = body ?? [
-    ...(table.rows === 0 ? [emptyText(choice)] : table.lines({ from: scroll, count: page, width })),
+    ...(table.rows === 0 ? [emptyText(viewState)] : table.lines({ from: scroll, count: page, width })),
     ...(shownEvents > 0 ? ["", paint("bold", "LATEST EVENTS"), ...lastEvents(data, shownEvents, paint)] : []),
   ];
   const filled = Array.from({ length: room }, (_, index) => content[index] ?? "");
-  const lines = [...summary, "", ...filled, footer(choice, paint)].slice(0, rows);
+  const lines = [...summary, "", ...filled, footer(viewState, paint)].slice(0, rows);
   // Clip every line, however small the screen is.
   return { lines: lines.map((line) => cutPainted(line, width)), table, page };
 }
@@ -75,7 +75,7 @@ function lastEvents({ events }: TopData, count: number, paint: Paint): readonly 
     .map((event) => shortEventLine(event, paint));
 }
 
-function emptyText({ view }: TopChoice): string {
+function emptyText({ view }: ViewState): string {
   switch (view) {
     case "nodes":
       return "no DataNodes yet";
@@ -88,12 +88,12 @@ function emptyText({ view }: TopChoice): string {
   }
 }
 
-function footer({ view, held }: TopChoice, paint: Paint): string {
+function footer({ view, snapshot }: ViewState, paint: Paint): string {
   const parts = [
     ...topViews.map(
       (each) => ({ text: `${each.charAt(0)} ${each}`, style: each === view ? "inverse" : "dim" }) as const,
     ),
-    ...["s sort", "r order", held ? "p continue" : "p pause", "? help", "q quit"].map(
+    ...["s sort", "r order", snapshot ? "p continue" : "p pause", "? help", "q quit"].map(
       (text) => ({ text, style: "dim" }) as const,
     ),
   ];

@@ -4,7 +4,7 @@ import type { Paint } from "../output/paint.js";
 import type { Screen } from "../terminal.js";
 import { type Frame, frameOf } from "./frame.js";
 import { TopFeed } from "./top-feed.js";
-import { afterKey, firstChoice } from "./top-state.js";
+import { afterKey, initialViewState } from "./top-state.js";
 
 // Redraw even without new data, to show how stale the view is.
 const redrawEveryMs = 1000;
@@ -21,11 +21,11 @@ export interface LiveViewOptions {
 /** Shows the cluster until the user quits. Always closes the screen. */
 export async function liveView(options: LiveViewOptions): Promise<void> {
   const { cluster, clock, screen, paint, intervalSeconds, stopping } = options;
-  let choice = firstChoice;
+  let viewState = initialViewState;
   let frame: Frame | undefined;
   let isDue = false;
   const draw = (): void => {
-    frame = frameOf(feed.data, choice, { ...screen.size, paint, nowMs: clock.nowMs() });
+    frame = frameOf(feed.data, viewState, { ...screen.size, paint, nowMs: clock.nowMs() });
     screen.draw(frame.lines);
   };
   /** Coalesces all updates within one turn of the event loop. */
@@ -37,7 +37,7 @@ export async function liveView(options: LiveViewOptions): Promise<void> {
       draw();
     });
   };
-  const feed = new TopFeed({ cluster, clock, intervalSeconds, onNews: drawSoon });
+  const feed = new TopFeed({ cluster, clock, intervalSeconds, onUpdate: drawSoon });
   let cancelTick: () => void = () => undefined;
   const tick = (): void => {
     drawSoon();
@@ -48,9 +48,14 @@ export async function liveView(options: LiveViewOptions): Promise<void> {
   screen.onResize(drawSoon);
   screen.onKey((key) => {
     const { table, page = 0 } = frame ?? {};
-    const next = afterKey(key, choice, { data: feed.data, columns: table?.columns ?? 1, rows: table?.rows ?? 0, page });
+    const next = afterKey(key, viewState, {
+      data: feed.data,
+      columns: table?.columns ?? 1,
+      rows: table?.rows ?? 0,
+      page,
+    });
     if (next === "quit") return end();
-    choice = next;
+    viewState = next;
     drawSoon();
   });
   try {

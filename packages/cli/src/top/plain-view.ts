@@ -6,7 +6,7 @@ import { paintWith } from "../output/paint.js";
 import { Printer } from "../output/printer.js";
 import { summaryLines } from "./summary-lines.js";
 import { TopFeed } from "./top-feed.js";
-import { firstChoice, type TopData } from "./top-state.js";
+import { initialViewState, type TopData } from "./top-state.js";
 import { tableOf } from "./views.js";
 
 // Without a screen, nothing is truncated.
@@ -32,8 +32,8 @@ export async function plainView(context: Context, options: PlainViewOptions): Pr
     cluster,
     clock,
     intervalSeconds,
-    onNews: (news) => {
-      if (news === "sample") samples += 1;
+    onUpdate: (update) => {
+      if (update === "sample") samples += 1;
       wake();
     },
   });
@@ -45,7 +45,7 @@ export async function plainView(context: Context, options: PlainViewOptions): Pr
     wake();
   });
   try {
-    let toldEvents = 0;
+    let lastEventId = 0;
     for (let printed = 0; !isOver;) {
       if (samples - printed < intervalSeconds || !feed.data.status) {
         await new Promise<void>((resolve) => (wake = resolve));
@@ -53,8 +53,8 @@ export async function plainView(context: Context, options: PlainViewOptions): Pr
       }
       printed = samples;
       const { events } = feed.data;
-      await print(printer, feed.data, { clock, events: events.filter(({ id }) => id > toldEvents).toReversed() });
-      toldEvents = events[0]?.id ?? toldEvents;
+      await print(printer, feed.data, { clock, events: events.filter(({ id }) => id > lastEventId).toReversed() });
+      lastEventId = events[0]?.id ?? lastEventId;
       if (isOnce) break;
     }
   } finally {
@@ -102,12 +102,14 @@ function withoutCounts<Figures extends ActivitySample["total"]>({ latencyCounts:
 function text(data: TopData, events: readonly ClusterEvent[], nowMs: number): string {
   const paint = paintWith(false);
   const whole = { from: 0, count: widthMax, width: widthMax };
-  const { sortings } = firstChoice;
+  const { sortings } = initialViewState;
   const table = (view: "nodes" | "buckets" | "files", count = widthMax): readonly string[] => {
     const { rows, lines } = tableOf(view, data, { sorting: sortings[view], isMarked: false, paint });
     return rows === 0 ? [] : ["", ...lines({ ...whole, count })];
   };
-  const told = events.length === 0 ? [] : ["", ...events.map((event) => eventLine(event, paint))];
-  const summary = summaryLines(data, { width: summaryWidth, paint, nowMs, isHeld: false });
-  return [...summary, ...table("nodes"), ...table("buckets"), ...table("files", filesMax), ...told, ""].join("\n");
+  const eventLines = events.length === 0 ? [] : ["", ...events.map((event) => eventLine(event, paint))];
+  const summary = summaryLines(data, { width: summaryWidth, paint, nowMs, isPaused: false });
+  return [...summary, ...table("nodes"), ...table("buckets"), ...table("files", filesMax), ...eventLines, ""].join(
+    "\n",
+  );
 }

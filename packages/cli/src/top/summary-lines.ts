@@ -7,7 +7,7 @@ import { printable, timeText } from "../output/wording.js";
 import { bytesRateText, msText, rateText, sparkline } from "./figures-text.js";
 import type { TopData } from "./top-state.js";
 
-// Samples arrive each second; two late ones may be a coincidence.
+// Samples arrive each second. Warn only when three in a row are missing.
 const silentAfterMs = 3500;
 const gap = "  ";
 const shortIdChars = 8;
@@ -17,7 +17,7 @@ export interface SummaryOptions {
   readonly paint: Paint;
   /** On the same clock as {@link TopData.heardAtMs}. */
   readonly nowMs: number;
-  readonly isHeld: boolean;
+  readonly isPaused: boolean;
 }
 
 export function summaryLines(data: TopData, options: SummaryOptions): readonly string[] {
@@ -30,8 +30,8 @@ export function summaryLines(data: TopData, options: SummaryOptions): readonly s
 }
 
 /** `cluster 41fd0b40  ready  N = 3  layout 1            2026-11-20 16:43:36Z` */
-function titleLine({ status, sample }: TopData, { width, paint, isHeld }: SummaryOptions): string {
-  const time = `${isHeld ? "paused at " : ""}${sample ? timeText(sample.at) : ""}`;
+function titleLine({ status, sample }: TopData, { width, paint, isPaused }: SummaryOptions): string {
+  const time = `${isPaused ? "paused at " : ""}${sample ? timeText(sample.at) : ""}`;
   const facts = status
     ? [
         `cluster ${printable(status.clusterId.slice(0, shortIdChars))}`,
@@ -41,7 +41,7 @@ function titleLine({ status, sample }: TopData, { width, paint, isHeld }: Summar
       ]
     : ["waiting for the SuperNode"];
   const room = Math.max(0, width - time.length - gap.length);
-  return `${paint("bold", fitted(facts.join(gap), room))}${gap}${paint(isHeld ? "inverse" : "bold", time)}`;
+  return `${paint("bold", fitted(facts.join(gap), room))}${gap}${paint(isPaused ? "inverse" : "bold", time)}`;
 }
 
 /** `1234 ops/s  p50 1.2 ms  p99 8.4 ms  errors 0/s  refused 0/s  ▁▂▅█` */
@@ -77,12 +77,12 @@ function kindsLine({ sample }: TopData, { width }: SummaryOptions): string {
 
 /** Warnings: a silent SuperNode, and a layout change in progress. */
 function healthLines(
-  { sample, status, heardAtMs }: TopData,
-  { width, paint, nowMs, isHeld }: SummaryOptions,
+  { sample, status, lastSampleAtMs }: TopData,
+  { width, paint, nowMs, isPaused }: SummaryOptions,
 ): readonly string[] {
-  const silentMs = nowMs - heardAtMs;
+  const silentMs = nowMs - lastSampleAtMs;
   const silence =
-    sample && !isHeld && silentMs > silentAfterMs
+    sample && !isPaused && silentMs > silentAfterMs
       ? [
           paint(
             "red",

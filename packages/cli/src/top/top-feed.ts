@@ -18,7 +18,7 @@ export interface TopFeedOptions {
   readonly clock: Clock;
   /** Samples are averaged over this many seconds. */
   readonly intervalSeconds: number;
-  readonly onNews: (news: "sample" | "other") => void;
+  readonly onUpdate: (update: "sample" | "other") => void;
 }
 
 /** Keeps the data of a live view up to date. */
@@ -45,7 +45,7 @@ export class TopFeed {
     const { cluster } = this.#options;
     const { signal } = this.#closing;
     const known = await readEvents(cluster, { count: eventsMax, sinceMs: 0, signal });
-    this.#learn({ events: known.toReversed() }, "other");
+    this.#update({ events: known.toReversed() }, "other");
     const following = [this.#followActivity(), this.#followEvents(known.at(-1)?.id), this.#followStatus()];
     try {
       await Promise.all(following);
@@ -74,14 +74,14 @@ export class TopFeed {
       }
       this.#window.push(sample);
       if (this.#window.length > intervalSeconds) this.#window.shift();
-      this.#learn({ sample: summarizeActivity(this.#window), history, heardAtMs: clock.nowMs() }, "sample");
+      this.#update({ sample: summarizeActivity(this.#window), history, lastSampleAtMs: clock.nowMs() }, "sample");
     }
   }
 
   async #followEvents(after: number | undefined): Promise<void> {
     const { cluster } = this.#options;
     const watch = { timeoutMs: outageMaxMs, signal: this.#closing.signal, after: after ?? 0 };
-    for await (const event of cluster.watchEvents(watch)) this.#learn({ events: this.#withNewest(event) }, "other");
+    for await (const event of cluster.watchEvents(watch)) this.#update({ events: this.#withNewest(event) }, "other");
   }
 
   #withNewest(event: ClusterEvent): readonly ClusterEvent[] {
@@ -94,7 +94,7 @@ export class TopFeed {
     while (!signal.aborted) {
       // On failure, keep the last status. An outage is detected by the missing samples.
       const status = await cluster.status({ timeoutMs: statusTimeoutMs, signal }).catch(() => undefined);
-      if (status) this.#learn({ status }, "other");
+      if (status) this.#update({ status }, "other");
       await new Promise<void>((resolve) => {
         const end = (): void => {
           cancel();
@@ -107,8 +107,8 @@ export class TopFeed {
     }
   }
 
-  #learn(news: Partial<TopData>, what: "sample" | "other"): void {
-    this.#data = { ...this.#data, ...news };
-    this.#options.onNews(what);
+  #update(update: Partial<TopData>, what: "sample" | "other"): void {
+    this.#data = { ...this.#data, ...update };
+    this.#options.onUpdate(what);
   }
 }

@@ -11,10 +11,10 @@ export interface TopData {
   /** Newest first. */
   readonly events: readonly ClusterEvent[];
   /** When the last sample arrived, on the monotonic clock. */
-  readonly heardAtMs: number;
+  readonly lastSampleAtMs: number;
 }
 
-export const noData: TopData = { status: undefined, sample: undefined, history: [], events: [], heardAtMs: 0 };
+export const noData: TopData = { status: undefined, sample: undefined, history: [], events: [], lastSampleAtMs: 0 };
 
 export const topViews = ["nodes", "buckets", "files", "events"] as const;
 export type TopView = (typeof topViews)[number];
@@ -25,24 +25,24 @@ export interface Sorting {
   readonly isReversed: boolean;
 }
 
-/** The user's choices. */
-export interface TopChoice {
+/** What the user has chosen to see. */
+export interface ViewState {
   readonly view: TopView;
   readonly sortings: Readonly<Record<TopView, Sorting>>;
   /** The number of rows scrolled past. */
   readonly scroll: number;
   /** The snapshot that is shown while paused; undefined while live. */
-  readonly held: TopData | undefined;
+  readonly snapshot: TopData | undefined;
   readonly isHelp: boolean;
 }
 
 const byFirst: Sorting = { column: 0, isReversed: false };
 
-export const firstChoice: TopChoice = {
+export const initialViewState: ViewState = {
   view: "nodes",
   sortings: { nodes: byFirst, buckets: { ...byFirst, column: 1 }, files: byFirst, events: byFirst },
   scroll: 0,
-  held: undefined,
+  snapshot: undefined,
   isHelp: false,
 };
 
@@ -55,20 +55,20 @@ export interface CommandEnvironment {
   readonly page: number;
 }
 
-/** @returns the choices after a key press, or `quit` */
-export function afterKey(key: string, choice: TopChoice, around: CommandEnvironment): TopChoice | "quit" {
+/** @returns the view state after a key press, or `quit` */
+export function afterKey(key: string, viewState: ViewState, environment: CommandEnvironment): ViewState | "quit" {
   if (key === "q" || key === "ctrl-c" || key === "ctrl-d") return "quit";
-  if (choice.isHelp) return { ...choice, isHelp: false };
-  const { view, sortings } = choice;
-  const sort = (change: Partial<Sorting>): TopChoice => ({
-    ...choice,
+  if (viewState.isHelp) return { ...viewState, isHelp: false };
+  const { view, sortings } = viewState;
+  const sort = (change: Partial<Sorting>): ViewState => ({
+    ...viewState,
     scroll: 0,
     sortings: { ...sortings, [view]: { ...sortings[view], ...change } },
   });
-  const show = (next: TopView): TopChoice => ({ ...choice, view: next, scroll: 0 });
-  const scrollTo = (row: number): TopChoice => ({
-    ...choice,
-    scroll: Math.max(0, Math.min(row, around.rows - around.page)),
+  const show = (next: TopView): ViewState => ({ ...viewState, view: next, scroll: 0 });
+  const scrollTo = (row: number): ViewState => ({
+    ...viewState,
+    scroll: Math.max(0, Math.min(row, environment.rows - environment.page)),
   });
   const sorted = sortings[view].column;
   switch (key) {
@@ -84,31 +84,31 @@ export function afterKey(key: string, choice: TopChoice, around: CommandEnvironm
       return show(topViews[(topViews.indexOf(view) + 1) % topViews.length] ?? "nodes");
     case "s":
     case "right":
-      return sort({ column: (sorted + 1) % around.columns, isReversed: false });
+      return sort({ column: (sorted + 1) % environment.columns, isReversed: false });
     case "S":
     case "left":
-      return sort({ column: (sorted + around.columns - 1) % around.columns, isReversed: false });
+      return sort({ column: (sorted + environment.columns - 1) % environment.columns, isReversed: false });
     case "r":
       return sort({ isReversed: !sortings[view].isReversed });
     case "p":
     case "space":
-      return { ...choice, held: choice.held ? undefined : around.data };
+      return { ...viewState, snapshot: viewState.snapshot ? undefined : environment.data };
     case "up":
-      return scrollTo(choice.scroll - 1);
+      return scrollTo(viewState.scroll - 1);
     case "down":
-      return scrollTo(choice.scroll + 1);
+      return scrollTo(viewState.scroll + 1);
     case "pageup":
-      return scrollTo(choice.scroll - around.page);
+      return scrollTo(viewState.scroll - environment.page);
     case "pagedown":
-      return scrollTo(choice.scroll + around.page);
+      return scrollTo(viewState.scroll + environment.page);
     case "home":
       return scrollTo(0);
     case "end":
-      return scrollTo(around.rows);
+      return scrollTo(environment.rows);
     case "?":
     case "h":
-      return { ...choice, isHelp: true };
+      return { ...viewState, isHelp: true };
     default:
-      return choice;
+      return viewState;
   }
 }

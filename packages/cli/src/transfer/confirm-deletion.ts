@@ -6,7 +6,7 @@ import { invalidArgument, QuorumError } from "@quorumfs/core";
 import type { Context } from "../context.js";
 import { mayLackPath, type RemoteFile } from "./remote-files.js";
 
-/** More files than anybody would check in the output. */
+/** Deleting this many files needs confirmation, since nobody would check them all in the output. */
 export const manyFiles = 100;
 
 /**
@@ -20,15 +20,15 @@ export async function confirmBuckets(
 ): Promise<void> {
   if (buckets.length === 0) return;
   const names = buckets.map((bucket) => bucket.replace("/", "")).join(", ");
-  const isAgreed = await agree(context, `Delete all ${isFiltered ? "matching " : ""}files in ${names}?`);
+  const isConfirmed = await confirm(context, `Delete all ${isFiltered ? "matching " : ""}files in ${names}?`);
   const doubtful = buckets.find((bucket) => mayLackPath(bucket));
-  if (isAgreed || doubtful === undefined) return;
+  if (isConfirmed || doubtful === undefined) return;
   throw invalidArgument(
     `${doubtful} has no path; to delete the whole bucket, write ${doubtful.slice(0, -1)} or add --yes`,
   );
 }
 
-/** Passes on the files to delete, but holds them back until the user has confirmed if there are many. */
+/** Yields the files to delete. If there are many, it first waits for the user's confirmation. */
 export async function* confirmMany(
   context: Context,
   found: AsyncIterable<RemoteFile | QuorumError>,
@@ -44,7 +44,7 @@ export async function* confirmMany(
     // Only listed files count; a file that was named explicitly has no size yet.
     if (!(item instanceof QuorumError) && item.size !== undefined) listed += 1;
     if (listed < manyFiles) continue;
-    await agree(context, `Delete ${manyFiles} files or more?`);
+    await confirm(context, `Delete ${manyFiles} files or more?`);
     yield* waiting;
     waiting = undefined;
   }
@@ -52,7 +52,7 @@ export async function* confirmMany(
 }
 
 /** @returns false if there is no terminal @throws QuorumError `cancelled` */
-async function agree({ terminal }: Context, question: string): Promise<boolean> {
+async function confirm({ terminal }: Context, question: string): Promise<boolean> {
   const answer = await terminal.confirm(question);
   if (answer === false) throw new QuorumError({ code: "cancelled", message: "nothing was deleted" });
   return answer === true;

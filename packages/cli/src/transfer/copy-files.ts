@@ -1,4 +1,4 @@
-/** The work of `cp` and `mv`. */
+/** The implementation of `cp` and `mv`. */
 import type { FileInfo, PutResult, VoteInfo } from "@quorumfs/client";
 import { formatBytes, parseFileName, QuorumError } from "@quorumfs/core";
 import type { Settings } from "@quorumfs/service/settings";

@@ -14,7 +14,7 @@ import { metadataOf } from "./file-metadata.js";
 const attemptsMax = 5;
 
 // For smaller files, downloading again is quicker than reading advice about --resume.
-const longBytesMin = 16 * 1024 * 1024;
+const resumeAdviceBytesMin = 16 * 1024 * 1024;
 
 export interface Download {
   /** `bucket/path`. */
@@ -42,7 +42,7 @@ export async function download(context: Context, options: Download): Promise<Dow
     await consuming(body, (bytes) => writeLocal(path, bytes, { metadata, ...(replacing && { replacing }) }));
   } catch (thrown) {
     const { code, retryable } = QuorumError.from(thrown);
-    if (!range && length >= longBytesMin && (retryable || code === "cancelled")) {
+    if (!range && length >= resumeAdviceBytesMin && (retryable || code === "cancelled")) {
       context.advise("use quorumfs get --resume to keep the downloaded part of an interrupted file");
     }
     throw thrown;
@@ -90,7 +90,7 @@ export async function downloadResumably(
     const part = await PartialDownload.open(path, file);
     const resumedBytes = part.bytes;
     try {
-      if (!(await fill(context, { name, file, part, meter }))) continue;
+      if (!(await downloadRest(context, { name, file, part, meter }))) continue;
       // Without a SHA-256, rely on the block checksums, which were verified on arrival.
       if (!isContentHash(file.etag) || (await part.digest()) === file.etag) {
         await part.publish(preserve ? metadataOf(file.attributes) : {});
@@ -114,7 +114,7 @@ export async function downloadResumably(
 }
 
 /** @returns false if the file's content has changed */
-async function fill(
+async function downloadRest(
   context: Context,
   { name, file, part, meter }: { name: string; file: FileInfo; part: PartialDownload; meter: FileMeter },
 ): Promise<boolean> {

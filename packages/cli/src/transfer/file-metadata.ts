@@ -37,7 +37,7 @@ export function metadataOf({ mode = "", mtime = "" }: Readonly<Record<string, st
   };
 }
 
-/** Compares what is known of both files; times to the millisecond. */
+/** Compares the fields that both sides have. Times are compared to the millisecond. */
 export function metadataDiffers(a: FileMetadata, b: FileMetadata): boolean {
   if (a.mode !== undefined && b.mode !== undefined && ((a.mode ^ b.mode) & permissionBits) !== 0) return true;
   return a.modifiedMs !== undefined && b.modifiedMs !== undefined && Math.abs(a.modifiedMs - b.modifiedMs) >= 1;

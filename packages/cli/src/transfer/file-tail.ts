@@ -6,7 +6,7 @@ import { type Context, operationOptions } from "../context.js";
 export type TailLength = { readonly lines: number } | { readonly bytes: number };
 
 const searchBytes = 256 * 1024;
-// A new version that repeats this much of the output, at the same position, counts as an append.
+// A new version counts as an append if it still has this many of the last printed bytes, at the same position.
 const overlapBytes = 4096;
 const newline = 0x0a;
 
@@ -17,7 +17,7 @@ export class FileTail {
   #position = 0;
   /** The last bytes before the position. */
   #overlap: Buffer = Buffer.alloc(0);
-  /** Identifies the content that was printed to its end. */
+  /** The etag of the last version that was printed to its end. */
   #etag: string | undefined;
 
   constructor(context: Context, name: string) {
@@ -48,7 +48,11 @@ export class FileTail {
     await this.#printRest();
   }
 
-  /** Checks the overlap and prints from one and the same version. @returns false if that does not continue the output */
+  /**
+   * Checks the overlap and prints the rest, both from the same version.
+   *
+   * @returns false if that version does not continue what was printed
+   */
   async #printRest(): Promise<boolean> {
     const cluster = await this.#context.cluster();
     let expected = this.#overlap;

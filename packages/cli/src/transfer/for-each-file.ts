@@ -7,7 +7,7 @@ import { type FileMeter, TransferMeter } from "./transfer-meter.js";
 
 /** The exit code when only some files succeeded. It is the same as for an unknown outcome. */
 export const partialSuccess = 9;
-// Enough for the sizes of nearly every directory to be known at once, and a few MiB at most.
+// How many files are listed ahead. Enough to know the total size of nearly any directory early, in a few MiB at most.
 const prefetchMax = 10_000;
 // Nobody reads more than this, and it bounds memory.
 const problemsMax = 1000;
@@ -57,7 +57,7 @@ export async function forEachFile<Item>(
   };
   try {
     for await (const item of bytesOf ? prefetch(measured(items, meter, bytesOf), prefetchMax) : items) {
-      if (stopping.aborted || !tally.goesOn()) break;
+      if (stopping.aborted || !tally.shouldContinue()) break;
       const own = meter.begin(bytesOf?.(item));
       running += 1;
       void tally
@@ -89,7 +89,7 @@ async function* measured<Item>(
     meter.expect(bytesOf(item));
     yield item;
   }
-  meter.found();
+  meter.closeTotal();
 }
 
 /** Counts successes and failures. */
@@ -112,7 +112,7 @@ class TransferTally {
    * Whether to start another file. False if the output is closed or the cluster is unavailable, since the remaining
    * files would fail the same way.
    */
-  goesOn(): boolean {
+  shouldContinue(): boolean {
     if (this.#stopped) this.#cutShort = true;
     return !this.#stopped;
   }
@@ -153,8 +153,8 @@ class TransferTally {
     if (!this.#firstFailure) return;
     const { printer, stopping } = this.#context;
     // After Ctrl-C, leave out the cancellations, but report operations that may have taken effect.
-    const news = this.#problems.filter(({ code }) => !stopping.aborted || code !== "cancelled");
-    for (const problem of news) printer.problem(problem);
+    const toReport = this.#problems.filter(({ code }) => !stopping.aborted || code !== "cancelled");
+    for (const problem of toReport) printer.problem(problem);
     if (this.#failed + this.done > 1 || this.#cutShort) printer.note(`quorumfs: ${this.#summary()}`);
     throw new Reported(this.#firstFailure, this.done > 0 ? partialSuccess : undefined);
   }

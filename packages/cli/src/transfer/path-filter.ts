@@ -1,6 +1,6 @@
 import ignore from "ignore";
 
-/** Decides by paths that are relative to the directory that a command works on. */
+/** Selects files by their paths, relative to the directory that a command works on. */
 export interface PathFilter {
   accepts(path: string): boolean;
   /** False if nothing in the directory can be accepted. @param directory ends with a slash */
@@ -34,7 +34,10 @@ export function pathFilter({ include, exclude, ignoreFiles, onSkip }: FilterRule
   };
 }
 
-/** A flag is never a comment, and `./build` means the one at the top. */
+/**
+ * Converts a flag's pattern to a .gitignore rule: a leading `#` is literal, and `./build` matches only at the top
+ * level.
+ */
 function asRule(pattern: string): string {
   return pattern.replace(/^#/, "\\#").replace(/^\.\//, "/");
 }

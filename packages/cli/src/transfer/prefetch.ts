@@ -7,23 +7,23 @@ export async function* prefetch<T>(source: AsyncIterable<T>, max: number): Async
   const waiting: T[] = [];
   let ended = false;
   let failure: { readonly error: unknown } | undefined;
-  let wakeTaker: (() => void) | undefined;
+  let wakeConsumer: (() => void) | undefined;
   let wakeSource: (() => void) | undefined;
-  let left = false;
+  let isAbandoned = false;
 
   const run = async (): Promise<void> => {
     try {
       for await (const item of source) {
         waiting.push(item);
-        wakeTaker?.();
-        if (waiting.length >= max && !left) await new Promise<void>((resolve) => (wakeSource = resolve));
-        if (left) return;
+        wakeConsumer?.();
+        if (waiting.length >= max && !isAbandoned) await new Promise<void>((resolve) => (wakeSource = resolve));
+        if (isAbandoned) return;
       }
     } catch (error) {
       failure = { error };
     } finally {
       ended = true;
-      wakeTaker?.();
+      wakeConsumer?.();
     }
   };
 
@@ -36,10 +36,10 @@ export async function* prefetch<T>(source: AsyncIterable<T>, max: number): Async
       }
       if (failure) throw failure.error;
       if (ended) return;
-      await new Promise<void>((resolve) => (wakeTaker = resolve));
+      await new Promise<void>((resolve) => (wakeConsumer = resolve));
     }
   } finally {
-    left = true;
+    isAbandoned = true;
     wakeSource?.();
     await running;
   }

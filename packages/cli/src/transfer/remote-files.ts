@@ -110,7 +110,7 @@ export async function* findRemote(
     const relative = file.path.slice(base.length);
     if (!filter || filter.accepts(relative)) yield { name: file.name, relative, size: file.size };
   }
-  if (!found) throw nothingThere(argument, glob !== undefined);
+  if (!found) throw noFilesFound(argument, glob !== undefined);
 }
 
 /** The files of several arguments. An argument without files yields an error and does not stop the others. */
@@ -142,7 +142,7 @@ export async function* filesUnder(context: Context, bucket: string, prefix: stri
   }
 }
 
-export function nothingThere(argument: string, isPattern: boolean): QuorumError {
+export function noFilesFound(argument: string, isPattern: boolean): QuorumError {
   const message = isPattern ? `no file matches ${argument}` : `no files under ${argument}`;
   return new QuorumError({ code: "not_found", message });
 }

@@ -3,7 +3,7 @@ import type { VersionEntry, VersionInfo } from "@quorumfs/client";
 import { invalidArgument, parseFileName, QuorumError } from "@quorumfs/core";
 import { type Context, operationOptions } from "../context.js";
 import type { VersionChoice } from "../options/version-options.js";
-import { directoryOf, findRemote, nothingThere, type RemoteFile, type Selection, splitRemote } from "./remote-files.js";
+import { directoryOf, findRemote, noFilesFound, type RemoteFile, type Selection, splitRemote } from "./remote-files.js";
 
 type FoundVersion = VersionInfo & Pick<RemoteFile, "relative">;
 
@@ -38,7 +38,7 @@ export async function* findVersions(context: Context, selection: Selection): Asy
     if (!filter || filter.accepts(relative)) yield { ...entry, relative };
   }
   if (found) return;
-  throw isMany ? nothingThere(argument, glob !== undefined) : notFound(`${argument} has no versions`);
+  throw isMany ? noFilesFound(argument, glob !== undefined) : notFound(`${argument} has no versions`);
 }
 
 export interface FileHistory {
@@ -87,7 +87,7 @@ export async function* findChosen(
     found = true;
     yield wanted;
   }
-  if (!found) throw nothingThen(selection);
+  if (!found) throw noVersionAtThatTime(selection);
 }
 
 /** Every version of each file. The current one comes last, so that purging them does not bring older ones back. */
@@ -103,7 +103,7 @@ export async function* findAllVersions(context: Context, selection: Selection): 
   if (latest) yield latest;
 }
 
-export function nothingThen({ argument }: Selection): QuorumError {
+export function noVersionAtThatTime({ argument }: Selection): QuorumError {
   return notFound(`${argument} has no version that was current at that time`);
 }
 

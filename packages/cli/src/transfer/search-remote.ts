@@ -4,7 +4,7 @@ import { type Context, operationOptions } from "../context.js";
 import {
   directoryOf,
   filesUnder,
-  nothingThere,
+  noFilesFound,
   type SelectOptions,
   selectRemote,
   splitRemote,
@@ -47,10 +47,13 @@ export async function* searchRemote(
     const relative = file.path.slice(base.length);
     if (filter.accepts(relative)) yield { file, relative };
   }
-  if (!exists) throw nothingThere(operand, glob !== undefined);
+  if (!exists) throw noFilesFound(operand, glob !== undefined);
 }
 
-/** Looks a file up with the right to list. A key that may list only `path/` does not see a file `path`. */
+/**
+ * Finds a file by listing, so it needs only the right to list. A key that may list only `path/` does not see a file
+ * `path`.
+ */
 export async function fileNamed(context: Context, bucket: string, path: string): Promise<FileInfo | undefined> {
   const cluster = await context.cluster();
   try {

@@ -27,7 +27,8 @@ export class TransferMeter {
   #bytesTotal = 0;
   /** Bytes from an earlier, resumed transfer; they do not count toward the rate. */
   #skipped = 0;
-  #open = 1;
+  /** The files of unknown size, plus one until `closeTotal` is called. */
+  #unknowns = 1;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -38,12 +39,12 @@ export class TransferMeter {
   expect(bytes: number | undefined): void {
     this.#filesTotal += 1;
     this.#adjust(0, bytes);
-    if (bytes === undefined) this.#open += 1;
+    if (bytes === undefined) this.#unknowns += 1;
   }
 
   /** Signals that no more files will be added. */
-  found(): void {
-    this.#open -= 1;
+  closeTotal(): void {
+    this.#unknowns -= 1;
   }
 
   /** Starts metering one file. @param expected the size that was passed to `expect` */
@@ -51,14 +52,14 @@ export class TransferMeter {
     let counted = 0;
     let skipped = 0;
     let total = expected;
-    const learn = (bytes: number): void => {
-      if (total === undefined) this.#open -= 1;
+    const setSize = (bytes: number): void => {
+      if (total === undefined) this.#unknowns -= 1;
       this.#adjust(total, bytes);
       total = bytes;
     };
     return {
       progress: ({ bytes, totalBytes, resumedBytes = 0 }) => {
-        if (totalBytes !== undefined && totalBytes !== total) learn(totalBytes);
+        if (totalBytes !== undefined && totalBytes !== total) setSize(totalBytes);
         this.#bytes += bytes - counted;
         this.#skipped += resumedBytes - skipped;
         counted = bytes;
@@ -66,7 +67,7 @@ export class TransferMeter {
       },
       end: () => {
         // Remove the untransferred bytes of a failed file from the total.
-        learn(counted);
+        setSize(counted);
         this.#files += 1;
       },
     };
@@ -78,7 +79,7 @@ export class TransferMeter {
 
   read(): MeterReading {
     const bytesPerSecond = this.#rate();
-    const isTotalOpen = this.#open > 0;
+    const isTotalOpen = this.#unknowns > 0;
     const left = this.#bytesTotal - this.#bytes;
     return {
       files: this.#files,

@@ -65,7 +65,7 @@ export async function* uploadsOf({
         continue;
       }
       const name = nameOf(entry.file);
-      if (names?.has(name)) yield twice(entry.file, name);
+      if (names?.has(name)) yield duplicateName(entry.file, name);
       else yield itemOf(entry.file, name);
       names?.add(name);
     }
@@ -98,7 +98,7 @@ function itemOf(file: LocalFile | undefined, name: string): UploadItem {
   }
 }
 
-function twice({ path }: LocalFile, name: string): UploadItem {
+function duplicateName({ path }: LocalFile, name: string): UploadItem {
   return {
     kind: "problem",
     problem: invalidArgument(`${path} was not uploaded: another source has already taken the name ${name}`),

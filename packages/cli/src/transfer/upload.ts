@@ -8,7 +8,7 @@ import type { UploadCheckpoint, UploadKey } from "./upload-checkpoint.js";
 import { sizeText } from "../output/wording.js";
 import { metadataAttributes } from "./file-metadata.js";
 
-/** For smaller files, sending again is as quick as finding out what can be skipped. */
+/** Smaller files get no checkpoint: sending them again is as quick as finding out what can be skipped. */
 export const checkpointBytesMin = 16 * 1024 * 1024;
 
 export interface Upload {

@@ -175,7 +175,7 @@ describe("put", () => {
 
   // Only Linux has /proc, whose files report a size of 0.
   (process.platform === "linux" ? it : it.skip)(
-    "file of the system that says it is empty: all that it has",
+    "uploads the whole content of a system file that reports a size of 0",
     async () => {
       expect(await bench.run(["put", "/proc/self/status", "files/status"])).toMatchObject({ code: 0 });
       expect(cluster.contents["files/status"]).toContain("Threads:");

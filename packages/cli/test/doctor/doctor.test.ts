@@ -226,14 +226,14 @@ describe("doctor: checks", () => {
       /2 of 3 have joined/,
     ],
     [
-      "open to the network",
+      "no TLS, reachable from the network",
       { status: { tls: "off" } },
       "tls",
       "warning",
       /everybody who reaches it can read and change/,
     ],
     [
-      "open to this machine",
+      "no TLS, reachable only from this machine",
       {
         status: { tls: "off" },
         nodes: [1, 2, 3].map((id) => nodeOf(id, { address: `127.0.0.1:700${id}` })),
@@ -276,7 +276,7 @@ describe("doctor: checks", () => {
       /n1:7001 cannot be reached from here: connection refused/,
     ],
     [
-      "port of a node that is down: told once",
+      "the port of a node that is down is reported only once",
       { nodes: [nodeOf(1, { state: "down" }), ...others], facts: { processes: [{ node: 1, error: failure }] } },
       "ports",
       "ok",
@@ -284,7 +284,7 @@ describe("doctor: checks", () => {
     ],
     ["fewer nodes than N", { nodes: others }, "replicas", "error", /N = 3, 2 active DataNodes: too few/],
     [
-      "a drained node is none",
+      "a drained node does not count as active",
       { nodes: [nodeOf(1, { role: "draining" }), ...others] },
       "replicas",
       "error",
@@ -294,51 +294,51 @@ describe("doctor: checks", () => {
     ["N = 2", { status: { replicas: 2 } }, "replicas", "warning", /one node that is down stops them/],
     ["as many nodes as N", {}, "replicas", "ok", /one more could take over/],
     [
-      "change held up",
+      "blocked layout change",
       { layout: { change: { ...change, obstacles: ["partition 1 waits for node 2"] } } },
       "layout",
       "warning",
       /waits for node 2/,
     ],
     [
-      "change goes on for days",
+      "layout change that has run for days",
       { layout: { change: { ...change, startedAt: new Date(nowMs - 3 * 86_400_000) } } },
       "layout",
       "warning",
       /has been running for 3 days/,
     ],
-    ["change gets on", { layout: { change } }, "layout", "ok", /3 of 10 partitions, 5 s left/],
+    ["layout change that makes progress", { layout: { change } }, "layout", "ok", /3 of 10 partitions, 5 s left/],
     ["no layout yet", { layout: { number: undefined } }, "layout", "ok", /forming/],
     [
-      "behind",
+      "node that is behind",
       { nodes: [loaded(1, { sync: { ...sync, behindRecords: 7 } }), ...others] },
       "copies",
       "warning",
       /node 1 lacks 7 records/,
     ],
     [
-      "gets no further",
+      "node that cannot catch up",
       { nodes: [loaded(1, { sync: { ...sync, obstacle: "no quorum" } }), ...others] },
       "copies",
       "warning",
       /no quorum/,
     ],
     [
-      "compares",
+      "node that is still comparing",
       { nodes: [loaded(1, { sync: { ...sync, state: "comparing" } }), ...others] },
       "copies",
       "ok",
       /still comparing: node 1/,
     ],
     [
-      "damage open",
+      "unrepaired damage",
       { nodes: [loaded(1, { damage: { ...load.damage, chunksDamaged: 2, chunksRepaired: 1 } }), ...others] },
       "damage",
       "warning",
       /1 damaged/,
     ],
     [
-      "damage repaired",
+      "repaired damage",
       { nodes: [loaded(1, { damage: { ...load.damage, chunksDamaged: 2, chunksRepaired: 2 } }), ...others] },
       "damage",
       "ok",
@@ -359,20 +359,20 @@ describe("doctor: checks", () => {
       /90 % full/,
     ],
     [
-      "filled differently",
+      "disks that are filled unevenly",
       { nodes: [loaded(1, { diskUsedBytes: 1, diskFreeBytes: 9 }), loaded(2, { diskUsedBytes: 7, diskFreeBytes: 3 })] },
       "space",
       "warning",
       /from 10 % to 70 %/,
     ],
     [
-      "joined without a share",
+      "node that has joined but holds no files",
       { layout: { shares: [{ node: 1, partitions: 0, preferred: 0, idealPartitions: 700 }] } },
       "space",
       "warning",
       /node 1 has joined but holds no files/,
     ],
-    ["uneven", { layout: { unevenness: 0.25 } }, "space", "warning", /25 % off/],
+    ["uneven shares", { layout: { unevenness: 0.25 } }, "space", "warning", /25 % off/],
     ["zones not used", { nodes: [1, 2, 3].map((id) => nodeOf(id, { zone: "default" })) }, "zones", "ok", /not used/],
     [
       "too few zones",
@@ -424,7 +424,7 @@ describe("doctor: checks", () => {
       /R \+ W = 6 is just as consistent/,
     ],
     [
-      "memory in one zone",
+      "durability memory with a single zone",
       {
         nodes: [1, 2, 3].map((id) => nodeOf(id, { zone: "" })),
         status: { buckets: [{ ...bucket, durability: "memory" }] },
@@ -455,7 +455,7 @@ describe("doctor: checks", () => {
       /clock of this machine is 5\.0 s ahead/,
     ],
     [
-      "a slow network is no skew",
+      "a slow network does not count as clock skew",
       { facts: { superNode: { ...processInfo, clockAheadMs: 1500, roundTripMs: 3000 } } },
       "clocks",
       "ok",
@@ -472,15 +472,15 @@ describe("doctor: checks", () => {
       /disk of node 1 is failing: EIO/,
     ],
     [
-      "measured by somebody else",
+      "disk that another client is measuring",
       { facts: { disks: [{ node: 1, error: new QuorumError({ code: "resource_exhausted", message: "already" }) }] } },
       "disks",
       "warning",
       /already/,
     ],
-    ["not measured", { facts: { disks: undefined } }, "disks", "ok", /--no-disk/],
+    ["disks not measured", { facts: { disks: undefined } }, "disks", "ok", /--no-disk/],
     [
-      "late",
+      "node with a lagging event loop",
       { nodes: [loaded(1, { eventLoopDelayMs: 300 }), ...others] },
       "load",
       "warning",
@@ -508,7 +508,7 @@ describe("doctor: checks", () => {
       /2 chunks \(1 GiB\) cannot be read/,
     ],
     [
-      "a crowded scheme",
+      "too few machines for a scheme",
       {
         status: {
           coding: { degraded: [], shardBytes: 0 },
@@ -528,7 +528,7 @@ describe("doctor: checks", () => {
       /this command runs on Node.js v20\.18\.3/,
     ],
     [
-      "odd Node.js",
+      "odd-numbered Node.js release",
       { facts: { processes: [{ node: 2, process: { ...processInfo, runtimeVersion: "v23.1.0" } }] } },
       "nodejs",
       "warning",
@@ -541,7 +541,13 @@ describe("doctor: checks", () => {
       "warning",
       /1 error in the last hour; the latest: a chunk is damaged/,
     ],
-    ["down and back", { facts: { errors: [{ ...errorEvent, kind: "node.down" }] } }, "events", "ok", /no errors/],
+    [
+      "node that was down and has returned",
+      { facts: { errors: [{ ...errorEvent, kind: "node.down" }] } },
+      "events",
+      "ok",
+      /no errors/,
+    ],
   ];
 
   it.each(cases)("%s", (_title, changes, check, level, message) => {

@@ -47,6 +47,6 @@ export async function dataOf(): Promise<TopData> {
     sample: sampleOf(),
     history: [1, 2, 3],
     events: eventsOf(30),
-    heardAtMs: 0,
+    lastSampleAtMs: 0,
   };
 }

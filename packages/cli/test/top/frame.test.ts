@@ -1,7 +1,7 @@
 import { describe, expect, it } from "@jest/globals";
 import { paintWith } from "../../src/output/paint.js";
 import { frameOf } from "../../src/top/frame.js";
-import { firstChoice, noData, type TopChoice } from "../../src/top/top-state.js";
+import { initialViewState, noData, type ViewState } from "../../src/top/top-state.js";
 import { dataOf } from "../fakes/top-data.js";
 import stringWidth from "string-width";
 
@@ -12,7 +12,7 @@ const coloured = paintWith(true);
 // Control characters that a terminal would interpret.
 const acted = /[\u0000-\u0009\u000b-\u001f\u007f-\u009f]/u;
 
-const choose = (choice: Partial<TopChoice>): TopChoice => ({ ...firstChoice, ...choice });
+const choose = (viewState: Partial<ViewState>): ViewState => ({ ...initialViewState, ...viewState });
 
 describe("frame", () => {
   const sizes = [
@@ -26,8 +26,8 @@ describe("frame", () => {
   it.each(sizes.flatMap((size) => views.map((view) => ({ ...size, view }))))(
     "$view at $columns×$rows fits the screen and has no control characters",
     async ({ columns, rows, view }) => {
-      for (const choice of [choose({ view }), choose({ view, isHelp: true }), choose({ view, scroll: 1000 })]) {
-        const { lines } = frameOf(await dataOf(), choice, { columns, rows, paint: plain, nowMs: 0 });
+      for (const viewState of [choose({ view }), choose({ view, isHelp: true }), choose({ view, scroll: 1000 })]) {
+        const { lines } = frameOf(await dataOf(), viewState, { columns, rows, paint: plain, nowMs: 0 });
         expect(lines.length).toBeLessThanOrEqual(rows);
         for (const line of lines) {
           expect(stringWidth(line)).toBeLessThanOrEqual(columns);
@@ -39,7 +39,7 @@ describe("frame", () => {
   );
 
   it("shows node states, rates, percentiles and recent events at 80×24", async () => {
-    const { lines, table, page } = frameOf(await dataOf(), firstChoice, {
+    const { lines, table, page } = frameOf(await dataOf(), initialViewState, {
       columns: 80,
       rows: 24,
       paint: plain,
@@ -62,7 +62,7 @@ describe("frame", () => {
   });
 
   it("colours add nothing to the width", async () => {
-    const { lines } = frameOf(await dataOf(), firstChoice, { columns: 80, rows: 24, paint: coloured, nowMs: 0 });
+    const { lines } = frameOf(await dataOf(), initialViewState, { columns: 80, rows: 24, paint: coloured, nowMs: 0 });
     expect(lines.some((line) => line.includes("\u001b[31m"))).toBe(true);
     for (const line of lines) expect(stringWidth(line)).toBeLessThanOrEqual(80);
   });
@@ -70,9 +70,9 @@ describe("frame", () => {
   it("sorts by another column, reverses the order, and scrolls", async () => {
     const data = await dataOf();
     const size = { columns: 80, rows: 24, paint: plain, nowMs: 0 };
-    const byRate = { ...firstChoice.sortings, nodes: { column: 2, isReversed: false } };
-    const idsOf = (choice: TopChoice) =>
-      frameOf(data, choice, size)
+    const byRate = { ...initialViewState.sortings, nodes: { column: 2, isReversed: false } };
+    const idsOf = (viewState: ViewState) =>
+      frameOf(data, viewState, size)
         .lines.slice(5, 8)
         .map((line) => line.trim().split(/ +/)[0]);
     expect(idsOf(choose({ sortings: byRate }))).toEqual(["1", "2", "3"]);
@@ -85,10 +85,10 @@ describe("frame", () => {
   it("shows the snapshot while paused, and how long the SuperNode has been silent", async () => {
     const data = await dataOf();
     const size = { columns: 80, rows: 24, paint: plain, nowMs: 12_000 };
-    expect(frameOf(noData, choose({ held: data }), size).lines[0]).toContain("paused at 2026-11-20 16:43:36Z");
-    expect(frameOf(data, firstChoice, size).lines[3]).toBe(
+    expect(frameOf(noData, choose({ snapshot: data }), size).lines[0]).toContain("paused at 2026-11-20 16:43:36Z");
+    expect(frameOf(data, initialViewState, size).lines[3]).toBe(
       "the SuperNode has not answered for 12 s: these figures are out of date",
     );
-    expect(frameOf(noData, firstChoice, size).lines[0]).toContain("waiting for the SuperNode");
+    expect(frameOf(noData, initialViewState, size).lines[0]).toContain("waiting for the SuperNode");
   });
 });

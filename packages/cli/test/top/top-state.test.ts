@@ -1,10 +1,10 @@
 import { describe, expect, it } from "@jest/globals";
-import { afterKey, firstChoice, noData, type TopChoice } from "../../src/top/top-state.js";
+import { afterKey, initialViewState, noData, type ViewState } from "../../src/top/top-state.js";
 
 describe("keys", () => {
   const around = { data: noData, columns: 3, rows: 10, page: 4 };
-  const press = (choice: TopChoice, ...keys: string[]): TopChoice | "quit" => {
-    let now = choice;
+  const press = (viewState: ViewState, ...keys: string[]): ViewState | "quit" => {
+    let now = viewState;
     for (const key of keys) {
       const next = afterKey(key, now, around);
       if (next === "quit") return next;
@@ -14,19 +14,19 @@ describe("keys", () => {
   };
 
   it.each(["q", "ctrl-c", "ctrl-d"])("%s quits, even with the help open", (key) => {
-    expect(press(firstChoice, key)).toBe("quit");
-    expect(press(firstChoice, "?", key)).toBe("quit");
+    expect(press(initialViewState, key)).toBe("quit");
+    expect(press(initialViewState, "?", key)).toBe("quit");
   });
 
   it.each([
     [["b"], { view: "buckets" }],
     [["tab", "tab", "tab"], { view: "events" }],
     [["tab", "tab", "tab", "tab"], { view: "nodes" }],
-    [["s", "s"], { sortings: { ...firstChoice.sortings, nodes: { column: 2, isReversed: false } } }],
-    [["S"], { sortings: { ...firstChoice.sortings, nodes: { column: 2, isReversed: false } } }],
-    [["r"], { sortings: { ...firstChoice.sortings, nodes: { column: 0, isReversed: true } } }],
-    [["p"], { held: noData }],
-    [["space", "space"], { held: undefined }],
+    [["s", "s"], { sortings: { ...initialViewState.sortings, nodes: { column: 2, isReversed: false } } }],
+    [["S"], { sortings: { ...initialViewState.sortings, nodes: { column: 2, isReversed: false } } }],
+    [["r"], { sortings: { ...initialViewState.sortings, nodes: { column: 0, isReversed: true } } }],
+    [["p"], { snapshot: noData }],
+    [["space", "space"], { snapshot: undefined }],
     [["down", "down", "up"], { scroll: 1 }],
     [["pagedown", "pagedown"], { scroll: 6 }],
     [["end", "pageup"], { scroll: 2 }],
@@ -34,8 +34,8 @@ describe("keys", () => {
     [["down", "f"], { view: "files", scroll: 0 }],
     [["?"], { isHelp: true }],
     [["?", "x"], { isHelp: false }],
-    [["x"], firstChoice],
+    [["x"], initialViewState],
   ] as const)("%j", (keys, expected) => {
-    expect(press(firstChoice, ...keys)).toMatchObject(expected);
+    expect(press(initialViewState, ...keys)).toMatchObject(expected);
   });
 });

@@ -2,7 +2,7 @@ import { describe, expect, it } from "@jest/globals";
 import { VirtualClock } from "../../../client/test/fakes/virtual-clock.js";
 import { prefetch } from "../../src/transfer/prefetch.js";
 
-describe("prefetching with ahead()", () => {
+describe("prefetch", () => {
   async function* count(to: number, seen: number[]): AsyncGenerator<number> {
     for (let at = 0; at < to; at += 1) {
       seen.push(at);

@@ -9,7 +9,7 @@ describe("transfer meter", () => {
     const clock = new VirtualClock();
     const meter = new TransferMeter(clock);
     meter.expect(100 * mebibyte);
-    meter.found();
+    meter.closeTotal();
     const file = meter.begin(100 * mebibyte);
     file.progress({ bytes: 40 * mebibyte, resumedBytes: 40 * mebibyte });
     for (let second = 1; second <= 4; second += 1) {
@@ -33,7 +33,7 @@ describe("transfer meter", () => {
     const meter = new TransferMeter(new VirtualClock());
     meter.expect(undefined);
     meter.expect(1000);
-    meter.found();
+    meter.closeTotal();
     expect(meter.read()).toMatchObject({ bytesTotal: 1000, isTotalOpen: true, secondsLeft: undefined });
     const [unknown, known] = [meter.begin(undefined), meter.begin(1000)];
     unknown.progress({ bytes: 10, totalBytes: 500 });

@@ -5,7 +5,7 @@ import { invalidArgument, QuorumError, type Random } from "@quorumfs/core";
 import type { SavedKeys } from "./format.js";
 import type { BackupRun } from "./run.js";
 
-/** What to do with the secrets. Bytes: encrypt them with this key. */
+/** What to do with the secrets: omit them, store them unencrypted, or encrypt them with the given key. */
 export type Secrets = "omitted" | "plain" | Uint8Array;
 
 const jweHeader = Buffer.from(JSON.stringify({ alg: "dir", enc: "A256GCM" })).toString("base64url");

@@ -18,7 +18,7 @@ export class PackWriter {
   addedBytes = 0;
   readonly #run: BackupRun;
   readonly #stored: Map<string, number>;
-  /** Two at once, so that one shared pack fills while another is written. */
+  /** Admits two writers, so that one shared pack can fill while another is being written. */
   readonly #sharing = new Semaphore({ unitsMax: 2 });
   #waiting: { readonly bytes: Buffer; readonly content: Extent[] }[] = [];
   #waitingBytes = 0;
@@ -99,7 +99,9 @@ export interface PackReading {
   readonly recent?: Map<string, Buffer>;
 }
 
-/** Reads the content of entries, each shared pack once. The intact files of a damaged pack are still delivered. */
+/**
+ * Reads the content of entries, loading each shared pack once. The intact files in a damaged pack are still delivered.
+ */
 export async function readContents(
   run: BackupRun,
   entries: readonly Entry[],
@@ -130,13 +132,13 @@ export async function readContents(
     byFirstPack.set(entry.content[0]?.pack, group);
     group.push(entry);
   }
-  const turns = new Semaphore({ unitsMax: run.parallel });
+  const limit = new Semaphore({ unitsMax: run.parallel });
   await inParallel(byFirstPack, { ...run, parallel: Math.min(packsAtOnce, run.parallel) }, async ([pack, group]) => {
     const first = pack === undefined ? undefined : await load(pack);
     // Copies of one large file share their first pack, and each loads the remaining packs, so read them one at a time.
     const parallel = group.some(({ content }) => content.length > 1) ? 1 : run.parallel;
     await inParallel(group, { ...run, parallel }, async (entry) => {
-      await turns.run(() => act(entry, contentOf(entry, first)));
+      await limit.run(() => act(entry, contentOf(entry, first)));
       run.progress.files += 1;
     });
   });

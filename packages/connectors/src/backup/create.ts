@@ -57,7 +57,10 @@ interface Candidate {
   readonly stored: Stored | undefined;
 }
 
-/** A file that the cluster cannot deliver is reported and counted in `unreadable`. Any other failure leaves no snapshot. */
+/**
+ * Creates a snapshot. A file that cannot be read is reported and counted in `unreadable`; after any other failure,
+ * there is no snapshot.
+ */
 export async function createSnapshot(run: BackupRun, cluster: QuorumFs, options: CreateOptions): Promise<CreateResult> {
   const { call, clock } = run;
   const startedAt = isoTime(clock.wallMs());
@@ -136,7 +139,7 @@ interface CopierParts {
   readonly cluster: QuorumFs;
   readonly repository: Repository;
   readonly lock: Lock;
-  /** Sizes by id. */
+  /** The sizes of the existing packs, by id. */
   readonly packs: Map<string, number>;
   /** The newest known index of each bucket. */
   readonly indexes: Map<string, readonly Page[]>;
@@ -202,7 +205,7 @@ class Copier {
     yield batch;
   }
 
-  /** The files of a damaged page are left out, and so copied again. */
+  /** The entries of earlier pages. A damaged page is skipped, so its files are copied again. */
   async *#entriesOf(pages: readonly Page[]): AsyncGenerator<Entry> {
     for (const page of pages) {
       const entries = await this.#parts.repository.readPage(page).catch(onlyDamage);

@@ -33,7 +33,7 @@ export interface Entry {
   readonly attributes: Readonly<Record<string, string>>;
   readonly sha256: string;
   readonly content: readonly Extent[];
-  /** Why the cluster could not deliver the file. The entry then has no content. */
+  /** Why the file could not be read from the cluster. The entry then has no content. */
   readonly error?: string;
   /** Set only in a versioned bucket. */
   readonly versionId?: string;
@@ -69,7 +69,7 @@ export type SavedKeys =
   | { readonly secrets: "encrypted"; readonly jwe: string };
 
 export interface Snapshot {
-  /** Features that a reader must know to use it. */
+  /** The features that a reader must support to use this snapshot. */
   readonly requires: readonly string[];
   readonly startedAt: string;
   readonly clusterId: string;
@@ -87,7 +87,7 @@ export interface History<Version = Entry> {
   readonly versions: readonly Version[];
 }
 
-/** Groups neighbors that have the same path, and keeps their order. */
+/** Groups consecutive items that have the same path, and keeps their order. */
 export async function* historiesOf<Version extends { readonly path: string }>(
   all: AsyncIterable<Version> | Iterable<Version>,
 ): AsyncGenerator<History<Version>> {

@@ -12,8 +12,9 @@ interface SavedRules {
 }
 
 /**
- * Restores lifecycle and notification rules. Call it after the files are written, so that restoring them notifies
- * nobody. A copy under another name gets no rules: it should not expire files or send the original's notifications.
+ * Restores lifecycle and notification rules. Call it after the files are written, so that restoring them sends no
+ * notifications. A copy under another name gets no rules: it should not expire files or send the original's
+ * notifications.
  */
 export async function restoreRules({ call, reporter }: BackupRun, cluster: QuorumFs, saved: SavedRules): Promise<void> {
   const { from, bucket, mayApply } = saved;

@@ -17,7 +17,8 @@ export function whileRestoring({ versioning, objectLock }: Protection): Protecti
 }
 
 /**
- * Call this after the files are written. It sets nothing that the bucket has already.
+ * Restores versioning, Object Lock and the quota, except where the bucket has its own. Call it after the files are
+ * written.
  *
  * @param options.before the bucket as it was before the restore; undefined if it is new
  */
@@ -41,8 +42,8 @@ export async function restoreProtection(
 }
 
 /**
- * Whether the cluster has no versions of the file, or only the oldest ones from an interrupted restore. Timestamps tell
- * restored versions from the originals.
+ * Whether the cluster has no versions of the file, or only the oldest ones from an interrupted restore. A restored
+ * version differs from its original by its timestamp.
  */
 export function isPartlyRestored(
   { saved, present }: { readonly saved: readonly Entry[]; readonly present: readonly Listed[] },
@@ -54,7 +55,9 @@ export function isPartlyRestored(
   });
 }
 
-/** Leaves out a retention that has ended, or is about to: the cluster accepts only future ones. */
+/**
+ * The lock to restore. Omits a retention that has ended or is about to, because the cluster accepts only future ones.
+ */
 export function lockOf({ retention, legalHold }: Entry, { clock, call }: BackupRun): Partial<FileLock> | undefined {
   const kept = retention && { mode: retention.mode, until: dateOf(retention.until) };
   const isRetained = kept !== undefined && kept.until.getTime() > clock.wallMs() + call.timeoutMs;

@@ -1,6 +1,6 @@
 /**
- * Writes a snapshot, or a part of it, to a cluster. Every write is conditional on what the listing showed, so nothing that
- * somebody writes meanwhile is lost. Files that are equal are skipped, which is also how an interrupted restore continues.
+ * Writes a snapshot, or a part of it, to a cluster. Every write is conditional on what the listing showed, so
+ * concurrent writes are never lost. Equal files are skipped, which is also how an interrupted restore continues.
  */
 import { isDeepStrictEqual } from "node:util";
 import type { BucketSettings as SettingsDocuments, BucketInfo, QuorumFs } from "@quorumfs/client";
@@ -24,7 +24,7 @@ import { isPartlyRestored, lockOf, restoreProtection, whileRestoring } from "./r
 import { type BackupRun, countSkipped, Cursor } from "./run.js";
 
 export interface RestoreOptions {
-  /** Default: the newest that has the bucket. */
+  /** The id of the snapshot. Default: the newest that has the bucket. */
   readonly snapshot: string | undefined;
   /** Default: everything. `path` is a file or a directory, or empty. `to` is the bucket to write to. */
   readonly part: { readonly bucket: string; readonly path: string; readonly to: string } | undefined;
@@ -49,7 +49,7 @@ export interface RestoreResult {
   unchanged: number;
   /** Files that differ in the cluster, and were left as they are. */
   conflicts: number;
-  /** Files that the backup cannot deliver. */
+  /** Files that are damaged or missing in the backup. */
   damaged: number;
 }
 
@@ -157,7 +157,7 @@ class BucketRestorer {
    *
    * @param isRebuild true for a full restore into another cluster. A new cluster already has a bucket `files`, so an
    *   existing bucket then gets the settings that it lacks.
-   * @returns what the bucket can hold from now on
+   * @returns the bucket's versioning and Object Lock, which decide whether versions and locks can be restored
    */
   async restoreSettings(
     saved: BucketSettings,
@@ -203,7 +203,10 @@ class BucketRestorer {
     return target;
   }
 
-  /** Runs before the files are written, so that a public access block protects them. A copy under another name stays private. */
+  /**
+   * Restores the policy, ACL, public access block, CORS rules and tags. This runs before the files are written, so that
+   * the block protects them. A copy under another name stays private.
+   */
   async restoreDocuments(
     documents: SettingsDocuments,
     { from, mayApply }: { readonly from: string; readonly mayApply: boolean },
@@ -278,7 +281,9 @@ class BucketRestorer {
     const getsHistory = target.versioning === "enabled" && isPartlyRestored(history, isSame);
     const entries = saved.filter((entry, index) => {
       const isCurrent = index === saved.length - 1 && !entry.deleteMarker;
-      const isWritten = getsHistory ? this.#plan(entry, present[index]) : isCurrent && this.#plan(entry, current);
+      const isWritten = getsHistory
+        ? this.#shouldWrite(entry, present[index])
+        : isCurrent && this.#shouldWrite(entry, current);
       if (!isWritten) countSkipped(this.#parts.run, entry.size);
       return isWritten;
     });
@@ -303,8 +308,8 @@ class BucketRestorer {
     }
   }
 
-  /** @returns whether the file is to be written; if not, it has been counted */
-  #plan(entry: Entry, present: Listed | undefined): boolean {
+  /** Decides whether to write an entry. If not, counts it in the result. */
+  #shouldWrite(entry: Entry, present: Listed | undefined): boolean {
     const { options, result } = this.#parts;
     if (present && isSame(entry, present)) result.unchanged += 1;
     else if (entry.error !== undefined)
@@ -327,12 +332,12 @@ class BucketRestorer {
     const condition = version === undefined ? { ifAbsent: !entry.deleteMarker } : { ifVersion: version };
     const lock = target.objectLock && lockOf(entry, run);
     const name = `${bucket}/${entry.path}`;
-    const terms = { ...run.call, ...condition };
+    const callOptions = { ...run.call, ...condition };
     try {
       const written = entry.deleteMarker
-        ? await cluster.delete(name, { ...terms, evenIfAbsent: true })
+        ? await cluster.delete(name, { ...callOptions, evenIfAbsent: true })
         : await cluster.put(name, content, {
-            ...terms,
+            ...callOptions,
             ...(lock && { lock }),
             size: entry.size,
             attributes: attributesOf(entry),

@@ -10,7 +10,7 @@ export interface Damage {
   readonly snapshot: string;
   /** `BUCKET/PATH` of a file that cannot be restored. Absent if the damage is to a snapshot or a pack. */
   readonly name?: string;
-  /** If an index page is lost, it covered the files from `name` to this one. */
+  /** Set if a whole index page is lost: it covered the files from `name` to this one. */
   readonly lastName?: string;
   readonly message: string;
 }

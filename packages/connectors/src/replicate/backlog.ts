@@ -12,7 +12,7 @@ export interface PendingTask extends Task {
 }
 
 export interface BacklogEntry extends PendingTask {
-  /** When the path first changed again while it was being worked on. */
+  /** When the path changed again during the current attempt, if it did. */
   againSinceMs?: number | undefined;
   failures: number;
   error?: QuorumError | undefined;
@@ -22,7 +22,11 @@ export interface BacklogOptions {
   readonly parallel: number;
   readonly clock: Clock;
   readonly signal: AbortSignal;
-  /** Must not reject. @returns undefined when it is done, else the time until the next attempt; Infinity for none */
+  /**
+   * Must not reject.
+   *
+   * @returns undefined on success, otherwise the delay until the next attempt, or Infinity to give up
+   */
   readonly attempt: (entry: BacklogEntry) => Promise<number | undefined>;
 }
 
@@ -36,7 +40,7 @@ export class Backlog {
   readonly #ready = new Set<BacklogEntry>();
   readonly #running = new Set<BacklogEntry>();
   /** Entries that are waiting for a retry, each with the function that cancels its timer. */
-  readonly #resting = new Map<BacklogEntry, () => void>();
+  readonly #retryTimers = new Map<BacklogEntry, () => void>();
   readonly #waiting: (() => void)[] = [];
 
   constructor(options: BacklogOptions) {
@@ -62,12 +66,12 @@ export class Backlog {
 
   /** Resolves when all paths are done or have failed for good. Rejects once the signal is aborted. */
   drained(): Promise<void> {
-    return this.#until(() => this.#ready.size + this.#running.size + this.#resting.size === 0);
+    return this.#until(() => this.#ready.size + this.#running.size + this.#retryTimers.size === 0);
   }
 
   #enqueue(entry: BacklogEntry): void {
-    this.#resting.get(entry)?.();
-    this.#resting.delete(entry);
+    this.#retryTimers.get(entry)?.();
+    this.#retryTimers.delete(entry);
     this.#ready.add(entry);
     this.#advance();
   }
@@ -93,7 +97,7 @@ export class Backlog {
       this.#ready.add(entry);
     } else if (retryMs === undefined) this.#entries.delete(entry.path);
     else if (retryMs !== Infinity)
-      this.#resting.set(
+      this.#retryTimers.set(
         entry,
         clock.after(retryMs, () => this.#enqueue(entry)),
       );

@@ -5,9 +5,11 @@ import { hasFiles } from "./target.js";
 
 /** A full comparison of source and target in progress. */
 export interface Pass {
-  /** Paths up to this one are equal or pending. */
+  /** All paths up to this one have been compared: they are equal, or in `pending`. */
   after: string;
-  /** The target may lack files from this time on. Absent in a routine pass, which is not expected to find anything. */
+  /**
+   * The target may lack changes made after this time. Absent in a routine pass, which is not expected to find anything.
+   */
   readonly sinceMs?: number | undefined;
 }
 

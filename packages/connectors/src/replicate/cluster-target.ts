@@ -43,7 +43,8 @@ export async function clusterTarget(bucket: ClusterBucket, random: Random): Prom
 }
 
 /**
- * The etag of a file that was uploaded in parts is not its SHA-256, so its copy has a different one. An attribute links the two.
+ * The attributes that a copy with this etag must have. The etag of a multipart upload is not its SHA-256, so its copy
+ * gets a different etag, and an extra attribute links the two.
  *
  * @returns undefined if content with this etag cannot be a copy
  */

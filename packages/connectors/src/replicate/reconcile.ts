@@ -28,7 +28,7 @@ export async function reconcile(sides: Sides, task: Task): Promise<Outcome> {
   // Read the target first, so that what is read from the source is at least as new as the copy.
   const copy = await findCopy(sides, path);
   const file = await source.stat(path);
-  if (file && (await flawOf(sides, path, { copy, file })) !== undefined) return transfer(sides, task, copy);
+  if (file && (await defectOf(sides, path, { copy, file })) !== undefined) return transfer(sides, task, copy);
   if (file && !task.isListed) await requireListed(target, path);
   await abandonUpload(target, task);
   if (file || !copy || !sides.deletes) return { action: "unchanged", bytes: 0 };
@@ -60,15 +60,15 @@ async function transfer(sides: Sides, task: Task, replacing: TargetFile | undefi
     await target.put(task, reading, replacing);
   });
   const copy = await target.stat(task.path);
-  const flaw = await flawOf(sides, task.path, { copy, file });
-  if (flaw !== undefined)
-    throw new QuorumError({ code: "corrupt", message: `the target accepted the file, but ${flaw}` });
+  const defect = await defectOf(sides, task.path, { copy, file });
+  if (defect !== undefined)
+    throw new QuorumError({ code: "corrupt", message: `the target accepted the file, but ${defect}` });
   if (sides.readsBack && !task.isListed) await requireListed(target, task.path);
   return { action: "copied", bytes: file.size };
 }
 
 /** @returns what is wrong with the copy, or undefined if the copy is good */
-async function flawOf(
+async function defectOf(
   sides: Sides,
   path: string,
   { copy, file }: { readonly copy: TargetFile | undefined; readonly file: TargetFile },

@@ -16,7 +16,7 @@ import type { Target } from "./target.js";
 
 // After kill -9, up to this much work is repeated.
 const saveEveryMs = 1000;
-/** How often the source cluster is told the lag, which its console shows. */
+/** How often the lag is reported to the source cluster, for its console. */
 const publishEveryMs = 5000;
 
 export interface ReplicationOptions extends Pick<
@@ -25,7 +25,7 @@ export interface ReplicationOptions extends Pick<
 > {
   /** The caller closes this connection. */
   readonly from: BucketPrefix & { connect(): Promise<QuorumFs> };
-  /** The replication closes this one. */
+  /** The replication closes this connection. */
   readonly to: BucketPrefix &
     (
       | { readonly kind: "cluster"; connect(): Promise<QuorumFs> }
@@ -101,12 +101,12 @@ export class Replication {
   async #replicate(): Promise<void> {
     const { from, overwrite, stateFile, clock } = this.#options;
     const retries = new Retries({ ...this.#options, signal: this.#stop.signal, random: this.#random });
-    this.#source = await retries.outlast(() => from.connect());
+    this.#source = await retries.retryThroughOutage(() => from.connect());
     const source = new ClusterBucket(this.#source, from, this.#call);
-    const target = await retries.outlast(() => this.#openTarget());
+    const target = await retries.retryThroughOutage(() => this.#openTarget());
     try {
       const sides = { ...this.#options, source, target };
-      const start = await retries.outlast(() =>
+      const start = await retries.retryThroughOutage(() =>
         startingPoint(sides, { stored: this.#stored, overwrite, nowMs: clock.wallMs() }),
       );
       // Save before copying the first file, or the next start would mistake that copy for somebody else's file.
@@ -156,7 +156,9 @@ export class Replication {
     if (this.#replicator) await this.#options.stateFile.write(this.#replicator.checkpoint);
   }
 
-  /** Ignores failures: a replication needs neither a SuperNode that is up, nor one that knows this call. */
+  /**
+   * Reports the lag to the source cluster. Ignores failures, since its SuperNode may be down or too old for this call.
+   */
   async #publish(): Promise<void> {
     const { from, targetUrl: target } = this.#options;
     const { lagSeconds, pending, failing } = this.status;

@@ -117,11 +117,11 @@ export class Replicator {
     const { retries, source, reporter } = this.#options;
     for (;;) {
       try {
-        return await retries.outlast(() => this.#readFeed());
+        return await retries.retryThroughOutage(() => this.#readFeed());
       } catch (error) {
         if (!isCursorExpired(error)) throw error;
       }
-      const cursor = await retries.outlast(() => source.cursor());
+      const cursor = await retries.retryThroughOutage(() => source.cursor());
       await this.#checkSource();
       reporter.note("the change feed no longer reaches back far enough; comparing all files");
       this.#position.pass = { after: "", sinceMs: completeUntilMs(this.checkpoint) };
@@ -156,7 +156,7 @@ export class Replicator {
     const { pass } = this.#position;
     if (!pass) return;
     await this.#checkSource();
-    await retries.outlast(() => this.#compare(pass));
+    await retries.retryThroughOutage(() => this.#compare(pass));
   }
 
   async #compare(pass: Pass): Promise<void> {
@@ -173,7 +173,7 @@ export class Replicator {
 
   async #checkSource(): Promise<void> {
     const { retries, source } = this.#options;
-    requireSameSource(this.checkpoint, await retries.outlast(() => source.identify()));
+    requireSameSource(this.checkpoint, await retries.retryThroughOutage(() => source.identify()));
   }
 
   async #add(task: PendingTask): Promise<void> {
@@ -196,17 +196,17 @@ export class Replicator {
       if (stop.signal.aborted) return Infinity;
       const { code, message } = QuorumError.from(cause);
       const error = new QuorumError({ code, message: `cannot replicate ${name}: ${message}`, cause });
-      // Reset the back-off when an outage gives way to another kind of error.
+      // Reset the back-off when the outage is over and a different kind of error appears.
       if (entry.error && isOutage(entry.error) && !isOutage(error)) entry.failures = 0;
       entry.error = error;
       const delayMs = retries.delayMs(error, (entry.failures += 1));
       // Some stores answer 500 to a name that they cannot store. That looks like an outage, but affects only this file.
-      const isLone =
+      const affectsOnlyThisFile =
         isOutage(error) &&
         (once ? delayMs === Infinity : entry.failures === attemptsOnce) &&
         (await this.#bothSidesAnswer());
-      if (isLone && !once) reporter.problem(error);
-      const isSideDown = isOutage(error) && !isLone;
+      if (affectsOnlyThisFile && !once) reporter.problem(error);
+      const isSideDown = isOutage(error) && !affectsOnlyThisFile;
       if (delayMs === Infinity && (isSideDown || (this.#givenUp += 1) >= backlogMax)) stop.abort(error);
       if (isSideDown) await pause(clock, outagePauseMs, stop.signal);
       return delayMs;

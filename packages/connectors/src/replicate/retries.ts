@@ -17,7 +17,10 @@ export interface RetriesOptions {
   readonly reporter: Reporter;
 }
 
-/** An unknown outcome is safe to retry, because the next attempt checks the target first. */
+/**
+ * Whether the error is temporary. An unknown outcome is safe to retry, because the next attempt checks the target
+ * first.
+ */
 export function isOutage({ retryable, code }: QuorumError): boolean {
   return retryable || code === "unknown_outcome" || code === "cancelled";
 }
@@ -50,7 +53,7 @@ export class Retries {
   }
 
   /** Retries a step for as long as an outage lasts. */
-  async outlast<T>(step: () => Promise<T>): Promise<T> {
+  async retryThroughOutage<T>(step: () => Promise<T>): Promise<T> {
     const { clock, signal } = this.#options;
     for (let failures = 1; ; failures += 1) {
       signal.throwIfAborted();

@@ -14,7 +14,10 @@ import type { TargetFile } from "./target.js";
 export const sourceEntry = "quorumfs-source";
 export const metaPrefix = "x-amz-meta-";
 
-/** Headers that a copy can do without, and the attributes that they come from. R2 refuses all tags. */
+/**
+ * Headers that are dropped if the store refuses them, with the attributes that they come from. R2, for one, refuses all
+ * tags.
+ */
 export const optionalHeaders: Readonly<Record<string, string>> = { "x-amz-tagging": "s3:tags", expires: "expires" };
 
 /** Whether the store returns this header unchanged. */
@@ -56,7 +59,7 @@ export async function headersOf(
   const origin = `${fingerprintOf(file)} ${shortHash(path)}`;
   const headers: Record<string, string> = { [metaPrefix + sourceEntry]: origin };
   const dropped: string[] = [];
-  let room = metadataBytesMax - (metaPrefix + sourceEntry + origin).length;
+  let freeBytes = metadataBytesMax - (metaPrefix + sourceEntry + origin).length;
   for (const [attribute, text] of Object.entries(file.attributes)) {
     const name = attribute.toLowerCase();
     if (name === sourceEntry || localAttribute.test(name)) continue;
@@ -69,10 +72,10 @@ export async function headersOf(
     const meta = name.startsWith(metaPrefix) ? name : metaPrefix + name;
     const value = (await arrivesIntact(`${metaPrefix}probe`, text, keeps)) ? text : encodedWord(text);
     const bytes = Buffer.byteLength(meta + value);
-    if (!headerName.test(name) || meta in headers || bytes > room) dropped.push(attribute);
+    if (!headerName.test(name) || meta in headers || bytes > freeBytes) dropped.push(attribute);
     else {
       headers[meta] = value;
-      room -= bytes;
+      freeBytes -= bytes;
     }
   }
   return { headers, dropped };

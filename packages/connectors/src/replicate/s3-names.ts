@@ -50,8 +50,10 @@ export class S3Names {
    * @throws QuorumError `precondition_failed`
    */
   async create(path: string, write: () => Promise<void>): Promise<void> {
-    const rivals = [...this.#claims].filter(([other]) => other.startsWith(`${path}/`) || path.startsWith(`${other}/`));
-    const allowed = this.#requireRoom(path, rivals);
+    const conflicting = [...this.#claims].filter(
+      ([other]) => other.startsWith(`${path}/`) || path.startsWith(`${other}/`),
+    );
+    const allowed = this.#requireNoConflict(path, conflicting);
     this.#claims.set(
       path,
       allowed.then(
@@ -68,9 +70,9 @@ export class S3Names {
     }
   }
 
-  async #requireRoom(path: string, rivals: readonly (readonly [string, Promise<boolean>])[]): Promise<void> {
+  async #requireNoConflict(path: string, conflicting: readonly (readonly [string, Promise<boolean>])[]): Promise<void> {
     let other: string | undefined;
-    for (const [rival, isAllowed] of rivals) if (await isAllowed) other ??= rival;
+    for (const [claimed, isAllowed] of conflicting) if (await isAllowed) other ??= claimed;
     other ??= (await this.#fileAbove(path)) ?? (await this.#fileBelow(path));
     if (other === undefined || (await this.#probe.keepsNames(["a", "a/b"]))) return;
     throw new QuorumError({

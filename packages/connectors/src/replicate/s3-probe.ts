@@ -58,7 +58,8 @@ export class S3Probe {
       return true;
     } catch (thrown) {
       if (QuorumError.from(thrown).retryable) throw thrown;
-      // The refusal says something about the probe only if the store accepts an ordinary object.
+      // Check that the store accepts an ordinary object. Otherwise the refusal says nothing about the probe, and this
+      // throws.
       await this.#s3.put(`${directory}ordinary`, Buffer.alloc(0));
       return false;
     } finally {
@@ -72,7 +73,9 @@ export class S3Probe {
     return found !== undefined && alteredHeaders(headers, found).length === 0;
   }
 
-  /** The store may hide some of the keys that were written, and may list others in their place. */
+  /**
+   * Deletes the written keys and then the listed ones, because the store may hide keys or list them under other names.
+   */
   async #clear(directory: string, written: readonly string[]): Promise<void> {
     for (const key of written.toReversed()) await this.#s3.delete(key).catch(() => undefined);
     for (const key of (await this.#keysIn(directory)).toReversed()) await this.#s3.delete(key);

@@ -20,7 +20,7 @@ export type TargetFile = Pick<FileInfo, "size" | "etag" | "version" | "attribute
 
 /** Where a bucket is replicated to. All paths are relative to its prefix, and all errors are QuorumErrors. */
 export interface Target {
-  /** Changes if another bucket takes the place of this one, as far as that can be detected. */
+  /** Identifies the bucket. It changes if the bucket is replaced by another, as far as that can be detected. */
   readonly identity: string;
   /**
    * In byte order, if the store guarantees that. A listed entry may lack the metadata that {@link isCopyOf} needs to
@@ -28,7 +28,10 @@ export interface Target {
    */
   list(after: string): AsyncIterable<TargetFile & { readonly path: string }>;
   stat(path: string): Promise<TargetFile | undefined>;
-  /** Some stores return a file by its name, but leave it out of listings. A restore would miss it. */
+  /**
+   * Whether listings include the file. Some stores return a file by name but do not list it, so a restore would miss
+   * it.
+   */
   isListed(path: string): Promise<boolean>;
   isCopyOf(copy: TargetFile, source: TargetFile): boolean;
   read(path: string): Promise<AsyncIterable<Uint8Array>>;

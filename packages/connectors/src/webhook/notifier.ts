@@ -15,7 +15,7 @@ import { type Clock, pause, QuorumError, ruleForChange } from "@quorumfs/core";
 import type { Reporter } from "../reporter.js";
 import type { Webhook } from "./webhook.js";
 
-/** How far each bucket has been delivered, by its id. */
+/** The delivery position in each bucket's feed, by bucket id. */
 export type NotifierProgress = Readonly<Record<string, { readonly start: string; readonly cursor: string }>>;
 
 export interface NotifierOptions {
@@ -30,7 +30,7 @@ export interface NotifierOptions {
   readonly signal: AbortSignal;
 }
 
-const lookEveryMs = 250;
+const pollEveryMs = 250;
 const retryAfterMs = 10_000;
 
 export class Notifier {
@@ -60,14 +60,14 @@ export class Notifier {
         const following = this.#followOrWait(bucket).finally(() => this.#following.delete(id));
         this.#following.set(id, following);
       }
-      await pause(clock, lookEveryMs, signal);
+      await pause(clock, pollEveryMs, signal);
       await this.#save();
     }
     await Promise.all(this.#following.values());
     await this.#save();
   }
 
-  /** Also forgets deleted buckets. */
+  /** Saves the progress if it has changed, without the buckets that were deleted. */
   async #save(): Promise<void> {
     const { cluster, save } = this.#options;
     if (this.#saved === this.#progress) return;
@@ -96,13 +96,16 @@ export class Notifier {
     }
   }
 
-  /** Returns when the bucket has no rules for the target any more, or they were removed and added again. */
+  /**
+   * Delivers a bucket's changes. Returns when it no longer has rules for the target, or they were removed and added
+   * again.
+   */
   async #follow(bucket: BucketInfo): Promise<void> {
     const { cluster, reporter, signal } = this.#options;
     const { id, name } = bucket;
     const start = this.#startOf(await this.#latestSettings(bucket));
     if (start === undefined) return;
-    const reach = (cursor: string): void => {
+    const advanceTo = (cursor: string): void => {
       if (this.#progress[id]?.cursor !== cursor) this.#progress = { ...this.#progress, [id]: { start, cursor } };
     };
     const since = this.#progress[id]?.start === start ? this.#progress[id].cursor : start;
@@ -112,11 +115,11 @@ export class Notifier {
         const info = await this.#latestSettings(bucket);
         if (this.#startOf(info) !== start) return;
         await this.#deliver(changes, info);
-        reach(cursor);
+        advanceTo(cursor);
       }
     } catch (thrown) {
       if (!isCursorExpired(thrown)) throw thrown;
-      reach(await cluster.watchCursor(name, { signal }));
+      advanceTo(await cluster.watchCursor(name, { signal }));
       const message = `notifications of bucket ${name} were lost: ${QuorumError.from(thrown).message}; going on from now`;
       reporter.problem(new QuorumError({ code: "precondition_failed", message }));
     }

@@ -12,22 +12,25 @@ import {
   repairedCount,
 } from "@quorumfs/core";
 import { activeNodes, type Facts, shortName } from "./facts.js";
-import { error, type Judgement, judged, warning } from "./finding.js";
+import { error, type Judgement, faultsOrOk, warning } from "./finding.js";
 
 export function checkQuorums(facts: Facts): readonly Judgement[] {
   const buckets = facts.status.buckets.filter(({ name }) => !isInternalBucket(name));
   const zones = new Set(activeNodes(facts).map(({ zone }) => zone)).size;
-  return judged(
+  return faultsOrOk(
     buckets.flatMap((bucket) => quorumFaults(bucket, zones)),
     buckets.length === 0 ? "there are no buckets" : `no problems in ${countText(buckets.length, "bucket")}`,
   );
 }
 
-/** Valid settings that may be unintended. Creating a bucket already checks that reads and writes overlap. */
+/**
+ * Finds quorums that are valid but may be unintended. That reads and writes overlap is checked when a bucket is
+ * created.
+ */
 function quorumFaults(bucket: BucketInfo, zones: number): readonly Judgement[] {
   const { name, replicas, readQuorum, writeQuorum, durability } = bucket;
   const quorums = `bucket ${name} (R = ${readQuorum}, W = ${writeQuorum}, N = ${replicas})`;
-  const anew = (quorum: string): string =>
+  const recreateAdvice = (quorum: string): string =>
     `use quorumfs sync to copy its files to a new bucket with ${quorum}; quorums cannot be changed`;
   if (replicas < 3) return [];
   const majority = Math.floor(replicas / 2) + 1;
@@ -37,7 +40,7 @@ function quorumFaults(bucket: BucketInfo, zones: number): readonly Judgement[] {
     faults.push(
       warning(
         `${quorums}: a write is acknowledged once it is ${where}, and is lost if that fails before other nodes have it`,
-        anew(`W = ${majority}`),
+        recreateAdvice(`W = ${majority}`),
       ),
     );
   }
@@ -45,7 +48,7 @@ function quorumFaults(bucket: BucketInfo, zones: number): readonly Judgement[] {
     faults.push(
       warning(
         `${quorums}: a single node that is down stops all writes`,
-        `if that is not intended, ${anew(`W = ${majority}`)}`,
+        `if that is not intended, ${recreateAdvice(`W = ${majority}`)}`,
       ),
     );
   }
@@ -53,7 +56,7 @@ function quorumFaults(bucket: BucketInfo, zones: number): readonly Judgement[] {
     faults.push(
       warning(
         `${quorums}: a single node that is down stops all reads`,
-        `if that is not intended, ${anew(`R = ${majority}`)}`,
+        `if that is not intended, ${recreateAdvice(`R = ${majority}`)}`,
       ),
     );
   }
@@ -61,7 +64,7 @@ function quorumFaults(bucket: BucketInfo, zones: number): readonly Judgement[] {
     faults.push(
       warning(
         `${quorums}: R + W = ${replicas + 1} is just as consistent and tolerates more failures`,
-        anew(`R = ${replicas + 1 - writeQuorum}`),
+        recreateAdvice(`R = ${replicas + 1 - writeQuorum}`),
       ),
     );
   }
@@ -103,7 +106,7 @@ export function checkMachines(facts: Facts): readonly Judgement[] {
       ),
     );
   }
-  return judged(faults, `${countText(nodes.length, "DataNode")} on ${machines}`);
+  return faultsOrOk(faults, `${countText(nodes.length, "DataNode")} on ${machines}`);
 }
 
 export function checkZones(facts: Facts): readonly Judgement[] {
@@ -114,7 +117,7 @@ export function checkZones(facts: Facts): readonly Judgement[] {
   }
   const zones = [...capacities.keys()].map((zone) => zone || "none");
   if (zones.length <= 1) {
-    return judged(
+    return faultsOrOk(
       [],
       "not used: all DataNodes are in one zone; if racks or rooms can fail as a whole, name them with --zone",
     );
@@ -131,7 +134,7 @@ export function checkZones(facts: Facts): readonly Judgement[] {
   const [smallest, second] = [...capacities].sort(([, a], [, b]) => a - b);
   // With as many zones as replicas, each zone holds a copy of everything.
   const isTight = zones.length === replicas && smallest && second && smallest[1] < second[1] / 2;
-  return judged(
+  return faultsOrOk(
     isTight
       ? [
           warning(
@@ -189,10 +192,13 @@ export function checkSpace(facts: Facts): readonly Judgement[] {
       ),
     );
   }
-  return judged([...rebuildFaults(facts), ...faults], `the fullest disk is ${percent(Math.max(0, ...used))} full`);
+  return faultsOrOk([...rebuildFaults(facts), ...faults], `the fullest disk is ${percent(Math.max(0, ...used))} full`);
 }
 
-/** With as many machines as copies, only the other disks of its machine can take over from a disk that is down. */
+/**
+ * Checks that there is room to rebuild failed disks. With exactly N machines, only the other disks of the same machine
+ * can take over.
+ */
 function rebuildFaults(facts: Facts): readonly Judgement[] {
   const { status, partitions = [] } = facts;
   const nodes = activeNodes(facts);
@@ -224,7 +230,7 @@ const stuckAfterMs = 24 * 60 * 60 * 1000;
 export function checkLayout({ layout, nowMs }: Facts): readonly Judgement[] {
   const { number, change } = layout;
   if (!change)
-    return judged(
+    return faultsOrOk(
       [],
       number === undefined ? "none yet: the cluster is forming" : `layout ${number}, nothing is moving`,
     );
@@ -237,7 +243,10 @@ export function checkLayout({ layout, nowMs }: Facts): readonly Judgement[] {
     faults.push(warning(`the layout change (${reason}) has been running for ${durationText(forMs / 1000)}`, advice));
   }
   const left = remainingMs === undefined ? "" : `, ${durationText(remainingMs / 1000)} left`;
-  return judged(faults, `layout ${number ?? 0}, moving (${reason}): ${movesDone} of ${movesTotal} partitions${left}`);
+  return faultsOrOk(
+    faults,
+    `layout ${number ?? 0}, moving (${reason}): ${movesDone} of ${movesTotal} partitions${left}`,
+  );
 }
 
 export function checkCopies({ status }: Facts): readonly Judgement[] {
@@ -260,11 +269,11 @@ export function checkCopies({ status }: Facts): readonly Judgement[] {
     ];
   });
   const comparing = up.filter(({ load }) => load?.sync?.state === "comparing").map(({ id }) => id);
-  const well =
+  const okMessage =
     comparing.length === 0
       ? "no node is behind"
       : `no node is known to be behind; still comparing: node ${comparing.join(", ")}`;
-  return judged(faults, well);
+  return faultsOrOk(faults, okMessage);
 }
 
 export function checkDamage({ status }: Facts): readonly Judgement[] {
@@ -281,14 +290,14 @@ export function checkDamage({ status }: Facts): readonly Judgement[] {
     ];
   });
   const repaired = status.nodes.reduce((sum, { load }) => sum + (load ? repairedCount(load.damage) : 0), 0);
-  return judged(faults, repaired === 0 ? "none found" : `${repaired} found so far, all repaired`);
+  return faultsOrOk(faults, repaired === 0 ? "none found" : `${repaired} found so far, all repaired`);
 }
 
 export function checkEvents({ errors }: Facts): readonly Judgement[] {
   // Another check reports nodes that are down, and a node that has returned counts as healthy.
   const open = errors.filter(({ kind }) => kind !== "node.down");
   const [newest] = open;
-  if (!newest) return judged([], "no errors in the last hour");
+  if (!newest) return faultsOrOk([], "no errors in the last hour");
   return [
     warning(
       `${countText(open.length, "error")} in the last hour; the latest: ${newest.message}`,

@@ -1,6 +1,6 @@
 /** Checks of clocks and disks. */
 import { type Facts, shortName } from "./facts.js";
-import { error, type Judgement, judged, ok, warning } from "./finding.js";
+import { error, type Judgement, faultsOrOk, ok, warning } from "./finding.js";
 
 // No guarantee depends on clocks, but modification times, event times and the age of deleted files come from them.
 const skewWarnMs = 1000;
@@ -30,7 +30,7 @@ export function checkClocks({ superNode, processes }: Facts): readonly Judgement
     return [certainMs < skewErrorMs ? warning(message, advice, node) : error(message, advice, node)];
   });
   const worst = Math.max(...clocks.map(({ aheadMs }) => Math.abs(aheadMs - middleMs)));
-  return judged(faults, `all within ${skewText(worst)}`);
+  return faultsOrOk(faults, `all within ${skewText(worst)}`);
 }
 
 function skewText(ms: number): string {
@@ -67,10 +67,10 @@ export function checkDisks({ disks, status }: Facts): readonly Judgement[] {
     return [];
   });
   const measured = disks.flatMap(({ syncMs }) => (syncMs && syncMs.length > 0 ? [syncMs] : []));
-  if (measured.length === 0) return judged(faults, "no disk could be measured");
+  if (measured.length === 0) return faultsOrOk(faults, "no disk could be measured");
   const slowest = Math.max(...measured.map(median));
   const worst = Math.max(...measured.flat());
-  return judged(
+  return faultsOrOk(
     faults,
     `fsync takes ${msText(slowest)} on the slowest of ${measured.length}, ${msText(worst)} at worst`,
   );

@@ -2,7 +2,7 @@
 import type { NodeInfo } from "@quorumfs/client";
 import { countText, durationText, formatBytes } from "@quorumfs/core";
 import { activeNodes, type Facts, nodeName } from "./facts.js";
-import { error, type Judgement, judged, ok, warning } from "./finding.js";
+import { error, type Judgement, faultsOrOk, ok, warning } from "./finding.js";
 
 export function checkSuperNode({ endpoint, status, superNode, superNodes = [], nowMs }: Facts): readonly Judgement[] {
   const { version, startedAt, ready, condition } = status;
@@ -42,7 +42,7 @@ export function checkNodes({ status, nowMs }: Facts): readonly Judgement[] {
         return [error(`${nodeName(node)} has been down ${since}`, downAdvice(node, status.nodes), node.id)];
     }
   });
-  return judged(faults, `${countText(status.nodes.length, "DataNode")}, all up`);
+  return faultsOrOk(faults, `${countText(status.nodes.length, "DataNode")}, all up`);
 }
 
 function downAdvice({ id, machine, disk }: NodeInfo, nodes: readonly NodeInfo[]): string {
@@ -104,7 +104,7 @@ export function checkPorts({ processes, status }: Facts): readonly Judgement[] {
   });
   const slowest = Math.max(0, ...processes.map(({ process }) => process?.roundTripMs ?? 0));
   const reached = processes.filter(({ process }) => process !== undefined).length;
-  return judged(
+  return faultsOrOk(
     faults,
     `${reached} of ${countText(processes.length, "DataNode")} can be reached from here, the slowest in ${slowest.toFixed(1)} ms`,
   );
@@ -153,13 +153,13 @@ export function checkRuntime({ runtimeVersion, superNode, processes }: Facts): r
     return [];
   });
   const versions = [...new Set(runtimes.flatMap(({ version }) => version ?? []))].sort();
-  return judged(faults, `Node.js ${versions.join(", ")}`);
+  return faultsOrOk(faults, `Node.js ${versions.join(", ")}`);
 }
 
 const filesEnough = 4096;
 const filesUsedMax = 0.8;
 
-export function checkFiles({ superNode, processes }: Facts): readonly Judgement[] {
+export function checkFileDescriptors({ superNode, processes }: Facts): readonly Judgement[] {
   const known = [
     { who: "the SuperNode", files: superNode.files },
     ...processes.map(({ node, process }) => ({ who: `node ${node}`, files: process?.files, node })),
@@ -174,7 +174,7 @@ export function checkFiles({ superNode, processes }: Facts): readonly Judgement[
     return [];
   });
   const limits = known.flatMap(({ files }) => files?.max ?? []);
-  return judged(
+  return faultsOrOk(
     faults,
     limits.length === 0 ? "not available on this system" : `at least ${Math.min(...limits)} for each process`,
   );
@@ -196,5 +196,5 @@ export function checkLoad({ status }: Facts): readonly Judgement[] {
     ];
   });
   const latest = Math.max(0, ...up.map(({ load }) => load?.eventLoopDelayMs ?? 0));
-  return judged(faults, `no node is more than ${latest.toFixed(0)} ms late`);
+  return faultsOrOk(faults, `no node is more than ${latest.toFixed(0)} ms late`);
 }

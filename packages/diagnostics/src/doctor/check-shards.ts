@@ -1,9 +1,9 @@
 import { formatBytes } from "@quorumfs/core";
 import { degradedText, describeCoding } from "../store-description.js";
 import type { Facts } from "./facts.js";
-import { error, type Judgement, judged, warning } from "./finding.js";
+import { error, type Judgement, faultsOrOk, warning } from "./finding.js";
 
-/** Has no findings in a cluster without schemes. */
+/** Checks the health of erasure-coded chunks. Returns no findings if no bucket uses erasure coding. */
 export function checkShards({ status: { coding, protection = [] } }: Facts): readonly Judgement[] {
   if (!coding) return [];
   const faults = coding.degraded.map((group) =>
@@ -30,6 +30,6 @@ export function checkShards({ status: { coding, protection = [] } }: Facts): rea
       ),
     );
   }
-  const well = `${formatBytes(coding.shardBytes)} in shards, none ${coding.scanning ? "known to be " : ""}missing`;
-  return judged(faults, [well, ...describeCoding(coding)].join("; "));
+  const okMessage = `${formatBytes(coding.shardBytes)} in shards, none ${coding.scanning ? "known to be " : ""}missing`;
+  return faultsOrOk(faults, [okMessage, ...describeCoding(coding)].join("; "));
 }

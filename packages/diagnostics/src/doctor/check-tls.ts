@@ -1,7 +1,7 @@
 /** Warns if anyone who can reach the cluster may use it without authenticating. */
 import { isLoopback } from "@quorumfs/core";
 import { activeNodes, type Facts } from "./facts.js";
-import { type Judgement, judged, ok, warning } from "./finding.js";
+import { type Judgement, faultsOrOk, ok, warning } from "./finding.js";
 
 export function checkTls(facts: Facts): readonly Judgement[] {
   const { status, endpoint, plaintextCallers } = facts;
@@ -31,7 +31,7 @@ export function checkTls(facts: Facts): readonly Judgement[] {
       );
     }
     case "required":
-      return judged([], "required");
+      return faultsOrOk([], "required");
   }
 }
 

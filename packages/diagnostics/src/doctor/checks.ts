@@ -10,7 +10,7 @@ import {
   checkZones,
 } from "./check-files.js";
 import {
-  checkFiles,
+  checkFileDescriptors,
   checkLoad,
   checkNodes,
   checkPorts,
@@ -41,7 +41,7 @@ const checks: Readonly<Record<string, (facts: Facts) => readonly Judgement[]>> =
   clocks: checkClocks,
   disks: checkDisks,
   load: checkLoad,
-  files: checkFiles,
+  files: checkFileDescriptors,
   tls: checkTls,
   versions: checkVersions,
   nodejs: checkRuntime,

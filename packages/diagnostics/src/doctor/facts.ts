@@ -44,7 +44,7 @@ export function shortName({ id, machine, disk }: Pick<NodeInfo, "id" | "machine"
   return disk === undefined ? `node ${id}` : `node ${id} (${disk} on ${machine})`;
 }
 
-/** Members that have or get a share of the files. */
+/** The DataNodes that hold a share of the files, or are to get one. */
 export function activeNodes({ status }: Facts): readonly NodeInfo[] {
   return status.nodes.filter(({ role }) => role === "active");
 }

@@ -1,3 +1,5 @@
+import { countText } from "@quorumfs/core";
+
 export type FindingLevel = "ok" | "warning" | "error";
 
 /** What a check has found. */
@@ -29,6 +31,22 @@ export const error = (message: string, advice: string, node?: number): Judgement
 });
 
 /** Returns the faults, or a single `ok` finding if there are none. */
-export function judged(faults: readonly Judgement[], well: string): readonly Judgement[] {
-  return faults.length > 0 ? faults : [ok(well)];
+export function faultsOrOk(faults: readonly Judgement[], okMessage: string): readonly Judgement[] {
+  return faults.length > 0 ? faults : [ok(okMessage)];
+}
+
+interface Summary {
+  readonly ok: number;
+  readonly warnings: number;
+  readonly errors: number;
+}
+
+export function summaryOf(findings: readonly Finding[]): Summary {
+  const count = (level: FindingLevel): number => findings.filter((finding) => finding.level === level).length;
+  return { ok: count("ok"), warnings: count("warning"), errors: count("error") };
+}
+
+export function summaryText({ ok, warnings, errors }: Summary): string {
+  if (warnings + errors === 0) return `all ${ok} checks passed`;
+  return `${ok} passed, ${countText(warnings, "warning")}, ${countText(errors, "error")}`;
 }

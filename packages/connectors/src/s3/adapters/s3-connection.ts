@@ -53,7 +53,7 @@ export class S3Connection {
     return { header: (name) => Buffer.from(String(response.headers[name] ?? ""), "latin1").toString(), document };
   }
 
-  /** A GET whose answer is content, not a document. */
+  /** A GET that streams an object's content instead of parsing an XML response. */
   async download(request: Pick<S3Request, "key" | "headers">): Promise<AsyncIterable<Uint8Array>> {
     const response = await this.#send({ ...request, method: "GET" });
     if (response.statusCode === (request.headers?.["range"] ? 206 : 200)) return this.#bodyOf(response);
@@ -160,7 +160,7 @@ function asBytes(headers: http.OutgoingHttpHeaders = {}): Record<string, string>
 function codeOf(status: number, name: string): ErrorCode {
   if (status === 404) return "not_found";
   if (status === 401 || status === 403) return "permission_denied";
-  const isPassing =
+  const isTransient =
     [200, 408, 409, 429].includes(status) || (status >= 500 && status !== 501) || name === "RequestTimeout";
-  return isPassing ? "unavailable" : "invalid_argument";
+  return isTransient ? "unavailable" : "invalid_argument";
 }

@@ -1,14 +1,14 @@
 import { expect, test } from "@jest/globals";
-import { mountHelperArguments } from "../../src/options/mount-helper.js";
+import { mountHelperArguments } from "../../src/adapters/mount-process.js";
 
-test("the options of an fstab line become flags, and none that matters is dropped", () => {
+test("the options of an fstab line become flags, except those that mount(8) handles itself", () => {
   const options = "ro,_netdev,x-systemd.automount,allow_other,state_dir=/var/my_state,noexec";
   expect(mountHelperArguments(["files/a", "/mnt", "-n", "-o", options]).join(" ")).toBe(
     "mount --daemon files/a /mnt --read-only --allow-other --state-dir=/var/my_state --noexec",
   );
 });
 
-test("a user's mount stays noexec, and a fake mount only checks the flags", () => {
+test("a user's mount keeps noexec, and mount -f only checks the flags", () => {
   expect(mountHelperArguments(["files", "/mnt", "-f", "-v", "-o", "rw,noexec,relatime,user=ann"]).join(" ")).toBe(
     "mount --daemon files /mnt --dry-run --noexec",
   );
