@@ -1,4 +1,4 @@
-/** Finds out why DataNodes are not yet up and in sync, which they must be before the next machine is restarted. */
+/** Finds out why DataNodes are not yet up and in sync. A rolling restart waits for this before each machine. */
 import type { ClusterStatus, NodeInfo, OperationOptions, QuorumFs, SyncInfo } from "@quorumfs/client";
 import { formatBytes } from "@quorumfs/core";
 

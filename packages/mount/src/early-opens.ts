@@ -1,5 +1,5 @@
 /**
- * Lets the `open` of a name that the kernel has not cached cost one vote instead of two.
+ * Saves one of the two votes that it would take to open a file whose name the kernel has not cached.
  *
  * The kernel sends a LOOKUP and then an OPEN, and that LOOKUP looks the same as one for a `stat`. So while files are
  * being opened one after another, a lookup opens the file speculatively and tells the kernel not to cache the name.
@@ -63,7 +63,7 @@ export class EarlyOpens {
   take(thread: number, inode: Inode): FileHandle | undefined {
     if (inode === this.#lastLookedUp) this.#expectsOpen = true;
     const early = this.#remove(thread);
-    // With a cached name, the lookup may have been part of an earlier system call.
+    // If the kernel has cached the name, the lookup may belong to an earlier system call, and its vote may be stale.
     if (early?.inode === inode && !inode.isNameCached) return early.handle;
     early?.handle.close();
     return undefined;

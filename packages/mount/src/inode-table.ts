@@ -31,7 +31,7 @@ export interface Found {
 const rootId = 1;
 const watchedValidMs = 60_000;
 const unwatchedValidMs = 1000;
-// About 100 MiB. The kernel would keep as many as fit into its memory.
+// This many inodes take about 100 MiB. Without eviction, the kernel would keep as many as fit into its memory.
 const inodesMax = 100_000;
 const changesMax = 10_000;
 

@@ -108,7 +108,7 @@ export class OpenFiles {
     const etag = inode.file?.etag;
     const keepsCache = inode.cachedEtag === etag;
     inode.cachedEtag = etag;
-    // Otherwise the kernel would read with the old size.
+    // The content has changed, so drop the cached size too, or the kernel would read with the old one.
     if (!keepsCache) this.#options.kernel.expireAttributes(inode.id);
     inode.handles += 1;
     if (pinsVersion(mode)) inode.pins += 1;

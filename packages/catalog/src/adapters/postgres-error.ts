@@ -16,10 +16,7 @@ const errorCodes: Readonly<Record<string, ErrorCode>> = {
  */
 const endsSession = new Set(["25006", "42501", "42P01"]);
 
-/**
- * Whether the connection is still usable. If the error did not come from the server, its state is unknown, so it is
- * not.
- */
+/** Whether the connection is still usable. After an error that did not come from the server, assume that it is not. */
 export function leavesSessionUsable(thrown: unknown): boolean {
   return thrown instanceof pg.DatabaseError && !endsSession.has(thrown.code ?? "");
 }

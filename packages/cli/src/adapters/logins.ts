@@ -57,7 +57,7 @@ export async function useCluster(cluster: Cluster, environment: Environment): Pr
  */
 export async function forgetLogin(endpoints: readonly string[], environment: Environment): Promise<boolean> {
   const login = await loginAt(endpoints);
-  // Remove these even if they are damaged.
+  // Remove the logins at the given endpoints even if they are damaged.
   const removed = await Promise.all(endpoints.map(removeLogin));
   if (login) {
     await removeLogins(login, { except: [] });
@@ -111,7 +111,7 @@ async function readLogin(find: () => string | undefined): Promise<Login | undefi
     const path = find();
     return path === undefined ? undefined : parseLogin((await privateFile(path).read()) ?? "", path);
   } catch {
-    // A command that needs the login says what is wrong with it when it connects.
+    // Ignore a damaged login here. A command that needs it reports the problem when it connects.
     return undefined;
   }
 }

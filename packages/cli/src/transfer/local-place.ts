@@ -11,7 +11,7 @@ export function isDirectoryMarker(relative: string): boolean {
 }
 
 /**
- * @param file.relative its path below the requested directory; that of a directory marker may be empty
+ * @param file.relative the path below the requested directory; empty for the marker of that directory itself
  * @returns a path within `directory`; for a directory marker, it ends with a slash
  * @throws QuorumError `invalid_argument`
  */

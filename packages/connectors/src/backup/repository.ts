@@ -26,7 +26,10 @@ export interface SnapshotName {
 export const packName = (id: string): string => `packs/${id.slice(0, 2)}/${id}`;
 export const pageName = (id: string): string => `index/${id.slice(0, 2)}/${id}.jsonl.gz`;
 
-/** An empty object that is written after a snapshot and removed before it, so that a lost snapshot is noticed. */
+/**
+ * The name of a snapshot's receipt: an empty object that is written after the snapshot and removed before it. A receipt
+ * without its snapshot shows that the snapshot was lost.
+ */
 export const receiptName = (snapshot: string): string => `${snapshot}.done`;
 
 export function sha256(bytes: Uint8Array): string {

@@ -62,7 +62,9 @@ export class Replicator {
     for (const task of pending) this.#backlog.add(task);
   }
 
-  /** Resolves only with `once`, when everything that can be copied has been. */
+  /**
+   * With `once`, resolves when everything that can be copied has been copied. Otherwise it runs until it is stopped.
+   */
   async run(): Promise<void> {
     const {
       once,

@@ -23,10 +23,7 @@ export function checkQuorums(facts: Facts): readonly Judgement[] {
   );
 }
 
-/**
- * Finds quorums that are valid but may be unintended. That reads and writes overlap is checked when a bucket is
- * created.
- */
+/** Finds quorums that are valid but may be unintended. Creating a bucket already checks that R + W > N. */
 function quorumFaults(bucket: BucketInfo, zones: number): readonly Judgement[] {
   const { name, replicas, readQuorum, writeQuorum, durability } = bucket;
   const quorums = `bucket ${name} (R = ${readQuorum}, W = ${writeQuorum}, N = ${replicas})`;

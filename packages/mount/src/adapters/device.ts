@@ -12,7 +12,7 @@ interface PipeBinding {
   readonly constants: { readonly SOCKET: number };
 }
 
-// Further name notifications are dropped; the kernel's cached entries then expire by their timeout.
+// Beyond this many pending notifications, those about names are dropped. The kernel's entries then expire by timeout.
 const notificationsMax = 200_000;
 const writeInBackground = promisify(writev);
 

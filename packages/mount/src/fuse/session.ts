@@ -105,7 +105,7 @@ export class Session {
       case opcodes.interrupt:
         return this.#interrupt(request.body.readBigUInt64LE(0));
       default:
-        // After a failure, an abandoned transfer may still be reading the buffer.
+        // Reuse the buffer only after a success: after a failure, an abandoned transfer may still be reading it.
         void this.#answer(request).then((succeeded) => succeeded && plainBuffers.giveBack(copy));
     }
   }
