@@ -17,7 +17,7 @@ export interface S3GatewayConfig {
   readonly domains: readonly string[];
   /** Origins whose scripts may use the gateway; `*` allows all, and an empty list none. */
   readonly corsOrigins: readonly string[];
-  /** Whether ACLs such as `public-read` open anything, in buckets that have no public access block. */
+  /** Whether ACLs such as `public-read` grant access, in buckets that have no public access block. */
   readonly publicAcls: "ignore" | "honor";
   /** With TLS on, also serves plain HTTP to other machines, for use behind a proxy or on a trusted network. */
   readonly allowsHttp: boolean;
@@ -171,7 +171,7 @@ export interface BinaryConfig extends LogConfig {
   readonly processes: number;
   readonly pinWrites: boolean;
   readonly chunkCache: ChunkCacheOptions | undefined;
-  /** `anyPortDoes`: the port is only a default, so another one may be used. */
+  /** `anyPortDoes` is set if the port is only the default; a free port is then used if it is taken. */
   readonly metrics: { readonly host: string; readonly port: number; readonly anyPortDoes: boolean } | undefined;
   readonly dataDirectory: string;
 }

@@ -22,11 +22,11 @@ export interface S3GatewayOptions {
   readonly fs: QuorumFs;
   /** `unconfirmedMs`: how long the access keys may have been stale. */
   readonly credentials: Credentials & { readonly unconfirmedMs?: number };
-  /** Keeps the buckets' settings for a start without a SuperNode. */
+  /** Persists the bucket settings, so that the gateway can start while the SuperNode is down. */
   readonly settingsFile?: PrivateFile;
   /** If set, the gateway also serves HTTPS. */
   readonly tls?: TlsSource | undefined;
-  /** Further names of this gateway in its certificate. */
+  /** Additional host names in this gateway's certificate. */
   readonly tlsNames?: readonly string[];
   readonly clock: Clock;
   readonly random: Random;

@@ -44,7 +44,7 @@ const secondsBounds = exponentialBounds({ from: 0.0005, factor: 2, count: 20 });
 const noOperation = "none";
 const outcomes = ["gone", "1xx", "2xx", "3xx", "4xx", "5xx"] as const;
 /** Codes used in alerts. Their series must exist in advance, or the first increase would go unnoticed. */
-const alarming: readonly S3ErrorCode[] = ["InternalError", "ServiceUnavailable", "SlowDown"];
+const alertCodes: readonly S3ErrorCode[] = ["InternalError", "ServiceUnavailable", "SlowDown"];
 
 /** One operation's series, looked up once so that counting adds no noticeable cost to a request. */
 interface OperationSeries {
@@ -64,7 +64,7 @@ export function gatewayMetrics(metrics: Metrics, readings: () => GatewayReadings
     name: "quorumfs_s3_errors_total",
     help: "Requests answered with an error, by the code that S3 has for it; SlowDown: refused because of overload.",
     labels: ["code"],
-    known: alarming.map((code) => ({ code })),
+    known: alertCodes.map((code) => ({ code })),
   });
   const seconds = metrics.histogram({
     name: "quorumfs_s3_request_seconds",

@@ -1,4 +1,4 @@
-/** Tells the SuperNode that this gateway runs, where clients reach it, and which access keys they have used. */
+/** Periodically reports to the SuperNode that this gateway is running, its URL, and the access keys used. */
 import { hostname } from "node:os";
 import type { GatewayReport, QuorumFs } from "@quorumfs/client";
 import { addressOf, type Clock, type Log, pause, QuorumError } from "@quorumfs/core";
@@ -59,7 +59,7 @@ export class Reports {
   }
 }
 
-/** @param served the real port, whether it speaks HTTPS, and the names that were given for its certificate */
+/** @param served the bound port, whether it serves HTTPS, and the extra names in its certificate */
 export function gatewayIdentity(
   { host, publicUrl }: S3GatewayConfig,
   served: { readonly port: number; readonly hasTls: boolean; readonly names: readonly string[] },

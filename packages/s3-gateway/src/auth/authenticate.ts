@@ -1,10 +1,9 @@
 import { type AccessCredential, type AccessRule, anonymousName } from "@quorumfs/core";
 import { parameterOf, type RequestHead } from "../http/request-head.js";
 import { S3Error } from "../s3-error.js";
-import { chunkSignerOf } from "./chunk-signer.js";
+import { chunkSignerOf, type PayloadSignature } from "./payload-signature.js";
 import { hoistedHeaders } from "./hoisted-headers.js";
 import type { Identity } from "./identity.js";
-import type { PayloadSignature } from "./payload-signature.js";
 import { isPresignedV2, isSignedV2, verifyHeaderV2, verifyPresignedV2 } from "./signature-v2.js";
 import {
   isPresignedV4,

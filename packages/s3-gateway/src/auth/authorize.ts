@@ -1,6 +1,6 @@
 /**
- * Decides whether a caller may do something. The rules of its key are enough, and need no lookup. Failing that, the
- * bucket's policy or ACL may allow it, and last, for a read, the object's own ACL.
+ * Decides whether a caller may do something. Its key's rules are checked first, since they need no lookup. Failing
+ * that, the bucket's policy or ACL may allow it, and last, for a read, the object's own ACL.
  */
 import type { FileInfo } from "@quorumfs/client";
 import {
@@ -22,7 +22,7 @@ import { S3Error } from "../s3-error.js";
 import { actingFor } from "./acting-for.js";
 import type { Identity } from "./identity.js";
 
-/** The action that a policy must allow for an operation. No policy allows the others. */
+/** The action that a policy must allow for an operation. Policies cannot allow unlisted operations. */
 const actionOf: Readonly<Record<string, PolicyAction>> = {
   GetObject: "GetObject",
   HeadObject: "GetObject",
@@ -51,13 +51,13 @@ const actionOf: Readonly<Record<string, PolicyAction>> = {
 };
 
 /** These call {@link checkAcl} for each version that they read. */
-const openedByAcl: ReadonlySet<string> = new Set(["GetObject", "HeadObject"]);
+const grantableByAcl: ReadonlySet<string> = new Set(["GetObject", "HeadObject"]);
 
 interface AccessAttempt {
   readonly identity: Identity;
   readonly action: PolicyAction;
   readonly bucket: string;
-  /** The path of a file, or the prefix that is listed. Undefined: any will do. */
+  /** The file's path, or the listed prefix. If undefined, access to any path is enough. */
   readonly path: string | undefined;
 }
 
@@ -81,17 +81,20 @@ function pathOf({ operation: { permission }, address, head }: Request): string |
   return permission === "list" ? (parameterOf(head, "prefix") ?? "") : address.key;
 }
 
-/** For what no policy or ACL can allow, nor the key `anonymous`. @throws S3Error `AccessDenied` */
+/**
+ * Requires the right from the caller's own key; a policy, an ACL or the `anonymous` key cannot grant it.
+ * @throws S3Error `AccessDenied`
+ */
 export function requireKeyRight(call: Call, access: AccessRequest, identity = call.identity): void {
   if (identity.accessKey === undefined || !isAllowed(identity.rules, access)) throw call.refuse(access, identity);
 }
 
-/** For access that only an object's ACL has allowed. @throws S3Error `AccessDenied` */
+/** Requires the object's ACL to allow the caller to read it. @throws S3Error `AccessDenied` */
 export function checkAcl(file: FileInfo, identity: Identity): void {
-  if (!isOpenTo(file, identity)) throw accessDenied();
+  if (!isReadableBy(file, identity)) throw accessDenied();
 }
 
-function isOpenTo(file: FileInfo, { accessKey }: Identity): boolean {
+function isReadableBy(file: FileInfo, { accessKey }: Identity): boolean {
   const acl = aclOf(file);
   return acl === "authenticated-read" ? accessKey !== undefined : acl !== undefined;
 }
@@ -116,10 +119,10 @@ export class Authorizer {
   }
 
   /**
-   * For a request that the caller's key does not allow. The refusal is the same whether or not the bucket and the object
-   * exist, unless the bucket's policy or ACL lets the caller list the object.
+   * Checks whether a policy or an ACL allows a request that the caller's key does not. The refusal is the same whether
+   * or not the bucket and the object exist, unless the bucket's policy or ACL lets the caller list the object.
    *
-   * @returns what allows it
+   * @returns whether the grant comes from the bucket or from the object's ACL
    * @throws S3Error `AccessDenied`, `NoSuchKey`
    */
   async admit(request: Request, requestId: string): Promise<"bucket" | "object"> {
@@ -131,12 +134,12 @@ export class Authorizer {
     const path = pathOf(request);
     if (await this.#isGranted({ identity, action, bucket: bucket.name, path })) return "bucket";
     const known = await settings.of(bucket);
-    if (openedByAcl.has(operation.name)) {
+    if (grantableByAcl.has(operation.name)) {
       const honorsAcls = known.honorsAcls && (await settings.confirmed(bucket)).honorsAcls;
       const mayList = await this.#isGranted({ identity, action: "ListBucket", bucket: bucket.name, path });
       const stat = () => (honorsAcls || mayList ? currentFile(fs, `${bucket.name}/${path}`) : undefined);
       const file = await (buckets.areAudited ? actingFor(identity.name, stat) : stat());
-      if (honorsAcls && file && isOpenTo(file, identity)) return "object";
+      if (honorsAcls && file && isReadableBy(file, identity)) return "object";
       if (mayList && !file) throw new S3Error("NoSuchKey", "The specified key does not exist.");
     }
     if (identity.accessKey === undefined && (action === "GetObject" || action === "ListBucket")) {

@@ -1,7 +1,7 @@
 /** SDKs that sign a URL move headers into its query, so that the user of the URL need not send them. */
 import type { RequestHead } from "../http/request-head.js";
 
-// These belong to the signature.
+// Query parameters that are part of the signature, and so are not headers.
 const signatureParameters = new Set([
   "x-amz-algorithm",
   "x-amz-content-sha256",
@@ -13,7 +13,7 @@ const signatureParameters = new Set([
   "x-amz-signedheaders",
 ]);
 
-/** Returns them in the form of request headers: lower-case names and Latin-1 values. */
+/** Returns the hoisted headers in the form of request headers: lower-case names and Latin-1 values. */
 export function hoistedHeaders({ query }: Pick<RequestHead, "query">): Record<string, string> {
   const headers: Record<string, string> = {};
   for (const [parameter, value] of query) {

@@ -118,7 +118,10 @@ function parsePolicy(base64: string): Policy {
   return { expiresAtMs, conditions: conditions.flatMap(parseCondition) };
 }
 
-/** `{"acl": "private"}`, `["eq", "$acl", "private"]`, `["starts-with", "$key", "a/"]` or `["content-length-range", 0, 9]` */
+/**
+ * `{"acl": "private"}`, `["eq", "$acl", "private"]`, `["starts-with", "$key", "a/"]` or `["content-length-range", 0,
+ * 9]`
+ */
 function parseCondition(condition: unknown): readonly Condition[] {
   if (Array.isArray(condition)) return [parseOperation(condition)];
   const entries = typeof condition === "object" && condition !== null ? Object.entries(condition) : [];

@@ -1,7 +1,7 @@
 /** Errors for rejected signatures. They use S3's exact wording, because some clients match on it. */
 import { S3Error } from "../s3-error.js";
 
-/** The same for keys that are unknown, disabled or expired. */
+/** Unknown, disabled and expired keys all get this error. */
 export function unknownAccessKey(accessKey: string): S3Error {
   return new S3Error("InvalidAccessKeyId", "The AWS Access Key Id you provided does not exist in our records.", {
     elements: { AWSAccessKeyId: accessKey },

@@ -111,13 +111,13 @@ function verify(
 ): AccessCredential {
   const credential = credentials.find(accessKey, nowMs);
   if (!credential) throw unknownAccessKey(accessKey);
-  const isRight = (text: string): boolean =>
+  const isValid = (text: string): boolean =>
     isSameText(signature, createHmac("sha1", credential.secretKey).update(text, "latin1").digest("base64"));
   const text = stringToSign(head, { date, hostBucket });
   // boto3 signs `/bucket/` where it sends `/bucket`.
   const isBucket = hostBucket === undefined && /^\/[^/]+$/.test(head.path);
-  if (isRight(text)) return credential;
-  if (isBucket && isRight(stringToSign({ ...head, path: `${head.path}/` }, { date, hostBucket }))) return credential;
+  if (isValid(text)) return credential;
+  if (isBucket && isValid(stringToSign({ ...head, path: `${head.path}/` }, { date, hostBucket }))) return credential;
   throw wrongSignature(accessKey, text);
 }
 

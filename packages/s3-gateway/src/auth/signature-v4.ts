@@ -144,12 +144,12 @@ function verify(
     const request = canonicalRequest(head, { signedHeaders, payload, host, keepsValueOrder });
     return `${algorithm}\n${time}\n${scope}\n${sha256OfLatin1(request)}`;
   };
-  const isRight = (text: string): boolean =>
+  const isValid = (text: string): boolean =>
     isSameText(signature, createHmac("sha256", key).update(text).digest("hex"));
   const asSent = stringToSign();
-  if (!isRight(asSent)) {
-    const isRightFor = (host?: string): boolean => isRight(stringToSign(host)) || isRight(stringToSign(host, true));
-    if (![undefined, ...forwardedHosts(head)].some(isRightFor)) throw wrongSignature(accessKey, asSent);
+  if (!isValid(asSent)) {
+    const isValidFor = (host?: string): boolean => isValid(stringToSign(host)) || isValid(stringToSign(host, true));
+    if (![undefined, ...forwardedHosts(head)].some(isValidFor)) throw wrongSignature(accessKey, asSent);
   }
   keepSigningKey(credential, scope, key);
   return { credential, scope, key, time, signature };

@@ -7,8 +7,8 @@ import type { Clock } from "@quorumfs/core";
 
 /** The largest request that S3 accepts, with room for the framing of its chunks. */
 const discardedBytesMax = 5.1 * 1024 ** 3;
-/** A body that declares more than that will be cut off anyway. Reading this much lets the client see the response. */
-const hopelessBytesMax = 16 * 1024 * 1024;
+/** How much to read of a body that declares more than that: just enough for the client to see the response. */
+const oversizedBytesMax = 16 * 1024 * 1024;
 /** Enough for 50 MB over a 4 Mbit/s link. */
 const discardMsMax = 120_000;
 
@@ -17,7 +17,7 @@ export function discardBody(request: IncomingMessage, clock: Clock): Promise<voi
   const { socket } = request;
   if (socket.destroyed) return Promise.resolve();
   const announced = Number(request.headers["content-length"] ?? 0);
-  let bytesLeft = announced > discardedBytesMax ? hopelessBytesMax : discardedBytesMax;
+  let bytesLeft = announced > discardedBytesMax ? oversizedBytesMax : discardedBytesMax;
   return new Promise((resolve) => {
     const cancelTimer = clock.after(discardMsMax, () => socket.destroy());
     const done = (): void => {

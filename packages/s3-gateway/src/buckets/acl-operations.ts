@@ -1,4 +1,7 @@
-/** ACLs of buckets and objects. Only canned ACLs are supported, by name or as the grants that they stand for. */
+/**
+ * ACLs of buckets and objects. Only canned ACLs are supported, given either by name or as the equivalent list of
+ * grants.
+ */
 import { isPublicAcl, type PublicAcl, publicAcls } from "@quorumfs/core";
 import type { Answer } from "../http/answer.js";
 import { element, text, xmlDocument } from "../http/xml.js";

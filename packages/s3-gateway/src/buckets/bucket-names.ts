@@ -4,8 +4,8 @@ import type { BucketInfo, QuorumFs } from "@quorumfs/client";
 import { S3Error } from "../s3-error.js";
 
 /** A change usually propagates within milliseconds, but may take a second under load. */
-const spreadWithinMs = 5_000;
-const lookEveryMs = 10;
+const propagationMsMax = 5_000;
+const pollEveryMs = 10;
 
 export class BucketNames {
   readonly #fs: Pick<QuorumFs, "buckets">;
@@ -14,7 +14,7 @@ export class BucketNames {
   #known: readonly BucketInfo[] = [];
   #byName: ReadonlyMap<string, BucketInfo> = new Map();
   #areAudited = false;
-  readonly #asking = new Map<string, Promise<BucketInfo | undefined>>();
+  readonly #lookups = new Map<string, Promise<BucketInfo | undefined>>();
 
   constructor(fs: Pick<QuorumFs, "buckets">, clock: Clock) {
     this.#fs = fs;
@@ -34,28 +34,28 @@ export class BucketNames {
   }
 
   /**
-   * Asks DataNodes, for a change that this gateway may not have heard of. Concurrent callers share the answer. Falls
-   * back on the cached view, because DataNodes of earlier releases do not answer.
+   * Fetches the bucket from the DataNodes, which may know of a change that has not reached this gateway. Concurrent
+   * callers share one request. Falls back to the cached view, since DataNodes of earlier releases lack this call.
    */
   latest(name: string): Promise<BucketInfo | undefined> {
-    const asking =
-      this.#asking.get(name) ??
+    const lookup =
+      this.#lookups.get(name) ??
       this.#fs.buckets
-        .infoFromDataNodes(name, { timeoutMs: spreadWithinMs })
+        .infoFromDataNodes(name, { timeoutMs: propagationMsMax })
         .catch(() => this.find(name))
-        .finally(() => this.#asking.delete(name));
-    this.#asking.set(name, asking);
-    return asking;
+        .finally(() => this.#lookups.delete(name));
+    this.#lookups.set(name, lookup);
+    return lookup;
   }
 
-  /** Whether versioning was ever enabled. Only the answer "no" takes a round trip. */
+  /** Whether versioning was ever enabled. A cached "yes" is final; a cached "no" is checked with the DataNodes. */
   async isVersioned(name: string): Promise<boolean> {
     return (this.find(name)?.versioning ?? (await this.latest(name))?.versioning) !== undefined;
   }
 
   /** Whether any bucket is audited: tracking the caller adds a small cost to every request. */
   get areAudited(): boolean {
-    this.#look();
+    this.#reindex();
     return this.#areAudited;
   }
 
@@ -63,7 +63,7 @@ export class BucketNames {
     return (this.find(name)?.audit ?? "off") !== "off";
   }
 
-  #look(): void {
+  #reindex(): void {
     const known = this.#fs.buckets.known();
     if (known === this.#known) return;
     this.#known = known;
@@ -73,7 +73,7 @@ export class BucketNames {
 
   /** Looks only in the cached view. */
   find(name: string): BucketInfo | undefined {
-    this.#look();
+    this.#reindex();
     return isInternalBucket(name) ? undefined : this.#byName.get(name);
   }
 
@@ -91,7 +91,7 @@ export class BucketNames {
     return this.find(name);
   }
 
-  /** Waits until this gateway has heard of a new bucket, and of this revision of its settings. */
+  /** Waits until the cached view contains the bucket, with at least this settings revision. */
   async untilKnown(name: string, settingsRevision = 0): Promise<void> {
     await this.#until(() => {
       const bucket = this.find(name);
@@ -99,15 +99,15 @@ export class BucketNames {
     });
   }
 
-  /** Waits until this gateway has heard that a bucket was deleted. */
+  /** Waits until the cached view no longer contains the bucket. */
   async untilGone(name: string): Promise<void> {
     await this.#until(() => this.find(name) === undefined);
   }
 
-  async #until(isSo: () => boolean): Promise<void> {
-    const deadlineMs = this.#clock.nowMs() + spreadWithinMs;
-    while (!isSo() && this.#clock.nowMs() < deadlineMs) {
-      await new Promise<void>((resolve) => void this.#clock.after(lookEveryMs, resolve));
+  async #until(condition: () => boolean): Promise<void> {
+    const deadlineMs = this.#clock.nowMs() + propagationMsMax;
+    while (!condition() && this.#clock.nowMs() < deadlineMs) {
+      await new Promise<void>((resolve) => void this.#clock.after(pollEveryMs, resolve));
     }
   }
 }

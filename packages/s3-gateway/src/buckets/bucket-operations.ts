@@ -75,7 +75,7 @@ function initialSettings(call: Call): BucketSettingsChange | undefined {
   if (call.header("x-amz-object-ownership") !== "BucketOwnerEnforced") return isPublicAcl(acl) ? { acl } : undefined;
   if (isPublicAcl(acl))
     throw new S3Error("InvalidRequest", "BucketOwnerEnforced turns ACLs off, so there can be none.");
-  // Where ACLs count by default, it takes a setting to turn them off.
+  // If the gateway honors ACLs by default, the bucket needs a public access block to disable them.
   if (!call.context.settings.honorsAclsByDefault) return undefined;
   return { publicAccessBlock: { ...publicAccessBlock(false), blockPublicAcls: true, ignorePublicAcls: true } };
 }

@@ -9,7 +9,7 @@ import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
 import { operationsFor, withOnly, xmlAnswer } from "./settings-operations.js";
 
-/** It concerns only transitions, but Terraform waits until it reads back. */
+/** Only relevant to transitions, which are unsupported, but Terraform waits until it can read the value back. */
 export const transitionMinimumHeader = "x-amz-transition-default-minimum-object-size";
 export const transitionMinimum = "all_storage_classes_128K";
 const headers = { [transitionMinimumHeader]: transitionMinimum };
@@ -66,7 +66,7 @@ function actionsOf(rule: XmlElement) {
     throw new S3Error("InvalidRequest", "At least one action needs to be specified in a rule.");
   }
   const expiration = part("Expiration", ["Days", "Date", "ExpiredObjectDeleteMarker"]);
-  const older = part("NoncurrentVersionExpiration", ["NoncurrentDays", "NewerNoncurrentVersions"]);
+  const noncurrent = part("NoncurrentVersionExpiration", ["NoncurrentDays", "NewerNoncurrentVersions"]);
   const uploads = part("AbortIncompleteMultipartUpload", ["DaysAfterInitiation"]);
   const [date, markers] = ["Date", "ExpiredObjectDeleteMarker"].map((name) => single(expiration, name)?.value.trim());
   const expireDays = numberIn(expiration, "Days");
@@ -77,17 +77,17 @@ function actionsOf(rule: XmlElement) {
     expireDays,
     expireAtMs: date === undefined ? undefined : (secondsOfDate(date) ?? NaN) * 1000,
     expireMarkers: markers === undefined ? undefined : markers === "true",
-    expireOlderDays: numberIn(older, "NoncurrentDays"),
-    keepOlder: numberIn(older, "NewerNoncurrentVersions"),
+    expireOlderDays: numberIn(noncurrent, "NoncurrentDays"),
+    keepOlder: numberIn(noncurrent, "NewerNoncurrentVersions"),
     abortUploadsDays: numberIn(uploads, "DaysAfterInitiation"),
   };
 }
 
-/** Like Ceph, this also takes several conditions without `And`, and requires all of them. */
+/** Like Ceph, this also accepts several conditions without `And`; all of them must match. */
 function filterOf(rule: XmlElement) {
-  const [bare, filter] = [single(rule, "Prefix"), single(rule, "Filter")];
-  if (bare?.value && filter) throw malformed();
-  if (!filter) return { prefix: bare?.value ?? "", s3Form: "prefix" as const };
+  const [legacyPrefix, filter] = [single(rule, "Prefix"), single(rule, "Filter")];
+  if (legacyPrefix?.value && filter) throw malformed();
+  if (!filter) return { prefix: legacyPrefix?.value ?? "", s3Form: "prefix" as const };
   const and = single(withOnly(filter, [...filterElements, "And"]), "And");
   const groups = and ? [filter, withOnly(and, filterElements)] : [filter];
   const all = (name: string) => groups.flatMap((group) => group.all(name));

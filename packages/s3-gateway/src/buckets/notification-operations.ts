@@ -1,4 +1,7 @@
-/** A bucket's notification rules, translated between S3's document and the cluster's. `quorumfs notify serve` sends them. */
+/**
+ * A bucket's notification rules, translated between S3's document and the cluster's. `quorumfs notify serve` sends
+ * them.
+ */
 import { mayReadSettings, type NotificationRule, parseTargetArn, targetArn } from "@quorumfs/core";
 import { accessDenied } from "../auth/authorize.js";
 import type { Answer } from "../http/answer.js";
@@ -44,7 +47,7 @@ function ruleOf(queue: XmlElement, index: number): NotificationRule {
     }
     filters[name] = value;
   }
-  // The cluster checks the names.
+  // The cluster validates the event names.
   const events = queue.all("Event").map(({ value }) => value.trim()) as NotificationRule["events"];
   const content = { ...target, events, ...filters };
   return { id: queue.text("Id") || generatedId(content, index), ...content };

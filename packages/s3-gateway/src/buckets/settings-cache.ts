@@ -1,10 +1,12 @@
 /**
- * The gateway's copy of the buckets' settings. The cluster view has their revisions, and the documents are fetched from
- * the SuperNode whenever a revision is new. They are kept in a file too, so that a gateway can restart without it.
+ * Caches the settings of all buckets. The cluster view carries only each bucket's settings revision; when that changes,
+ * the settings are fetched from the SuperNode. They are also saved to a file, so that a gateway can restart while the
+ * SuperNode is down.
  *
- * The view of a gateway that is cut off from the SuperNode may be old, while DataNodes find buckets by name. A policy
- * that was withdrawn, or that of a deleted bucket, would then open files that are private by now. So before settings
- * allow anything, DataNodes must have confirmed the bucket and its revision within the last second.
+ * A gateway that is cut off from the SuperNode has a stale view, but can still reach files, since DataNodes look up
+ * buckets by name. A revoked policy, or the policy of a deleted bucket, could then expose files that are now private.
+ * So cached settings grant access only if the DataNodes have confirmed the bucket and its revision within the last
+ * second.
  */
 import { crc32 } from "node:zlib";
 import type { BucketInfo, BucketSettingsInfo, QuorumFs } from "@quorumfs/client";
@@ -26,7 +28,7 @@ export interface CachedSettings extends BucketSettingsInfo, ReturnType<typeof gr
 
 export interface SettingsCacheOptions {
   readonly fs: Pick<QuorumFs, "buckets">;
-  /** Whether ACLs count in buckets that have no public access block. */
+  /** Whether ACLs are honored in buckets that have no public access block. */
   readonly honorsAcls: boolean;
   readonly file: PrivateFile | undefined;
   readonly clock: Clock;
@@ -34,19 +36,19 @@ export interface SettingsCacheOptions {
 }
 
 const confirmedForMs = 1000;
-const followEveryMs = 1000;
-/** A request waits for these calls, and its client should get a 503 before it gives up. */
+const refreshEveryMs = 1000;
+/** Requests block on these calls, so time out early enough for the S3 client to get a 503 before it gives up. */
 const timeoutMs = 5000;
 
 export class SettingsCache {
   readonly #options: SettingsCacheOptions;
   readonly #none: CachedSettings;
-  /** All three by {@link identityOf}. */
+  /** These three maps are keyed by {@link cacheKeyOf}. */
   readonly #cached = new Map<string, CachedSettings>();
   readonly #fetching = new Map<string, Promise<void>>();
   readonly #confirmed = new Map<string, { readonly atMs: number; readonly bucket: Promise<BucketInfo> }>();
   readonly #closing = new AbortController();
-  #following: Promise<void> | undefined;
+  #refreshing: Promise<void> | undefined;
   #isSaved = true;
 
   constructor(options: SettingsCacheOptions) {
@@ -58,14 +60,14 @@ export class SettingsCache {
     return this.#options.honorsAcls;
   }
 
-  /** A file that cannot be read is ignored. */
+  /** Loads the saved settings. An unreadable file is logged and ignored. */
   async load(): Promise<void> {
     const { file, log } = this.#options;
     try {
       const [checksum, content = "[]"] = (await file?.read())?.split("\n") ?? [];
       if (checksum !== undefined && checksum !== String(crc32(content))) throw new Error("the file is damaged");
-      for (const [name, identity, info] of JSON.parse(content) as [string, string, BucketSettingsInfo][]) {
-        this.#cached.set(identity, this.#compile(name, info));
+      for (const [name, cacheKey, info] of JSON.parse(content) as [string, string, BucketSettingsInfo][]) {
+        this.#cached.set(cacheKey, this.#compile(name, info));
       }
     } catch (thrown) {
       log.warn("s3.settings-not-read", { file: file?.path, reason: QuorumError.from(thrown).message });
@@ -73,68 +75,71 @@ export class SettingsCache {
   }
 
   start(): void {
-    this.#following = this.#follow();
+    this.#refreshing = this.#refreshLoop();
   }
 
-  /** Settings that are at least as new as `bucket`. @throws QuorumError `unavailable` if they cannot be fetched */
+  /**
+   * Returns settings with at least the revision in `bucket`.
+   * @throws QuorumError `unavailable` if they cannot be fetched
+   */
   async of(bucket: BucketInfo): Promise<CachedSettings> {
-    // A fetch that is in progress may have begun before the change.
+    // Allow two fetches: the first may join one that started before the settings changed.
     for (let fetches = 0; ; fetches += 1) {
-      const cached = this.#cached.get(identityOf(bucket)) ?? this.#none;
+      const cached = this.#cached.get(cacheKeyOf(bucket)) ?? this.#none;
       if (cached.revision >= (bucket.settingsRevision ?? 0)) return cached;
       if (fetches === 2) throw unknownSettings(bucket);
       await this.#fetch(bucket);
     }
   }
 
-  /** What the cache has now, which may be a second old. */
+  /** Returns the cached settings without fetching. They may be a second out of date. */
   peek(bucket: BucketInfo | undefined): CachedSettings {
-    return (bucket && this.#cached.size > 0 && this.#cached.get(identityOf(bucket))) || this.#none;
+    return (bucket && this.#cached.size > 0 && this.#cached.get(cacheKeyOf(bucket))) || this.#none;
   }
 
-  /** The settings on which to grant access. @throws QuorumError `unavailable` */
+  /** Returns settings that the DataNodes have just confirmed, for granting access. @throws QuorumError `unavailable` */
   async confirmed(bucket: BucketInfo): Promise<CachedSettings> {
     const { fs, clock } = this.#options;
-    let last = this.#confirmed.get(identityOf(bucket));
+    let last = this.#confirmed.get(cacheKeyOf(bucket));
     if (!last || clock.nowMs() - last.atMs >= confirmedForMs) {
       last = { atMs: clock.nowMs(), bucket: fs.buckets.infoFromDataNodes(bucket.name, { timeoutMs }) };
-      this.#confirmed.set(identityOf(bucket), last);
-      last.bucket.catch(() => this.#confirmed.delete(identityOf(bucket)));
+      this.#confirmed.set(cacheKeyOf(bucket), last);
+      last.bucket.catch(() => this.#confirmed.delete(cacheKeyOf(bucket)));
     }
-    const theirs = await last.bucket;
-    return this.of(theirs.id === bucket.id && revisionOf(theirs) < revisionOf(bucket) ? bucket : theirs);
+    const confirmed = await last.bucket;
+    return this.of(confirmed.id === bucket.id && revisionOf(confirmed) < revisionOf(bucket) ? bucket : confirmed);
   }
 
-  /** This gateway follows the change at once. @throws QuorumError as `Buckets.setSettings` */
+  /** Changes the settings and updates the cache at once. @throws QuorumError as `Buckets.setSettings` */
   async change(bucket: BucketInfo, change: BucketSettingsChange, actsFor: string): Promise<void> {
-    this.#keep(bucket, await this.#options.fs.buckets.setSettings(bucket.name, change, { actsFor }));
+    this.#store(bucket, await this.#options.fs.buckets.setSettings(bucket.name, change, { actsFor }));
   }
 
   /** Idempotent. */
   async close(): Promise<void> {
     this.#closing.abort();
-    await this.#following;
+    await this.#refreshing;
   }
 
   #fetch(bucket: BucketInfo): Promise<void> {
-    const identity = identityOf(bucket);
+    const cacheKey = cacheKeyOf(bucket);
     const fetching =
-      this.#fetching.get(identity) ??
+      this.#fetching.get(cacheKey) ??
       this.#options.fs.buckets
         .settings(bucket.name, { timeoutMs, signal: this.#closing.signal })
-        .then((info) => this.#keep(bucket, info))
+        .then((info) => this.#store(bucket, info))
         .catch((cause: unknown) => {
           throw unknownSettings(bucket, cause);
         })
-        .finally(() => this.#fetching.delete(identity));
-    this.#fetching.set(identity, fetching);
+        .finally(() => this.#fetching.delete(cacheKey));
+    this.#fetching.set(cacheKey, fetching);
     return fetching;
   }
 
-  #keep(bucket: BucketInfo, info: BucketSettingsInfo): void {
-    const { revision } = this.#cached.get(identityOf(bucket)) ?? this.#none;
+  #store(bucket: BucketInfo, info: BucketSettingsInfo): void {
+    const { revision } = this.#cached.get(cacheKeyOf(bucket)) ?? this.#none;
     if (info.id !== bucket.id || info.revision <= revision) return;
-    this.#cached.set(identityOf(bucket), this.#compile(bucket.name, info));
+    this.#cached.set(cacheKeyOf(bucket), this.#compile(bucket.name, info));
     this.#isSaved = false;
   }
 
@@ -144,7 +149,7 @@ export class SettingsCache {
   }
 
   /** Fetches settings before a request needs them, because the SuperNode may be down by then. */
-  async #follow(): Promise<void> {
+  async #refreshLoop(): Promise<void> {
     const { fs, clock } = this.#options;
     const { signal } = this.#closing;
     while (!signal.aborted) {
@@ -153,22 +158,22 @@ export class SettingsCache {
         if (bucket.settingsRevision !== undefined && !signal.aborted) await this.of(bucket).catch(noop);
       }
       await this.#save();
-      await pause(clock, followEveryMs, signal);
+      await pause(clock, refreshEveryMs, signal);
     }
     await this.#save();
   }
 
-  /** Also forgets deleted buckets. */
+  /** Writes the cache to its file, after evicting deleted buckets. */
   async #save(): Promise<void> {
     const { fs, file, log } = this.#options;
     if (this.#isSaved) return;
     this.#isSaved = true;
-    const names = new Map(fs.buckets.known().map((bucket) => [identityOf(bucket), bucket.name]));
-    for (const identity of this.#cached.keys()) if (!names.has(identity)) this.#cached.delete(identity);
+    const names = new Map(fs.buckets.known().map((bucket) => [cacheKeyOf(bucket), bucket.name]));
+    for (const cacheKey of this.#cached.keys()) if (!names.has(cacheKey)) this.#cached.delete(cacheKey);
     const content = JSON.stringify(
-      [...this.#cached].map(([identity, { id, revision, settings }]) => [
-        names.get(identity),
-        identity,
+      [...this.#cached].map(([cacheKey, { id, revision, settings }]) => [
+        names.get(cacheKey),
+        cacheKey,
         { id, revision, settings },
       ]),
     );
@@ -179,7 +184,7 @@ export class SettingsCache {
 }
 
 /** Ids are never reused within a cluster, but the file may come from another one. */
-function identityOf({ id, createdAt }: BucketInfo): string {
+function cacheKeyOf({ id, createdAt }: BucketInfo): string {
   return `${id}@${createdAt.getTime()}`;
 }
 

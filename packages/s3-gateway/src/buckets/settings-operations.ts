@@ -1,4 +1,7 @@
-/** A bucket's policy, public access block, CORS rules, tags and encryption, translated between S3's documents and the cluster's. */
+/**
+ * A bucket's policy, public access block, CORS rules, tags and encryption, translated between S3's documents and the
+ * cluster's.
+ */
 import {
   type BucketSettings,
   type BucketSettingsChange,
@@ -31,7 +34,7 @@ interface Translation<Document> {
   readonly putStatus: number;
 }
 
-/** The operations that get, put and delete one kind of document. */
+/** Builds the GET, PUT and DELETE operations for one kind of bucket setting. */
 export function operationsFor<Kind extends keyof BucketSettings>(
   kind: Kind,
   { parse, answer, invalid, missing, putStatus }: Translation<NonNullable<BucketSettings[Kind]>>,
@@ -71,18 +74,19 @@ export async function changeSettings(call: Call, change: BucketSettingsChange): 
   const { fs, context, identity } = call;
   const bucket = await call.bucketInfo();
   try {
-    // Removing what a bucket has never had needs no further rights, and works with a SuperNode of an earlier release.
+    // If the bucket has never had settings, a removal is a no-op. It needs no further rights, and also works with a
+    // SuperNode of an earlier release.
     const isRemoval = Object.values(change).every((document) => document === null);
     if (isRemoval && (await fs.buckets.info(bucket.name)).settingsRevision === undefined) return;
     checkMayChange(call, change);
     await context.settings.change(bucket, change, identity.name);
   } catch (thrown) {
-    const code = thrown instanceof QuorumError && refusals[thrown.code];
+    const code = thrown instanceof QuorumError && s3CodeOf[thrown.code];
     throw code ? new S3Error(code, sentence(thrown), { cause: thrown }) : thrown;
   }
 }
 
-const refusals: Partial<Record<QuorumError["code"], S3ErrorCode>> = {
+const s3CodeOf: Partial<Record<QuorumError["code"], S3ErrorCode>> = {
   not_found: "NoSuchBucket",
   precondition_failed: "InvalidRequest",
 };
@@ -125,7 +129,7 @@ export const bucketEncryption = operationsFor("encryption", {
     const [rule, second] = withOnly(parseXml(body, "ServerSideEncryptionConfiguration"), ["Rule"]).all("Rule");
     const byDefault = rule?.first("ApplyServerSideEncryptionByDefault");
     if (!rule || !byDefault || second) throw malformed();
-    // Bucket keys concern only KMS.
+    // `BucketKeyEnabled` only applies to KMS, so it is accepted and ignored.
     withOnly(rule, ["ApplyServerSideEncryptionByDefault", "BucketKeyEnabled"]);
     if (withOnly(byDefault, ["SSEAlgorithm"]).text("SSEAlgorithm")?.trim() !== "AES256") {
       throw new S3Error("NotImplemented", "The only supported SSEAlgorithm is AES256.");
@@ -210,7 +214,7 @@ function corsRuleXml({ id, origins, methods, headers, exposeHeaders, maxAgeSecon
   );
 }
 
-/** An unknown element may be a restriction, so it cannot be ignored. */
+/** Rejects children other than `names`. An unknown element may be a restriction, so ignoring it is unsafe. */
 export function withOnly(parent: XmlElement, names: readonly string[]): XmlElement {
   const unknown = parent.filledNames.find((name) => !names.includes(name));
   if (unknown !== undefined) throw new S3Error("NotImplemented", `The element ${unknown} is not supported.`);

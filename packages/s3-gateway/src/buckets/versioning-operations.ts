@@ -87,7 +87,7 @@ async function readConfiguration(call: Call, root: string, names: readonly strin
   return withOnly(parseXml(await call.readDocument({ bytesMax: documentBytesMax }), root), names);
 }
 
-/** Requests on objects go by the gateway's cluster view, so the answer waits until that has the change. */
+/** Object requests rely on the gateway's cluster view, so this responds only once the view includes the change. */
 async function change(call: Call, settings: BucketSettingsChange): Promise<Answer> {
   await changeSettings(call, settings);
   const { revision } = await call.context.settings.of(await call.bucketInfo());

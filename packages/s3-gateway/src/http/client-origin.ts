@@ -10,8 +10,8 @@ export function clientOriginOf({ headers }: RequestHead, isEncrypted: boolean): 
   const forwarded = (name: string): string | undefined =>
     first(`x-forwarded-${name}`) ??
     new RegExp(`(?:^|;)\\s*${name}="?([^";]+)`, "i").exec(first("forwarded") ?? "")?.[1];
-  const told = forwarded("proto")?.toLowerCase();
-  const scheme = told === "http" || told === "https" ? told : isEncrypted ? "https" : "http";
+  const protocol = forwarded("proto")?.toLowerCase();
+  const scheme = protocol === "http" || protocol === "https" ? protocol : isEncrypted ? "https" : "http";
   const received = headers["host"] ?? "";
   const host = forwarded("host");
   if (host === undefined || received.startsWith(`${host}:`)) return `${scheme}://${received}`;

@@ -3,13 +3,16 @@
  * after a minute of silence, so the response starts after a few seconds and sends spaces until the result is ready. An
  * error then arrives with status 200, which SDKs expect for these operations.
  */
-import type { CancelTimer, Clock } from "@quorumfs/core";
+import { type CancelTimer, type Clock, noop } from "@quorumfs/core";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
 import { type Answer, type AnswerHeaders, errorDocument } from "./answer.js";
 
 const silentMs = 5_000;
-/** The version id is a header, which a response that has started cannot have. Backup programs fail without it. */
+/**
+ * Longer, because the version id is a header and so cannot be sent once the response has started. Backup programs fail
+ * without it.
+ */
 const silentIfVersionedMs = 45_000;
 const spaceEveryMs = 10_000;
 const declaration = '<?xml version="1.0" encoding="UTF-8"?>\n';
@@ -43,7 +46,7 @@ export async function slowAnswer(call: Call, work: () => Promise<Result>): Promi
 
 /** @returns undefined on timeout */
 async function within<Value>(clock: Clock, ms: number, value: Promise<Value>): Promise<Value | undefined> {
-  let cancel: CancelTimer = () => undefined;
+  let cancel: CancelTimer = noop;
   const late = new Promise<undefined>((resolve) => {
     cancel = clock.after(ms, () => resolve(undefined));
   });

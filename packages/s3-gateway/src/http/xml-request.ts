@@ -3,7 +3,6 @@
  * parse in a millisecond, and keys may contain any character as a reference. Depth and element count are limited.
  */
 import { S3Error } from "../s3-error.js";
-import { withoutReferences } from "./xml-references.js";
 
 /** Object tags are nested four levels deep. */
 const depthMax = 10;
@@ -62,7 +61,7 @@ export function parseXml(body: Uint8Array, root: string): XmlElement {
     const current = open.at(-1) ?? { tag: "", element: document };
     const mark = source.indexOf("<", at);
     const end = mark < 0 ? source.length : mark;
-    if (end > at) current.element.value += withoutReferences(source.slice(at, end));
+    if (end > at) current.element.value += decodeReferences(source.slice(at, end));
     at = end;
     if (mark < 0) break;
     if (source.startsWith("<!--", at)) until("-->");
@@ -92,4 +91,21 @@ export function parseXml(body: Uint8Array, root: string): XmlElement {
 export function malformed(cause?: unknown): S3Error {
   const message = "The XML you provided was not well-formed or did not validate against our published schema.";
   return new S3Error("MalformedXML", message, { cause });
+}
+
+const named: Readonly<Record<string, string>> = { amp: "&", lt: "<", gt: ">", quot: '"', apos: "'" };
+const reference = /&(?:#x([0-9a-f]{1,6})|#(\d{1,7})|(amp|lt|gt|quot|apos));/gi;
+const codePointMax = 0x10ffff;
+
+/**
+ * Decodes references such as `&amp;` and `&#34;`. Keys may contain any character except NUL, including ones that XML
+ * 1.0 cannot represent; SDKs send those as references anyway.
+ */
+function decodeReferences(text: string): string {
+  if (!text.includes("&")) return text;
+  return text.replace(reference, (whole, hexadecimal?: string, decimal?: string, name?: string) => {
+    if (name !== undefined) return named[name] ?? whole;
+    const codePoint = hexadecimal === undefined ? Number(decimal) : parseInt(hexadecimal, 16);
+    return codePoint > codePointMax ? whole : String.fromCodePoint(codePoint);
+  });
 }

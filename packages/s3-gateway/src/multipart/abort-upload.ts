@@ -2,7 +2,7 @@ import { type Answer, noContent } from "../http/answer.js";
 import type { Call } from "../operations/call.js";
 import { uploadIdOf } from "./upload-records.js";
 
-/** How long the client waits for a DataNode that does not answer. */
+/** How long an abort waits for unresponsive DataNodes to free the chunks. */
 const freeMs = 5_000;
 
 export async function abortMultipartUpload(call: Call): Promise<Answer> {

@@ -162,7 +162,7 @@ async function factsOfParts(call: Call, upload: OpenUpload, parts: readonly Stor
   };
 }
 
-/** @param checksum of the kind that the upload was created with, if any */
+/** @param checksum computed with the algorithm chosen when the upload was created, if any */
 async function checkClaimedChecksum(
   call: Call,
   checksum: Checksum | undefined,

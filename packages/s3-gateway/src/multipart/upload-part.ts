@@ -1,4 +1,5 @@
 /** UploadPart and UploadPartCopy. */
+import { noop } from "@quorumfs/core";
 import type { Answer } from "../http/answer.js";
 import { slowAnswer } from "../http/slow-answer.js";
 import { text, xmlDocument } from "../http/xml.js";
@@ -82,7 +83,7 @@ export async function uploadPartCopy(call: Call): Promise<Answer> {
       );
       return { headers: { ...sourceHeaders(file), ...encryptionHeaders(call, upload) }, body: result };
     } catch (thrown) {
-      await body.cancel().catch(() => undefined);
+      await body.cancel().catch(noop);
       throw thrown;
     }
   });

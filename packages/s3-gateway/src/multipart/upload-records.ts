@@ -53,7 +53,7 @@ export class UploadRecords {
   async open(target: S3UploadTarget, upload: OpenUpload): Promise<void> {
     await this.#requireBucket();
     const { key, ...record } = upload;
-    // A listing has only the attributes of the record.
+    // Listings return attributes but no content, so the key and storage class go into attributes.
     const attributes = { ...s3UploadRecords.attributesOf(key), ...classAttributeOf(storageClassOf(upload)) };
     await this.#fs.put(nameOf(target, upload.uploadId), JSON.stringify(record), { attributes });
   }

@@ -3,7 +3,7 @@
  * of all open uploads, and abort those that have been idle for a week. Every gateway does this for all uploads:
  * duplicate work is harmless, and any gateway may be the last one running.
  */
-import { type Clock, type Log, QuorumError, type Random } from "@quorumfs/core";
+import { type Clock, type Log, noop, QuorumError, type Random } from "@quorumfs/core";
 import type { QuorumFs } from "@quorumfs/client";
 import type { BucketNames } from "../buckets/bucket-names.js";
 import type { ListedUpload, StoredPart, UploadRecords } from "./upload-records.js";
@@ -20,12 +20,12 @@ export interface UploadUpkeepOptions {
 }
 
 const hourMs = 3_600_000;
-/** Four rounds may fail before a part is lost. */
+/** At least four rounds fit into a part's 24-hour lease. */
 const everyMs = 5 * hourMs;
 
 export class UploadUpkeep {
   readonly #options: UploadUpkeepOptions;
-  #cancel: () => void = () => undefined;
+  #cancel: () => void = noop;
   #running: Promise<void> = Promise.resolve();
   #isClosed = false;
 
@@ -53,7 +53,7 @@ export class UploadUpkeep {
       for await (const upload of uploads.all()) {
         if (this.#isClosed) return;
         open.add(upload.uploadId);
-        await this.#keepOrEnd(upload, abandonedBeforeMs);
+        await this.#renewOrAbort(upload, abandonedBeforeMs);
       }
       await uploads.removeStrayParts(open, { beforeMs: abandonedBeforeMs });
     } catch (thrown) {
@@ -62,7 +62,7 @@ export class UploadUpkeep {
   }
 
   /** One upload whose parts are lost must not keep the others from being renewed. */
-  async #keepOrEnd(upload: ListedUpload, abandonedBeforeMs: number): Promise<void> {
+  async #renewOrAbort(upload: ListedUpload, abandonedBeforeMs: number): Promise<void> {
     const { fs, buckets, uploads, log } = this.#options;
     const { bucketId, key, uploadId, initiatedAt } = upload;
     try {

@@ -1,6 +1,6 @@
 /**
- * PutObject with `x-amz-write-offset-bytes`: adds to the end of an object, on condition that the offset is its size. Of several
- * writers at one offset, at most one succeeds.
+ * PutObject with `x-amz-write-offset-bytes`: adds to the end of an object, on condition that the offset is its size. Of
+ * several writers at one offset, at most one succeeds.
  */
 import { crc32 } from "node:zlib";
 import { inlineBytesMax } from "@quorumfs/core";
@@ -16,7 +16,7 @@ import { encryptionAttribute } from "./object-options.js";
 import { newVersionHeaders } from "./object-version.js";
 import { uploadIdFor } from "./storage-class.js";
 import { attributesOfRequest, factsOfBody, wantedChecksum } from "./store-object.js";
-import { currentFile, isLost, onlyIfDone, runConditional, type WriteTerms } from "./write-condition.js";
+import { currentFile, isConditionFailure, onlyIfDone, runConditional, type WriteTerms } from "./write-condition.js";
 
 /** @throws S3Error `InvalidWriteOffset`, `NoSuchKey`, and those of any PutObject: nothing was appended then */
 export async function appendObject(call: Call, offsetText: string): Promise<Answer> {
@@ -34,13 +34,13 @@ export async function appendObject(call: Call, offsetText: string): Promise<Answ
   if (whole) body.check();
   const content = whole ?? checked(body);
   const { requestId, mayHaveRun } = call.mutation(offset, whole ? crc32(whole) : body.size);
-  // The added bytes get the object's class. Only buckets with classes pay for the lookup.
+  // The appended bytes use the object's storage class. Only buckets that define classes need the lookup.
   const hasClasses = Object.keys((await call.bucketInfo()).store?.classes ?? {}).length > 0;
   const object = (hasClasses && offset > 0 ? await currentFile(fs, name) : undefined) ?? { attributes };
   const mutation = { requestId: uploadIdFor(object, requestId), mayHaveRun };
-  let isRepetition = false;
+  let isRetry = false;
   const findEarlierAttempt = (): Promise<PutResult> => {
-    isRepetition = true;
+    isRetry = true;
     return fs.put(name, "", { ...mutation, ...onlyIfDone });
   };
   const run = async (terms: WriteTerms, base: FileInfo | undefined): Promise<PutResult> => {
@@ -57,13 +57,13 @@ export async function appendObject(call: Call, offsetText: string): Promise<Answ
       return await fs.append(name, content, { ifVersion: base.version, requestId: terms.requestId, signal });
     } catch (thrown) {
       // The conflicting writer may be an earlier attempt of this same request.
-      if (isLost(thrown) && mutation.mayHaveRun) return findEarlierAttempt();
+      if (isConditionFailure(thrown) && mutation.mayHaveRun) return findEarlierAttempt();
       throw thrown;
     }
   };
   const conditions = { ifMatch: headers["if-match"], ifNoneMatch: headers["if-none-match"], ifEndsAt: offset };
   const { file } = await runConditional(call, { name, ...conditions, mutation, isRepeatable: false, run });
-  if (isRepetition) return repeatedAnswer(call, file.version);
+  if (isRetry) return retryAnswer(call, file.version);
   const { checksum } = factsOfBody(body.check());
   // The checksum is that of the added bytes, so it has no type.
   const sum = { ...checksumHeaders(checksum), "x-amz-checksum-type": undefined };
@@ -78,7 +78,7 @@ async function* checked(body: RequestBody): AsyncGenerator<Uint8Array, void, und
 
 /**
  * An append keeps the attributes of the object. SDKs send a Content-Type of their own with every body, and the
- * bucket may have got its default encryption after the object was created.
+ * bucket may have been given default encryption after the object was created.
  */
 function checkUnchanged(wanted: Readonly<Record<string, string>>, { attributes }: FileInfo): void {
   const ignored = ["content-type", encryptionAttribute];
@@ -87,7 +87,7 @@ function checkUnchanged(wanted: Readonly<Record<string, string>>, { attributes }
 }
 
 /** The first attempt's ETag can only be read from the object, and only until it changes again. */
-async function repeatedAnswer({ fs, name }: Call, version: number): Promise<Answer> {
+async function retryAnswer({ fs, name }: Call, version: number): Promise<Answer> {
   const file = await currentFile(fs, name);
   return { status: 200, headers: file?.version === version ? describe(file) : {} };
 }

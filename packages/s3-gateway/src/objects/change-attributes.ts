@@ -4,15 +4,15 @@ import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
 import { attributeOfFacts, type ContentFacts, factsOf } from "./content-facts.js";
 import { type ObjectVersion, onVersion, statVersion } from "./object-version.js";
-import { currentFile, isLost } from "./write-condition.js";
+import { currentFile, isConditionFailure } from "./write-condition.js";
 
-/** May refuse the object by throwing. */
+/** Computes the new attributes. May throw to reject the change. */
 type AttributesFrom = (file: FileInfo) => FileInfo["attributes"];
 
 /** An attempt fails only if another writer has succeeded in the meantime. */
 const roundsMax = 10;
 
-/** For a copy of an object onto itself. In a versioned bucket, this creates a version. */
+/** Replaces the attributes when an object is copied onto itself. In a versioned bucket, this creates a version. */
 export async function replaceAttributes(
   { fs, name, signal }: Call,
   file: FileInfo,
@@ -23,10 +23,10 @@ export async function replaceAttributes(
   return (await fs.setAttributes(name, attributes, { ifVersion: file.version, signal })).file;
 }
 
-/** For tags and ACLs, which change a version in place. @returns the version before the change */
+/** Changes a version in place, as tags and ACLs do. @returns the version before the change */
 export function amendAttributes(call: Call, version: ObjectVersion, attributesFrom: AttributesFrom): Promise<FileInfo> {
   const { fs, signal } = call;
-  return untilUndisturbed(async () => {
+  return retryOnConflict(async () => {
     const { file, ifUnchanged } = await statForChange(call, version);
     const attributes = { ...attributesFrom(file), ...attributeOfFacts(file.etag, factsOf(file)) };
     await onVersion({ name: version.name, versionId: file.versionId }, (name, named) =>
@@ -36,7 +36,10 @@ export function amendAttributes(call: Call, version: ObjectVersion, attributesFr
   });
 }
 
-/** Conditions refer to the current version. They also guard an older null version, which only a new write can replace. */
+/**
+ * Returns a version, and the condition that detects a concurrent write to it. Conditions always refer to the current
+ * version. That also protects a noncurrent `null` version, since only a new write can replace it.
+ */
 export async function statForChange(
   call: Call,
   version: ObjectVersion,
@@ -48,13 +51,13 @@ export async function statForChange(
   return { file, ifUnchanged: current && (isCurrent || versionId === "null") ? { ifVersion: current.version } : {} };
 }
 
-/** Repeats a change whose condition has failed because of a concurrent write. */
-export async function untilUndisturbed<Result>(change: () => Promise<Result>): Promise<Result> {
+/** Retries a change whose condition has failed because of a concurrent write. */
+export async function retryOnConflict<Result>(change: () => Promise<Result>): Promise<Result> {
   for (let round = 1; ; round += 1) {
     try {
       return await change();
     } catch (thrown) {
-      if (!isLost(thrown)) throw thrown;
+      if (!isConditionFailure(thrown)) throw thrown;
       if (round === roundsMax) throw new S3Error("SlowDown", "The object changes too fast.", { cause: thrown });
     }
   }

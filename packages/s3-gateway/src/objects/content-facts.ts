@@ -8,7 +8,7 @@ import { isS3Token, s3FactsAttribute, s3FactsBoundDigits, s3FactsOf } from "@quo
 import { checksumAlgorithms, type ChecksumAlgorithm } from "../body/checksum-algorithm.js";
 
 /** Attributes with this prefix are reserved for the gateway. Clients cannot read or set them as metadata. */
-export const ownPrefix = "s3:";
+export const reservedPrefix = "s3:";
 
 export interface Checksum {
   readonly algorithm: ChecksumAlgorithm;

@@ -2,6 +2,7 @@
  * CopyObject. Clients use it to rename, chmod and touch, mostly by copying an object onto itself with new metadata. No
  * content is copied in that case, unless the storage class changes: a chunk keeps the class that it was written with.
  */
+import { noop } from "@quorumfs/core";
 import type { FileInfo } from "@quorumfs/client";
 import type { ChecksumAlgorithm } from "../body/checksum-algorithm.js";
 import { type ContentHashes, contentHashes } from "../body/content-hashes.js";
@@ -11,7 +12,7 @@ import { slowAnswer } from "../http/slow-answer.js";
 import { text, xmlDocument } from "../http/xml.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
-import { replaceAttributes, untilUndisturbed } from "./change-attributes.js";
+import { replaceAttributes, retryOnConflict } from "./change-attributes.js";
 import { checkReadConditions } from "./conditions.js";
 import { attributeOfFacts, type Checksum, type ContentFacts, factsOf } from "./content-facts.js";
 import { copySourceOf, readSource, sourceHeaders } from "./copy-source.js";
@@ -98,7 +99,7 @@ function withChecksum(facts: ContentFacts, hashes: ContentHashes | undefined): C
   return checksum ? { ...facts, checksum: { ...checksum, type: "FULL_OBJECT" }, partSums: undefined } : facts;
 }
 
-/** If the object is replaced before it is read here, the condition of the change fails. */
+/** Reading by name is safe: if the object has been replaced meanwhile, the conditional write that follows fails. */
 async function factsInPlace(
   { fs, name, signal }: Call,
   file: FileInfo,
@@ -118,16 +119,16 @@ interface StreamedCopy {
   readonly lock?: Lock;
 }
 
-/** May refuse the source by throwing. */
+/** Computes the copy's attributes from the source. May throw to reject the copy. */
 type AttributesFrom = (file: FileInfo) => Record<string, string>;
 
-/** Either way, the change applies only to the version that it was made from. */
+/** Rewrites the content only if the storage class changes. Either write is conditional on the version that was read. */
 function copyInPlace(
   call: Call,
   { storageClass, ...copy }: StreamedCopy & { readonly storageClass: string },
   attributesFrom: AttributesFrom,
 ): Promise<FileInfo> {
-  return untilUndisturbed(async () => {
+  return retryOnConflict(async () => {
     const { file } = await call.fs.stat(call.name, { signal: call.signal });
     if (storageClassOf(file) !== storageClass) return putCopy(call, copy, attributesFrom, { ifVersion: file.version });
     return replaceAttributes(call, file, attributesFrom(file), await factsInPlace(call, file, copy.algorithm));
@@ -178,7 +179,7 @@ async function putCopy(
     // Describe the copy itself: if an earlier attempt made it, the object may have been replaced since.
     return { ...result.file, attributes: attributeOfFacts(result.file.etag, facts()) };
   } catch (thrown) {
-    await body.cancel().catch(() => undefined);
+    await body.cancel().catch(noop);
     throw thrown;
   }
 }

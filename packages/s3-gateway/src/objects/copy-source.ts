@@ -14,8 +14,8 @@ interface Source {
 }
 
 /**
- * S3 reads a bare `+` as a space, and s5cmd relies on that. Other clients forget to encode a real plus sign, so the literal name
- * counts if there is no object with the spaces.
+ * S3 reads a bare `+` as a space, and s5cmd relies on that. Other clients forget to encode a real plus sign, so the
+ * literal name is used if no object has the name with spaces.
  *
  * @throws S3Error
  */

@@ -4,7 +4,7 @@ import { secondsOfDate } from "../http/adapters/http-date.js";
 import { type Answer, noContent } from "../http/answer.js";
 import type { Call, RepeatableMutation } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
-import { statForChange, untilUndisturbed } from "./change-attributes.js";
+import { statForChange, retryOnConflict } from "./change-attributes.js";
 import { preconditionFailed } from "./conditions.js";
 import { bypassesGovernance } from "./object-lock.js";
 import { namedVersion, versionHeaders } from "./object-version.js";
@@ -78,7 +78,7 @@ async function purgeVersion(
   try {
     if ((ifMatch ?? size ?? lastModified) === undefined) return await call.fs.delete(name, options);
     const conditions = { ifMatch, ifNoneMatch: undefined, ...conditionsOf(removal) };
-    return await untilUndisturbed(async () => {
+    return await retryOnConflict(async () => {
       const { file, ifUnchanged } = await statForChange(call, version);
       checkWriteConditions(file, conditions);
       return call.fs.delete(name, { ...options, ...ifUnchanged });

@@ -22,15 +22,16 @@ export async function deleteObjects(call: Call): Promise<Answer> {
   const objects = request.all("Object");
   if (objects.length === 0 || objects.length > objectsMax) throw malformed();
   const isQuiet = request.text("Quiet")?.trim() === "true";
-  // The versions of a key take turns. Clients list them newest first; going backwards, no older one becomes current.
-  // Across keys, the cluster client limits concurrency itself.
+  // Versions of one key are deleted one at a time. Clients list them newest first, so go in reverse order: then no
+  // older version briefly becomes current. Across keys, the cluster client limits concurrency itself.
   const turns = new KeyedQueue();
   const results = [...objects.entries()]
     .reverse()
     .map(([index, object]) => {
       const key = object.text("Key") ?? "";
       const mutation = call.mutation(index, key, object.text("VersionId"));
-      // Unless an SDK has sent an invocation id, all have the request's own id, and a key applies each id only once.
+      // Without an SDK invocation id, all entries share one request id. A key applies each id only once, so further
+      // entries for the same key need their own.
       const requestId = turns.isTaken(key) ? hash("md5", `${mutation.requestId} ${index}`) : mutation.requestId;
       return turns.run(key, () => resultOf(call, object, { mutation: { ...mutation, requestId }, isQuiet }));
     })

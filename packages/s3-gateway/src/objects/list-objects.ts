@@ -53,7 +53,7 @@ export async function listObjectsV2(call: Call): Promise<Answer> {
   const request = requestOf(call);
   const startAfter = call.parameter("start-after");
   const token = call.parameter("continuation-token");
-  const page = await pageOf(call, request, token ? placeOfToken(token) : (startAfter ?? ""));
+  const page = await pageOf(call, request, token ? pathOfToken(token) : (startAfter ?? ""));
   const { name } = request;
   const hasOwner = call.parameter("fetch-owner") === "true";
   return answer(call, { root: "ListBucketResult" }, request, [
@@ -61,7 +61,7 @@ export async function listObjectsV2(call: Call): Promise<Answer> {
     text("StartAfter", startAfter && name(startAfter)),
     text("ContinuationToken", token),
     text("IsTruncated", page.next !== undefined),
-    text("NextContinuationToken", page.next === undefined ? undefined : tokenOfPlace(page.next.path)),
+    text("NextContinuationToken", page.next === undefined ? undefined : tokenOfPath(page.next.path)),
     contents(page, { name, hasOwner }),
     ...commonPrefixes(page, name),
   ]);
@@ -85,7 +85,10 @@ export async function listObjectVersions(call: Call): Promise<Answer> {
   ]);
 }
 
-/** Clients delete a page before they ask for the next, and `null` would then no longer say where the page ended. */
+/**
+ * Uses the sequence number, not the version id: clients delete a page before they request the next, and the id `null`
+ * would then no longer identify a position.
+ */
 function versionMarkerOf(last: Version | Prefix): string {
   return "sequence" in last ? String(last.sequence) : "null";
 }
@@ -188,18 +191,18 @@ async function firstPage<File extends FileInfo & { readonly kind: "file" | "vers
   return { files, prefixes, next: undefined };
 }
 
-interface WrittenAs {
+interface EntryFormat {
   readonly name: ListRequest["name"];
   readonly hasOwner: boolean;
 }
 
-function contents({ files }: ListPage, as: WrittenAs): string {
+function contents({ files }: ListPage, as: EntryFormat): string {
   let xml = "";
   for (const file of files) xml += `<Contents>${fields(file, as)}</Contents>`;
   return xml;
 }
 
-function fields(file: FileInfo, { name, hasOwner }: WrittenAs): string {
+function fields(file: FileInfo, { name, hasOwner }: EntryFormat): string {
   const { etag, checksum } = factsOf(file);
   const key = escaped(name(file.path));
   const time = isoSecondsOf(file.modifiedAt);
@@ -222,12 +225,12 @@ export function urlEncoded(key: string): string {
     .replace(/[!'()*]/g, (character) => `%${character.charCodeAt(0).toString(16).toUpperCase()}`);
 }
 
-function tokenOfPlace(place: string): string {
-  return Buffer.from(place).toString("base64url");
+function tokenOfPath(path: string): string {
+  return Buffer.from(path).toString("base64url");
 }
 
-function placeOfToken(token: string): string {
-  const place = Buffer.from(token, "base64url");
-  if (place.toString("base64url") === token) return place.toString("utf8");
+function pathOfToken(token: string): string {
+  const path = Buffer.from(token, "base64url");
+  if (path.toString("base64url") === token) return path.toString("utf8");
   throw new S3Error("InvalidArgument", "The continuation token provided is incorrect");
 }

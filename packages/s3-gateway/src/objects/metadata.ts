@@ -10,7 +10,7 @@ import { decodeWords, encodeWord } from "@quorumfs/platform";
 import type { AnswerHeaders } from "../http/answer.js";
 import type { RequestHead } from "../http/request-head.js";
 import { S3Error } from "../s3-error.js";
-import { ownPrefix } from "./content-facts.js";
+import { reservedPrefix } from "./content-facts.js";
 
 const metaPrefix = "x-amz-meta-";
 const standardHeaders = [
@@ -41,7 +41,7 @@ export function attributesOfHeaders(headers: RequestHead["headers"]): Record<str
       const text = decodeWords(textOf(value));
       bytes += meta.length + Buffer.byteLength(text);
       // Metadata must not take the place of a standard header, or of an attribute of the gateway.
-      attributes.push([isStandard.has(meta) || meta.startsWith(ownPrefix) ? metaPrefix + meta : meta, text]);
+      attributes.push([isStandard.has(meta) || meta.startsWith(reservedPrefix) ? metaPrefix + meta : meta, text]);
     } else if (isStandard.has(name)) {
       const sent = textOf(name === "content-encoding" ? withoutChunked(value) : value);
       const text = decodeWords(sent);
@@ -70,7 +70,7 @@ export function headersOfAttributes({ attributes }: Pick<FileInfo, "attributes">
   const headers: AnswerHeaders = { "Content-Type": contentTypeDefault };
   let missing = 0;
   for (const given in attributes) {
-    if (given.startsWith(ownPrefix)) continue;
+    if (given.startsWith(reservedPrefix)) continue;
     const name = given.toLowerCase();
     const value = attributes[given] ?? "";
     if (isStandard.has(name)) {

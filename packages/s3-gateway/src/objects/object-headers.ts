@@ -14,7 +14,7 @@ export function objectHeaders(call: Call, file: FileInfo, facts: ContentFacts = 
   return {
     ...headersOfAttributes(file),
     ...optionHeaders(call, file),
-    // A version that is named may not be the current one.
+    // Expiration only applies to the current version, and a requested version may be an older one.
     ...(!call.parameter("versionId") && expirationHeader(call, file)),
     ...lockHeaders(file),
     "x-amz-version-id": file.versionId,

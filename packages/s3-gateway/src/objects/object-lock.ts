@@ -1,6 +1,6 @@
 /**
- * The retention and the legal hold of a version, as headers and as documents. The DataNodes enforce them, but they trust
- * gateways, so the caller's rights are checked here.
+ * Object Lock: a version's retention and legal hold, in headers and XML documents. The DataNodes enforce them, but they
+ * trust gateways, so the caller's rights are checked here.
  */
 import type { FileInfo } from "@quorumfs/client";
 import { isAllowed } from "@quorumfs/core";
@@ -23,7 +23,7 @@ const holdHeader = "x-amz-object-lock-legal-hold";
 export const lockHeaderNames = [modeHeader, untilHeader, holdHeader];
 
 /**
- * The lock that a request asks for its new version, as options for the SDK.
+ * Returns the lock that a request wants on its new version, as SDK options.
  *
  * @throws S3Error `InvalidArgument`, `InvalidRequest`, `AccessDenied`
  */
@@ -33,7 +33,7 @@ export async function lockOfRequest(
 ): Promise<{ readonly lock?: Lock }> {
   const { [modeHeader]: mode, [untilHeader]: until, [holdHeader]: hold } = headers;
   if ((mode ?? until ?? hold) === undefined) return {};
-  // A policy lets callers write, but not keep their data from being deleted.
+  // A bucket policy can allow a write but not a lock, which would stop the owner from deleting the data.
   requireKeyRight(call, { right: "write", bucket: call.bucket, path: key }, identity);
   await requireObjectLock(call);
   const invalid = (fault: string) => new S3Error("InvalidArgument", fault);
@@ -52,7 +52,10 @@ export function lockHeaders({ lock }: FileInfo): AnswerHeaders | undefined {
   );
 }
 
-/** Many clients always send the header, so without the right it is ignored, and only a retention refuses the request. */
+/**
+ * Many clients always send the bypass header. So if the caller lacks the right, the header is ignored, and the request
+ * fails only if a retention applies.
+ */
 export function bypassesGovernance({ headers, identity, bucket }: Call, path: string): boolean {
   const isWanted = headers["x-amz-bypass-governance-retention"]?.toLowerCase() === "true";
   return isWanted && isAllowed(identity.rules, { right: "bypass", bucket, path });

@@ -1,18 +1,21 @@
-/** An object's canned ACL, storage class and encryption. Each is an attribute, which an object with the default lacks. */
+/**
+ * An object's canned ACL, storage class and encryption. Each is stored as an attribute, omitted if it has the default
+ * value.
+ */
 import type { FileInfo } from "@quorumfs/client";
 import { isPublicAcl, type PublicAcl } from "@quorumfs/core";
 import type { AnswerHeaders } from "../http/answer.js";
 import type { RequestHead } from "../http/request-head.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
-import { ownPrefix } from "./content-facts.js";
+import { reservedPrefix } from "./content-facts.js";
 import { checkStorageClass, classAttributeOf, storageClassOf } from "./storage-class.js";
 
 type Attributes = FileInfo["attributes"];
-type Described = Pick<FileInfo, "attributes">;
+type HasAttributes = Pick<FileInfo, "attributes">;
 
-const aclAttribute = `${ownPrefix}acl`;
-export const encryptionAttribute = `${ownPrefix}encryption`;
+const aclAttribute = `${reservedPrefix}acl`;
+export const encryptionAttribute = `${reservedPrefix}encryption`;
 export const encryptionHeader = "x-amz-server-side-encryption";
 
 /**
@@ -73,7 +76,7 @@ async function checkNotBlocked(call: Call): Promise<void> {
 }
 
 /** @returns undefined if the object is private */
-export function aclOf({ attributes }: Described): PublicAcl | undefined {
+export function aclOf({ attributes }: HasAttributes): PublicAcl | undefined {
   const acl = attributes[aclAttribute];
   return isPublicAcl(acl) ? acl : undefined;
 }
@@ -83,8 +86,8 @@ export function withAcl(attributes: Attributes, acl: PublicAcl | undefined): Att
   return acl === undefined ? others : { ...others, [aclAttribute]: acl };
 }
 
-/** For reads and writes. */
-export function optionHeaders(call: Call, file: Described): AnswerHeaders {
+/** The storage class and encryption headers, for responses to both reads and writes. */
+export function optionHeaders(call: Call, file: HasAttributes): AnswerHeaders {
   const storageClass = storageClassOf(file);
   return {
     ...(storageClass !== "STANDARD" && { "x-amz-storage-class": storageClass }),
@@ -93,6 +96,6 @@ export function optionHeaders(call: Call, file: Described): AnswerHeaders {
 }
 
 /** An object no longer counts as encrypted once a DataNode without encryption has joined. */
-export function encryptionHeaders({ fs }: Call, { attributes }: Described): AnswerHeaders | undefined {
+export function encryptionHeaders({ fs }: Call, { attributes }: HasAttributes): AnswerHeaders | undefined {
   return encryptionAttribute in attributes && fs.buckets.areEncrypted() ? { [encryptionHeader]: "AES256" } : undefined;
 }

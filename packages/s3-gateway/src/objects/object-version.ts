@@ -1,4 +1,4 @@
-/** The version of an object that a request names, who may name one, and how responses name it. */
+/** Version ids in requests and responses, and the rights needed to access a specific version. */
 import type { FileInfo } from "@quorumfs/client";
 import { type AccessRequest, parseVersionId, QuorumError } from "@quorumfs/core";
 import { requireKeyRight } from "../auth/authorize.js";
@@ -20,7 +20,8 @@ export async function requestedVersion(call: Call, right: AccessRequest["right"]
 }
 
 /**
- * Policies, ACLs and the key `anonymous` open only current versions, so that overwriting a public object withdraws it.
+ * Resolves a version id. Policies, ACLs and the `anonymous` key grant access only to current versions, so that
+ * overwriting a public object makes its old content private.
  *
  * @param access what the caller's key must allow if a version is named
  * @throws S3Error `AccessDenied`, `NoSuchVersion`
@@ -73,7 +74,7 @@ export function versionHeaders({ versionId }: Pick<FileInfo, "versionId">): Answ
   return { "x-amz-version-id": versionId };
 }
 
-/** For the response to a write. While versioning is suspended, it names no version. */
+/** The version header for the response to a write; omitted while versioning is suspended. */
 export function newVersionHeaders(file: Pick<FileInfo, "versionId">): AnswerHeaders {
   return file.versionId === "null" ? {} : versionHeaders(file);
 }

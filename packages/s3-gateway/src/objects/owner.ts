@@ -1,4 +1,4 @@
-/** S3 gives everything an owner. Here access keys have rules instead, so all of it belongs to the cluster. */
+/** S3 responses must name an owner. QuorumFS has access rules instead of owners, so this fixed name is used. */
 import { element, text } from "../http/xml.js";
 
 export const owner = "quorumfs";

@@ -12,7 +12,7 @@ import { partNumberOf, type PlacedPart, placedPart } from "./object-parts.js";
 import { type ObjectVersion, onVersion, requestedVersion, statVersion } from "./object-version.js";
 import { type ByteRange, rangeOfHeader } from "./range.js";
 
-/** After this many versions, a reader of the end of a file that keeps changing is told to retry. */
+/** If the object changes this many times between the stat and the read of a range, the client is told to retry. */
 const versionsMax = 5;
 
 const overridable = [
@@ -44,7 +44,7 @@ export async function getObject(call: Call): Promise<Answer> {
   const isPart = call.parameter("partNumber") !== undefined;
   if (!range && !isPart) return whole(call, version);
   const isKnownToFit = range?.kind === "from" && !isPart && call.header("if-range") === undefined;
-  return isKnownToFit ? rangeFrom(call, version, range) : rangeOfKnown(call, version);
+  return isKnownToFit ? rangeFrom(call, version, range) : rangeAfterStat(call, version);
 }
 
 async function whole(call: Call, version: ObjectVersion): Promise<Answer> {
@@ -77,7 +77,7 @@ async function rangeFrom(
 }
 
 /** Reads a suffix range or a part, whose offset is only known after a stat of the object. */
-async function rangeOfKnown(call: Call, version: ObjectVersion): Promise<Answer> {
+async function rangeAfterStat(call: Call, version: ObjectVersion): Promise<Answer> {
   for (let attempt = 1; ; attempt += 1) {
     const file = await statVersion(call, version);
     checkConditions(call, file);

@@ -1,21 +1,21 @@
 /**
- * Storage classes. An attribute keeps an object's class for S3 clients. DataNodes do not read attributes, so the id of the
- * upload, which names its chunks, is marked with the class too.
+ * An object's storage class is stored in an attribute for S3 clients. DataNodes do not read attributes, so the class is
+ * also encoded in the upload id, which is part of each chunk's name.
  */
 import type { FileInfo } from "@quorumfs/client";
 import { withStorageClass } from "@quorumfs/core";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
-import { ownPrefix } from "./content-facts.js";
+import { reservedPrefix } from "./content-facts.js";
 
-type Described = Pick<FileInfo, "attributes">;
+type HasAttributes = Pick<FileInfo, "attributes">;
 
-const classAttribute = `${ownPrefix}class`;
+const classAttribute = `${reservedPrefix}class`;
 const classPattern = /^[A-Z][A-Z0-9_]{0,31}$/;
 
 /**
- * What a bucket accepts until it has classes of its own. These only ask for something cheaper, so `STANDARD` fulfills
- * them. Archive classes would also demand a restore.
+ * The classes that a bucket accepts unless it defines its own. They only ask for cheaper storage, so `STANDARD`
+ * satisfies them. Archive classes are excluded because they imply a restore step.
  */
 const cheaperClasses = ["REDUCED_REDUNDANCY", "STANDARD_IA", "ONEZONE_IA", "INTELLIGENT_TIERING", "GLACIER_IR"];
 
@@ -32,13 +32,13 @@ export function classAttributeOf(storageClass: string): FileInfo["attributes"] {
   return storageClass === "STANDARD" ? {} : { [classAttribute]: storageClass };
 }
 
-export function storageClassOf({ attributes }: Described): string {
+export function storageClassOf({ attributes }: HasAttributes): string {
   const stored = attributes[classAttribute];
   return stored !== undefined && classPattern.test(stored) ? stored : "STANDARD";
 }
 
 /** The id under which an object's content is uploaded. The same request id always gives the same one. */
-export function uploadIdFor(object: Described, requestId: string): string {
+export function uploadIdFor(object: HasAttributes, requestId: string): string {
   const storageClass = storageClassOf(object);
   if (storageClass === "STANDARD") return requestId;
   return Buffer.from(withStorageClass(Buffer.from(requestId, "hex"), storageClass)).toString("hex");

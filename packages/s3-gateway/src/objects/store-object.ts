@@ -19,7 +19,7 @@ import { runConditional } from "./write-condition.js";
 
 export interface ObjectToStore {
   readonly key: string;
-  /** A form has its own signer. */
+  /** For a browser upload, the signer of the form. */
   readonly identity: Call["identity"];
   /** The headers that carry the object's metadata. */
   readonly headers: RequestHead["headers"];

@@ -59,7 +59,7 @@ export async function runConditional<Result>(call: Call, write: ConditionalWrite
   if ((ifMatch ?? ifNoneMatch ?? ifSize ?? ifModifiedSecond ?? ifEndsAt) === undefined) return run(terms);
   if ((ifMatch ?? ifEndsAt) === undefined && ifNoneMatch === "*" && !mutation.mayHaveRun) {
     return run({ ...terms, ifAbsent: true }).catch((thrown: unknown) => {
-      throw isLost(thrown) ? preconditionFailed("If-None-Match") : thrown;
+      throw isConditionFailure(thrown) ? preconditionFailed("If-None-Match") : thrown;
     });
   }
   for (let round = 1; ; round += 1) {
@@ -71,7 +71,7 @@ export async function runConditional<Result>(call: Call, write: ConditionalWrite
       if (refusal) return await run({ ...mutation, ...onlyIfDone });
       return await run({ ...terms, ...(file ? { ifVersion: file.version } : { ifAbsent: true }) }, file);
     } catch (thrown) {
-      if (!isLost(thrown)) throw thrown;
+      if (!isConditionFailure(thrown)) throw thrown;
       if (refusal) throw refusal;
       if (isRepeatable && round < roundsMax) continue;
       const now = refusalOf(await currentFile(call.fs, name), write);
@@ -94,12 +94,12 @@ export async function earlierEffect(
   try {
     return (await fs.put(name, "", { ...onlyIfDone, requestId })).file;
   } catch (thrown) {
-    if (isLost(thrown)) return undefined;
+    if (isConditionFailure(thrown)) return undefined;
     throw thrown;
   }
 }
 
-export function isLost(thrown: unknown): boolean {
+export function isConditionFailure(thrown: unknown): boolean {
   return QuorumError.from(thrown).code === "precondition_failed";
 }
 

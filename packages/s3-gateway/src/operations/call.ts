@@ -46,7 +46,7 @@ export interface CallOptions {
   readonly readForm: () => Promise<PostForm>;
   /** Checks the signature of a form, and returns its signer and what it allows. @throws S3Error */
   readonly checkPolicy: (fields: PostForm["fields"]) => AllowedPost;
-  /** Audits that a key lacks a right on an object that the request's address does not name. @returns the error to throw */
+  /** Audits a denied access to an object other than the one in the URL. @returns the error to throw */
   readonly refuse: (access: AccessRequest, identity: Identity) => Error;
 }
 
@@ -154,10 +154,10 @@ export class Call {
     if (invocation === undefined) return { requestId: this.requestId, mayHaveRun: false };
     const request = [this.identity.name, invocation, this.head.method, this.name, this.head.query, about];
     const requestId = hash("sha256", JSON.stringify(request)).slice(0, 32);
-    return { requestId, mayHaveRun: this.isRepetition };
+    return { requestId, mayHaveRun: this.isRetry };
   }
 
-  get isRepetition(): boolean {
+  get isRetry(): boolean {
     const attempt = /\battempt=(\d+)/.exec(this.header("amz-sdk-request") ?? "")?.[1];
     return attempt !== undefined && Number(attempt) > 1;
   }

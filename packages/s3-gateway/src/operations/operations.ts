@@ -25,7 +25,7 @@ import {
   putBucketVersioning,
   putObjectLockConfiguration,
 } from "../buckets/versioning-operations.js";
-import type { Answer } from "../http/answer.js";
+import { type Answer, noContent } from "../http/answer.js";
 import { parameterOf, type RequestHead } from "../http/request-head.js";
 import { abortMultipartUpload } from "../multipart/abort-upload.js";
 import { completeMultipartUpload } from "../multipart/complete-upload.js";
@@ -47,9 +47,8 @@ import { deleteObjectTagging, getObjectTagging, putObjectTagging } from "../obje
 import { postObject } from "../objects/post-object.js";
 import { putObject } from "../objects/put-object.js";
 import { getObject, headObject } from "../objects/read-object.js";
-import type { S3ErrorCode } from "../s3-error.js";
+import { S3Error, type S3ErrorCode } from "../s3-error.js";
 import type { Call } from "./call.js";
-import { deleteMissingConfiguration, missingConfiguration, notImplemented } from "./unsupported.js";
 
 /** `visible`: any rule for the bucket is enough. `own`: the operation checks permissions itself. */
 export type Permission = Right | "visible" | "own";
@@ -76,11 +75,11 @@ interface Selector {
 
 type Row = readonly [method: string, selector: Selector, name: string, permission: Permission, run: Operation["run"]];
 
-function lacking(parameter: string, name: string, code: S3ErrorCode, message: string): Row {
+function neverConfigured(parameter: string, name: string, code: S3ErrorCode, message: string): Row {
   return ["GET", { parameter }, name, "visible", missingConfiguration(code, message)];
 }
 
-function without(method: string, parameter: string, name: string): Row {
+function unsupported(method: string, parameter: string, name: string): Row {
   return [method, { parameter }, name, "visible", notImplemented(name)];
 }
 
@@ -100,7 +99,7 @@ const bucketConfigurations = [
 
 /** The first match wins. The rest of the request is then checked by `checkParameters` and `checkHeaders`. */
 const tables: Readonly<Record<Level, readonly Row[]>> = {
-  service: [without("GET", "events", "ListenNotification"), ["GET", {}, "ListBuckets", "own", listBuckets]],
+  service: [unsupported("GET", "events", "ListenNotification"), ["GET", {}, "ListBuckets", "own", listBuckets]],
   bucket: [
     ["GET", { parameter: "location" }, "GetBucketLocation", "visible", getBucketLocation],
     ["GET", { parameter: "versioning" }, "GetBucketVersioning", "visible", getBucketVersioning],
@@ -124,19 +123,19 @@ const tables: Readonly<Record<Level, readonly Row[]>> = {
     ["DELETE", { parameter: "lifecycle" }, "DeleteBucketLifecycle", "admin", bucketLifecycle.delete],
     ["GET", { parameter: "notification" }, "GetBucketNotificationConfiguration", "visible", getBucketNotification],
     ["PUT", { parameter: "notification" }, "PutBucketNotificationConfiguration", "admin", putBucketNotification],
-    lacking(
+    neverConfigured(
       "website",
       "GetBucketWebsite",
       "NoSuchWebsiteConfiguration",
       "The specified bucket has no website configuration",
     ),
-    lacking(
+    neverConfigured(
       "ownershipControls",
       "GetBucketOwnershipControls",
       "OwnershipControlsNotFoundError",
       "The bucket ownership controls were not found",
     ),
-    lacking(
+    neverConfigured(
       "replication",
       "GetBucketReplication",
       "ReplicationConfigurationNotFoundError",
@@ -148,12 +147,12 @@ const tables: Readonly<Record<Level, readonly Row[]>> = {
       website: "DeleteBucketWebsite",
     }).map(([parameter, name]): Row => ["DELETE", { parameter }, name, "admin", deleteMissingConfiguration]),
     ...bucketConfigurations.flatMap((parameter) => [
-      without("GET", parameter, "GetBucketConfiguration"),
-      without("PUT", parameter, "PutBucketConfiguration"),
-      without("DELETE", parameter, "DeleteBucketConfiguration"),
+      unsupported("GET", parameter, "GetBucketConfiguration"),
+      unsupported("PUT", parameter, "PutBucketConfiguration"),
+      unsupported("DELETE", parameter, "DeleteBucketConfiguration"),
     ]),
-    without("GET", "session", "CreateSession"),
-    without("GET", "events", "ListenBucketNotification"),
+    unsupported("GET", "session", "CreateSession"),
+    unsupported("GET", "events", "ListenBucketNotification"),
     ["GET", { parameter: "list-type", value: "2" }, "ListObjectsV2", "list", listObjectsV2],
     ["GET", {}, "ListObjects", "list", listObjectsV1],
     ["POST", {}, "PostObject", "own", postObject],
@@ -186,10 +185,10 @@ const tables: Readonly<Record<Level, readonly Row[]>> = {
     ["PUT", { parameter: "retention" }, "PutObjectRetention", "write", putObjectRetention],
     ["GET", { parameter: "legal-hold" }, "GetObjectLegalHold", "read", getObjectLegalHold],
     ["PUT", { parameter: "legal-hold" }, "PutObjectLegalHold", "write", putObjectLegalHold],
-    without("GET", "torrent", "GetObjectTorrent"),
-    without("PUT", "torrent", "PutObjectTorrent"),
-    without("POST", "select", "SelectObjectContent"),
-    without("POST", "restore", "RestoreObject"),
+    unsupported("GET", "torrent", "GetObjectTorrent"),
+    unsupported("PUT", "torrent", "PutObjectTorrent"),
+    unsupported("POST", "select", "SelectObjectContent"),
+    unsupported("POST", "restore", "RestoreObject"),
     ["GET", {}, "GetObject", "read", getObject],
     ["HEAD", {}, "HeadObject", "read", headObject],
     ["PUT", { header: "x-amz-copy-source" }, "CopyObject", "write", copyObject],
@@ -241,3 +240,28 @@ export const operationNames: readonly string[] = [
   "Health",
   ...new Set(Object.values(tables).flatMap((rows) => rows.map(([, , name]) => name))),
 ];
+
+// Responses for unsupported features, chosen so that clients carry on.
+
+/** Returns the error that S3 gives for a bucket without this configuration. */
+function missingConfiguration(code: S3ErrorCode, message: string): (call: Call) => Promise<Answer> {
+  return async (call) => {
+    await call.bucketInfo();
+    throw new S3Error(code, message, { elements: { BucketName: call.bucket } });
+  };
+}
+
+/** S3 deletes a configuration that does not exist without complaint. */
+async function deleteMissingConfiguration(call: Call): Promise<Answer> {
+  await call.bucketInfo();
+  return noContent;
+}
+
+function notImplemented(name: string): (call: Call) => Promise<Answer> {
+  return async () => {
+    throw new S3Error(
+      "NotImplemented",
+      `A header or query you provided implies functionality that is not implemented: ${name}`,
+    );
+  };
+}

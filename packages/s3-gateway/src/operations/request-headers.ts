@@ -1,7 +1,8 @@
 /**
  * The headers that the gateway understands. S3 adds features as `x-amz-` headers on existing operations: ignoring
- * `x-amz-write-offset-bytes`, for example, would turn an append into an overwrite. So every `x-amz-` header that is not listed
- * here is refused. Other headers belong to HTTP, to proxies or to the client, and only count if they are listed.
+ * `x-amz-write-offset-bytes`, for example, would turn an append into an overwrite. So every `x-amz-` header that is not
+ * listed here is refused. Other headers belong to HTTP, to proxies or to the client, and are ignored unless they are
+ * listed.
  */
 import { isPublicAcl } from "@quorumfs/core";
 import { checksumAlgorithms } from "../body/checksum-algorithm.js";
@@ -20,7 +21,7 @@ type Rule = (value: string, operation: string) => S3Error | string | undefined;
 
 const always: Rule = () => undefined;
 
-/** For a setting that can only ask for what the gateway does anyway. */
+/** Accepts only the listed values, which describe what the gateway does anyway. */
 function oneOf(values: readonly string[], advice = ""): Rule {
   return (value) => (values.includes(value) ? undefined : `with the value ${value}${advice}`);
 }
@@ -39,7 +40,7 @@ const isOwner: Rule = (value) =>
   value === owner ? undefined : new S3Error("AccessDenied", `The owner of all buckets is ${owner}.`);
 
 const creations = ["PutObject", "PostObject", "CopyObject", "CreateMultipartUpload"];
-// Some clients repeat the conditions of an upload with each of its requests. The one that completes it decides.
+// Some clients repeat a multipart upload's conditions in each of its requests. They are only checked on completion.
 const writes = [...creations, "UploadPart", "UploadPartCopy", "CompleteMultipartUpload"];
 
 /** Operations read these where they apply. Elsewhere they mean nothing, as in S3. */
@@ -90,9 +91,9 @@ const rules: ReadonlyMap<string, Rule> = new Map<string, Rule>([
         ? oneOf(["AES256"], "; use AES256")(value, operation)
         : new S3Error("InvalidArgument", `The header ${encryptionHeader} is not valid in ${operation}.`),
   ],
-  // No policy can lock a key out.
+  // Safe to ignore: a bucket policy cannot take rights away from a key.
   ["x-amz-confirm-remove-self-bucket-access", onlyIn("PutBucketPolicy")],
-  // The target must be registered in any case, and no test event is ever sent to it.
+  // Safe to ignore: the target must always be registered, and no test event is ever sent.
   ["x-amz-skip-destination-validation", onlyIn("PutBucketNotificationConfiguration")],
   [transitionMinimumHeader, oneOf([transitionMinimum])],
   ["x-amz-bucket-namespace", oneOf(["global"])],
@@ -108,10 +109,13 @@ const rules: ReadonlyMap<string, Rule> = new Map<string, Rule>([
   ["x-amz-optional-object-attributes", oneOf(["RestoreStatus"])],
   ["x-amz-object-ownership", oneOf(["BucketOwnerEnforced", "BucketOwnerPreferred", "ObjectWriter"])],
   // Which classes are valid depends on the bucket.
-  ["x-amz-storage-class", () => undefined],
+  ["x-amz-storage-class", always],
 ]);
 
-/** Empty metadata is a valid value. Dropping any of the others could make a request overwrite data by mistake. */
+/**
+ * Headers that are kept even if empty. Empty metadata is valid, and dropping any of the others could make a request
+ * overwrite data by mistake.
+ */
 const countsWhenEmpty = /^(x-amz-(meta-.*|copy-source|write-offset-bytes|if-match-.*)|if-match|content-md5)$/;
 
 /** SDKs send an empty header for a setting that the application has left empty. It counts as absent. */

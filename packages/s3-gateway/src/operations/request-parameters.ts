@@ -15,14 +15,14 @@ import type { RequestHead } from "../http/request-head.js";
 import { S3Error } from "../s3-error.js";
 
 /** Parameters of listings and reads. Clients also send them empty, and with reads that do not use them. */
-const ofReads: ReadonlySet<string> = new Set([
+const readParameters: ReadonlySet<string> = new Set([
   ...["prefix", "delimiter", "encoding-type", "fetch-owner", "bucket-region", "list-type"],
   ...["marker", "start-after", "continuation-token", "key-marker", "version-id-marker"],
   ...["upload-id-marker", "part-number-marker", "max-keys", "max-uploads", "max-parts", "max-buckets"],
 ]);
 
 /** Presigned URL parameters, hoisted headers, and the names that S3 leaves to applications. */
-const ofLinks = /^(x-|content-|response-|AWSAccessKeyId$|Signature$|Expires$)/i;
+const linkParameters = /^(x-|content-|response-|AWSAccessKeyId$|Signature$|Expires$)/i;
 const changesVersion = /^(DeleteObject|DeleteObjectTagging|PutObject(Tagging|Acl|Retention|LegalHold))$/;
 const word = /^[a-z][A-Za-z-]*$/;
 
@@ -42,10 +42,11 @@ export function checkParameters(operation: ChosenOperation, head: RequestHead, i
     if (name === "versionId") return isRead || value === "" || changesVersion.test(operation.name);
     if (name === "x-id") return value === operation.name || (method === "HEAD" && value === "GetObject");
     if (name === "partNumber") return /^(UploadPart|UploadPartCopy|GetObject|HeadObject)$/.test(operation.name);
-    if (isRead) return isLink || value !== "" || !word.test(name) || ofReads.has(name) || ofLinks.test(name);
+    if (isRead)
+      return isLink || value !== "" || !word.test(name) || readParameters.has(name) || linkParameters.test(name);
     // Only a presigned URL can carry headers in its query.
     if (!isPresigned && value !== "" && name.toLowerCase().startsWith("x-amz-")) return false;
-    return ofLinks.test(name) || (isLink && (value !== "" || !word.test(name)));
+    return linkParameters.test(name) || (isLink && (value !== "" || !word.test(name)));
   };
   for (const [name, value] of query) {
     if (isAccepted(name, value)) continue;

@@ -37,7 +37,7 @@ function statusOf(fields: Fields): number {
 
 const withConditions = (...more: readonly unknown[]) => ({ ...document, conditions: [...conditions, ...more] });
 
-describe("policy of a form", () => {
+describe("a POST form's policy", () => {
   it.each<[string, unknown, Fields, number]>([
     ["as it was signed", document, {}, 200],
     ["a field to ignore", document, { "x-ignore-foo": "bar" }, 200],

@@ -1,4 +1,7 @@
-/** The examples of AWS: https://docs.aws.amazon.com/AmazonS3/latest/API/sig-v4-header-based-auth.html and its neighbours. */
+/**
+ * The examples of AWS: https://docs.aws.amazon.com/AmazonS3/latest/API/sig-v4-header-based-auth.html and its
+ * neighbours.
+ */
 import { createHash } from "node:crypto";
 import { describe, expect, it } from "@jest/globals";
 import { authenticate } from "../../src/auth/authenticate.js";

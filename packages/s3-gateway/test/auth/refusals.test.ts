@@ -74,7 +74,7 @@ describe("SigV4 in the header", () => {
     expect(outcome("GET /b/k", Object.fromEntries(headers) as Record<string, string>)).toBe(expected);
   });
 
-  it("clocks may be 15 minutes apart", () => {
+  it("allows 15 minutes of clock skew", () => {
     expect(outcome("GET /b/k", signed, nowMs + 14 * minute)).toBe("example");
     expect(outcome("GET /b/k", signed, nowMs + 14 * minute + 1)).toBe("RequestTimeTooSkewed 403");
     expect(outcome("GET /b/k", signed, nowMs - 16 * minute)).toBe("example");

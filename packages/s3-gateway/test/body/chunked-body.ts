@@ -1,6 +1,5 @@
 import { createHash } from "node:crypto";
-import type { ChunkSigner } from "../../src/auth/payload-signature.js";
-import { chunkSignerOf } from "../../src/auth/chunk-signer.js";
+import { type ChunkSigner, chunkSignerOf } from "../../src/auth/payload-signature.js";
 import { exampleKey } from "../auth/example-key.js";
 
 /** The signer from https://docs.aws.amazon.com/AmazonS3/latest/API/sigv4-streaming-trailers.html, with any key. */

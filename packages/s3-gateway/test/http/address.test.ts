@@ -27,7 +27,7 @@ describe("the address of a request", () => {
     ["s3.example.com", undefined],
     ["notexample.com", undefined],
     [".s3-uploads.localhost", ".s3-uploads"],
-  ])("with the bucket in the host %s", (host, bucket) => {
+  ])("finds the bucket in the host name %s", (host, bucket) => {
     expect(of("/", host)).toEqual([bucket, undefined]);
   });
 

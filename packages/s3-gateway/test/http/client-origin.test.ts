@@ -10,6 +10,6 @@ test.each<[Record<string, string>, boolean, string]>([
   [{ "x-forwarded-host": "s3.example", "x-forwarded-port": "443" }, true, "https://s3.example"],
   [{ "x-forwarded-host": "s3.example", "x-forwarded-port": "8443" }, true, "https://s3.example:8443"],
   [{ forwarded: 'for=a;proto=https;host="s3.example:1", proto=http' }, false, "https://s3.example:1"],
-])("with %j and TLS %s, the client has used %s", (headers, isEncrypted, origin) => {
+])("headers %j with TLS %s give the origin %s", (headers, isEncrypted, origin) => {
   expect(clientOriginOf(headOf("GET /", { host: "gateway:9000", ...headers }), isEncrypted)).toBe(origin);
 });

@@ -1,7 +1,7 @@
+import { addressOf, type Log, noop, QuorumError, type TlsSource } from "@quorumfs/core";
 import { createServer, type IncomingMessage, type Server, type ServerResponse, STATUS_CODES } from "node:http";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
-import { addressOf, type Log, QuorumError, type TlsSource } from "@quorumfs/core";
 import { type SortedConnections, sortConnections } from "@quorumfs/service/http";
 import { S3Error } from "../../s3-error.js";
 import { errorDocument } from "../answer.js";
@@ -65,8 +65,8 @@ export async function openS3Server(options: S3ServerOptions): Promise<S3Server> 
   });
   const answer = (request: IncomingMessage, response: ServerResponse, expectsContinue: boolean): void => {
     // The client may disconnect at any time.
-    response.on("error", () => undefined);
-    request.on("error", () => undefined);
+    response.on("error", noop);
+    request.on("error", noop);
     void handle({ request, response, expectsContinue });
   };
   server.on("request", (request, response) => answer(request, response, false));
@@ -103,7 +103,7 @@ export async function openS3Server(options: S3ServerOptions): Promise<S3Server> 
 /** Replaces Node.js's handler, which closes the connection at once: a client that is still sending sees a reset. */
 function refuseUnparsed({ code = "" }: NodeJS.ErrnoException, socket: Duplex): void {
   if (!code.startsWith("HPE_")) return void socket.destroy();
-  // The parser reports its error again for every further piece.
+  // The parser raises the error again for each further chunk; respond only once.
   if (!socket.writable) return;
   const error =
     code === "HPE_HEADER_OVERFLOW"
@@ -120,7 +120,7 @@ function refuseUnparsed({ code = "" }: NodeJS.ErrnoException, socket: Duplex): v
 class OpenConnections {
   readonly #open = new Set<Socket>();
   #closed: Traffic = { bytesReceived: 0, bytesSent: 0 };
-  #told: Traffic = this.#closed;
+  #reported: Traffic = this.#closed;
 
   get count(): number {
     return this.#open.size;
@@ -133,9 +133,9 @@ class OpenConnections {
       bytesSent += socket.bytesWritten;
     }
     // A socket counts pending writes but drops them on disconnect, so keep the totals from decreasing.
-    return (this.#told = {
-      bytesReceived: Math.max(bytesReceived, this.#told.bytesReceived),
-      bytesSent: Math.max(bytesSent, this.#told.bytesSent),
+    return (this.#reported = {
+      bytesReceived: Math.max(bytesReceived, this.#reported.bytesReceived),
+      bytesSent: Math.max(bytesSent, this.#reported.bytesSent),
     });
   }
 
