@@ -1,3 +1,3 @@
 #!/usr/bin/env node
-// Where 0.1.0 had the command line: links to this file still work.
+// The CLI's location in 0.1.0, kept so that links to this file still work.
 import "../../cli/bin/quorumfs.js";

@@ -54,7 +54,7 @@ import { CongestionWindow, Throughput } from "./operation/congestion-window.js";
 import { FileTurns } from "./operation/file-turns.js";
 import { OperationTracer } from "./tracing/operation-tracer.js";
 import { OperationIds } from "./tracing/operation-ids.js";
-import { WaitingRoom } from "./operation/waiting-room.js";
+import { QueueLimit } from "./operation/queue-limit.js";
 import { Operation } from "./operation/operation.js";
 import type { OperationDeps } from "./operation/operation-deps.js";
 import type {
@@ -113,8 +113,8 @@ export interface ClientOptions {
   readonly onClosed: () => void;
 }
 
-// A lane's capacity, so that a client that sends everything to one node is not refused there.
-const underWayMax = 1024;
+// Matches a lane's capacity, so that a client that sends everything to one node is not refused there.
+const inFlightMax = 1024;
 
 /** Implements the SDK: validates arguments, starts operations and converts their results. */
 export class Client implements QuorumFs {
@@ -148,7 +148,7 @@ export class Client implements QuorumFs {
     this.#options = options;
     this.#control = new ControlPlane(options);
     const dataNodes = new DataNodes(options);
-    const room = new WaitingRoom();
+    const queueLimit = new QueueLimit();
     this.#deps = {
       clock,
       random,
@@ -159,9 +159,9 @@ export class Client implements QuorumFs {
       dataNodes,
       budget: new RetryBudget(clock.nowMs()),
       hedgeBudget: new RetryBudget(clock.nowMs(), hedgesPerRead),
-      window: new CongestionWindow(underWayMax, room),
+      window: new CongestionWindow(inFlightMax, queueLimit),
       throughput: new Throughput(),
-      turns: new FileTurns(room),
+      turns: new FileTurns(queueLimit),
       abortListeners: new AbortListeners(),
       pausing: new Set(),
     };

@@ -33,8 +33,8 @@ export interface ConnectOptions {
    */
   readonly cacheFile?: string;
   /**
-   * Keeps what is read of files above 128 KiB on a local disk, for clients that are far from the cluster. Each read still
-   * votes on the version, so it is never stale. Default: no cache.
+   * Caches the content of files above 128 KiB on a local disk, for clients that are far from the cluster. Each read
+   * still votes on the version, so it is never stale. Default: no cache.
    */
   readonly chunkCache?: ChunkCacheOptions | undefined;
   /**

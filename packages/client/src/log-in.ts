@@ -5,8 +5,8 @@ import { type Login, proveAuthority } from "@quorumfs/security";
 import { holdProcess } from "./adapters/hold-process.js";
 
 /**
- * Creates a login from an access key. Nothing else needs to be known about the cluster: the server must prove that it
- * knows the key too before it is trusted.
+ * Creates a login from an access key. No CA certificate is needed: the server is trusted only after it proves that it
+ * knows the key too.
  *
  * @param endpoint `host:port` of a SuperNode
  * @throws QuorumError `unavailable`; `permission_denied` if the key is wrong or the server is in another cluster

@@ -8,8 +8,8 @@ import type { UploadedPart } from "./model/uploaded-part.js";
 /** What every operation takes. */
 export interface OperationOptions {
   /**
-   * Deadline of the whole operation, retries included. Default 30,000. For a transfer of content above 128 KiB, which may
-   * take hours: the longest time without progress.
+   * Deadline of the whole operation, retries included. Default 30,000. For a transfer of content above 128 KiB, which
+   * may take hours: the longest time without progress.
    */
   readonly timeoutMs?: number;
   /**
@@ -31,7 +31,10 @@ export interface TraceOptions {
 export interface VersionOptions {
   /** As in `FileInfo`. */
   readonly versionId?: string | undefined;
-  /** The newest version that was created by then, by the DataNodes' clocks, and has not been purged. Needs the right `list`. */
+  /**
+   * The newest version that was created by then, by the DataNodes' clocks, and has not been purged. Needs the right
+   * `list`.
+   */
   readonly asOf?: WallDate | undefined;
 }
 
@@ -89,7 +92,7 @@ export interface MutationOptions extends OperationOptions, TraceOptions, Conditi
   readonly mayHaveRun?: boolean;
 }
 
-/** What a put has read and stored. */
+/** The size and hash of the content that a put has stored. */
 export interface StoredContent {
   /** Bytes. */
   readonly size: number;
@@ -123,11 +126,15 @@ export interface PutOptions extends MutationOptions, ProgressOptions {
    */
   readonly resume?: boolean;
   /**
-   * Whether a put that fails leaves what it has sent for {@link resume}. Otherwise it frees that space before it throws,
-   * unless the vote on the file has begun. Default: true, except that a put without `resume` frees it after `resource_exhausted`.
+   * Whether a failed put keeps its uploaded chunks for {@link resume}. Otherwise it frees that space before it throws,
+   * unless the vote on the file has begun. Default: true, except that a put without `resume` frees it after
+   * `resource_exhausted`.
    */
   readonly keepOnFailure?: boolean;
-  /** Called once all content is stored, just before the vote on it. Before that the put has had no effect. What it throws ends the put. */
+  /**
+   * Called once all content is stored, just before the vote on it. Before that the put has had no effect. What it
+   * throws ends the put.
+   */
   readonly onCommit?: () => void;
 }
 
@@ -168,7 +175,7 @@ export interface ListUploadsOptions extends OperationOptions {
 }
 
 export interface RenewUploadOptions extends UploadOptions {
-  /** Needed only if the last part is more than 24 hours old, to save what has not been deleted yet. */
+  /** Needed only if the lease has expired after 24 hours, to rescue the parts that have not been deleted yet. */
   readonly parts?: readonly UploadedPart[];
 }
 
@@ -179,13 +186,16 @@ export interface CopyOptions extends Omit<PutOptions, "size" | "resume" | "keepO
 }
 
 export interface SetAttributesOptions extends OperationOptions, ConditionOptions {
-  /** In a versioned bucket, changes this version in place instead of making a new one. Conditions apply to the current one. */
+  /**
+   * In a versioned bucket, changes this version in place instead of making a new one. Conditions apply to the current
+   * one.
+   */
   readonly versionId?: string;
 }
 
 /** Needs `versionId` or `asOf`. Conditions apply to the current version. */
 export interface RestoreOptions extends Omit<MutationOptions, "trace">, VersionOptions {
-  /** The file is deleted. */
+  /** Requires that the file is currently deleted. */
   readonly ifAbsent?: boolean;
 }
 
@@ -230,9 +240,11 @@ export interface ProbeDisksOptions extends MaintenanceOptions {
 }
 
 export interface DeleteOptions extends MutationOptions, Pick<LockOptions, "bypassGovernance"> {
-  /** Purges this version or delete marker for good. Needs the right `purge`. Conditions apply to the current version. */
+  /**
+   * Purges this version or delete marker for good. Needs the right `purge`. Conditions apply to the current version.
+   */
   readonly versionId?: string;
-  /** Only with `versionId`: the file is deleted. */
+  /** Only with `versionId`: requires that the file is currently deleted. */
   readonly ifAbsent?: boolean;
   /** In a versioned bucket, adds a delete marker even if the file does not exist, as S3 does. */
   readonly evenIfAbsent?: boolean;
@@ -254,8 +266,8 @@ export interface ListOptions extends OperationOptions {
 
 export interface ListVersionsOptions extends ListOptions {
   /**
-   * Begins with the versions of `after` that are older than this one, which may have been purged since. For the null
-   * version, `String(sequence)` has that property, and `"null"` does not.
+   * Begins with the versions of `after` that are older than this one, which may have been purged since. To continue
+   * after a null version that may have been purged, pass `String(sequence)` instead of `"null"`.
    */
   readonly afterVersionId?: string;
 }
@@ -297,7 +309,7 @@ export interface AuditQuery extends OperationOptions {
   readonly prefix?: string;
   /** Name of an access key. */
   readonly key?: string;
-  /** In ms since 1970, as `until`. */
+  /** In ms since 1970, like `until`. */
   readonly since?: number;
   readonly until?: number;
   /** `ok`, `failed` for everything else, or the code of an error, such as `permission_denied`. */
@@ -307,7 +319,9 @@ export interface AuditQuery extends OperationOptions {
 }
 
 export interface PlanLayoutOptions extends OperationOptions {
-  /** The new N, from 1 to 15. Each bucket's R and W follow; the plan's warnings say how. Default: N stays. */
+  /**
+   * The new N, from 1 to 15. Each bucket's R and W are adjusted, as listed in the plan's warnings. Default: unchanged.
+   */
   readonly replicas?: number | undefined;
 }
 
@@ -333,14 +347,14 @@ export interface ActivityOptions extends OperationOptions {
 export interface EventFilterOptions extends OperationOptions {
   /** Event kinds or their prefixes: `node` matches all of `node.*`. */
   readonly kinds?: readonly string[];
-  /** Only what is about this DataNode. */
+  /** Only events that concern this DataNode. */
   readonly node?: number;
   /** The minimum severity. */
   readonly severity?: EventSeverity;
 }
 
 export interface ListEventsOptions extends EventFilterOptions {
-  /** Only events older than the one of this id. */
+  /** Only events older than the one with this id. */
   readonly before?: number;
   /** 1 to 1000; default 100. */
   readonly limit?: number;

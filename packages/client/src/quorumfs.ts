@@ -160,16 +160,17 @@ export interface QuorumFs extends AsyncDisposable {
   ): Promise<PutResult>;
 
   /**
-   * Copies one version of a file, whatever is written meanwhile. The DataNodes copy content above 128 KiB among themselves and
-   * verify its checksums; a chunk passes through this client only if they cannot. The copy has the etag of its source.
+   * Copies one version of a file, whatever is written meanwhile. The DataNodes copy content above 128 KiB among
+   * themselves and verify its checksums; a chunk passes through this client only if they cannot. The copy has the etag
+   * of its source.
    *
    * @throws QuorumError as {@link read} and {@link put}
    */
   copy(from: string, to: string, options?: CopyOptions): Promise<PutResult>;
 
   /**
-   * Reads a file, or a range of it, into memory. Whole files are checked against their SHA-256, ranges against the checksums
-   * of the blocks that they touch.
+   * Reads a file, or a range of it, into memory. Whole files are checked against their SHA-256, ranges against the
+   * checksums of the blocks that they touch.
    *
    * @throws QuorumError `invalid_argument` (also for more than 256 MiB, which needs {@link read}, or an `offset` past
    *   the end), `not_found`, `corrupt` (no replica could deliver an undamaged copy), `quorum_unavailable`,
@@ -185,8 +186,8 @@ export interface QuorumFs extends AsyncDisposable {
   read(name: string, options?: GetOptions): Promise<ReadResult>;
 
   /**
-   * Votes once on a file's version, and returns a handle that reads this version at any offset. Close it when done: until
-   * then, the DataNodes keep the version's content.
+   * Votes once on a file's version, and returns a handle that reads this version at any offset. Close it when done:
+   * until then, the DataNodes keep the version's content.
    *
    * @throws QuorumError as {@link get}
    */
@@ -196,8 +197,8 @@ export interface QuorumFs extends AsyncDisposable {
   stat(name: string, options?: ReadOptions): Promise<StatResult>;
 
   /**
-   * Deletes a file; resolves once W replicas have the delete. In a versioned bucket, this only adds a delete marker. With
-   * `versionId`, it purges that version for good; if that was the current one, the next older one takes its place.
+   * Deletes a file; resolves once W replicas have the delete. In a versioned bucket, this only adds a delete marker.
+   * With `versionId`, it purges that version for good; if that was the current one, the next older one takes its place.
    *
    * @throws QuorumError `not_found` if there is no such file or version; `permission_denied` with `details.locked` if a
    *   retention or a legal hold protects the version; else as {@link put}
@@ -205,9 +206,9 @@ export interface QuorumFs extends AsyncDisposable {
   delete(name: string, options?: DeleteOptions): Promise<DeleteResult>;
 
   /**
-   * Lists the versions and delete markers of a bucket's files, by path and newest first. It has every version that existed
-   * throughout the call exactly once, and none that was purged before it. In a bucket that has never been versioned, each
-   * file is a null version.
+   * Lists the versions and delete markers of a bucket's files, by path and newest first. It has every version that
+   * existed throughout the call exactly once, and none that was purged before it. In a bucket that has never been
+   * versioned, each file is a null version.
    *
    * @throws QuorumError as {@link list}
    */
@@ -216,8 +217,8 @@ export interface QuorumFs extends AsyncDisposable {
   /**
    * Makes a new version with the content and attributes of an existing one. It moves no data and removes no version.
    *
-   * @throws QuorumError `not_found`, with `details.deleteMarker` if `versionId` names a marker; `invalid_argument` if the
-   *   bucket is not versioned; else as {@link put}
+   * @throws QuorumError `not_found`, with `details.deleteMarker` if `versionId` names a marker; `invalid_argument` if
+   * the bucket is not versioned; else as {@link put}
    */
   restore(name: string, options: RestoreOptions): Promise<PutResult>;
 
@@ -229,11 +230,11 @@ export interface QuorumFs extends AsyncDisposable {
   undelete(name: string, options?: OperationOptions): Promise<PutResult>;
 
   /**
-   * Changes the retention or the legal hold of a version, in a bucket with Object Lock. A retention that has not ended can
-   * only be extended in the same mode, unless it is in governance mode and `bypassGovernance` is set.
+   * Changes the retention or the legal hold of a version, in a bucket with Object Lock. A retention that has not ended
+   * can only be extended in the same mode, unless it is in governance mode and `bypassGovernance` is set.
    *
-   * @throws QuorumError `permission_denied` with `details.locked`; `invalid_argument` if the bucket has no Object Lock; else
-   *   as {@link restore}
+   * @throws QuorumError `permission_denied` with `details.locked`; `invalid_argument` if the bucket has no Object Lock;
+   * else as {@link restore}
    */
   lock(name: string, options: LockOptions): Promise<PutResult>;
 
@@ -247,7 +248,10 @@ export interface QuorumFs extends AsyncDisposable {
    */
   explain(name: string, options?: OperationOptions): Promise<Explanation>;
 
-  /** The chunks of a file and their partitions, without fetching them. Needs the right `read`. @throws QuorumError as `get` */
+  /**
+   * The chunks of a file and their partitions, without fetching them. Needs the right `read`.
+   * @throws QuorumError as `get`
+   */
   chunks(name: string, options?: OperationOptions): Promise<FileChunks>;
 
   /**
@@ -407,11 +411,11 @@ export interface Layout {
 }
 
 /**
- * Files that are uploaded in parts: in any order, several at a time, by any processes. The client keeps no state of an upload, so
- * any process that has its id and the results of {@link Uploads.part} can continue it.
+ * Files that are uploaded in parts: in any order, several at a time, by any processes. The client keeps no state of an
+ * upload, so any process that has its id and the results of {@link Uploads.part} can continue it.
  *
- * There is no file until {@link Uploads.complete}. What is not needed then, or was never completed, is deleted 24 hours after
- * the last part was stored or {@link Uploads.renew} was called. {@link Uploads.abort} frees the space at once.
+ * There is no file until {@link Uploads.complete}. What is not needed then, or was never completed, is deleted 24 hours
+ * after the last part was stored or {@link Uploads.renew} was called. {@link Uploads.abort} frees the space at once.
  *
  * @throws QuorumError as `put`
  */
@@ -440,17 +444,18 @@ export interface Uploads {
   renew(name: string, options: RenewUploadOptions): Promise<void>;
 
   /**
-   * The unfinished uploads of a bucket: puts, uploads in parts and S3 multipart uploads, in progress or interrupted. Needs the
-   * right `list`. An upload that has just become a file may still be listed; aborting it does no harm.
+   * The unfinished uploads of a bucket: puts, uploads in parts and S3 multipart uploads, in progress or interrupted.
+   * Needs the right `list`. An upload that has just become a file may still be listed; aborting it does no harm.
    *
    * @throws QuorumError `not_found`, `permission_denied`; `unavailable` if no DataNode answers
    */
   list(bucket: string, options?: ListUploadsOptions): Promise<UnfinishedUploads>;
 
   /**
-   * Frees the space of an unfinished upload at once, and closes it if it is an S3 multipart upload. Needs the right `write`.
-   * Safe at any time, and to repeat: it never damages a file. An upload that is still running fails, unless the vote on it has
-   * begun; then its chunks stay, and it may still take effect. An unknown id is no error: nothing is freed.
+   * Frees the space of an unfinished upload at once, and closes it if it is an S3 multipart upload. Needs the right
+   * `write`. Safe at any time, and to repeat: it never damages a file. An upload that is still running fails, unless
+   * the vote on it has begun; then its chunks stay, and it may still take effect. An unknown id is no error: nothing is
+   * freed.
    *
    * @throws QuorumError as {@link Uploads.list}
    */
@@ -460,8 +465,9 @@ export interface Uploads {
 /** Buckets are created and deleted by the SuperNode, so these calls need it to be up. */
 export interface Buckets {
   /**
-   * @param name 3 to 63 of a-z, 0-9, `-` and `.`, with a letter or digit at both ends and next to each dot, and not an IPv4
-   *   address. With a dot in front of such a name, the bucket is an internal one of a program, and lists leave it out.
+   * @param name 3 to 63 of a-z, 0-9, `-` and `.`, with a letter or digit at both ends and next to each dot, and not an
+   * IPv4 address. With a dot in front of such a name, the bucket is an internal one of a program, and lists leave it
+   * out.
    * @throws QuorumError `invalid_argument` also unless 1 ≤ R, W ≤ N and R + W > N; `precondition_failed` if a bucket of
    *   this name exists
    */
@@ -474,23 +480,24 @@ export interface Buckets {
    */
   known(): readonly BucketInfo[];
   /**
-   * Changes what the audit log records of a bucket; DataNodes follow within a moment, and note it in their logs.
+   * Changes what the audit log records for a bucket. DataNodes apply the change within moments, and log it.
    *
-   * @throws QuorumError `not_found`, `permission_denied` without the right `operate`: the administrator of a bucket cannot stop
-   *   its audit
+   * @throws QuorumError `not_found`, `permission_denied` without the right `operate`: the administrator of a bucket
+   * cannot stop its audit
    */
   setAudit(name: string, setting: AuditSetting, options?: OperationOptions): Promise<BucketInfo>;
   /**
    * Turns a bucket's change feed on and sets how long it keeps changes, or turns it off.
    *
-   * @param keepMs 1 second to 365 days. 0 turns the feed off: all cursors expire, and a watch does not turn it on again.
+   * @param keepMs 1 second to 365 days. 0 turns the feed off: all cursors expire, and a watch does not turn it on
+   * again.
    * @throws QuorumError `invalid_argument`, `not_found`, `permission_denied` without the right `admin`;
    *   `precondition_failed` for 0 while the bucket has notification rules
    */
   setFeed(name: string, keepMs: number, options?: OperationOptions): Promise<BucketInfo>;
   /**
-   * Changes how a bucket stores its large files: erasure coded, or as copies. The DataNodes convert existing files in the
-   * background; `status().coding` shows what is left.
+   * Changes how a bucket stores its large files: erasure coded, or as copies. The DataNodes convert existing files in
+   * the background; `status().coding` shows what is left.
    *
    * @throws QuorumError `invalid_argument`, `not_found`, `permission_denied` without the right `admin`;
    *   `precondition_failed` if a scheme does not fit the cluster, or while a part of it runs an earlier release
@@ -510,8 +517,8 @@ export interface Buckets {
   /** @throws QuorumError `not_found` */
   info(name: string, options?: OperationOptions): Promise<BucketInfo>;
   /**
-   * Like {@link info}, but asks up to three DataNodes and returns the newest answer. It works without the SuperNode, and
-   * never describes a bucket that was deleted before the call.
+   * Like {@link info}, but asks up to three DataNodes and returns the newest answer. It works without the SuperNode,
+   * and never describes a bucket that was deleted before the call.
    *
    * @throws QuorumError `unavailable` if none of them knows the bucket, or it is being deleted
    */
@@ -523,13 +530,14 @@ export interface Buckets {
    */
   settings(name: string, options?: OperationOptions): Promise<BucketSettingsInfo>;
   /**
-   * Replaces the documents that `change` names, all or none. S3 gateways follow within about a second. A change of
-   * versioning, Object Lock or the quota resolves once every DataNode that is up follows it.
+   * Atomically replaces the settings in `change`. S3 gateways apply them within about a second. A change of
+   * versioning, Object Lock or the quota resolves once every live DataNode has applied it.
    *
    * @param options.ifRevision change them only if they still have this revision
-   * @throws QuorumError `invalid_argument`, `not_found`, `unknown_outcome`; `permission_denied` without the right `admin`
-   *   (`all` for public access, lifecycle and notifications), or if the public access block forbids it; `precondition_failed` for
-   *   another revision, for a change that versioning or Object Lock rules out, or while a part of the cluster runs an earlier release
+   * @throws QuorumError `invalid_argument`, `not_found`, `unknown_outcome`; `permission_denied` without the right
+   * `admin` (`all` for public access, lifecycle and notifications), or if the public access block forbids it;
+   * `precondition_failed` for another revision, for a change that versioning or Object Lock rules out, or while a part
+   * of the cluster runs an earlier release
    */
   setSettings(
     name: string,
@@ -537,13 +545,16 @@ export interface Buckets {
     options?: OperationOptions & Pick<CreateBucketOptions, "actsFor"> & { readonly ifRevision?: number },
   ): Promise<BucketSettingsInfo>;
   /**
-   * A bucket's size over time, oldest first: hourly for two days, and daily for 90. The last sample is of now, unless the
-   * bucket takes seconds to count or was just counted. Empty until the first count has ended.
+   * A bucket's size over time, oldest first: hourly for two days, and daily for 90. The last sample is current, unless
+   * the bucket takes seconds to count or was just counted. Empty until the first count has ended.
    *
    * @throws QuorumError as {@link settings}, but the right `observe` is enough too
    */
   usage(name: string, options?: OperationOptions): Promise<readonly BucketUsage[]>;
-  /** The replications of a bucket that have reported to the current leader within a day. @throws QuorumError as {@link settings} */
+  /**
+   * The replications of a bucket that have reported to the current leader within a day.
+   * @throws QuorumError as {@link settings}
+   */
   replications(name: string, options?: OperationOptions): Promise<readonly ReplicationInfo[]>;
   /** For programs that replicate a bucket. Needs the right `read` for the report's prefix. */
   reportReplication(name: string, report: ReplicationReport, options?: OperationOptions): Promise<void>;

@@ -1,6 +1,6 @@
 /**
- * One sparse file per chunk: a page of checksums, then the blocks that have been read so far. Each block is checked when
- * it is read, so nothing needs an fsync, a lock or an index, and several processes can share the directory.
+ * One sparse file per chunk: a page of checksums, then the blocks that have been read so far. Each block is checked
+ * when it is read, so nothing needs an fsync, a lock or an index, and several processes can share the directory.
  */
 import { constants } from "node:fs";
 import { access, mkdir, open, readdir, rm, stat } from "node:fs/promises";
@@ -13,14 +13,14 @@ import type { ChunkCache } from "../transfer/chunk-cache.js";
 export interface ChunkCacheOptions {
   /** Created if it is missing. The content is stored unencrypted, in files that only their owner can read. */
   readonly directory: string;
-  /** At least 64 MiB. Each further process that shares the directory can exceed it by a tenth. */
+  /** At least 64 MiB. Each additional process that shares the directory may exceed the limit by 10 %. */
   readonly bytesMax: number;
 }
 
 const bytesMin = 16 * chunkBytesMax;
-// Beyond this, the disk is slower than the network, and further blocks are dropped.
+// If more is queued, the disk is not keeping up with the network, so new blocks are dropped.
 const queuedBytesMax = 16 * chunkBytesMax;
-// Each eviction scans the directory, so it makes room for this share of the cache at once.
+// Each eviction scans the directory, so it frees this fraction of the cache at once.
 const evictedShare = 0.1;
 const chunkFile = /^[0-9a-f]{64}\.chunk$/;
 
@@ -29,7 +29,7 @@ export class DiskChunkCache implements ChunkCache {
   readonly #log: Log;
   #writes = Promise.resolve();
   #queuedBytes = 0;
-  /** What may be written before the next eviction. */
+  /** How many bytes may be written before the next eviction. */
   #roomBytes = 0;
   #isFailing = false;
 
@@ -38,7 +38,7 @@ export class DiskChunkCache implements ChunkCache {
     this.#log = log;
   }
 
-  /** @throws QuorumError `invalid_argument`, or why the directory cannot be used */
+  /** @throws QuorumError `invalid_argument`, or an error that says why the directory is unusable */
   static async open(options: ChunkCacheOptions, log: Log): Promise<DiskChunkCache> {
     const { directory, bytesMax } = options;
     if (!(bytesMax >= bytesMin)) throw invalidArgument(`the cache needs a size of at least ${formatBytes(bytesMin)}`);
@@ -58,7 +58,7 @@ export class DiskChunkCache implements ChunkCache {
       const [{ bytesRead }] = await Promise.all([
         file.read(bytes, 0, bytes.length, pageBytes + offset),
         file.read(checksums, 0, pageBytes, 0),
-        // Eviction goes by this time.
+        // Eviction orders files by modification time.
         file.utimes(new Date(), new Date()).catch(noop),
       ]);
       for (let at = 0; at < bytes.length; at += blockBytes) {
@@ -132,7 +132,7 @@ function slotOf(offset: number): number {
   return 4 * Math.ceil(offset / blockBytes);
 }
 
-/** Mixed with the key, so that the blocks of another chunk do not pass. */
+/** Includes the key, so that blocks of another chunk fail the check. */
 function checksumOf(key: string, block: Uint8Array): number {
   return crc32c(block) ^ parseInt(key.slice(0, 8), 16);
 }

@@ -20,25 +20,25 @@ import type { OperationOptions } from "../options.js";
 
 export interface CreateAccessKeyOptions extends OperationOptions {
   /**
-   * At least one of `RIGHTS:BUCKET`, `RIGHTS:BUCKET/PREFIX` and `RIGHTS:*`. Rights are `read`, `write`, `delete`, `list` and
-   * `admin`, separated by commas, or `all`.
+   * At least one of `RIGHTS:BUCKET`, `RIGHTS:BUCKET/PREFIX` and `RIGHTS:*`. Rights are `read`, `write`, `delete`,
+   * `list` and `admin`, separated by commas, or `all`.
    */
   readonly allow: readonly string[];
   /** An existing pair to import, for clients that already use it with another store. Default: a new one. */
   readonly pair?: { readonly accessKey: string; readonly secretKey: string };
-  /** From then on the key is refused, and calls in progress end within a second. Default: never. */
+  /** After this time the key is rejected, and calls in progress end within a second. Default: never. */
   readonly expiresAt?: WallDate | "never" | undefined;
 }
 
-/** What is left out stays as it is. */
+/** Omitted options are left unchanged. */
 export interface SetAccessKeyOptions extends OperationOptions {
   /** Replaces all rules, for calls in progress too. */
   readonly allow?: readonly string[] | undefined;
-  /** An expired key works again if this is in the future. */
+  /** A time in the future also reactivates an expired key. */
   readonly expiresAt?: WallDate | "never" | undefined;
   /**
-   * Replaces all pairs, unless the key has this one. Connections that were opened with the same access key stay open;
-   * for a secret that has leaked, use {@link AccessKeys.revoke}.
+   * Replaces all of the key's pairs with this one, unless the key already has it. Connections that were opened with the
+   * same access key stay open; for a secret that has leaked, use {@link AccessKeys.revoke}.
    */
   readonly pair?: CreateAccessKeyOptions["pair"] | undefined;
   /** Only reports what would change. */
@@ -46,12 +46,14 @@ export interface SetAccessKeyOptions extends OperationOptions {
 }
 
 export interface ChangedAccessKey extends AccessKeyInfo {
-  /** The options that differed from what the key had. */
+  /** The options whose values changed. */
   readonly changed: readonly ("allow" | "expiresAt" | "pair")[];
 }
 
 export interface RotateAccessKeyOptions extends OperationOptions {
-  /** How long the present pairs keep working, in milliseconds; at most a year. Default: 24 hours. 0: they stop at once. */
+  /**
+   * How long the existing pairs keep working, in milliseconds; at most a year. Default: 24 hours. 0: they stop at once.
+   */
   readonly graceMs?: number;
 }
 
@@ -65,21 +67,24 @@ export interface RotateAccessKeyOptions extends OperationOptions {
 export interface AccessKeys {
   /**
    * Creates a key. Its secret is in the result; {@link list} does not return it. The key `anonymous` stands for
-   * requests without a key; it can be allowed to `read` and `list` in buckets that are named.
+   * requests without a key; it can be allowed to `read` and `list` in explicitly named buckets.
    *
    * @param name 1 to 64 letters, digits and `. _ @ -`, with a letter or digit first
-   * @throws QuorumError `invalid_argument`, `precondition_failed` if the name or the pair belongs to a key
+   * @throws QuorumError `invalid_argument`, `precondition_failed` if the name or the pair is already taken
    */
   create(name: string, options: CreateAccessKeyOptions): Promise<NewAccessKey>;
   /** All keys, sorted by name, without secrets. */
   list(options?: OperationOptions): Promise<readonly AccessKeyInfo[]>;
-  /** Changes a key in place. @throws QuorumError `precondition_failed` if the pair is taken, or the key was ever revoked */
+  /**
+   * Changes a key in place.
+   * @throws QuorumError `precondition_failed` if the pair is taken, or the key was ever revoked
+   */
   set(name: string, options: SetAccessKeyOptions): Promise<ChangedAccessKey>;
   enable(name: string, options?: OperationOptions): Promise<AccessKeyInfo>;
   /** Requests with the key are refused until it is enabled. */
   disable(name: string, options?: OperationOptions): Promise<AccessKeyInfo>;
   delete(name: string, options?: OperationOptions): Promise<void>;
-  /** Gives a key a new pair. @throws QuorumError `precondition_failed` if five pairs of it still work */
+  /** Gives a key a new pair. @throws QuorumError `precondition_failed` if the key already has five valid pairs */
   rotate(name: string, options?: RotateAccessKeyOptions): Promise<NewAccessKey>;
   /**
    * Permanently revokes all secrets and certificates of a key, and ends the calls that use them. The DataNodes are
@@ -89,9 +94,15 @@ export interface AccessKeys {
    * @throws QuorumError `unavailable` if no node could be reached
    */
   revoke(name: string, options?: OperationOptions): Promise<RevocationResult>;
-  /** All keys with their secrets, by name: for backups. Needs the right `operate`, and is recorded as the event `key.exported`. */
+  /**
+   * All keys with their secrets, by name: for backups. Needs the right `operate`, and is recorded as the event
+   * `key.exported`.
+   */
   export(options?: OperationOptions): Promise<readonly ExportedAccessKey[]>;
-  /** Creates a key as {@link export} returned it, without the pairs that have expired since. @throws QuorumError as {@link create} */
+  /**
+   * Creates a key as {@link export} returned it, without the pairs that have expired since.
+   * @throws QuorumError as {@link create}
+   */
   import(key: ExportedAccessKey, options?: OperationOptions): Promise<void>;
   /**
    * Yields all keys with their secrets, immediately and after each change, for services that check signatures. Survives
@@ -227,11 +238,11 @@ async function* watchKeys(
     open: (channel, options) =>
       channel.serverStream(AccessServiceService.watchAccessKeys, { knowsBucketSettings: true }, options),
   });
-  let told: number | undefined;
+  let lastRevision: number | undefined;
   for await (const response of responses) {
     // After a reconnect, the stream starts with a revision that may have been yielded already.
-    if (response.revision === told) continue;
-    told = response.revision;
+    if (response.revision === lastRevision) continue;
+    lastRevision = response.revision;
     yield accessKeySetOf(response);
   }
 }

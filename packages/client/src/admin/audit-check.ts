@@ -16,7 +16,7 @@ import { type WallDate, wallDate } from "../adapters/wall-date.js";
 import type { AuditFinding } from "../model/audit.js";
 import { toHex } from "../model/hex.js";
 
-/** Further findings would add nothing. */
+/** More findings than this would not be useful. */
 const findingsMax = 100;
 const firstLineBytesMax = 1024;
 
@@ -98,7 +98,7 @@ export class AuditChecker {
     this.#endFile();
     this.#compare(Infinity);
     if (this.#rewritten) {
-      this.#find(
+      this.#report(
         "edited",
         { ...this.#rewritten, byHead: true },
         "entries were changed or removed, and the hashes after them computed anew",
@@ -108,7 +108,7 @@ export class AuditChecker {
     if (missing) {
       const count = missing.entries - this.#end.entries;
       const where = { entries: [this.#end.entries + 1, missing.entries], ms: [this.#end.atMs, missing.atMs] } as const;
-      this.#find("removed", { ...where, byHead: true }, missingText(count, "at the end"));
+      this.#report("removed", { ...where, byHead: true }, missingText(count, "at the end"));
     }
     this.#checkBeginning(expired);
     this.#checkOtherLogs(expired);
@@ -125,10 +125,10 @@ export class AuditChecker {
     const start = readAuditFileStart(text.toString("latin1", 0, Math.max(0, text.indexOf("\n"))));
     const { entries, hash, atMs } = this.#end;
     if (!start)
-      this.#find("edited", { entries: [entries, entries], ms: [atMs, 0] }, "the first line of a file was changed");
+      this.#report("edited", { entries: [entries, entries], ms: [atMs, 0] }, "the first line of a file was changed");
     else if (!this.#start) this.#beginLog(start);
     else if (start.entries > entries) {
-      this.#find(
+      this.#report(
         "removed",
         { entries: [entries, start.entries], ms: [atMs, start.atMs] },
         missingText(start.entries - entries, "in the middle"),
@@ -137,7 +137,7 @@ export class AuditChecker {
       this.#hashes = new Set([start.hash]);
       this.#heads = this.#heads.filter((head) => head.entries > start.entries);
     } else if (start.hash !== hash || start.entries !== entries) {
-      this.#find(
+      this.#report(
         "edited",
         { entries: [start.entries, entries], ms: [atMs, start.atMs] },
         "two files of the log do not fit together",
@@ -167,7 +167,7 @@ export class AuditChecker {
   #check({ seal, isWhole }: SealedBlock): void {
     const { entries, atMs } = this.#end;
     if (!isWhole) {
-      this.#find(
+      this.#report(
         "edited",
         { entries: [entries, seal.entries], ms: [atMs, seal.atMs] },
         notAsWritten(entries + 1, seal.entries),
@@ -203,7 +203,7 @@ export class AuditChecker {
     if (!start) return;
     const count = start.entries - expiredOf(start.log, expired);
     if (count > 0) {
-      this.#find(
+      this.#report(
         "removed",
         { entries: [start.entries - count, start.entries], ms: [0, start.atMs] },
         `${missingText(count, "at the beginning")}, and had not expired`,
@@ -216,7 +216,7 @@ export class AuditChecker {
     const { node, heads, hasLeft = false, accepted = [] } = this.#proof;
     if (hasLeft && ![...heads, ...accepted].some((known) => known.node === node)) {
       const what = "the node has left the cluster before it reported on its log; any entries that it had are missing";
-      this.#find("removed", { entries: [0, 0], ms: [0, 0] }, what);
+      this.#report("removed", { entries: [0, 0], ms: [0, 0] }, what);
     }
     for (const { node: keeper, log, entries, atMs } of newestHeads(heads)) {
       if (keeper !== node || toHex(log) === this.log) continue;
@@ -224,11 +224,11 @@ export class AuditChecker {
       const what = hasLeft
         ? `the node has left the cluster, and its log of ${entriesText(count)} or more is missing`
         : `a whole log of ${entriesText(count)} is missing`;
-      this.#find("removed", { log, entries: [0, entries], ms: [0, atMs], byHead: true }, what);
+      this.#report("removed", { log, entries: [0, entries], ms: [0, atMs], byHead: true }, what);
     }
   }
 
-  #find(
+  #report(
     kind: AuditFinding["kind"],
     where: { readonly log?: Uint8Array; readonly entries: Span; readonly ms: Span; readonly byHead?: true },
     message: string,

@@ -17,7 +17,7 @@ export async function* auditEntries(
 ): AsyncGenerator<AuditEntry, void, undefined> {
   const request = { filter: filterOf(query), newest: checkNewest(query.newest) };
   const { timeoutMs } = callWith({ timeoutMs: auditTimeoutMsDefault, ...query });
-  // Every stream listens to this signal. On the caller's own, Node would warn of a leak above ten listeners.
+  // Use our own signal: every stream listens to it, and on the caller's Node would warn at the eleventh listener.
   const ending = new AbortController();
   setMaxListeners(0, ending.signal);
   const end = (): void => ending.abort();
@@ -108,8 +108,8 @@ function requireAll(streams: readonly NodeEntries[]): void {
   if (!first) return;
   if (failures.length === streams.length || first.error.code === "cancelled") throw first.error;
   const nodes: readonly NodeFailure[] = failures.map(({ node, error }) => ({ node, reason: error.message }));
-  const told = nodes.map(({ node, reason }) => `node ${node}: ${reason}`).join(", ");
-  const message = `entries of some DataNodes are missing (${told})`;
+  const reasons = nodes.map(({ node, reason }) => `node ${node}: ${reason}`).join(", ");
+  const message = `entries of some DataNodes are missing (${reasons})`;
   throw new QuorumError({ code: "unavailable", message, details: { nodes }, cause: first.error });
 }
 

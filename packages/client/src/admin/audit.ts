@@ -29,8 +29,8 @@ export interface Audit {
    */
   verify(options?: MaintenanceOptions): Promise<readonly AuditCheck[]>;
   /**
-   * Checks the log of one node, and accepts what is found. From then on {@link verify} lists it under `accepted` instead of
-   * `findings`. This cannot be undone.
+   * Checks the log of one node, and accepts what is found. From then on {@link verify} lists it under `accepted`
+   * instead of `findings`. This cannot be undone.
    *
    * @returns the findings that were accepted; empty if there were none
    * @throws QuorumError `unavailable` if the node is a member and does not answer
@@ -39,7 +39,8 @@ export interface Audit {
   /**
    * For gateways: has a DataNode record requests that were refused before they reached one.
    *
-   * @throws QuorumError `permission_denied` for other callers in a cluster with TLS; `unavailable` if no DataNode takes them
+   * @throws QuorumError `permission_denied` for other callers in a cluster with TLS; `unavailable` if no DataNode takes
+   * them
    */
   recordRefusals(refusals: RecordRefusalsRequest, options?: OperationOptions): Promise<void>;
 }
@@ -85,9 +86,9 @@ async function checkLogs(
 ): Promise<readonly { readonly check: AuditCheck; readonly gaps: readonly FoundGap[] }[]> {
   const { heads, accepted, formerNodes } = await listHeads(control, options);
   const members = nodes();
-  const formers = new Set([...formerNodes, ...[...heads, ...accepted].map(({ node }) => node)]);
-  for (const node of members.keys()) formers.delete(node);
-  const wanted = options.nodes ?? [...members.keys(), ...formers];
+  const departed = new Set([...formerNodes, ...[...heads, ...accepted].map(({ node }) => node)]);
+  for (const node of members.keys()) departed.delete(node);
+  const wanted = options.nodes ?? [...members.keys(), ...departed];
   const read = (node: number) =>
     askNodes(nodes, { timeoutMs: auditTimeoutMsDefault, ...options, nodes: [node] }, async (channel, terms) => {
       const checker = new AuditChecker({ node, heads, accepted });
@@ -95,11 +96,11 @@ async function checkLogs(
       for await (const { file, content } of pieces) checker.add(file, content);
       return checker;
     });
-  const answers = (await Promise.all(wanted.filter((node) => !formers.has(node)).map(read))).flat();
-  // A node that has set its store aside continues its log under a new id, which the SuperNode may not know yet.
+  const answers = (await Promise.all(wanted.filter((node) => !departed.has(node)).map(read))).flat();
+  // A node that was reset with a new store continues its log under a new id, which the SuperNode may not know yet.
   const holders = new Map(answers.map(({ node, answer }) => [answer?.log, node]));
   const moved = newestHeads(heads).map((head) => ({ ...head, node: holders.get(toHex(head.log)) ?? head.node }));
-  for (const node of wanted.filter((one) => formers.has(one))) {
+  for (const node of wanted.filter((one) => departed.has(one))) {
     answers.push({ node, answer: new AuditChecker({ node, heads: [...heads, ...moved], accepted, hasLeft: true }) });
   }
   // Fetched last, because files may have expired during the read.
@@ -114,7 +115,7 @@ async function checkLogs(
         gaps: answer.gaps,
       };
     })
-    .filter(({ check }) => !formers.has(check.node) || isNotable(check));
+    .filter(({ check }) => !departed.has(check.node) || isNotable(check));
 }
 
 function isNotable(check: AuditCheck): boolean {

@@ -41,7 +41,7 @@ interface BucketsParts {
   readonly random: Random;
 }
 
-/** One answer is enough. The others help if the nearest DataNode is cut off from the SuperNode too. */
+/** One answer is enough, but a single DataNode may be cut off from the SuperNode just as this client is. */
 const askedNodesMax = 3;
 /** How long to wait for the other answers after the first. */
 const otherAnswersMs = 100;
@@ -60,7 +60,7 @@ export function bucketsOf(parts: BucketsParts): Buckets {
       const { readQuorum, writeQuorum, durability, audit, versioning, objectLock, quotaBytes, store } = options;
       checkBucketName(name);
       const settings = JSON.stringify({ versioning, objectLock, quotaBytes });
-      // A SuperNode of an earlier release would create the bucket without them.
+      // A SuperNode of an earlier release would silently ignore these settings.
       if (settings !== "{}") await requireSettingsSupport(control, options);
       if (store) await requireSchemeSupport(control, options);
       const request = {
@@ -163,7 +163,7 @@ function monitoringOf(control: ControlPlane): Pick<Buckets, "usage" | "replicati
   };
 }
 
-/** Taking a cursor turns the feed on, so it is left out for rules that the SuperNode is going to refuse. */
+/** Returns no cursor if the SuperNode is going to reject the rules, because taking one turns the feed on. */
 async function feedCursorFor(
   { control, feed }: BucketsParts,
   { name, change }: { readonly name: string; readonly change: BucketSettingsChange },
@@ -197,7 +197,7 @@ function requireSchemeSupport(control: ControlPlane, options: OperationOptions):
   return requireStoreFormat(control, { format: 5, feature: "a scheme" }, options);
 }
 
-/** @param needs the format of the SuperNode's store that came with a feature */
+/** @param needs the SuperNode store format that introduced the feature */
 async function requireStoreFormat(
   control: ControlPlane,
   needs: { readonly format: number; readonly feature: string },
@@ -212,7 +212,7 @@ async function requireStoreFormat(
   throw new QuorumError({ code: "precondition_failed", message });
 }
 
-/** A bucket is deleted only after every DataNode has heard that it is being deleted, so no answer can hide a deletion. */
+/** Never returns a deleted bucket: a deletion completes only after every DataNode knows that it has begun. */
 async function infoFromDataNodes(parts: BucketsParts, name: string, options: OperationOptions): Promise<BucketInfo> {
   const { view, nodes, clock, random } = parts;
   const rankOf = (id: number) => random.fraction() + (view()?.nodes.get(id)?.state === NodeState.NODE_STATE_UP ? 0 : 1);

@@ -84,7 +84,7 @@ function toFilter({ kinds = [], node, severity }: EventFilterOptions): EventFilt
   };
 }
 
-/** 0 stands for none on the wire. */
+/** On the wire, 0 means "not set". */
 function checkId(what: "before" | "after", id: number | undefined): number {
   if (id === undefined) return 0;
   if (Number.isSafeInteger(id) && id >= 0) return id;

@@ -47,12 +47,12 @@ export interface ShareOptions extends OperationOptions {
 }
 
 export interface ShareLink {
-  /** Anybody who has it can use it. */
+  /** Anyone with this URL can use it, without credentials. */
   readonly url: string;
   readonly method: "GET" | "PUT";
   /** Earlier than asked for if the key expires first. */
   readonly expiresAt: WallDate;
-  /** The name of the access key that has signed it. Disabling or revoking that key ends the link. */
+  /** The name of the access key that signed the link. Disabling or revoking that key invalidates it. */
   readonly key: string;
 }
 

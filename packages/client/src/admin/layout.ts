@@ -39,7 +39,7 @@ export function layoutOf(options: LayoutOptions): Layout {
       const { baseLayout = 0, replicas } = call;
       if (!Number.isSafeInteger(baseLayout) || baseLayout < 0)
         throw invalidArgument(`${baseLayout} is not the number of a layout`);
-      // An earlier release would ignore the number, and make the rest of the change.
+      // An earlier release would ignore `replicas` and apply the rest of the change.
       if (replicas !== undefined) await layout.plan(changes, call);
       const request = { changes: changes.map(checked), baseLayout, replicas };
       const { change } = await control.command(AdminServiceService.applyLayout, request, {

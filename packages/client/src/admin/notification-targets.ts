@@ -4,8 +4,8 @@ import { callWith } from "../operation/call-options.js";
 import type { OperationOptions } from "../options.js";
 
 /**
- * The names to which buckets may send notifications. The cluster knows only the names: `quorumfs notify serve` has the
- * URL of a target, and sends the requests.
+ * The targets to which buckets may send notifications. The cluster stores only their names; `quorumfs notify serve`
+ * knows their URLs and sends the requests.
  */
 export interface NotificationTargets {
   /** Sorted. */

@@ -25,7 +25,7 @@ import { required } from "../model/required.js";
 import { callWith } from "../operation/call-options.js";
 import type { OperationOptions } from "../options.js";
 
-// A DataNode goes through a whole bucket, or all of its chunks, in one call.
+// A DataNode scans a whole bucket, or all of its chunks, in one call.
 const walkTimeoutMs = 24 * 3_600_000;
 
 export class ClusterRecovery implements Recovery {

@@ -11,8 +11,8 @@ export interface SuperNodeInfo {
   readonly address: string;
   readonly leader: boolean;
   /**
-   * All keep a copy of the control state, but only a `voter` counts towards a majority and can lead. A `standby` gets its vote as
-   * soon as that makes three or more voters; a `spare` only by `add` or `replace`.
+   * All keep a copy of the control state, but only a `voter` counts towards a majority and can lead. A `standby` is
+   * promoted as soon as that makes three or more voters; a `spare` only by `add` or `replace`.
    */
   readonly role: "voter" | "standby" | "spare";
   /** As the leader sees it. */
@@ -22,16 +22,16 @@ export interface SuperNodeInfo {
 /**
  * The SuperNodes of the cluster. A new one is started with `quorumfs-supernode --join`.
  *
- * Changes throw QuorumError `not_found` for an unknown address, `precondition_failed` if they would leave no working majority, and
- * `unknown_outcome` if the leader fails meanwhile. With TLS they need the right `operate`.
+ * Changes throw QuorumError `not_found` for an unknown address, `precondition_failed` if they would leave no working
+ * majority, and `unknown_outcome` if the leader fails meanwhile. With TLS they need the right `operate`.
  */
 export interface SuperNodes {
   list(options?: OperationOptions): Promise<readonly SuperNodeInfo[]>;
-  /** The addresses that this client knows, without asking: those that it was given and those that it has learned. */
+  /** The configured and discovered SuperNode addresses. Makes no request. */
   known(): readonly string[];
-  /** Gives a spare its vote. Does nothing for a SuperNode that is not a spare. */
+  /** Promotes a spare to a voter. Does nothing for a SuperNode that is not a spare. */
   add(address: string, options?: OperationOptions): Promise<void>;
-  /** Removes `old` and gives `by` its vote, in one step. */
+  /** Removes `old` and promotes `by` to a voter, in one step. */
   replace(addresses: { readonly old: string; readonly by: string }, options?: OperationOptions): Promise<void>;
   /** The SuperNode exits if it is running, and its data directory cannot be used again. It may be the leader. */
   remove(address: string, options?: OperationOptions): Promise<void>;

@@ -4,8 +4,8 @@ import { callWith } from "../operation/call-options.js";
 import type { OperationOptions } from "../options.js";
 
 /**
- * Results of workloads, which the console keeps in the control state: the newest 100, up to 2 MiB in all. With TLS this needs the
- * right `observe`, and each access key sees only its own.
+ * Results of workloads, which the console keeps in the control state: the newest 100, up to 2 MiB in all. With TLS this
+ * needs the right `observe`, and each access key sees only its own.
  */
 export interface WorkloadReports {
   /** @param report any text of up to 256 KiB */

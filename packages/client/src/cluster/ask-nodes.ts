@@ -22,7 +22,7 @@ export async function askNodes<Answer>(
   ask: (channel: Channel, call: ReturnType<typeof callWith>) => Promise<Answer>,
 ): Promise<readonly NodeAnswer<Answer>[]> {
   const known = nodes();
-  // Every call listens to this signal. On the caller's own, Node would warn of a leak above ten listeners.
+  // Use our own signal: every call listens to it, and on the caller's Node would warn at the eleventh listener.
   const shared = new AbortController();
   setMaxListeners(0, shared.signal);
   const giveUp = (): void => shared.abort();
@@ -30,12 +30,12 @@ export async function askNodes<Answer>(
   if (options.signal?.aborted === true) giveUp();
   const call = { ...callWith(options), signal: shared.signal };
   const asked = (options.nodes ?? [...known.keys()]).map(async (node): Promise<NodeAnswer<Answer>> => {
-    const way = known.get(node);
-    if (!way) {
+    const peer = known.get(node);
+    if (!peer) {
       throw invalidArgument(`there is no DataNode ${node}`);
     }
     try {
-      return { node, answer: await ask(way.channel, call) };
+      return { node, answer: await ask(peer.channel, call) };
     } catch (thrown) {
       return { node, error: QuorumError.from(thrown) };
     }

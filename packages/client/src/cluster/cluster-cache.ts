@@ -60,7 +60,7 @@ export class ClusterCache {
     this.#writing = undefined;
   }
 
-  /** Resolves when all is written. */
+  /** Resolves when all pending writes have finished. */
   async settled(): Promise<void> {
     await this.#writing;
   }

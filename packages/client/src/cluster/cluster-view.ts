@@ -94,7 +94,7 @@ export class ClusterView {
   }
 
   /**
-   * Where the bytes of a chunk lie from `offset` on; undefined if it is probably stored as N copies.
+   * The nodes that hold a chunk's bytes at `offset`; undefined if it is probably stored as N copies.
    *
    * @param file.ageMs the time since the file was written
    */

@@ -8,7 +8,7 @@ import { type ControlPlane, noSuperNode } from "./control-plane.js";
 // Load reports arrive about once a second. After this much silence, the SuperNode or its connection is hung.
 const silenceMaxMs = 10_000;
 // A live SuperNode answers within this time; after it, the cached view is used if there is one.
-const patienceMs = 1_000;
+const cacheFallbackMs = 1_000;
 
 export interface ClusterWatchOptions {
   readonly control: ControlPlane;
@@ -23,8 +23,8 @@ export interface ClusterWatchOptions {
 }
 
 /**
- * Follows the cluster as the SuperNode publishes it. While no SuperNode answers the last view stays in force: reads and
- * writes go on without one.
+ * Follows the cluster as the SuperNode publishes it. While no SuperNode answers, the last view stays in use, so reads
+ * and writes continue.
  */
 export class ClusterWatch {
   readonly #options: ClusterWatchOptions;
@@ -32,7 +32,7 @@ export class ClusterWatch {
   #view: ClusterView | undefined;
   /** From the file; used if no SuperNode answers. */
   #cached: Cluster | undefined;
-  /** The view is the one from the file, and no SuperNode has confirmed it. */
+  /** Whether the view comes from the cache file and no SuperNode has confirmed it yet. */
   #isCached = false;
   #lost = false;
   #lastError: QuorumError | undefined;
@@ -58,7 +58,7 @@ export class ClusterWatch {
     this.#cached = await this.#options.cache?.load();
     this.#options.control.channel.learn({ superNodes: this.#cached?.superNodes });
     this.#running ??= this.#run();
-    const waitMs = this.#cached ? Math.min(timeoutMs, patienceMs) : timeoutMs;
+    const waitMs = this.#cached ? Math.min(timeoutMs, cacheFallbackMs) : timeoutMs;
     await new Promise<void>((resolve) => {
       const cancel = this.#options.clock.after(waitMs, () => {
         this.#useCached();

@@ -4,18 +4,18 @@
  */
 import { blockBytes, type Scheme, shardBytes } from "@quorumfs/core";
 
-// The holder of a shard that does not consist of whole blocks must ask others too. If such shards are small, one node
-// had better do that once for all of them.
+// A shard that is not block-aligned forces its holder to fetch from other nodes too. If such shards are small, it is
+// cheaper for one node to do that once for all of them.
 const unalignedBytesMin = 256 * 1024;
 
-/** The way to the part of a chunk that one data shard holds. */
+/** The nodes to ask for the part of a chunk that one data shard holds. */
 export interface ShardRoute {
   /** Where that part ends in the chunk: at the end of a block, or of the chunk. */
   readonly end: number;
   /** The nodes that can send it straight from their disks. */
   readonly direct: readonly number[];
   /**
-   * The other holders. Those of parity come first: they have a shard that is needed to rebuild the part, and reads of
+   * The other holders. Parity holders come first: they have a shard that is needed to rebuild the part, and reads of
    * intact chunks leave them idle.
    */
   readonly assembling: readonly (readonly number[])[];

@@ -1,4 +1,4 @@
-/** The requests of one watch. They stay with one DataNode until it fails, and are retried until the timeout. */
+/** Sends the requests of one watch. They go to the same DataNode until it fails, and are retried until the timeout. */
 import { backOffMs, pause, QuorumError } from "@quorumfs/core";
 import { type FeedCursor, FeedServiceService, type ReadChangesResponse } from "@quorumfs/proto";
 import type { ClusterView } from "../cluster/cluster-view.js";
@@ -36,7 +36,7 @@ export class FeedCalls {
     this.#terms = terms;
   }
 
-  /** @param cursor undefined asks for a first one, and turns the feed on if necessary */
+  /** @param cursor if undefined, requests an initial cursor and turns the feed on if necessary */
   async read(cursor: FeedCursor | undefined, waitMs = 0): Promise<ReadChangesResponse> {
     // Not AbortSignal.any(): on Node.js 20, each of those stays in memory for as long as the signals that it follows.
     const stop = new AbortController();

@@ -36,7 +36,7 @@ async function* batchesOf(context: FeedContext, bucket: string, options: WatchOp
     const response = await calls.read(since === undefined ? undefined : parseCursor(since), waitMs);
     const { caughtUp } = response;
     const cursor = formatCursor(required(response.cursor, "cursor"));
-    // Only the last change completes the batch; resuming from any other one repeats it.
+    // Only the last change carries the new cursor; resuming from an earlier one repeats the batch.
     const changes = response.changes
       .filter(isNew)
       .map((change, index, all) => toFileChange(bucket, change, index < all.length - 1 ? (since ?? cursor) : cursor));

@@ -16,7 +16,10 @@ export interface ExplainContext {
 // A DataNode waits a second for each replica, and longer for chunks. A hung node must not use up the whole deadline.
 const attemptMs = 10_000;
 
-/** @throws QuorumError `invalid_argument`, `not_found` (no such bucket), `unavailable`, `resource_exhausted`, `cancelled` */
+/**
+ * @throws QuorumError `invalid_argument`, `not_found` (no such bucket), `unavailable`, `resource_exhausted`,
+ * `cancelled`
+ */
 export async function explainFile(
   context: ExplainContext,
   name: string,
@@ -32,7 +35,7 @@ export async function explainFile(
   for (;;) {
     const nowMs = clock.nowMs();
     const target = dataNodes.pickWriter(replicas, tried, nowMs, undefined);
-    if (!target || nowMs >= deadlineMs) throw last ?? nobody();
+    if (!target || nowMs >= deadlineMs) throw last ?? noDataNodes();
     tried.push(target.id);
     try {
       const call = { ...rest, timeoutMs: Math.min(attemptMs, deadlineMs - nowMs) };
@@ -45,6 +48,6 @@ export async function explainFile(
   }
 }
 
-function nobody(): QuorumError {
+function noDataNodes(): QuorumError {
   return new QuorumError({ code: "unavailable", message: "the cluster has no DataNodes; start at least one" });
 }

@@ -93,7 +93,7 @@ export class FileCalls {
       request: { $case: "put", value: { bucket, path, attributes, mutation, content, etag, manifest, size, lock } },
       replicas,
       requestId: toHex(mutation.requestId),
-      prepare: () => this.#tellSeen(name, bucketId, mutation),
+      prepare: () => this.#setSeenVersion(name, bucketId, mutation),
       timeoutMs,
       signal,
       repair,
@@ -176,7 +176,7 @@ export class FileCalls {
       request: { $case: "delete", value: { bucket, path, mutation, evenIfAbsent } },
       replicas,
       requestId: toHex(mutation.requestId),
-      prepare: () => this.#tellSeen(name, bucketId, mutation),
+      prepare: () => this.#setSeenVersion(name, bucketId, mutation),
       timeoutMs,
       signal,
       tracer,
@@ -201,7 +201,7 @@ export class FileCalls {
       request: { $case: "changeVersion", value: { bucket, path, mutation, ...request } },
       replicas,
       requestId: toHex(mutation.requestId),
-      prepare: () => this.#tellSeen(name, bucketId, mutation),
+      prepare: () => this.#setSeenVersion(name, bucketId, mutation),
       timeoutMs,
       signal,
       read: (answer) => {
@@ -233,8 +233,8 @@ export class FileCalls {
     return { bucketId, replicas: view.replicasOf(bucketId, path) };
   }
 
-  /** Skips a mutation that may have run already: the version seen since may be its own. */
-  #tellSeen(name: string, bucketId: number | undefined, mutation: Mutation): void {
+  /** Sets `seenVersion`, unless the mutation may have run: the latest version seen could then be its own. */
+  #setSeenVersion(name: string, bucketId: number | undefined, mutation: Mutation): void {
     if (bucketId !== undefined && !mutation.mayHaveRun) mutation.seenVersion = this.#options.seen.get(name, bucketId);
   }
 

@@ -1,8 +1,9 @@
+import { noop } from "@quorumfs/core";
 import type { ListResponse } from "@quorumfs/proto";
 
 /**
- * Pages one after another. From the second page on, the next one is prefetched: a caller that asks for a second page usually
- * wants them all, and one that stops wastes a single page.
+ * Yields pages in order. From the second page on, the next one is prefetched: a caller that asks for a second page
+ * usually wants them all, and one that stops wastes a single page.
  */
 export async function* pagesAhead(
   fetch: (after: string) => Promise<ListResponse>,
@@ -13,7 +14,7 @@ export async function* pagesAhead(
     const after = page.nextAfter;
     let ahead = count > 1 && after !== "" ? fetch(after) : undefined;
     // A failure is thrown when the page is awaited, or never if the caller leaves the loop.
-    ahead?.catch(() => undefined);
+    ahead?.catch(noop);
     yield page;
     if (after === "") return;
     ahead ??= fetch(after);

@@ -1,4 +1,4 @@
-/** Finds what a bucket's lifecycle rules remove. Only the prefixes that rules name are listed. */
+/** Finds what is due for removal under a bucket's lifecycle rules. Only the rules' prefixes are listed. */
 import { type Expiry, type LifecyclePolicy, type LifecycleRule, QuorumError } from "@quorumfs/core";
 import type { LifecycleAction } from "../model/lifecycle.js";
 import type { VersionInfo } from "../model/version.js";
@@ -7,7 +7,7 @@ import type { QuorumFs } from "../quorumfs.js";
 
 export interface Removal extends Pick<LifecycleAction, "kind" | "name" | "id" | "size"> {
   readonly rule: LifecycleRule;
-  /** Already known from the listing. The DataNodes would refuse in any case. */
+  /** The listing shows a lock. This only saves a request, since the DataNodes enforce locks anyway. */
   readonly isLocked?: boolean;
   /** Fails with `precondition_failed` or `not_found` if the file has changed since it was listed. */
   readonly remove: () => Promise<unknown>;
@@ -57,15 +57,15 @@ async function* dueFiles(scan: Scan, prefix: string): AsyncGenerator<Removal> {
   }
 }
 
-/** What the listing has shown of one file so far. */
+/** The versions of one file that the listing has returned so far. */
 interface History {
   /** Replaced when the file turns out to have a newer version. */
   current: VersionInfo;
   /** The removal of the current version, if it is due. */
   readonly expiry: Removal | undefined;
-  /** The last entry, whose creation made the next one an older version. */
+  /** The entry listed last. Its creation time is when the next entry stopped being current. */
   last: VersionInfo;
-  /** Older versions, without delete markers. */
+  /** The number of older versions, not counting delete markers. */
   older: number;
 }
 
@@ -106,8 +106,9 @@ function dueCurrent(scan: Scan, current: VersionInfo): Removal | undefined {
 }
 
 /**
- * If the current version is purged, an older one takes its place, and must then stay. A newer version is no such reason:
- * otherwise a file that is written all the time would never lose any.
+ * Purges an older version, on condition that the current one still exists: otherwise this version may have become
+ * current, and must be kept. A newly written version does not stop the purge: otherwise a file that is written
+ * constantly would never lose its old versions.
  */
 async function purgeOlder(scan: Scan, history: History, version: VersionInfo): Promise<unknown> {
   for (let attempt = 1; ; attempt += 1) {

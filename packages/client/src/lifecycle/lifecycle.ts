@@ -1,7 +1,7 @@
 /**
  * A lifecycle pass: lists a bucket and removes what its rules say. It uses only the calls that every client has, so the
- * DataNodes apply their usual checks to it, locks included, and need no code for it. The leading SuperNode runs this same
- * pass on a schedule.
+ * DataNodes apply their usual checks to it, locks included, and need no code for it. The leading SuperNode runs this
+ * same pass on a schedule.
  *
  * Passes may overlap, or stop anywhere, because each removal is conditional on what the listing showed.
  */
@@ -27,7 +27,7 @@ import { dueRemovals, type Removal } from "./due-removals.js";
 export interface RunLifecycleOptions extends OperationOptions {
   /** Changes nothing, and reports what is due. */
   readonly dryRun?: boolean;
-  /** Applies only these of the bucket's rules. A dry run takes any rules, to try them before they are stored. */
+  /** Applies only this subset of the bucket's rules. A dry run accepts any rules, so they can be tested first. */
   readonly rules?: readonly LifecycleRule[];
   /** Called for everything that is due. The pass waits for it. */
   readonly onAction?: (action: LifecycleAction) => void | Promise<void>;
@@ -55,10 +55,10 @@ interface LifecycleParts {
   readonly clock: Clock;
 }
 
-/** How many removals are under way at once, and so the most that a rule can still remove after it was withdrawn. */
+/** How many removals run at once, and therefore the most that a rule can still remove after it is withdrawn. */
 const batchMax = 64;
-/** For calls that the pass can do without. */
-const briefMs = 3000;
+/** The timeout for optional calls, whose failure does not stop the pass. */
+const optionalCallMs = 3000;
 
 export function lifecycleOf(parts: LifecycleParts): Lifecycle {
   return {
@@ -111,7 +111,7 @@ async function run(parts: LifecycleParts, name: string, options: RunLifecycleOpt
   };
 
   try {
-    const scan = { fs, bucket: name, call, policy: () => policy, nowMs: await cautiousTime(parts, nowMs) };
+    const scan = { fs, bucket: name, call, policy: () => policy, nowMs: await conservativeTime(parts, nowMs) };
     const batch: Removal[] = [];
     for await (const removal of dueRemovals({ ...scan, onExamined: () => (pass.examined += 1) })) {
       if (batch.push(removal) === batchMax) await apply(batch.splice(0));
@@ -119,7 +119,7 @@ async function run(parts: LifecycleParts, name: string, options: RunLifecycleOpt
     if (batch.length > 0) await apply(batch);
   } catch (thrown) {
     pass.error = QuorumError.from(thrown).message;
-    if (!dryRun) await report({ timeoutMs: briefMs }).catch(noop);
+    if (!dryRun) await report({ timeoutMs: optionalCallMs }).catch(noop);
     throw thrown;
   }
   if (!dryRun) await report(call);
@@ -128,10 +128,10 @@ async function run(parts: LifecycleParts, name: string, options: RunLifecycleOpt
 
 /**
  * The SuperNode's time, or that of most DataNodes if it is earlier, so that one clock that jumps ahead cannot empty a
- * bucket. DataNodes tell their time only to callers with the right `observe`.
+ * bucket. DataNodes report their time only to callers with the `observe` right.
  */
-async function cautiousTime({ fs, clock }: LifecycleParts, superNodeMs: number): Promise<number> {
-  const answers = await fs.checkup.processes({ timeoutMs: briefMs });
+async function conservativeTime({ fs, clock }: LifecycleParts, superNodeMs: number): Promise<number> {
+  const answers = await fs.checkup.processes({ timeoutMs: optionalCallMs });
   const aheadMs = answers.flatMap(({ process }) => process?.clockAheadMs ?? []).sort((a, b) => a - b);
   return Math.min(superNodeMs, clock.wallMs() + (aheadMs[(aheadMs.length - 1) >> 1] ?? Infinity));
 }

@@ -12,9 +12,12 @@ export interface AccessKeyInfo {
   readonly createdAt: WallDate;
   /** Newest first. `anonymous` has none: its rules are for requests without a key. */
   readonly pairs: readonly AccessKeyPairInfo[];
-  /** From then on it is refused, but stays listed and can be extended. Absent: never. */
+  /** After this time the key is rejected, but stays listed and can be extended. Absent: never. */
   readonly expiresAt?: WallDate;
-  /** Through S3 or the SDK, where an open connection counts; a few seconds behind. Absent: no use is known. */
+  /**
+   * The last use through S3 or the SDK; an open SDK connection counts as use. Lags by a few seconds. Absent if no use
+   * is known.
+   */
   readonly lastUsedAt?: WallDate;
   /** The key belongs to an S3 gateway, whose certificate depends on it. */
   readonly isGateway?: true;
@@ -23,7 +26,7 @@ export interface AccessKeyInfo {
 export interface AccessKeyPairInfo {
   readonly accessKey: string;
   readonly createdAt: WallDate;
-  /** From then on it is refused; undefined: it does not expire. */
+  /** After this time the pair is rejected; undefined if it never expires. */
   readonly expiresAt: WallDate | undefined;
 }
 

@@ -14,7 +14,7 @@ export type OperationKind = (typeof operationKinds)[number];
 
 /** A cluster's activity in one second, or over several seconds combined. */
 export interface ActivitySample {
-  /** The end of that time, by the SuperNode's wall clock. */
+  /** The end of the interval, by the SuperNode's wall clock. */
   readonly at: WallDate;
   /** The length of the interval: normally 1, more in results of {@link summarizeActivity}. */
   readonly seconds: number;

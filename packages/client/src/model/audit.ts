@@ -12,7 +12,7 @@ const auditSettings = ["off", "writes", "all"] as const;
 
 /** One operation on a file, with its caller and its outcome. */
 export interface AuditEntry {
-  /** The DataNode that has coordinated the operation, and has its entry. */
+  /** The DataNode that coordinated the operation and logged this entry. */
   readonly node: number;
   readonly at: WallDate;
   /** `put`, `get`, `stat`, `delete` or `list`; `note` for an entry about the log itself. */
@@ -70,9 +70,9 @@ export type AuditCheck =
       readonly node: number;
       /** The number of entries present. */
       readonly entries: number;
-      /** When the oldest file of the log was begun; undefined: there is none. */
+      /** When the log's oldest file was started; undefined if it has no files. */
       readonly since: WallDate | undefined;
-      /** Until when the SuperNode can vouch that nothing was changed; undefined: it knows nothing of this log. */
+      /** The log is proven unchanged up to this time; undefined if the SuperNode has no hashes for it. */
       readonly provedUntil: WallDate | undefined;
       /** Empty if the log is intact, apart from accepted findings. */
       readonly findings: readonly AuditFinding[];

@@ -17,7 +17,7 @@ export interface BucketStoreInfo {
   readonly classes: Readonly<Record<string, string>>;
 }
 
-/** What is absent stays as it is. */
+/** Omitted fields are left unchanged. */
 export interface BucketStoreChange {
   readonly scheme?: string;
   readonly afterMs?: number;
@@ -25,7 +25,7 @@ export interface BucketStoreChange {
   readonly classes?: Readonly<Record<string, string | null>>;
 }
 
-/** How many of each may fail at the same time, whichever they are. */
+/** How many disks, machines or zones may fail at the same time, in the worst case. */
 export interface Failures {
   readonly disks: number;
   readonly machines: number;

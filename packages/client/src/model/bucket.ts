@@ -51,11 +51,11 @@ export interface BucketUsage {
 export interface ReplicationReport {
   /** The part of the bucket that is replicated. */
   readonly prefix: string;
-  /** Where to, for people. */
+  /** The destination, for display. */
   readonly target: string;
   /** The target has every change that is older than this. */
   readonly lagMs: number;
-  /** Files that are known to need work, and those of them whose last attempt failed. */
+  /** Files waiting to be replicated; `failing` counts those whose last attempt failed. */
   readonly pending: number;
   readonly failing: number;
 }
@@ -70,7 +70,7 @@ export interface BucketSettingsInfo {
   /** Grows with every change; 0 if the bucket has never had settings. */
   readonly revision: number;
   readonly settings: BucketSettings;
-  /** For each notification target that has rules: a cursor of the change feed from when it got the first one. */
+  /** For each notification target that has rules: the change feed's cursor at the time its first rule was added. */
   readonly notificationCursors?: Readonly<Record<string, string>>;
 }
 

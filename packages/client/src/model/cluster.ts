@@ -13,7 +13,7 @@ export interface ClusterStatus {
   readonly version: string;
   readonly startedAt: WallDate;
   readonly ready: boolean;
-  /** One sentence for people: `ready`, or what is missing. */
+  /** A human-readable sentence: `ready`, or what is missing. */
   readonly condition: string;
   /** N: the number of replicas of each file. */
   readonly replicas: number;

@@ -1,8 +1,8 @@
 import type { CodingStatus } from "@quorumfs/proto";
 
 /**
- * The work on the chunks of buckets that have a scheme, of one DataNode or of the cluster. Bytes are those of whole
- * chunks, except in `shardBytes` and `leavingBytes`.
+ * Erasure coding and repair progress, for one DataNode or the whole cluster. Byte counts are chunk sizes, except that
+ * `shardBytes` and `leavingBytes` count what is on disk.
  */
 export interface CodingInfo {
   /** The chunks are still being checked after a start or a change, so the other figures are incomplete. */
@@ -10,7 +10,10 @@ export interface CodingInfo {
   /** Stored shards; they are part of a load's `chunks` and `chunkBytes`. */
   readonly shards: number;
   readonly shardBytes: number;
-  /** Chunks that remain copies for now: they are too new, a holder of their shards is down, or the scheme is crowded. */
+  /**
+   * Chunks that are not coded yet: they are too new, a shard holder is down, or the cluster is too small for the
+   * scheme.
+   */
   readonly waitingBytes: number;
   /** Fully protected chunks that are being coded, converted or moved. */
   readonly convertingBytes: number;
@@ -20,7 +23,7 @@ export interface CodingInfo {
   readonly degraded: readonly DegradedChunks[];
   /** The estimated time to repair those that can be read; undefined if there are none, or repair is not progressing. */
   readonly repairMs: number | undefined;
-  /** Chunks that were converted or repaired: since the start, and lately per second. */
+  /** Bytes converted or repaired since the node started; `bytesPerSecond` is the recent rate. */
   readonly doneBytes: number;
   readonly bytesPerSecond: number;
   /** Why the last failed step failed; undefined if no chunk is waiting for a retry. */

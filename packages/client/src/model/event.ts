@@ -11,9 +11,9 @@ export interface ClusterEvent {
   /** One of {@link EventKind}; a newer cluster may report kinds that this version does not know. */
   readonly kind: EventKind | (string & {});
   readonly severity: EventSeverity;
-  /** The DataNode that it is about; undefined: none in particular. */
+  /** The DataNode concerned, if any. */
   readonly node: number | undefined;
-  /** A sentence. May carry names of files: show it as text. */
+  /** A sentence. It may contain file names, so escape it before use in HTML. */
   readonly message: string;
   readonly fields: Readonly<Record<string, string>>;
 }

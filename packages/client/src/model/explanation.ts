@@ -18,7 +18,7 @@ export interface BallotInfo {
   readonly counter: number;
   /** The DataNode that proposes. */
   readonly node: number;
-  /** How often that DataNode has started. */
+  /** How many times that DataNode has started. */
   readonly incarnation: number;
 }
 
@@ -65,7 +65,7 @@ export interface Explanation {
   /** If the version has chunks: every DataNode that should hold some. */
   readonly chunkHolders: readonly ChunkHolder[];
   /**
-   * How many more DataNodes, whichever they are, can be lost before the file cannot be read; -1 if its content cannot be
+   * How many more DataNodes, in the worst case, can be lost before the file cannot be read; -1 if its content cannot be
    * read now. Only for files with chunks, in buckets that have had a scheme.
    */
   readonly spareNodes?: number;
@@ -89,7 +89,7 @@ export interface ReplicaVote {
   readonly node: number;
   readonly address: string;
   readonly zone: string;
-  /** While the file moves: in which of the two groups the replica votes; else `current`. */
+  /** The group in which the replica votes; always `current` unless the file is moving. */
   readonly group: "current" | "joining" | "both";
   /** Whether the verdict depends on this replica's answer. */
   readonly counted: boolean;

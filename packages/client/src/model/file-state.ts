@@ -72,7 +72,7 @@ export function* filesOf({ bucket, files, placements, placementOf }: FilePage): 
   const sizes = viewOf(files.sizes);
   const modified = viewOf(files.modifiedAtMs);
   const places = viewOf(placementOf);
-  // One conversion for all is many times faster than one for each.
+  // Converting all etags at once is many times faster than converting each one.
   const etags = toHex(files.etags);
   const paths = splitPaths(utf8.decode(files.paths));
   for (let index = 0; index < paths.length; index += 1) {

@@ -8,8 +8,8 @@ import { toHex } from "./hex.js";
 import { required } from "./required.js";
 
 /**
- * What can be stored: bytes in memory (not to be changed until the put has ended), text as UTF-8, a Blob, a web stream, or
- * anything that yields bytes when iterated, such as a Node stream (`fs.createReadStream`, `process.stdin`).
+ * What can be stored: bytes in memory (not to be changed until the put has ended), text as UTF-8, a Blob, a web stream,
+ * or anything that yields bytes when iterated, such as a Node stream (`fs.createReadStream`, `process.stdin`).
  */
 export type FileContent =
   | Uint8Array
@@ -39,15 +39,15 @@ export interface FileInfo {
   /** The name-value pairs that the writer attached. */
   readonly attributes: Readonly<Record<string, string>>;
   /**
-   * In a bucket that has been versioned, except in `list`: decimal digits, or `"null"` for the one version that was written
-   * while versioning was off or suspended. Unlike `version`, it never changes.
+   * In a bucket that has been versioned, except in `list`: decimal digits, or `"null"` for the one version that was
+   * written while versioning was off or suspended. Unlike `version`, it never changes.
    */
   readonly versionId?: string;
   /** Present if the version has a retention or a legal hold. */
   readonly lock?: FileLock;
 }
 
-/** Until then, the version cannot be purged. */
+/** Prevents a version from being purged before `until`. */
 export interface FileRetention {
   /** `governance`: a key with the right `bypass` can shorten or override it. `compliance`: it can only be extended. */
   readonly mode: "governance" | "compliance";
@@ -100,19 +100,19 @@ export interface ReadResult extends VoteInfo, Traced {
   /** Bytes that `body` will deliver. */
   readonly length: number;
   /**
-   * The bytes, in order, each verified before it is handed out. Nothing is fetched far ahead of the reader. Read it to its
-   * end or cancel it. A web stream: iterate it with `for await`, or turn it into a Node stream with `Readable.fromWeb`.
-   * Fails with a `QuorumError`: `unavailable`, `corrupt`, `cancelled`.
+   * The bytes, in order, each verified before it is handed out. Nothing is fetched far ahead of the reader. Read it to
+   * its end or cancel it. A web stream: iterate it with `for await`, or turn it into a Node stream with
+   * `Readable.fromWeb`. Fails with a `QuorumError`: `unavailable`, `corrupt`, `cancelled`.
    */
   readonly body: ReadableStream<Uint8Array>;
   /**
-   * The same bytes as `body`, if they came with the answer: those of a file of up to 128 KiB. Undefined for a larger one. Cheaper
-   * than a stream; a caller that uses it can ignore `body`.
+   * The same bytes as `body`, if they came with the answer: those of a file of up to 128 KiB. Undefined for a larger
+   * one. Cheaper than a stream; a caller that uses it can ignore `body`.
    */
   readonly content?: Uint8Array | undefined;
   /**
-   * Passes the bytes to `sink` in order, in place of `body` and at a fraction of its cost. Each piece is verified against the
-   * checksums in the file's manifest first; the SHA-256 of the whole is not computed.
+   * Passes the bytes to `sink` in order, in place of `body` and at a fraction of its cost. Each piece is verified
+   * against the checksums in the file's manifest first; the SHA-256 of the whole is not computed.
    *
    * @throws what `sink` throws, which ends the download; else as `body`
    */
@@ -123,8 +123,8 @@ export interface ReadResult extends VoteInfo, Traced {
 export interface FileHandle extends Disposable {
   readonly file: FileInfo;
   /**
-   * Reads `length` bytes, or fewer if the file ends first. They are verified, and the caller may keep or modify them. Reads
-   * may run at the same time. One that begins where another has ended makes the handle read ahead.
+   * Reads `length` bytes, or fewer if the file ends first. They are verified, and the caller may keep or modify them.
+   * Reads may run at the same time. One that begins where another has ended makes the handle read ahead.
    *
    * @throws QuorumError `invalid_argument` for an `offset` past the end, `unavailable`, `corrupt`, `cancelled`
    */

@@ -1,7 +1,7 @@
 /**
- * How the SDK's types read as JSON: a time becomes milliseconds since 1970, under a name that says so (`modifiedAt` is
- * `modifiedAtMs`), and what is undefined becomes null. Every answer thus has all of its fields, and the types list
- * them.
+ * The JSON form of the SDK's types: a time becomes milliseconds since 1970, with the unit added to its name
+ * (`modifiedAt` is `modifiedAtMs`), and what is undefined becomes null. Every answer thus has all of its fields, and
+ * the types list them.
  */
 import { isWallDate, type WallDate } from "../adapters/wall-date.js";
 

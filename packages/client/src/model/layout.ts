@@ -32,11 +32,11 @@ export interface LayoutInfo {
   /** Sorted by node. */
   readonly shares: readonly NodeShare[];
   /**
-   * Largest difference of a node's partitions from its ideal share, as a fraction of that share; 0 is perfectly even. Nodes
-   * without a share of their own, which drain or leave, do not count.
+   * Largest difference of a node's partitions from its ideal share, as a fraction of that share; 0 is perfectly even.
+   * Nodes without a share of their own, which drain or leave, do not count.
    */
   readonly unevenness: number;
-  /** Undefined: there is none. */
+  /** Undefined if no change is in progress. */
   readonly change: LayoutChange | undefined;
 }
 
@@ -76,7 +76,10 @@ export interface LayoutPlan {
   readonly warnings: readonly string[];
   /** N after the change. Undefined from a SuperNode of an earlier release. */
   readonly replicas?: number | undefined;
-  /** Slots of the shard tables that get another DataNode; `transfers` includes their bytes. Undefined if no scheme is in use. */
+  /**
+   * Slots of the shard tables that get another DataNode; `transfers` includes their bytes. Undefined if no scheme is in
+   * use.
+   */
   readonly shardMoves?: number | undefined;
 }
 
@@ -109,12 +112,12 @@ export interface LayoutChange {
   /** One sentence: `node 4 joins`. */
   readonly reason: string;
   readonly startedAt: WallDate;
-  /** Undefined: it is under way. */
+  /** Undefined while the change is in progress. */
   readonly endedAt: WallDate | undefined;
-  /** The layout that it started from, and the newest that it has made. */
+  /** The layout that the change started from; `lastLayout` is the newest that it has produced. */
   readonly firstLayout: number;
   readonly lastLayout: number;
-  /** Partitions that move, have moved, and are moving now. */
+  /** The number of partitions to move; `movesDone` have moved, and `moving` are in transit. */
   readonly movesTotal: number;
   readonly movesDone: number;
   readonly moving: number;

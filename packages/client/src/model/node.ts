@@ -58,13 +58,14 @@ export interface NodeInfo {
   readonly address: string;
   readonly zone: string;
   /**
-   * Shared by the DataNodes of one machine (`quorumfs-datanode --processes` or `--disks`), which never hold two replicas of a file.
-   * Each reports its part of the machine's capacity and disk space, so these add up. Absent: it has no such name.
+   * Shared by the DataNodes of one machine (`quorumfs-datanode --processes` or `--disks`), which never hold two
+   * replicas of a file. Each reports its part of the machine's capacity and disk space, so these add up. Absent if the
+   * node has no machine name.
    */
   readonly machine?: string;
   /**
-   * Shared by the DataNodes that fail together: their `--machine`, or else the host of their address. The replicas of a file
-   * go to different hosts if there are enough. Absent if the node last joined a SuperNode of an earlier release.
+   * Shared by the DataNodes that fail together: their `--machine`, or else the host of their address. The replicas of a
+   * file go to different hosts if there are enough. Absent if the node last joined a SuperNode of an earlier release.
    */
   readonly host?: string;
   /** The path of its disk on its machine, if it was started with `--disks`. */

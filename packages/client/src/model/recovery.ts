@@ -4,7 +4,7 @@ import type { OperationOptions } from "../options.js";
 import type { LayoutChange } from "./layout.js";
 
 /**
- * Going on after more DataNodes were lost than the quorums allow; see docs/RECOVERY.md. Every call needs the right
+ * Recovery after more DataNodes were lost than the quorums allow; see docs/RECOVERY.md. Every call needs the right
  * `operate`.
  */
 export interface Recovery {
@@ -18,8 +18,8 @@ export interface Recovery {
   plan(lost?: readonly number[], options?: OperationOptions): Promise<RecoveryPlan>;
 
   /**
-   * Gives up the plan's nodes for ever, with all writes that only they have. Resolves when the surviving files are
-   * served again; `timeoutMs` does not limit the work on versioned buckets that this includes.
+   * Permanently abandons the plan's lost nodes, along with all writes that only they have. Resolves when the surviving
+   * files are served again; `timeoutMs` does not limit the work on versioned buckets that this includes.
    *
    * @returns the layout change that makes new copies
    * @throws QuorumError as {@link plan}, and `precondition_failed` if the layout has changed since
@@ -37,7 +37,9 @@ export interface Recovery {
    */
   report(options?: OperationOptions): AsyncIterable<FileLoss>;
 
-  /** Accepts the losses: the cluster forgets which files may be old, and collects chunks without a record. Idempotent. */
+  /**
+   * Accepts the losses: the cluster forgets which files may be old, and collects chunks without a record. Idempotent.
+   */
   finish(options?: OperationOptions): Promise<void>;
 }
 
@@ -57,16 +59,17 @@ export interface RecoveryPlan extends RecoveryRisk {
   readonly baseLayout: number;
   /** N after the recovery: lower than before if too few machines are left. */
   readonly replicas: number;
-  /** These go on with their survivors alone. */
+  /** Partitions that have lost their quorum, and continue with their surviving replicas only. */
   readonly partitionsWithoutQuorum: number;
-  /** Of these, the ones that start empty. */
+  /** The subset with no surviving replica; these start empty. */
   readonly partitionsWithoutSurvivor: number;
 }
 
 export interface FileLoss {
   /**
    * - `unreadable`: a part of its content is gone.
-   * - `missing`: some of its content survives, but not the file. It may also have been deleted, or never been completed.
+   * - `missing`: some of its content survives, but not the file. It may also have been deleted, or never been
+   * completed.
    * - `old`: a newer version was acknowledged, and is gone.
    * - `possibly_old`: a newer version, or a delete, may have been acknowledged.
    */

@@ -25,9 +25,9 @@ export interface UnfinishedUploads {
 }
 
 export interface AbortedUpload {
-  /** On all DataNodes together. */
+  /** Summed over all DataNodes. */
   readonly freedBytes: number;
-  /** What stays until the upload's lease ends, because a vote on it has begun or DataNodes have moved it. */
+  /** Bytes that are kept until the upload's lease ends, because a vote on it has begun or DataNodes have moved it. */
   readonly keptBytes: number;
   /** It was an open S3 multipart upload, and is closed now. */
   readonly isS3: boolean;

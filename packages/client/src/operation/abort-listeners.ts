@@ -1,8 +1,8 @@
 import type { CancelSignal } from "@quorumfs/core";
 
 /**
- * One listener per signal, however many operations share it: a program may pass the same signal to thousands, and Node
- * warns of a leak at the eleventh listener.
+ * One listener per signal, however many operations share it: a program may pass the same signal to thousands of
+ * operations, and Node warns of a leak at the eleventh listener.
  */
 export class AbortListeners {
   readonly #operations = new WeakMap<CancelSignal, Set<() => void>>();
@@ -21,7 +21,7 @@ export class AbortListeners {
     signal.addEventListener("abort", abortAll, { once: true });
   }
 
-  /** The signal's own listener stays: it holds nothing but an empty set. */
+  /** The listener on the signal stays registered: it retains only an empty set. */
   remove(signal: CancelSignal, onAbort: () => void): void {
     this.#operations.get(signal)?.delete(onAbort);
   }

@@ -1,8 +1,8 @@
 import type { Turn } from "@quorumfs/core";
-import type { WaitingRoom } from "./waiting-room.js";
+import type { QueueLimit } from "./queue-limit.js";
 
 // Two requests detect the end of an overload sooner than one.
-const placesMin = 2;
+const sizeMin = 2;
 // The window shrinks to this fraction on a refusal, but only once per burst of refusals.
 const cut = 0.7;
 const cutEveryMs = 50;
@@ -14,20 +14,20 @@ const growth = 0.02;
  * the server refuses requests and grows slowly when it does not.
  */
 export class CongestionWindow {
-  readonly #placesMax: number;
-  #places: number;
+  readonly #sizeMax: number;
+  #size: number;
   #cutAtMs = -Infinity;
-  readonly #room: WaitingRoom;
+  readonly #queueLimit: QueueLimit;
   #taken = 0;
   #waiting: Turn[] = [];
   #head = 0;
   #admitting = false;
   #holds = 0;
 
-  constructor(places: number, room: WaitingRoom) {
-    this.#placesMax = places;
-    this.#places = places;
-    this.#room = room;
+  constructor(size: number, queueLimit: QueueLimit) {
+    this.#sizeMax = size;
+    this.#size = size;
+    this.#queueLimit = queueLimit;
   }
 
   /** Operations that wait for their turn. */
@@ -39,13 +39,12 @@ export class CongestionWindow {
   narrow(nowMs: number): void {
     if (nowMs - this.#cutAtMs < cutEveryMs) return;
     this.#cutAtMs = nowMs;
-    this.#places = Math.max(Math.min(placesMin, this.#placesMax), Math.min(this.#places, this.#taken) * cut);
+    this.#size = Math.max(Math.min(sizeMin, this.#sizeMax), Math.min(this.#size, this.#taken) * cut);
   }
 
   /** Called when the server has completed a request. */
   widen(): void {
-    if (this.#places < this.#placesMax)
-      this.#places = Math.min(this.#placesMax, this.#places + 1 / this.#places + growth);
+    if (this.#size < this.#sizeMax) this.#size = Math.min(this.#sizeMax, this.#size + 1 / this.#size + growth);
   }
 
   /** Whether no operation is running. Unless admissions are on {@link hold}, none is waiting either. */
@@ -70,7 +69,7 @@ export class CongestionWindow {
       if (!begin()) this.leave();
       return true;
     }
-    this.#room.enter();
+    this.#queueLimit.enter();
     this.#waiting.push(begin);
     return false;
   }
@@ -91,7 +90,7 @@ export class CongestionWindow {
   }
 
   get #open(): boolean {
-    return this.#taken < this.#places && this.#holds === 0;
+    return this.#taken < this.#size && this.#holds === 0;
   }
 
   #admit(): void {
@@ -110,7 +109,7 @@ export class CongestionWindow {
   #next(): Turn | undefined {
     const next = this.#waiting[this.#head];
     if (!next) return undefined;
-    this.#room.leave();
+    this.#queueLimit.leave();
     this.#head += 1;
     if (this.#head === this.#waiting.length || this.#head >= 1024) {
       this.#waiting = this.#waiting.slice(this.#head);

@@ -1,6 +1,6 @@
 import { TransientMap, type Turn } from "@quorumfs/core";
 import { CongestionWindow } from "./congestion-window.js";
-import type { WaitingRoom } from "./waiting-room.js";
+import type { QueueLimit } from "./queue-limit.js";
 
 /**
  * Limits a client's concurrent mutations of one file. A coordinator runs one at a time anyway, so a few suffice to hide
@@ -18,18 +18,18 @@ interface FileTurn {
 }
 
 export class FileTurns {
-  readonly #room: WaitingRoom;
+  readonly #queueLimit: QueueLimit;
   readonly #files = new TransientMap<string, FileTurn>();
 
-  constructor(room: WaitingRoom) {
-    this.#room = room;
+  constructor(queueLimit: QueueLimit) {
+    this.#queueLimit = queueLimit;
   }
 
   /** As `CongestionWindow.enter`, among the mutations of this file. */
   enter(name: string, begin: Turn): boolean {
     let file = this.#files.get(name);
     if (!file) {
-      file = { window: new CongestionWindow(turnsPerFile, this.#room), coordinator: undefined, leaving: false };
+      file = { window: new CongestionWindow(turnsPerFile, this.#queueLimit), coordinator: undefined, leaving: false };
       this.#files.set(name, file);
     }
     return file.window.enter(begin);

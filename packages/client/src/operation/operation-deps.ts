@@ -17,13 +17,13 @@ export interface OperationDeps {
   readonly ids: OperationIds;
   readonly dataNodes: DataNodes;
   readonly budget: RetryBudget;
-  /** Hedged reads. */
+  /** Limits hedged reads. */
   readonly hedgeBudget: RetryBudget;
-  /** All operations. */
+  /** Limits concurrent operations of all kinds. */
   readonly window: CongestionWindow;
   /** How fast operations leave the window. */
   readonly throughput: Throughput;
-  /** Mutations, by file. */
+  /** Limits concurrent mutations per file. */
   readonly turns: FileTurns;
   readonly abortListeners: AbortListeners;
   /** Operations that are backing off, so that closing the client can end them. Those in flight end with their lane. */

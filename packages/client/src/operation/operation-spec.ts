@@ -36,7 +36,7 @@ export function titleOf(spec: OperationSpec): string {
 }
 
 export function intentOf(request: Request): "read" | "put" | "delete" {
-  // As for a delete, `not_found` is the answer of a vote.
+  // Treated like a delete, because its `not_found` also comes from a vote and so is definite.
   if (request.$case === "changeVersion") return "delete";
   return request.$case === "put" || request.$case === "delete" ? request.$case : "read";
 }

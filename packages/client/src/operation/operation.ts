@@ -2,11 +2,11 @@
  * One operation of the SDK: it tries one coordinator after another until it has a final answer or its time is up.
  *
  * This file holds the control flow and the deadline. `QueueTicket` takes it through the queues, `pick-coordinator.ts`
- * chooses the node, `Attempt` is one request, `hedge.ts` adds a second one to a late read, `RetryPolicy` says what a failed
- * attempt means, and `RetrySchedule` says when to try again.
+ * chooses the node, `Attempt` is one request, `hedge.ts` adds a second one to a late read, `RetryPolicy` says what a
+ * failed attempt means, and `RetrySchedule` says when to try again.
  *
- * An operation that need not wait creates one promise, and no timer or AbortController: at tens of thousands of operations
- * per second, each of them counts.
+ * An operation that need not wait creates one promise, and no timer or AbortController: at tens of thousands of
+ * operations per second, each of them counts.
  */
 import { assert, type CancelTimer, noop, QuorumError } from "@quorumfs/core";
 import type { FileResponse } from "@quorumfs/proto";
@@ -23,8 +23,9 @@ import { isRefusal, RetrySchedule } from "./retry-schedule.js";
 
 // An attempt that used this share of its timeout shows that the timeout was too short.
 const nearlyTimedOut = 0.8;
-// After queueing, an operation starts only if it has this many times the expected latency left, since an attempt that is cut
-// off costs the cluster as much as one that completes. A larger margin would waste good chances where latencies vary widely.
+// After queueing, an operation starts only if it has this many times the expected latency left, since an attempt that
+// is cut off costs the cluster as much as one that completes. A larger margin would waste good chances where latencies
+// vary widely.
 const marginFactor = 1.5;
 
 const noId = new Uint8Array(0);
@@ -97,7 +98,10 @@ export class Operation<Result> implements TicketOwner, AttemptOwner {
     this.onRefused(this.#policy.tooLate(waitMs, excessMs));
   }
 
-  /** Rejects at the end of the turn, so that a program that retries in a tight loop does not starve its event loop. */
+  /**
+   * Rejects at the end of the event loop turn, so that a program that retries in a tight loop does not starve its event
+   * loop.
+   */
   onRefused(error: QuorumError): void {
     if (this.#finish()) this.#deps.clock.endOfTurn(() => this.#reject(error));
   }
@@ -178,8 +182,9 @@ export class Operation<Result> implements TicketOwner, AttemptOwner {
   }
 
   /**
-   * Each attempt waits longer than the one before; otherwise no attempt would ever complete on a cluster that is slow as a
-   * whole. A hedge keeps waiting, since the first node is silent too.
+   * Abandons an attempt whose node has gone silent. Each attempt waits longer than the one before; otherwise no attempt
+   * would ever complete on a cluster that is slow as a whole. A hedge keeps waiting, since the first node is silent
+   * too.
    */
   onSilence(attempt: Attempt, silentMs: number, usualMs: number): void {
     if (attempt === this.#hedge || silentMs < usualMs * 2 ** this.#slowAttempts) return;
@@ -230,8 +235,8 @@ export class Operation<Result> implements TicketOwner, AttemptOwner {
   }
 
   /**
-   * The file has changed so often since `seenVersion` that the coordinator could not tell a retry from a first attempt. As
-   * long as no attempt may have taken effect, the current version serves just as well.
+   * Updates `seenVersion` if the file has changed so often since then that the coordinator could not tell a retry from
+   * a first attempt. This is safe as long as no attempt may have taken effect.
    */
   #adoptsVersion({ code, details }: QuorumError): boolean {
     const mutation = mutationOf(this.spec.request);
@@ -277,7 +282,7 @@ export class Operation<Result> implements TicketOwner, AttemptOwner {
     else this.#sendAfter(pauseMs);
   }
 
-  /** No node is left to try. */
+  /** Called when every node has been tried. */
   #nextRound(): void {
     if (this.#schedule && this.#tried.length > 0) return this.#sendAfter(this.#schedule.nextRound());
     this.#fail(new QuorumError({ code: "unavailable", message: "the cluster has no DataNodes; start at least one" }));

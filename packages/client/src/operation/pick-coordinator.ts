@@ -2,7 +2,9 @@ import type { Target, Waiting } from "../routing/target.js";
 import type { OperationDeps } from "./operation-deps.js";
 import type { OperationSpec, Request } from "./operation-spec.js";
 
-/** A coordinator sends the content to all other replicas, so larger puts would fill the network link of a single node. */
+/**
+ * A coordinator sends the content to all other replicas, so larger puts would fill the network link of a single node.
+ */
 const pinnedBytesMax = 4096;
 
 type Deps = Pick<OperationDeps, "dataNodes" | "turns">;

@@ -3,8 +3,8 @@ import type { Waiting } from "../routing/target.js";
 import type { OperationDeps } from "./operation-deps.js";
 import type { OperationSpec } from "./operation-spec.js";
 
-// An operation that would spend more than this share of its timeout in the queue is refused at once. One that starts with
-// hardly any time left is wasted work, and enough of those leave no capacity for anything else.
+// An operation that would spend more than this share of its timeout in the queue is refused at once. One that starts
+// with hardly any time left is wasted work, and enough of those leave no capacity for anything else.
 const waitingShare = 0.3;
 // A queue shorter than this is never refused, whatever throughput was measured.
 const queueLengthMin = 256;
@@ -18,7 +18,7 @@ export interface TicketOwner {
   onQueued(): void;
   /** The operation has passed both queues and may send its request. */
   onAdmitted(): void;
-  /** The operation would wait for `waitMs`, which is `excessMs` too long. */
+  /** The operation would wait for `waitMs`, which exceeds the limit by `excessMs`. */
   onQueueTooLong(waitMs: number, excessMs: number): void;
   /** A queue is full, or starting threw. */
   onRefused(error: QuorumError): void;
@@ -50,7 +50,7 @@ export class QueueTicket {
     }
   }
 
-  /** @returns whether it took the turn on the file */
+  /** @returns whether the operation used its turn on the file */
   readonly #enterWindow = (): boolean => {
     const owner = this.#owner;
     if (owner.isDone) return false;
@@ -70,7 +70,7 @@ export class QueueTicket {
     return true;
   };
 
-  /** @returns whether it took the place in the window */
+  /** @returns whether the operation used its slot in the window */
   readonly #admit = (): boolean => {
     if (this.#owner.isDone) return false;
     this.#isInWindow = true;

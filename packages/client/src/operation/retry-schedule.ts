@@ -8,7 +8,10 @@ const unaffordableRounds = 3;
 // Each consecutive refusal beyond the budget doubles the pause that the node asked for, at most this many times.
 const doublingsMax = 3;
 
-/** Which nodes an operation has tried, and how long it pauses before its next attempt. `RetryPolicy` decides whether there is one. */
+/**
+ * Tracks which nodes an operation has tried, and how long to pause before the next attempt. Whether to retry at all is
+ * up to `RetryPolicy`.
+ */
 export class RetrySchedule {
   /** Nodes that were tried in this round. */
   tried: number[] = [];

@@ -4,9 +4,9 @@ import { backOffMs, type Random } from "@quorumfs/core";
 const bounds = { firstMs: 20, longestMs: 1000 };
 
 /**
- * The pause before the next round over the nodes.
+ * The pause before trying all nodes again.
  *
- * @param round 1 before the first repetition
+ * @param round 1 for the first retry
  */
 export function backoffMs(round: number, random: Random): number {
   return backOffMs(round, bounds, random);

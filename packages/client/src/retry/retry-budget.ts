@@ -26,7 +26,7 @@ export class RetryBudget {
     this.#perOperation = perOperation;
   }
 
-  /** An operation begins. */
+  /** Called when an operation starts. */
   deposit(): void {
     if (this.#tokens < burst) this.#tokens += this.#perOperation;
   }

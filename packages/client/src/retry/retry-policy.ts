@@ -76,11 +76,12 @@ export class RetryPolicy {
         this.#isDefinite = true;
         return finish;
       case "not_found":
-        // For a delete, the file is absent. For a put, the bucket is, which says nothing about earlier attempts.
+        // For a delete, the file is absent. For a put, the bucket is missing, which says nothing about earlier
+        // attempts.
         this.#isDefinite = this.#options.kind === "delete";
         return finish;
       case "permission_denied":
-        // A lock refuses by a vote, which binds all attempts.
+        // A refusal due to Object Lock comes from a vote, so it holds for all attempts.
         this.#isDefinite = error.details.locked === true;
         return finish;
       case "invalid_argument":
@@ -109,7 +110,7 @@ export class RetryPolicy {
     this.#attempts += 1;
     this.#silence = error;
     this.#noteUnsettled(error);
-    // A key that was made a moment ago may not be known everywhere yet.
+    // A newly created key may not have reached every node yet.
     if (error.code === "permission_denied") return this.#doubtful() === finish ? finish : later;
     // The client's own queue is full, so nothing was sent.
     if (error.code === "resource_exhausted") return later;
@@ -126,7 +127,7 @@ export class RetryPolicy {
     const wasInDoubt = this.#mayHaveRun;
     this.#mayHaveRun ||= this.#isMutation;
     if (!wasInDoubt) return again;
-    // The coordinator only lost a race, so the answer can still be found.
+    // The coordinator only lost a race, so a retry can still determine the outcome.
     if (details.retryAfterMs !== undefined) return later;
     this.#unknownAnswers += 1;
     return this.#unknownAnswers < unknownAnswersMax ? later : finish;

@@ -2,8 +2,8 @@ import { blockBytes, type Channel, type ExpectedServer, type Network } from "@qu
 import { Latency } from "./latency.js";
 
 // After a failure a node is avoided, since it may be restarting. The back-off doubles with each failure.
-const restFirstMs = 200;
-const restLongestMs = 10_000;
+const backoffFirstMs = 200;
+const backoffLongestMs = 10_000;
 
 // A large piece takes at most a second at this rate, 1 MiB/s, so that a transfer still shows its progress in time.
 const fastBytesPerMs = 1049;
@@ -23,7 +23,7 @@ export class BulkPeer {
   readonly #options: BulkPeerOptions;
   #channel: Channel | undefined;
   #failures = 0;
-  #restsUntilMs = -Infinity;
+  #backoffUntilMs = -Infinity;
   /** Bytes requested from the node and not yet received. */
   readingBytes = 0;
   /** Time to the first byte of a chunk. */
@@ -46,26 +46,26 @@ export class BulkPeer {
   }
 
   /** The remaining back-off time; 0 if there is none. */
-  restMs(nowMs: number): number {
-    return Math.max(0, this.#restsUntilMs - nowMs);
+  backoffLeftMs(nowMs: number): number {
+    return Math.max(0, this.#backoffUntilMs - nowMs);
   }
 
   /** Records a connection failure, timeout or refusal. Failures during the back-off count as one. */
   failed(nowMs: number, retryAfterMs = 0): void {
     this.isFast = false;
-    if (this.restMs(nowMs) > 0) return;
-    const restMs = Math.min(restLongestMs, restFirstMs * 2 ** this.#failures);
+    if (this.backoffLeftMs(nowMs) > 0) return;
+    const backoffMs = Math.min(backoffLongestMs, backoffFirstMs * 2 ** this.#failures);
     this.#failures += 1;
-    this.#restsUntilMs = nowMs + Math.max(restMs, retryAfterMs);
+    this.#backoffUntilMs = nowMs + Math.max(backoffMs, retryAfterMs);
   }
 
   /** Records a success. */
   worked(): void {
     this.#failures = 0;
-    this.#restsUntilMs = -Infinity;
+    this.#backoffUntilMs = -Infinity;
   }
 
-  /** A transfer to or from it has ended. */
+  /** Records a completed transfer to or from the node. */
   transferred(bytes: number, elapsedMs: number): void {
     // A small transfer says nothing about the link's speed.
     if (bytes >= blockBytes) this.isFast = bytes >= elapsedMs * fastBytesPerMs;

@@ -16,7 +16,7 @@ export interface DataNodesOptions {
   readonly pinWrites: boolean;
 }
 
-/** The DataNodes of the cluster, and which of them to ask. */
+/** Tracks the cluster's DataNodes, and picks one for each request. */
 export class DataNodes {
   readonly pin: WritePin;
   readonly #options: DataNodesOptions;
@@ -34,7 +34,7 @@ export class DataNodes {
         const suitable = [...this.#targets.values()].filter((target) => suitsPin(target, nowMs));
         return this.#betterOfTwo(suitable, nowMs)?.id;
       },
-      isWell: (node, nowMs) => suitsPin(this.#targets.get(node), nowMs),
+      isHealthy: (node, nowMs) => suitsPin(this.#targets.get(node), nowMs),
       random: options.random,
     });
   }
@@ -70,7 +70,7 @@ export class DataNodes {
         session,
         bulk,
         clock,
-        usualElsewhere: (kind, self, nowMs) => this.#usualElsewhere(kind, self, nowMs),
+        peerLatency: (kind, self, nowMs) => this.#peerLatency(kind, self, nowMs),
       });
       target.update(node);
       this.#targets.set(node.id, target);
@@ -191,7 +191,7 @@ export class DataNodes {
     return a && b && b.readCost(nowMs) < a.readCost(nowMs) ? b : a;
   }
 
-  #usualElsewhere(kind: TimedKind, self: Target, nowMs: number): number | undefined {
+  #peerLatency(kind: TimedKind, self: Target, nowMs: number): number | undefined {
     let best: number | undefined;
     for (const target of this.#targets.values()) {
       const usualMs = target === self ? undefined : target.usualMs(kind, nowMs);

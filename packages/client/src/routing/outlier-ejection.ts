@@ -9,7 +9,7 @@ export interface OutlierEjectionOptions {
    */
   readonly probe: (done: (alive: boolean) => void) => boolean;
   /** The latency of the fastest other node; undefined if unknown. */
-  readonly usualElsewhere: (kind: TimedKind, nowMs: number) => number | undefined;
+  readonly peerLatency: (kind: TimedKind, nowMs: number) => number | undefined;
 }
 
 // The baseline until another node has been measured. A probe may take tens of ms because of the network or this
@@ -39,7 +39,7 @@ export class OutlierEjection {
   answered(kind: TimedKind, elapsedMs: number, nowMs: number): void {
     if (!this.#detector.answered(kind, elapsedMs, nowMs)) return;
     const ownMs = this.#detector.usualMs(kind, nowMs);
-    const usualMs = this.#options.usualElsewhere(kind, nowMs);
+    const usualMs = this.#options.peerLatency(kind, nowMs);
     if (ownMs === undefined || usualMs === undefined || !isSlow(ownMs, usualMs)) return;
     // A slow read means a slow node. A slow write may only have queued behind other writes of its file, so probe first.
     if (kind === "read") this.eject();
@@ -74,8 +74,8 @@ export class OutlierEjection {
   }
 
   #isSlow(elapsedMs: number, nowMs: number): boolean {
-    const { usualElsewhere } = this.#options;
-    return isSlow(elapsedMs, usualElsewhere("read", nowMs) ?? usualElsewhere("write", nowMs) ?? assumedUsualMs);
+    const { peerLatency } = this.#options;
+    return isSlow(elapsedMs, peerLatency("read", nowMs) ?? peerLatency("write", nowMs) ?? assumedUsualMs);
   }
 
   /** Called when the node has restarted or is known to be healthy. */

@@ -10,7 +10,7 @@ export class PartitionFloors {
   #floors: number[] = [];
   #view: ClusterView | undefined;
 
-  /** The layout says which file is in which partition. */
+  /** Sets the view that maps files to partitions. */
   follow(view: ClusterView): void {
     this.#view = view;
   }
@@ -21,8 +21,11 @@ export class PartitionFloors {
     }
   }
 
-  /** Call just before sending a request. All attempts of a mutation must carry the same floor. */
-  tell({ operation }: FileRequest): void {
+  /**
+   * Raises a mutation's `seenVersion` to its partition's floor. Call just before sending. All attempts of a mutation
+   * must carry the same floor.
+   */
+  applyTo({ operation }: FileRequest): void {
     const base = this.#view?.counterBase ?? 0;
     if (this.#floors.length === 0 && base === 0) return;
     if (typeof operation?.value !== "object" || !("mutation" in operation.value)) return;

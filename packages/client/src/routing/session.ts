@@ -21,7 +21,8 @@ type FileLane = Lane<FileRequest, FileResponse, SessionRequest, SessionResponse>
 
 // A request's overhead besides its content: names, ids, hashes.
 const envelopeBytes = 200;
-// A frame costs as much as several reads. With this many in it, spreading the load matters more than saving another frame.
+// A frame costs as much as several reads. Once it holds this many, spreading the load matters more than saving another
+// frame.
 const sharedFrameMax = 32;
 
 export interface SessionOptions {
@@ -88,7 +89,7 @@ export class Session {
       peer,
       open: () => channel.duplex(FileServiceService.session, {}),
       pack: (requests) => {
-        for (const request of requests) floors.tell(request);
+        for (const request of requests) floors.applyTo(request);
         return { requests };
       },
       unpack: (frame) => {

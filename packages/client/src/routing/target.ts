@@ -10,7 +10,7 @@ import type { Session } from "./session.js";
 // A hung node answers the probe when it recovers. If the probe is lost, another follows after this timeout.
 const probeTimeoutMs = 5000;
 const probeAgainMs = 1000;
-// Writes that queue up for a busy file are late all the time, and their probes would add to the load.
+// Limits probes of a busy node: writes queued for a busy file are always late, and probing each time adds load.
 const busyProbeEveryMs = 200;
 // Pages of a listing take longer than files.
 const listSilenceMinMs = 3000;
@@ -47,7 +47,7 @@ export type Rank = 0 | 1 | 2 | 3 | 4;
 export const rankWorst: Rank = 4;
 
 /** The latency of the fastest other target; undefined if unknown. */
-export type UsualElsewhere = (kind: TimedKind, target: Target, nowMs: number) => number | undefined;
+export type PeerLatency = (kind: TimedKind, target: Target, nowMs: number) => number | undefined;
 
 /** This client's view of one DataNode: the SuperNode's reports combined with the results of its own attempts. */
 export class Target {
@@ -83,24 +83,24 @@ export class Target {
 
   constructor(
     node: Node,
-    ways: {
+    parts: {
       readonly session: Session;
       readonly bulk: BulkPeer;
       readonly clock: Clock;
-      readonly usualElsewhere: UsualElsewhere;
+      readonly peerLatency: PeerLatency;
     },
   ) {
-    this.#clock = ways.clock;
+    this.#clock = parts.clock;
     this.id = node.id;
     this.address = node.address;
     this.certificateId = node.certificateId;
-    this.session = ways.session;
-    this.bulk = ways.bulk;
-    const { clock, usualElsewhere } = ways;
+    this.session = parts.session;
+    this.bulk = parts.bulk;
+    const { clock, peerLatency } = parts;
     this.#ejection = new OutlierEjection({
       clock,
       probe: (done) => this.#ask((error) => done(!error)),
-      usualElsewhere: (kind, nowMs) => usualElsewhere(kind, this, nowMs),
+      peerLatency: (kind, nowMs) => peerLatency(kind, this, nowMs),
     });
     this.#lateReads = new LateWatch({
       kind: "read",
@@ -216,7 +216,7 @@ export class Target {
     this.#answeredAtMs = nowMs;
   }
 
-  /** A node that was asked later answered first. */
+  /** Records that a node that was asked later answered first. */
   outrun(waiting: Waiting, nowMs: number): void {
     this.abandoned(waiting);
     this.latency[waiting.kind].measured(nowMs - waiting.askedAtMs, nowMs);

@@ -2,8 +2,9 @@ import type { CancelTimer, Clock } from "@quorumfs/core";
 import type { Waiting } from "./target.js";
 
 /**
- * The operations that wait for one DataNode, oldest first. Not a Set, whose discarded tables would keep finished operations
- * and their content alive until a full collection. Answers come roughly in order, so a search ends near the front.
+ * The operations that wait for one DataNode, oldest first. Not a Set, whose discarded tables would keep finished
+ * operations and their content alive until a full collection. Answers come roughly in order, so a search ends near the
+ * front.
  */
 export class WaitingList implements Iterable<Waiting> {
   readonly #operations: Waiting[] = [];
@@ -30,7 +31,7 @@ export class WaitingList implements Iterable<Waiting> {
 }
 
 // The check interval while operations are waiting.
-const lookEveryMs = 10;
+const pollEveryMs = 10;
 
 export interface LateWatchOptions {
   readonly clock: Clock;
@@ -43,7 +44,7 @@ export interface LateWatchOptions {
   readonly onLate: (waiting: Waiting) => void;
 }
 
-/** Finds operations of one kind that wait for longer than is usual. One timer for all of them, and only while there are any. */
+/** Detects late operations of one kind. Uses a single timer, which runs only while some are waiting. */
 export class LateWatch {
   readonly #options: LateWatchOptions;
   #cancelTimer: CancelTimer | undefined;
@@ -55,27 +56,27 @@ export class LateWatch {
   /** An operation has started waiting. */
   began(waiting: Waiting): void {
     const { kind, lateMs } = this.#options;
-    if (waiting.kind === kind && !this.#cancelTimer) this.#lookAfter(lateMs());
+    if (waiting.kind === kind && !this.#cancelTimer) this.#checkAfter(lateMs());
   }
 
   close(): void {
     this.#cancelTimer?.();
   }
 
-  #lookAfter(delayMs: number): void {
+  #checkAfter(delayMs: number): void {
     const { clock, kind, waiting, lateMs, onLate } = this.#options;
     this.#cancelTimer = clock.after(delayMs, () => {
       this.#cancelTimer = undefined;
       const lateSinceMs = clock.nowMs() - lateMs();
-      let goOn = false;
+      let anyWaiting = false;
       // Iterate over a copy: the callbacks may remove and add entries.
       for (const each of [...waiting]) {
         if (each.kind !== kind) continue;
-        goOn = true;
+        anyWaiting = true;
         if (each.askedAtMs > lateSinceMs) break;
         onLate(each);
       }
-      if (goOn && !this.#cancelTimer) this.#lookAfter(lookEveryMs);
+      if (anyWaiting && !this.#cancelTimer) this.#checkAfter(pollEveryMs);
     });
   }
 }

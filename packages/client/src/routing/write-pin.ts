@@ -9,7 +9,10 @@
  */
 import { BackOff, type Random } from "@quorumfs/core";
 
-/** With fewer writes in flight on average, the client mostly waits for something else. With more, frames are full anyway. */
+/**
+ * The range of writes in flight in which pinning can help. Below it, the client is mostly waiting for something else;
+ * above it, frames are full anyway.
+ */
 const inFlightMin = 0.5;
 export const pinnedOperationsMax = 128;
 
@@ -28,13 +31,13 @@ const periodSlowdownMax = 2;
 const loadChange = { inFlight: 2, rate: 1.2 };
 /** After a minute, the measurement without the pin is repeated. */
 const pinnedPeriodsMax = 120;
-/** Where pins do not help, trials become so rare that they take 1 % of the time. */
-const restBounds = { firstMs: 2000, longestMs: 300_000 };
+/** Where pinning does not help, trials back off until they take 1 % of the time. */
+const backoffBounds = { firstMs: 2000, longestMs: 300_000 };
 
 export interface WritePinOptions {
   /** A DataNode that could take more work. */
   readonly pick: (nowMs: number) => number | undefined;
-  readonly isWell: (node: number, nowMs: number) => boolean;
+  readonly isHealthy: (node: number, nowMs: number) => boolean;
   readonly random: Random;
 }
 
@@ -56,7 +59,7 @@ interface Pin {
 
 export class WritePin {
   readonly #options: WritePinOptions;
-  readonly #rests: BackOff;
+  readonly #backoff: BackOff;
   #period = newPeriod(-Infinity);
   /** The first period after a change is not measured: files need a PREPARE at their new coordinator. */
   #isSettling = true;
@@ -68,11 +71,11 @@ export class WritePin {
    * warm and has kept promises for the files that it wrote.
    */
   #warmNode: number | undefined;
-  #restUntilMs = -Infinity;
+  #backoffUntilMs = -Infinity;
 
   constructor(options: WritePinOptions) {
     this.#options = options;
-    this.#rests = new BackOff(restBounds, options.random);
+    this.#backoff = new BackOff(backoffBounds, options.random);
   }
 
   /** The pinned DataNode. A pin lapses when the writes stop. */
@@ -87,10 +90,10 @@ export class WritePin {
     this.#period.sumMs += nowMs - write.askedAtMs;
   }
 
-  /** Ends a pin that does harm. The pause before the next one grows each time. */
+  /** Ends a pin that hurts performance. The pause before the next one grows each time. */
   reject(nowMs: number): void {
     if (!this.#pin) return;
-    this.#restUntilMs = nowMs + this.#rests.nextMs();
+    this.#backoffUntilMs = nowMs + this.#backoff.nextMs();
     this.#change(undefined);
   }
 
@@ -110,14 +113,14 @@ export class WritePin {
     const latencyMs = latencyOf(load);
     const unpinnedMs = ((this.#unpinnedMs ?? latencyMs) + latencyMs) / 2;
     this.#unpinnedMs = unpinnedMs;
-    const node = nowMs >= this.#restUntilMs ? this.#nextNode(nowMs) : undefined;
+    const node = nowMs >= this.#backoffUntilMs ? this.#nextNode(nowMs) : undefined;
     if (node !== undefined) this.#change({ node, unpinnedMs, load, periods: 0, sumMs: 0 });
   }
 
   #nextNode(nowMs: number): number | undefined {
     const warm = this.#warmNode;
     this.#warmNode = undefined;
-    return warm !== undefined && this.#options.isWell(warm, nowMs) ? warm : this.#options.pick(nowMs);
+    return warm !== undefined && this.#options.isHealthy(warm, nowMs) ? warm : this.#options.pick(nowMs);
   }
 
   #judge(pin: Pin, load: Load, nowMs: number): void {
@@ -134,8 +137,8 @@ export class WritePin {
     const isSlower =
       latencyMs > periodSlowdownMax * pin.unpinnedMs ||
       (isTrialOver && pin.sumMs / pin.periods > slowdownMax * pin.unpinnedMs);
-    if (isSlower || !this.#options.isWell(pin.node, nowMs)) return this.reject(nowMs);
-    if (isTrialOver) this.#rests.reset();
+    if (isSlower || !this.#options.isHealthy(pin.node, nowMs)) return this.reject(nowMs);
+    if (isTrialOver) this.#backoff.reset();
     if (pin.periods >= pinnedPeriodsMax) this.#change(undefined);
   }
 

@@ -6,7 +6,7 @@ import type { OperationOptions } from "../options.js";
 import type { TransferContext } from "./transfer-context.js";
 import type { UploadOptions } from "./upload.js";
 
-// The caller is waiting for its error. A DataNode that needs longer finishes on its own.
+// Short, because the cleanup delays the caller's error. A DataNode that needs longer finishes on its own.
 const afterFailureMs = 2_000;
 
 /** Like {@link askNodes}, for all DataNodes of a transfer. */

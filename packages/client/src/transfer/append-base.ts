@@ -22,7 +22,7 @@ export interface AppendScope {
 
 const noBytes = new Uint8Array(0);
 
-/** The version that an append builds on; there may be none. */
+/** The version that an append extends; the file may not exist yet. */
 export class AppendBase {
   readonly #context: TransferContext;
   readonly #scope: AppendScope;
@@ -96,7 +96,7 @@ export class AppendBase {
   }
 }
 
-/** Keeps a read of a range of chunks open while `act` runs. */
+/** Opens a download of a range, passes it to `act`, and closes it afterwards. */
 export function readChunks<Result>(
   context: TransferContext,
   scope: AppendScope,
@@ -111,7 +111,7 @@ export function readChunks<Result>(
   const { extents, offset, length, owner } = source;
   const { name, timeoutMs } = scope;
   if (length === 0) return act(async () => undefined);
-  return scope.lifetime.lend((lifetime) => {
+  return scope.lifetime.withChild((lifetime) => {
     const range = { offset, length };
     const download = new Download(context, { name, owner, extents, range, timeoutMs, lifetime });
     return act(() => download.next());

@@ -1,14 +1,14 @@
 import { KeyedQueue } from "@quorumfs/core";
-import type { WaitingRoom } from "../operation/waiting-room.js";
+import type { QueueLimit } from "../operation/queue-limit.js";
 import type { Lifetime } from "./lifetime.js";
 
 /** Serializes a client's appends to each file in call order; concurrent ones would only fail each other's condition. */
 export class AppendTurns {
-  readonly #room: WaitingRoom;
+  readonly #queueLimit: QueueLimit;
   readonly #queue = new KeyedQueue();
 
-  constructor(room: WaitingRoom) {
-    this.#room = room;
+  constructor(queueLimit: QueueLimit) {
+    this.#queueLimit = queueLimit;
   }
 
   /**
@@ -19,7 +19,7 @@ export class AppendTurns {
    */
   async run<Result>(name: string, lifetime: Lifetime, act: () => Promise<Result>): Promise<Result> {
     const waits = this.#queue.isTaken(name);
-    if (waits) this.#room.enter();
+    if (waits) this.#queueLimit.enter();
     let hasTurn = false;
     const turn = new Promise<void>((resolve) => {
       this.#queue.enter(name, () => {
@@ -29,7 +29,7 @@ export class AppendTurns {
       });
     });
     try {
-      if (waits) await lifetime.race(turn).finally(() => this.#room.leave());
+      if (waits) await lifetime.race(turn).finally(() => this.#queueLimit.leave());
       return await act();
     } finally {
       if (hasTurn) this.#queue.leave(name);

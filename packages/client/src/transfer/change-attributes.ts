@@ -9,7 +9,7 @@ import { ownerOf } from "./chunk-owner.js";
 import { commit } from "./commit.js";
 import { extentsOf } from "./file-extents.js";
 import type { Lifetime } from "./lifetime.js";
-import { keptChanging, pauseForOthers } from "./overtaken.js";
+import { keptChanging, backOffAfterConflict } from "./conflict-backoff.js";
 import { Progress } from "./progress.js";
 import type { TransferContext } from "./transfer-context.js";
 import { Upload } from "./upload.js";
@@ -36,7 +36,7 @@ export async function changeAttributes(context: TransferContext, change: Attribu
       if (error.code !== "precondition_failed" || ifVersion !== undefined) throw error;
       if (context.clock.nowMs() - startedAtMs >= timeoutMs) throw keptChanging(name, timeoutMs, error);
     }
-    await pauseForOthers(context, lifetime, round);
+    await backOffAfterConflict(context, lifetime, round);
   }
 }
 

@@ -1,6 +1,6 @@
 /**
- * Reads through a cache of chunks. Chunks never change, and the manifest that names them still comes from a vote, so the
- * cache needs no invalidation and grants no access.
+ * Reads through a cache of chunks. Chunks never change, and the manifest that names them still comes from a vote, so
+ * the cache needs no invalidation and grants no access.
  */
 import { createHash } from "node:crypto";
 import { blockBytes, type QuorumError } from "@quorumfs/core";
@@ -8,11 +8,14 @@ import type { ChunkSpan } from "./block-check.js";
 import { SpanRead, type SpanReadOptions } from "./span-read.js";
 import type { TransferContext } from "./transfer-context.js";
 
-/** Keeps blocks of chunks. Offsets are multiples of the block size. No method fails: a broken cache is an empty one. */
+/**
+ * Stores blocks of chunks. Offsets are multiples of the block size. No method fails: a broken cache behaves like an
+ * empty one.
+ */
 export interface ChunkCache {
   /** The intact blocks at the start of the span, possibly none. */
   read(key: string, span: ChunkSpan): Promise<Uint8Array>;
-  /** Stores blocks in the background, or drops them. Takes over `bytes`. */
+  /** Stores blocks in the background, or drops them. Takes ownership of `bytes`. */
   write(key: string, offset: number, bytes: Uint8Array): void;
   /** Waits for the writes. */
   close(): Promise<void>;
@@ -36,7 +39,7 @@ export class CachedSpanRead {
     this.#context = context;
     this.#cache = cache;
     this.#options = options;
-    // Writers choose upload ids, so without the owner one file could plant content for another.
+    // Writers choose upload ids, so without the owner one file could poison the cache for another.
     const chunk = [context.view().clusterId, owner.bucket, owner.path, piece.index, piece.bytes, piece.checksum];
     this.#key = createHash("sha256").update(JSON.stringify(chunk)).update(piece.upload).digest("hex");
     this.#position = span.offset - (span.offset % blockBytes);

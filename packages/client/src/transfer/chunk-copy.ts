@@ -5,7 +5,8 @@ import { type ChunkSource, downloadChunk } from "./chunk-repair.js";
 import type { TransferContext } from "./transfer-context.js";
 import type { Upload } from "./upload.js";
 
-// A chunk takes tens of milliseconds. A replica that is this far behind W others fetches it after the vote instead.
+// A chunk takes tens of milliseconds. A replica that lags the quorum by this much is abandoned, and fetches the chunk
+// after the vote.
 const stragglerMs = 500;
 const answerMsMax = 10_000;
 
@@ -49,7 +50,7 @@ async function askReplicas(
   let cancelTimer: CancelTimer | undefined;
   const ask = async (node: number): Promise<void> => {
     const peer = dataNodes.targets.get(node)?.bulk;
-    if (!peer || peer.restMs(clock.nowMs()) > 0) return;
+    if (!peer || peer.backoffLeftMs(clock.nowMs()) > 0) return;
     try {
       await peer.channel.unary(ChunkServiceService.copyChunk, request, call);
       peer.worked();

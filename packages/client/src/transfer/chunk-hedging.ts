@@ -19,14 +19,14 @@ export class ChunkHedging {
   #reads = 0;
   #hedges = 0;
 
-  /** The first bytes of a read have come. */
+  /** Records that the first bytes of a read have arrived. */
   answered(peer: BulkPeer, elapsedMs: number, nowMs: number): void {
     this.#reads += 1;
     this.#all.measured(elapsedMs, nowMs);
     peer.firstBytes.measured(elapsedMs, nowMs);
   }
 
-  /** Another replica, asked later, was quicker. */
+  /** Records that another replica, asked later, answered first. */
   outrun(peer: BulkPeer, elapsedMs: number, nowMs: number): void {
     peer.firstBytes.measured(elapsedMs, nowMs);
   }
@@ -37,7 +37,7 @@ export class ChunkHedging {
     return mayHedge ? Math.min(longestMs, Math.max(delayMinMs, this.#all.p95Ms)) : longestMs;
   }
 
-  /** A second replica is asked. */
+  /** Records that a second replica was asked. */
   hedged(): void {
     this.#hedges += 1;
   }

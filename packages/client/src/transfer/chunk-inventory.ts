@@ -58,7 +58,7 @@ export async function takeInventory(
   };
 }
 
-/** Where in an answer each chunk is, by its index. */
+/** Maps each chunk index to its position in the answer. */
 function positionsOf(ranges: readonly ChunkRange[]): ReadonlyMap<number, number> {
   const positions = new Map<number, number>();
   for (const { first, count } of ranges) {

@@ -9,8 +9,8 @@ export interface ChunkOwner {
 }
 
 // The caller may learn of a new bucket from the SuperNode before this client's view has it.
-const newsMs = 2_000;
-const lookEveryMs = 20;
+const bucketWaitMs = 2_000;
+const pollEveryMs = 20;
 
 /**
  * Resolves a file name to its bucket id and path.
@@ -22,8 +22,8 @@ export async function ownerOf(context: TransferContext, name: string, lifetime: 
   for (const startedAtMs = clock.nowMs(); ;) {
     const id = view().bucketId(bucket);
     if (id !== undefined) return { bucket: id, path };
-    if (clock.nowMs() - startedAtMs >= newsMs) break;
-    await lifetime.race(new Promise<void>((resolve) => clock.after(lookEveryMs, resolve)));
+    if (clock.nowMs() - startedAtMs >= bucketWaitMs) break;
+    await lifetime.race(new Promise<void>((resolve) => clock.after(pollEveryMs, resolve)));
   }
   throw new QuorumError({ code: "not_found", message: `bucket ${bucket} does not exist` });
 }

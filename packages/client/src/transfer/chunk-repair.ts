@@ -35,9 +35,9 @@ export async function repairChunks(
   extents: readonly Extent[],
   lost: LostChunk = (piece, silent) => gone(upload, piece, silent),
 ): Promise<boolean> {
-  let hasHelped = false;
-  for (const batch of batchesOf(extents)) if (await repairBatch(context, upload, batch, lost)) hasHelped = true;
-  return hasHelped;
+  let hasRepaired = false;
+  for (const batch of batchesOf(extents)) if (await repairBatch(context, upload, batch, lost)) hasRepaired = true;
+  return hasRepaired;
 }
 
 /** A range of an extent's chunks. */
@@ -135,7 +135,7 @@ export async function downloadChunk(
   const { timeoutMs, lifetime } = upload.options;
   const buffer = await upload.buffer(bytes);
   try {
-    await lifetime.lend(async (reading) => {
+    await lifetime.withChild(async (reading) => {
       const range = { offset: fileOffset, length: bytes };
       const download = new Download(context, { ...source, range, timeoutMs, lifetime: reading });
       for (let piece = await download.next(); piece; piece = await download.next()) buffer.append(piece);

@@ -26,7 +26,7 @@ export class ChunkStream {
   /** How much of the next piece has been counted as progress. */
   #countedBytes = 0;
   #ended = false;
-  /** When bytes last came, or the attempt began. */
+  /** When bytes last arrived, or the attempt began. */
   progressedAtMs: number;
   readonly askedAtMs: number;
   /** Whether any bytes have arrived. */

@@ -75,7 +75,7 @@ export class ChunkUpload implements Straggler {
     this.#advance();
   }
 
-  /** Takes the next steps and schedules its own next run. */
+  /** Checks for a quorum, starts any writes that are needed, and schedules the next check. */
   #advance(): void {
     if (this.#settled) return;
     this.#cancelTimer?.();
@@ -89,7 +89,7 @@ export class ChunkUpload implements Straggler {
       const silentMs = this.#context.clock.nowMs() - this.#progressedAtMs;
       const remainingMs = this.#options.timeoutMs + buffersMs - silentMs;
       if (remainingMs <= 0) return this.#settle(this.#outOfTime(places));
-      this.#advanceIn(Math.min(remainingMs, this.#restMs(places.nodes)));
+      this.#advanceIn(Math.min(remainingMs, this.#nextRetryMs(places.nodes)));
     } catch (thrown) {
       this.#settle(QuorumError.from(thrown));
     }
@@ -126,7 +126,7 @@ export class ChunkUpload implements Straggler {
     const peers: BulkPeer[] = [];
     for (const node of places.nodes) {
       const peer = dataNodes.target(node)?.bulk;
-      if (peer && !isBegun(node) && peer.restMs(nowMs) === 0) peers.push(peer);
+      if (peer && !isBegun(node) && peer.backoffLeftMs(nowMs) === 0) peers.push(peer);
     }
     peers.sort((a, b) => a.straggling - b.straggling);
     for (const peer of peers) {
@@ -149,7 +149,9 @@ export class ChunkUpload implements Straggler {
     this.#writes.set(peer.id, write);
   }
 
-  /** Only getting further than before counts, so that a replica that keeps failing at one place times out. */
+  /**
+   * Only bytes beyond the previous maximum count as progress, so a replica that keeps failing at one offset times out.
+   */
   #onProgress(node: number, progress: number): void {
     if (progress <= (this.#furthest.get(node) ?? -1)) return;
     this.#furthest.set(node, progress);
@@ -180,7 +182,7 @@ export class ChunkUpload implements Straggler {
     this.#settled = true;
     for (const { peer } of this.#writes.values()) peer.straggling += 1;
     if (this.#writes.size > 0) {
-      this.#context.buffers.straggles(this);
+      this.#context.buffers.addStraggler(this);
       this.#watchStragglers();
     }
     this.#options.onSettled(undefined);
@@ -233,19 +235,19 @@ export class ChunkUpload implements Straggler {
     if (this.#released || this.#writes.size > 0) return;
     this.#released = true;
     this.#cancelTimer?.();
-    this.#context.buffers.straggledEnough(this);
+    this.#context.buffers.removeStraggler(this);
     this.#context.buffers.give(this.#options.buffer);
     this.#options.onReleased();
   }
 
   /** The time until the first node's back-off ends. */
-  #restMs(nodes: readonly number[]): number {
+  #nextRetryMs(nodes: readonly number[]): number {
     const { clock, dataNodes } = this.#context;
     const nowMs = clock.nowMs();
     let shortestMs = stallMs;
     for (const node of nodes) {
-      const restMs = this.#writes.has(node) ? 0 : (dataNodes.target(node)?.bulk.restMs(nowMs) ?? 0);
-      if (restMs > 0) shortestMs = Math.min(shortestMs, restMs);
+      const backoffLeftMs = this.#writes.has(node) ? 0 : (dataNodes.target(node)?.bulk.backoffLeftMs(nowMs) ?? 0);
+      if (backoffLeftMs > 0) shortestMs = Math.min(shortestMs, backoffLeftMs);
     }
     return shortestMs;
   }

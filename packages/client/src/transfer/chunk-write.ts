@@ -10,7 +10,7 @@ import type { BulkPeer } from "../routing/bulk-peer.js";
 export interface ChunkWriteOptions {
   readonly peer: BulkPeer;
   readonly header: ChunkHeader;
-  /** Must not change before the end. */
+  /** Must not change until the write has ended. */
   readonly bytes: Uint8Array;
   readonly clock: Clock;
   /**

@@ -1,4 +1,4 @@
-/** The last step of an upload: the vote on the version that names its chunks. */
+/** The last step of an upload: the vote on the version that references its chunks. */
 import { assert, type Extent, firstPageIndex, type Manifest, manifestBytesMax } from "@quorumfs/core";
 import type { Mutation, VersionLock } from "@quorumfs/proto";
 import { encodeManifest } from "@quorumfs/rpc";

@@ -1,4 +1,5 @@
 /** The last step of an upload in parts: the vote on a version that references their chunks in the order given. */
+import { createHash } from "node:crypto";
 import {
   type ChunkPiece,
   type Extent,
@@ -6,6 +7,7 @@ import {
   firstPageIndex,
   inlineBytesMax,
   type NodeFailure,
+  partsEtagPrefixBytes,
   QuorumError,
 } from "@quorumfs/core";
 import type { Mutation } from "@quorumfs/proto";
@@ -16,10 +18,9 @@ import { commit } from "./commit.js";
 import { attributesToCommit, type CheckedPutOptions, putBytes } from "./file-put.js";
 import { bytesOf, extentsOfParts, partLost } from "./part-extents.js";
 import { type PartScope, uploadOf } from "./part-scope.js";
-import { etagOfParts } from "./parts-etag.js";
 import type { TransferContext } from "./transfer-context.js";
 
-// The number of indices at which the manifest pages may start. They take at most two chunks.
+// How many chunk indices are available as the start of the manifest pages. They take at most two chunks.
 const firstPages = 2 ** 32 - firstPageIndex - 2;
 
 /** @throws QuorumError as `put`; `invalid_argument` if a part is not stored any more */
@@ -80,4 +81,21 @@ function lostPart(
     message: `no DataNode that answers has ${part}; try again when all of them are up`,
     details: { nodes: silent },
   });
+}
+
+const lengthBytes = 8;
+
+/** The content's SHA-256 if there is only one non-empty part; otherwise a hash of the parts (see `isContentHash`). */
+export function etagOfParts(parts: readonly Pick<UploadedPart, "etag" | "size">[]): Uint8Array {
+  const filled = parts.filter(({ size }) => size > 0);
+  const [only] = filled;
+  if (only && filled.length === 1) return Buffer.from(only.etag, "hex");
+  const hash = createHash("sha256");
+  for (const { etag, size } of filled) {
+    const length = Buffer.alloc(lengthBytes);
+    length.writeBigUInt64BE(BigInt(size));
+    hash.update(Buffer.from(etag, "hex")).update(length);
+  }
+  const digest = hash.digest();
+  return Buffer.concat([Buffer.alloc(partsEtagPrefixBytes), digest.subarray(partsEtagPrefixBytes)]);
 }

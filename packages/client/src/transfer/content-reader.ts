@@ -13,7 +13,7 @@ export class ContentReader {
   #ended = false;
 
   /**
-   * @param options.size what the caller says that the content's length is
+   * @param options.size the length that the caller declared
    * @throws QuorumError `invalid_argument`
    */
   constructor(name: string, content: FileContent, options: { readonly size?: number | undefined } = {}) {
@@ -21,7 +21,7 @@ export class ContentReader {
     const known = lengthOf(content);
     const { size = known } = options;
     if (size !== undefined) this.#checkSize(size);
-    if (known !== undefined && known !== size) throw this.#unmet(known, size);
+    if (known !== undefined && known !== size) throw this.#sizeMismatch(known, size);
     this.size = size;
     this.keepsPieces = known !== undefined;
     try {
@@ -42,7 +42,7 @@ export class ContentReader {
       const result = await this.#step();
       if (result.done === true) {
         this.#ended = true;
-        if (this.size !== undefined && this.#read !== this.size) throw this.#unmet(this.#read, this.size);
+        if (this.size !== undefined && this.#read !== this.size) throw this.#sizeMismatch(this.#read, this.size);
         return undefined;
       }
       const piece = this.#checked(result.value);
@@ -66,7 +66,7 @@ export class ContentReader {
     }
     this.#read += piece.length;
     this.#checkSize(this.#read);
-    if (this.size !== undefined && this.#read > this.size) throw this.#unmet(`${this.#read} or more`, this.size);
+    if (this.size !== undefined && this.#read > this.size) throw this.#sizeMismatch(`${this.#read} or more`, this.size);
     return piece;
   }
 
@@ -75,8 +75,8 @@ export class ContentReader {
     throw invalidArgument(`${this.#name} would be ${size} bytes; the limit is ${fileBytesMax} bytes (5 TiB)`);
   }
 
-  #unmet(is: number | string, size: number | undefined): QuorumError {
-    return invalidArgument(`the content of ${this.#name} has ${is} bytes, not the announced ${size}`);
+  #sizeMismatch(actual: number | string, size: number | undefined): QuorumError {
+    return invalidArgument(`the content of ${this.#name} has ${actual} bytes, not the announced ${size}`);
   }
 
   /** Releases the source if it has not ended, without waiting for it. Idempotent. */

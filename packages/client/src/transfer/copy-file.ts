@@ -11,14 +11,17 @@ import { copyChunk } from "./chunk-copy.js";
 import { ownerOf } from "./chunk-owner.js";
 import { commit } from "./commit.js";
 import { extentsOf } from "./file-extents.js";
-import { attributesToCommit, type CheckedPutOptions, putContent, refute } from "./file-put.js";
+import { attributesToCommit, type CheckedPutOptions, putContent, precheckCondition } from "./file-put.js";
 import { LeaseRenewal } from "./lease-renewal.js";
 import type { Lifetime } from "./lifetime.js";
 import { Progress } from "./progress.js";
 import type { TransferContext } from "./transfer-context.js";
 import { Upload } from "./upload.js";
 
-/** Per client: enough to keep several disks busy, and few enough to leave DataNodes room for uploads. */
+/**
+ * Concurrent chunk copies per client: enough to keep several disks busy, and few enough to leave DataNodes room for
+ * uploads.
+ */
 export const chunkCopiesMax = 6;
 
 export async function copyFile(
@@ -35,14 +38,14 @@ export async function copyFile(
     file: { name: from, size },
     manifest,
   } = found;
-  if (options.requestId === undefined) await refute(context, name, mutation.condition, options);
+  if (options.requestId === undefined) await precheckCondition(context, name, mutation.condition, options);
   const origin = { name: from, owner: await ownerOf(context, from, lifetime) };
   const source = {
     ...origin,
     extents: await extentsOf(context, { ...origin, size, manifest }, { timeoutMs, lifetime }),
   };
   const renewal = new LeaseRenewal(context, { ...source, lifetime });
-  const progress = new Progress(context.clock, { tell: options.onProgress, totalBytes: size, lifetime });
+  const progress = new Progress(context.clock, { onProgress: options.onProgress, totalBytes: size, lifetime });
   const target = { name, bucket: parseFileName(name).bucket, owner: await ownerOf(context, name, lifetime) };
   const upload = new Upload(context, {
     ...target,

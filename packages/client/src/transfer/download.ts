@@ -1,6 +1,6 @@
 /**
- * Delivers a range of a file in order. Chunks are prefetched, each from one of its replicas or shard by shard, as far as the client's
- * read-ahead memory allows.
+ * Delivers a range of a file in order. Chunks are prefetched, each from one of its replicas or shard by shard, as far
+ * as the client's read-ahead memory allows.
  */
 import { blockBytes, type ChunkPiece, chunksOf, type Extent, noop } from "@quorumfs/core";
 import type { ShardRoute } from "../cluster/shard-route.js";
@@ -18,7 +18,7 @@ export interface DownloadOptions {
   readonly owner: ChunkOwner;
   readonly extents: readonly Extent[];
   readonly range: { readonly offset: number; readonly length: number };
-  /** When the file was written, which tells whether its chunks are still copies. Absent: assume that they are. */
+  /** When the file was written, used to guess whether its chunks have been erasure coded yet. Default: assume not. */
   readonly modifiedAtMs?: number;
   readonly timeoutMs: number;
   readonly lifetime: Lifetime;
@@ -53,7 +53,7 @@ export class Download {
     lifetime.onEnd(() => this.#wake());
     lifetime.finally(() => this.#stop());
     // Start fetching before the first read.
-    this.#askAhead();
+    this.#prefetch();
   }
 
   /**
@@ -64,26 +64,26 @@ export class Download {
   async next(): Promise<Uint8Array | undefined> {
     for (;;) {
       this.#options.lifetime.check();
-      this.#askAhead();
+      this.#prefetch();
       const [span] = this.#spans;
       if (!span) return undefined;
       const bytes = span.take();
-      if (bytes) return this.#handOut(bytes);
+      if (bytes) return this.#deliver(bytes);
       if (span.error) throw span.error;
       if (span.done) this.#spans.shift();
       else await new Promise<void>((resolve) => (this.#wake = resolve));
     }
   }
 
-  #handOut(bytes: Uint8Array): Uint8Array {
+  #deliver(bytes: Uint8Array): Uint8Array {
     this.#held -= bytes.length;
     this.#readAhead.free(bytes.length);
     this.#isFlowing = true;
-    this.#askAhead();
+    this.#prefetch();
     return bytes;
   }
 
-  #askAhead(): void {
+  #prefetch(): void {
     // Start with one request: more would delay the first byte, and be wasted if the reader stops early.
     while (this.#isFlowing || this.#spans.length === 0) {
       const rest = this.#rest ?? this.#nextRest();

@@ -28,11 +28,10 @@ import { commit } from "./commit.js";
 import { ContentReader } from "./content-reader.js";
 import { continued, readHead } from "./file-put.js";
 import type { Lifetime } from "./lifetime.js";
-import { keptChanging, pauseForOthers } from "./overtaken.js";
-import { ownerOf } from "./chunk-owner.js";
+import { keptChanging, backOffAfterConflict } from "./conflict-backoff.js";
+import { type ChunkOwner, ownerOf } from "./chunk-owner.js";
 import { Progress } from "./progress.js";
 import type { SavedSha256 } from "./saved-sha256.js";
-import type { ChunkOwner } from "./chunk-owner.js";
 import type { TransferContext } from "./transfer-context.js";
 import { interrupted, Upload } from "./upload.js";
 import { type NextPiece, uploadContent } from "./upload-content.js";
@@ -58,7 +57,7 @@ export async function appendContent(
   }
   const { requestId } = mutationOf(name, options, context.random);
   const reader = new ContentReader(name, content, options);
-  const progress = new Progress(context.clock, { tell: options.onProgress, totalBytes: reader.size, lifetime });
+  const progress = new Progress(context.clock, { onProgress: options.onProgress, totalBytes: reader.size, lifetime });
   try {
     const scope = { name, timeoutMs, signal, lifetime };
     const result = await new Append(context, scope, { progress, requestId, ifVersion }).run(reader);
@@ -99,7 +98,7 @@ class Append {
       const head = await readHead(reader, lifetime);
       if (head.ended) return await this.#appendPieces(head.pieces);
       const next = continued(head.pieces, reader);
-      return await lifetime.within(this.#context.heavyAppends, async () => {
+      return await lifetime.within(this.#context.largeAppends, async () => {
         const chunk = await readHead({ next, keepsPieces: reader.keepsPieces }, lifetime, chunkBytesMax);
         return chunk.ended ? this.#appendPieces(chunk.pieces) : this.#appendStream(continued(chunk.pieces, { next }));
       });
@@ -115,7 +114,7 @@ class Append {
     const [first] = pieces;
     const bytes = first && pieces.length === 1 ? first : Buffer.concat(pieces);
     this.#progress.totalBytes = bytes.length;
-    const result = await this.#untilFirst((base) => this.#appendBytes(base, bytes), await this.#current());
+    const result = await this.#retryOnConflict((base) => this.#appendBytes(base, bytes), await this.#current());
     this.#progress.add(bytes.length);
     return result;
   }
@@ -128,8 +127,8 @@ class Append {
     throw conditionFailed({ file: this.#scope.name, condition: { kind: "version", counter }, currentVersion });
   }
 
-  /** Retries until an attempt is not overtaken by another writer. */
-  async #untilFirst(attempt: (base: AppendBase) => Promise<PutResult>, first: AppendBase): Promise<PutResult> {
+  /** Retries until an attempt no longer loses the race to another writer. */
+  async #retryOnConflict(attempt: (base: AppendBase) => Promise<PutResult>, first: AppendBase): Promise<PutResult> {
     const { clock } = this.#context;
     const { name, lifetime, timeoutMs } = this.#scope;
     const startedAtMs = clock.nowMs();
@@ -144,7 +143,7 @@ class Append {
         // Without a version in the error, this request id was refused permanently.
         if (error.details.currentVersion === undefined) this.#renewId();
       }
-      await pauseForOthers(this.#context, lifetime, round);
+      await backOffAfterConflict(this.#context, lifetime, round);
       base = await this.#current();
     }
   }
@@ -194,7 +193,7 @@ class Append {
     let added = stored.extent;
     assert(added !== undefined, "more than a chunk has bytes");
     let extent: Extent = added;
-    return this.#untilFirst(async (base) => {
+    return this.#retryOnConflict(async (base) => {
       if (upload.options.upload !== this.#requestId) {
         upload = this.#upload(owner, undefined);
         added = await this.#copied(upload, { extent, size });

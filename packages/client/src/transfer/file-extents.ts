@@ -25,7 +25,7 @@ export async function extentsOf(
   if (length > pagesBytesMax)
     throw corrupt(`the manifest of ${name} has ${length} bytes; the limit is ${pagesBytesMax}`);
   const pages = Buffer.allocUnsafe(length);
-  await call.lifetime.lend(async (lifetime) => {
+  await call.lifetime.withChild(async (lifetime) => {
     const range = { offset: 0, length };
     const { timeoutMs } = call;
     const download = new Download(context, { name, owner, extents, range, timeoutMs, lifetime });

@@ -12,9 +12,9 @@ import { Lifetime } from "./lifetime.js";
 import { overwrittenOr } from "./overwritten.js";
 import type { TransferContext } from "./transfer-context.js";
 
-// Readers that can go through one file side by side without losing their read-ahead.
+// How many sequential readers can share one handle without losing their read-ahead.
 const runsMax = 4;
-// A sequential reader gets this many times what it has read so far, so random reads fetch nothing in vain.
+// A sequential reader prefetches this many times what it has read so far, so random reads waste nothing.
 const readAheadFactor = 8;
 
 interface HandleTerms {
@@ -61,13 +61,13 @@ async function chunkReaderOf(
   return new ChunkReader(context, file, chunks);
 }
 
-/** Reads that follow each other without a gap. */
+/** A sequence of contiguous reads. */
 interface Run {
   readonly start: number;
   readonly lifetime: Lifetime;
   position: number;
   download?: Download;
-  /** What the last read has left of the download's last piece. */
+  /** The unread remainder of the download's last piece. */
   rest?: Uint8Array | undefined;
 }
 

@@ -65,12 +65,13 @@ export function attributesToCommit(
   { attributes, onCommit }: Pick<CheckedPutOptions, "attributes" | "onCommit">,
   { size, etag }: { readonly size: number; readonly etag: Uint8Array },
 ): Map<string, string> {
-  const decided = typeof attributes === "function" ? attributesOf(told(attributes, { size, etag })) : attributes;
+  const decided =
+    typeof attributes === "function" ? attributesOf(computeAttributes(attributes, { size, etag })) : attributes;
   onCommit?.();
   return decided;
 }
 
-function told(
+function computeAttributes(
   attributes: (content: StoredContent) => Readonly<Record<string, string>>,
   { size, etag }: { readonly size: number; readonly etag: Uint8Array },
 ): Readonly<Record<string, string>> {
@@ -96,7 +97,7 @@ export async function putContent(
   let upload: Upload | undefined;
   try {
     const head = await readHead(reader, lifetime);
-    const progress = new Progress(context.clock, { tell: onProgress, totalBytes: reader.size, lifetime });
+    const progress = new Progress(context.clock, { onProgress, totalBytes: reader.size, lifetime });
     if (head.ended) {
       const bytes = Buffer.concat(head.pieces);
       const result = await putBytes(context.calls, name, bytes, options);
@@ -105,7 +106,7 @@ export async function putContent(
       progress.finish();
       return result;
     }
-    if (options.requestId === undefined) await refute(context, name, mutation.condition, options);
+    if (options.requestId === undefined) await precheckCondition(context, name, mutation.condition, options);
     const { bucket } = parseFileName(name);
     upload = new Upload(context, {
       name,
@@ -150,7 +151,7 @@ function isKeptAfter({ code }: QuorumError, { keepOnFailure, resume = false }: C
   return keepOnFailure ?? (resume || code !== "resource_exhausted");
 }
 
-/** Reads until there is more than fits into a record, or the end. */
+/** Reads until there is more content than fits into a record, or the content ends. */
 export async function readHead(
   reader: Pick<ContentReader, "next" | "keepsPieces">,
   lifetime: Lifetime,
@@ -180,7 +181,7 @@ export function continued(pieces: readonly Uint8Array[], reader: { readonly next
  *
  * @throws QuorumError `precondition_failed`
  */
-export async function refute(
+export async function precheckCondition(
   context: TransferContext,
   name: string,
   condition: Condition | undefined,

@@ -32,7 +32,7 @@ export async function readFile(
   options: FileReadOptions,
 ): Promise<NextPiece> {
   const { range, lifetime, onProgress } = options;
-  const progress = new Progress(context.clock, { tell: onProgress, totalBytes: range.length, lifetime });
+  const progress = new Progress(context.clock, { onProgress, totalBytes: range.length, lifetime });
   const next = found.kind === "inline" ? onePiece(found.bytes, range) : await chunkReader(context, found, options);
   return async () => {
     try {

@@ -8,20 +8,20 @@ import type { Lifetime } from "./lifetime.js";
 import type { ChunkOwner } from "./chunk-owner.js";
 import type { TransferContext } from "./transfer-context.js";
 
-// Three renewals can be lost before the lease expires.
+// Two renewals in a row can be lost without the lease expiring.
 const renewEveryMs = 3 * 60_000;
 const answerMs = 30_000;
-// Per request. DataNodes accept no more, and no file has more extents.
+// The most chunks that DataNodes accept in one request. No file has more extents than this.
 const chunksMax = 65_536;
 // A stream that has not been read for this long counts as abandoned, and its chunks are released.
-const forgottenMs = 6 * 60 * 60_000;
+const abandonedAfterMs = 6 * 60 * 60_000;
 
 export interface LeaseRenewalOptions {
   readonly name: string;
   readonly owner: ChunkOwner;
   readonly extents: readonly Extent[];
   readonly lifetime: Lifetime;
-  /** The reader never counts as having abandoned the file, because it will close it. */
+  /** If set, an idle reader is not treated as having abandoned the file, because it will close it. */
   readonly mayIdle?: boolean;
 }
 
@@ -40,7 +40,7 @@ export class LeaseRenewal {
     this.#schedule();
   }
 
-  /** The reader has asked for more. */
+  /** Called when the reader asks for more. */
   onRead(): void {
     this.#readAtMs = this.#context.clock.nowMs();
   }
@@ -48,8 +48,8 @@ export class LeaseRenewal {
   #schedule(): void {
     this.#cancelTimer = this.#context.clock.after(renewEveryMs, () => {
       const { name, lifetime, mayIdle = false } = this.#options;
-      if (!mayIdle && this.#context.clock.nowMs() - this.#readAtMs >= forgottenMs) {
-        const message = `reading ${name} was abandoned: nothing was read for ${forgottenMs / 3_600_000} hours`;
+      if (!mayIdle && this.#context.clock.nowMs() - this.#readAtMs >= abandonedAfterMs) {
+        const message = `reading ${name} was abandoned: nothing was read for ${abandonedAfterMs / 3_600_000} hours`;
         return lifetime.end(new QuorumError({ code: "cancelled", message }));
       }
       this.#renew();

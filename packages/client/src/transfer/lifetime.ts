@@ -11,7 +11,7 @@ export class Lifetime {
   readonly #listeners = new Set<(error: QuorumError) => void>();
   readonly #cleanup: (() => void)[] = [];
 
-  /** Ends it when the signal is aborted. */
+  /** Ends this lifetime when the signal aborts. */
   follow(options: { readonly title: string; readonly signal: AbortSignal; readonly listeners: AbortListeners }): void {
     const { title, signal, listeners } = options;
     const abort = (): void =>
@@ -67,19 +67,19 @@ export class Lifetime {
   }
 
   /** Runs `act` in a child lifetime, which ends when `act` settles or this lifetime ends. */
-  async lend<Result>(act: (part: Lifetime) => Promise<Result>): Promise<Result> {
-    const part = new Lifetime();
-    const forget = this.onEnd((error) => part.end(error));
+  async withChild<Result>(act: (child: Lifetime) => Promise<Result>): Promise<Result> {
+    const child = new Lifetime();
+    const forget = this.onEnd((error) => child.end(error));
     try {
       this.check();
-      return await act(part);
+      return await act(child);
     } finally {
-      part.done();
+      child.done();
       forget();
     }
   }
 
-  /** As `promise`, but fails at once when this ends; the promise then goes on unobserved. */
+  /** Like `promise`, but rejects as soon as this lifetime ends; the promise then continues unobserved. */
   race<T>(promise: Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       const forget = this.onEnd(reject);

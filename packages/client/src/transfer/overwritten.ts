@@ -1,6 +1,6 @@
 /**
  * The chunks of a version are deleted a few minutes after it is overwritten. To a reader of the old version, this looks
- * like damage, because no replica has them. Only the file's present version tells the two apart.
+ * like damage, because no replica has them. Only a look at the file's current version can tell the two apart.
  */
 import { QuorumError } from "@quorumfs/core";
 import type { FileCalls } from "../files/file-calls.js";

@@ -84,7 +84,7 @@ export class PartUploads implements Uploads {
       const { upload, owner, lifetime } = scope;
       const extents = parts ? await extentsOfParts(this.#context, scope, parts) : [];
       const batches = [...batchesOf(extents)].map((batch) => batch.map(({ range }) => range));
-      // A node has one lease for all chunks of an upload, so any chunk renews it while it lasts.
+      // A node has one lease for all chunks of an upload, so naming any chunk renews the lease unless it has expired.
       const any: readonly ChunkRange[] = [{ upload, first: 0, count: 1 }];
       for (const ranges of batches.length > 0 ? batches : [any]) {
         const { silent } = await lifetime.race(takeInventory(this.#context, owner, ranges, { renew: true }));

@@ -2,13 +2,13 @@ import { type Clock, QuorumError } from "@quorumfs/core";
 import type { TransferProgress } from "../options.js";
 import type { Lifetime } from "./lifetime.js";
 
-// Ten times a second is as much as people can follow.
-const tellEveryMs = 100;
+// Ten updates a second are enough for a progress display.
+const reportEveryMs = 100;
 
 export interface ProgressOptions {
-  readonly tell?: ((progress: TransferProgress) => void) | undefined;
+  readonly onProgress?: ((progress: TransferProgress) => void) | undefined;
   readonly totalBytes: number | undefined;
-  /** The transfer's lifetime. It ends if `tell` throws, and nothing is reported after its end. */
+  /** The transfer's lifetime. It ends if `onProgress` throws, and nothing is reported after its end. */
   readonly lifetime: Lifetime;
 }
 
@@ -19,8 +19,8 @@ export class Progress {
   totalBytes: number | undefined;
   #bytes = 0;
   #resumedBytes = 0;
-  #toldAtMs = -Infinity;
-  #toldBytes = -1;
+  #reportedAtMs = -Infinity;
+  #reportedBytes = -1;
   /** Cancels the scheduled report; set while there is one. */
   #cancelDue: (() => void) | undefined;
 
@@ -34,8 +34,8 @@ export class Progress {
   add(bytes: number, how: { readonly resumed: boolean } = { resumed: false }): void {
     this.#bytes += bytes;
     if (how.resumed) this.#resumedBytes += bytes;
-    if (!this.#options.tell || this.#cancelDue) return;
-    const waitMs = this.#toldAtMs + tellEveryMs - this.#clock.nowMs();
+    if (!this.#options.onProgress || this.#cancelDue) return;
+    const waitMs = this.#reportedAtMs + reportEveryMs - this.#clock.nowMs();
     if (waitMs <= 0) this.#report();
     // The last progress before a pause must be reported too.
     else this.#cancelDue = this.#clock.after(waitMs, () => this.#report());
@@ -49,17 +49,17 @@ export class Progress {
   /** Sends the final report, unless it would repeat the last one. */
   finish(): void {
     this.#stop();
-    if (this.#bytes !== this.#toldBytes) this.#report();
+    if (this.#bytes !== this.#reportedBytes) this.#report();
   }
 
   #report(): void {
     this.#cancelDue = undefined;
-    this.#toldAtMs = this.#clock.nowMs();
-    this.#toldBytes = this.#bytes;
+    this.#reportedAtMs = this.#clock.nowMs();
+    this.#reportedBytes = this.#bytes;
     // The pages of a very large manifest are sent too, but do not count as content.
     const bytes = Math.min(this.#bytes, this.totalBytes ?? Infinity);
     try {
-      this.#options.tell?.({ bytes, totalBytes: this.totalBytes, resumedBytes: this.#resumedBytes });
+      this.#options.onProgress?.({ bytes, totalBytes: this.totalBytes, resumedBytes: this.#resumedBytes });
     } catch (cause) {
       const message = "the transfer was stopped because onProgress threw an error";
       this.#options.lifetime.end(new QuorumError({ code: "cancelled", message, cause }));

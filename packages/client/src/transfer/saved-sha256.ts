@@ -14,7 +14,7 @@ export class SavedSha256 {
     this.#hasher = hasher;
   }
 
-  /** Starts a hash of no bytes. */
+  /** Starts an empty hash. */
   static async start(): Promise<SavedSha256> {
     // Loaded on the first append, so that other programs do not pay for it.
     createHasher ??= (await import("hash-wasm")).createSHA256;

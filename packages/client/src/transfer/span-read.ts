@@ -12,12 +12,13 @@ import type { ChunkOwner } from "./chunk-owner.js";
 import type { TransferContext } from "./transfer-context.js";
 
 // After this many rounds in which all replicas lack the chunk, it counts as lost.
-const roundsWithoutMax = 3;
+const missingRoundsMax = 3;
 // After this long without bytes, another replica is asked as well, and the first to answer wins. No request is
 // cancelled for stalling, since our own link may be slow; for the same reason the delay doubles for each further
 // replica.
 const stallMs = 2_000;
-// Assembling costs the cluster several reads. A shard's holder is passed over only if it is much slower than this.
+// Rebuilding a range from other shards costs several reads, so a shard's holder is skipped only if it is much slower
+// than this.
 const assemblyMs = 25;
 
 export interface SpanReadOptions {
@@ -48,8 +49,8 @@ export class SpanRead {
   #progressedAtMs: number;
   #cancelTimer: CancelTimer | undefined;
   #over = false;
-  /** A second replica was asked before the first one counted as stalled. */
-  #isHasty = false;
+  /** Whether a second replica was asked before the first one counted as stalled. */
+  #hedgedEarly = false;
   error: QuorumError | undefined;
 
   constructor(context: TransferContext, options: SpanReadOptions) {
@@ -119,7 +120,7 @@ export class SpanRead {
     let best: { readonly target: Target; readonly rank: number } | undefined;
     for (const target of targets) {
       // Rank by health, then slowness, then group, then outstanding bytes; break ties at random.
-      const health = target.bulk.restMs(nowMs) > 0 ? 3 : target.tier;
+      const health = target.bulk.backoffLeftMs(nowMs) > 0 ? 3 : target.tier;
       const slow = hedging.isSlow(target.bulk, quickestMs, nowMs) ? 1 : 0;
       const group = groups.findIndex((nodes) => nodes.includes(target.id));
       const rank =
@@ -166,11 +167,11 @@ export class SpanRead {
 
   #onEnd(stream: ChunkStream, error: QuorumError | undefined): void {
     this.#streams.delete(stream);
-    if (error) this.#turnAway(stream, error);
+    if (error) this.#onFailure(stream, error);
     else this.#end();
   }
 
-  #turnAway({ peer }: ChunkStream, error: QuorumError): void {
+  #onFailure({ peer }: ChunkStream, error: QuorumError): void {
     const { clock, log } = this.#context;
     const { name, piece } = this.#options;
     if (!this.#others.includes(peer.id)) this.#failures.set(peer.id, error);
@@ -188,7 +189,7 @@ export class SpanRead {
 
   #nextRound(): void {
     const { clock, random } = this.#context;
-    if (this.#round > roundsWithoutMax && this.#isGone) return this.#fail(this.#exhausted());
+    if (this.#round > missingRoundsMax && this.#isGone) return this.#fail(this.#exhausted());
     this.#tried = [];
     this.#cancelTimer?.();
     const pauseMs = Math.min(backoffMs(this.#round, random), this.#remainingMs);
@@ -223,7 +224,7 @@ export class SpanRead {
   /** How long to wait without data before asking another replica. */
   get #silenceMs(): number {
     const [first] = this.#streams;
-    if (this.#streams.size > 1 || this.#isHasty || first?.hasBegun !== false)
+    if (this.#streams.size > 1 || this.#hedgedEarly || first?.hasBegun !== false)
       return stallMs * 2 ** (this.#streams.size - 1);
     return this.#context.hedging.delayMs(stallMs);
   }
@@ -236,7 +237,7 @@ export class SpanRead {
   #hedge(isStalled: boolean): void {
     const { clock, hedging } = this.#context;
     if (!isStalled) {
-      this.#isHasty = true;
+      this.#hedgedEarly = true;
       hedging.hedged();
     }
     for (const { peer } of isStalled ? this.#streams : []) {
@@ -264,7 +265,7 @@ export class SpanRead {
     const { name, piece } = this.#options;
     const waitedMs = this.#context.clock.nowMs() - this.#progressedAtMs;
     const failures = [...this.#failures];
-    // A node that has yet to answer may have the chunk, or reach shards that the others could not.
+    // A node that has not answered yet may have the chunk, or reach shards that the others could not.
     const others = this.#others;
     const isAnswered = [...this.#streams].every(({ peer }) => this.#failures.has(peer.id) || others.includes(peer.id));
     const isDamaged =

@@ -23,7 +23,7 @@ export interface TransferContext {
   readonly chunkCache?: ChunkCache | undefined;
   readonly hedging: ChunkHedging;
   /** Limits the appends that hold up to a chunk in memory across their retries. */
-  readonly heavyAppends: Semaphore;
+  readonly largeAppends: Semaphore;
   /** Limits the chunks that DataNodes copy for this client at once. */
   readonly chunkCopies: Semaphore;
 }

@@ -3,7 +3,7 @@ import { plainBuffers } from "@quorumfs/platform";
 import type { ClusterView } from "../cluster/cluster-view.js";
 import type { FileCalls, FoundFile } from "../files/file-calls.js";
 import type { FileContent, FileHandle, GetResult, PutResult, ReadResult } from "../model/file.js";
-import { WaitingRoom } from "../operation/waiting-room.js";
+import { QueueLimit } from "../operation/queue-limit.js";
 import type { OperationTracer } from "../tracing/operation-tracer.js";
 import type { OperationDeps } from "../operation/operation-deps.js";
 import { checkTimeout } from "../operation/call-options.js";
@@ -40,7 +40,7 @@ const bufferedBytesMax = 256 * 1024 * 1024;
 const versionsMax = 5;
 
 // Concurrent large appends. Each holds a 4 MiB chunk, and a second one while assembling it from a stream's pieces.
-const heavyAppendsMax = 3;
+const largeAppendsMax = 3;
 
 export interface TransfersOptions {
   readonly deps: OperationDeps;
@@ -55,7 +55,7 @@ export interface TransfersOptions {
 export class Transfers {
   readonly #options: TransfersOptions;
   readonly #context: TransferContext;
-  readonly #appendTurns = new AppendTurns(new WaitingRoom());
+  readonly #appendTurns = new AppendTurns(new QueueLimit());
   readonly uploads: PartUploads;
   /** The lifetimes of running transfers. */
   readonly #lifetimes = new Set<Lifetime>();
@@ -67,7 +67,7 @@ export class Transfers {
     const buffers = new UploadBuffers(clock);
     const readAhead = new ReadAhead();
     const hedging = new ChunkHedging();
-    const heavyAppends = new Semaphore({ unitsMax: heavyAppendsMax });
+    const largeAppends = new Semaphore({ unitsMax: largeAppendsMax });
     this.#context = {
       clock,
       random,
@@ -79,7 +79,7 @@ export class Transfers {
       readAhead,
       chunkCache: options.chunkCache,
       hedging,
-      heavyAppends,
+      largeAppends,
       chunkCopies: new Semaphore({ unitsMax: chunkCopiesMax }),
     };
     this.uploads = new PartUploads({ ...this.#context, files }, (title, signal, act) =>
@@ -135,8 +135,8 @@ export class Transfers {
         return await this.#whole(found, options);
       } catch (thrown) {
         const error = QuorumError.from(thrown);
-        const told = await this.#told(found, error, options);
-        if (told === error || attempt === versionsMax) throw told;
+        const explained = await this.#explainFailure(found, error, options);
+        if (explained === error || attempt === versionsMax) throw explained;
       }
     }
   }
@@ -178,7 +178,7 @@ export class Transfers {
   }
 
   /** The error to report when a version could not be read. */
-  #told({ file }: FoundFile, error: QuorumError, { timeoutMs }: GetOptions): Promise<QuorumError> {
+  #explainFailure({ file }: FoundFile, error: QuorumError, { timeoutMs }: GetOptions): Promise<QuorumError> {
     return overwrittenOr(this.#options.calls, file, { error, timeoutMs: checkTimeout(timeoutMs) });
   }
 
@@ -214,7 +214,7 @@ export class Transfers {
     } catch (thrown) {
       const error = QuorumError.from(thrown);
       lifetime.end(error);
-      throw await this.#told(found, error, options);
+      throw await this.#explainFailure(found, error, options);
     }
   }
 
@@ -236,7 +236,7 @@ export class Transfers {
     const { file, acknowledged, replicas, durability } = found;
     const range = rangeOf(file, options);
     const lifetime = this.#begin(`read ${name}`, signal);
-    // Also when the reader cancels.
+    // Also covers cancellation by the reader.
     if (tracer) lifetime.onEnd((error) => tracer.ended(error));
     try {
       let body: ReadResult["body"] | undefined;
@@ -249,23 +249,23 @@ export class Transfers {
         ...(onProgress && { onProgress }),
       });
       const failed = async (thrown: unknown): Promise<never> => {
-        const error = await this.#told(found, QuorumError.from(thrown), options);
+        const error = await this.#explainFailure(found, QuorumError.from(thrown), options);
         return Promise.reject(tracer ? tracer.failed(error) : error);
       };
-      const watched = tracer ? this.#watched(next, found, tracer) : next;
-      const tell: NextPiece = () => watched().catch(failed);
+      const traced = tracer ? this.#traced(next, found, tracer) : next;
+      const nextPiece: NextPiece = () => traced().catch(failed);
       return {
         file,
         offset: range.offset,
         length: range.length,
         get body() {
           if (isWritten) throw alreadyRead(name);
-          return (body ??= streamOf(tell, lifetime));
+          return (body ??= streamOf(nextPiece, lifetime));
         },
         writeTo: async (sink) => {
           if (isWritten || body) throw alreadyRead(name);
           isWritten = true;
-          await writeTo(sink, tell, lifetime);
+          await writeTo(sink, nextPiece, lifetime);
         },
         acknowledged,
         replicas,
@@ -274,7 +274,7 @@ export class Transfers {
     } catch (thrown) {
       const error = QuorumError.from(thrown);
       lifetime.end(error);
-      throw await this.#told(found, error, options);
+      throw await this.#explainFailure(found, error, options);
     }
   }
 
@@ -302,8 +302,8 @@ export class Transfers {
     };
   }
 
-  /** Tells the tracer when the last byte was handed out. */
-  #watched(next: NextPiece, found: FoundFile, tracer: OperationTracer): NextPiece {
+  /** Notifies the tracer when the last byte has been delivered. */
+  #traced(next: NextPiece, found: FoundFile, tracer: OperationTracer): NextPiece {
     const sinceMs = this.#context.clock.nowMs();
     let bytes = 0;
     return async () => {

@@ -1,6 +1,6 @@
 /**
- * Lists and aborts unfinished uploads. The DataNodes know which ones hold chunks. An S3 multipart upload also has records in the
- * gateways' bucket, which tell S3 clients that it is open.
+ * Lists and aborts unfinished uploads. The DataNodes know which ones hold chunks. An S3 multipart upload also has
+ * records in the gateways' bucket, which tell S3 clients that it is open.
  */
 import {
   checkBucketName,
@@ -120,7 +120,7 @@ function settled<Answer>(replies: readonly NodeAnswer<Answer>[]): {
   return { answers, unreachable: failed.map(({ node, error }) => ({ node, reason: error.message })) };
 }
 
-/** False until a gateway has begun an upload, and for a key without a right to the gateways' bucket. */
+/** Whether this client can see the gateways' bucket. It is created by the first S3 upload, and needs access rights. */
 function seesS3Records({ view }: UploadsContext): boolean {
   return view().bucketId(s3UploadRecords.bucket) !== undefined;
 }
@@ -136,7 +136,10 @@ async function* s3Records(
   }
 }
 
-/** Deletes the upload's own record first, so that no client goes on with half of its parts. @returns whether it had one */
+/**
+ * Deletes the upload's own record first, so that no client continues an upload that has parts missing.
+ * @returns whether it had one
+ */
 async function closeS3Upload(
   context: UploadsContext,
   { bucket, path }: ChunkOwner,

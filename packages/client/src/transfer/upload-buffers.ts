@@ -40,7 +40,7 @@ export class UploadBuffers {
   readonly #waiting = new Set<Waiting>();
   /** Each straggler with the time at which it became one, oldest first. */
   readonly #stragglers = new Map<Straggler, number>();
-  #cancelRelief: CancelTimer | undefined;
+  #cancelCut: CancelTimer | undefined;
   #cancelTrim: CancelTimer | undefined;
 
   constructor(clock: Clock) {
@@ -93,7 +93,7 @@ export class UploadBuffers {
         this.#serve();
       });
       this.#waiting.add(waiting);
-      this.#relieve();
+      this.#cutStragglers();
     });
   }
 
@@ -132,12 +132,12 @@ export class UploadBuffers {
     }
   }
 
-  straggles(straggler: Straggler): void {
+  addStraggler(straggler: Straggler): void {
     this.#stragglers.set(straggler, this.#clock.nowMs());
-    this.#relieve();
+    this.#cutStragglers();
   }
 
-  straggledEnough(straggler: Straggler): void {
+  removeStraggler(straggler: Straggler): void {
     this.#stragglers.delete(straggler);
   }
 
@@ -145,15 +145,15 @@ export class UploadBuffers {
    * Cuts off stragglers while they exceed their share and a caller is waiting. The newest go first, as they have made
    * the least progress.
    */
-  #relieve(): void {
-    this.#cancelRelief?.();
-    this.#cancelRelief = undefined;
+  #cutStragglers(): void {
+    this.#cancelCut?.();
+    this.#cancelCut = undefined;
     const nowMs = this.#clock.nowMs();
     while (this.#waiting.size > 0 && this.#stragglingBytes > stragglingBytesMax) {
       const late = [...this.#stragglers].filter(([, sinceMs]) => nowMs - sinceMs >= straggleMs).at(-1);
       if (!late) {
         const [sinceMs = nowMs] = this.#stragglers.values();
-        this.#cancelRelief = this.#clock.after(sinceMs + straggleMs - nowMs, () => this.#relieve());
+        this.#cancelCut = this.#clock.after(sinceMs + straggleMs - nowMs, () => this.#cutStragglers());
         return;
       }
       this.#stragglers.delete(late[0]);
@@ -163,7 +163,7 @@ export class UploadBuffers {
 
   /** Idempotent. */
   close(): void {
-    this.#cancelRelief?.();
+    this.#cancelCut?.();
     this.#cancelTrim?.();
     for (const straggler of [...this.#stragglers.keys()]) straggler.cut();
     this.#stragglers.clear();

@@ -1,6 +1,6 @@
 /**
- * The chunks of one upload. The caller fills a buffer, hands it over, and fills the next one while the first is being sent; the
- * client's buffer pool limits how many are in flight.
+ * The chunks of one upload. The caller fills a buffer, hands it over, and fills the next one while the first is being
+ * sent; the client's buffer pool limits how many are in flight.
  */
 import { noop, QuorumError } from "@quorumfs/core";
 import { type ChunkPlaces, isSafe } from "../cluster/chunk-places.js";

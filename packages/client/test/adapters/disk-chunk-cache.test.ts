@@ -5,7 +5,7 @@ import { expect, test } from "@jest/globals";
 import { chunkBytesMax, silentLog } from "@quorumfs/core";
 import { DiskChunkCache } from "../../src/adapters/disk-chunk-cache.js";
 
-test("the cache stays within its size, keeps what is in use, and leaves other files alone", async () => {
+test("the cache stays within its size limit, keeps recently used chunks, and ignores other files", async () => {
   const directory = await mkdtemp(join(tmpdir(), "quorumfs-cache-"));
   try {
     await writeFile(join(directory, "notes"), "");

@@ -121,7 +121,7 @@ it("watch resumes after the stream breaks, without repeating a set", async () =>
   ]);
 });
 
-it("a key set gives each pair its key's rules, keeps anonymous apart and drops unknown rules", () => {
+it("a key set maps each pair to its key's rules, lists anonymous rules separately and drops unknown rules", () => {
   const pairs = [
     { accessKey: "NEW", createdAtMs: 2, expiresAtMs: 0 },
     { accessKey: "OLD", createdAtMs: 1, expiresAtMs: 9 },

@@ -7,7 +7,7 @@ const log = "0a".repeat(16);
 
 interface Written {
   readonly files: readonly string[];
-  /** One after each block. */
+  /** The head that was reported after each block. */
   readonly heads: readonly AuditHead[];
 }
 

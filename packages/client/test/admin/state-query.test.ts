@@ -10,7 +10,6 @@ afterEach(async () => {
   client = undefined;
 });
 
-/** A cluster whose SuperNode answers calls as the test says. */
 describe("state", () => {
   it("yields the files in order, then the summary", async () => {
     const cluster = new FakeCluster();

@@ -27,7 +27,7 @@ describe("the write quorum of a chunk", () => {
     expect(isSafe(places, among(...holders))).toBe(safe);
   });
 
-  test("a copy is wanted only from a node that has none, in a group short of its quorum", () => {
+  test("wants a copy only on a node that lacks one, in a group that is short of its quorum", () => {
     const wanted = (node: number) => isWanted(moving, node, among(1, 2));
     expect([1, 2, 3, 4, 5].filter(wanted)).toEqual([3, 4, 5]);
   });
@@ -37,7 +37,7 @@ describe("the write quorum of a chunk", () => {
     expect(worstOf(moving, among(3, 4))).toEqual({ needed: 2, got: 1 });
   });
 
-  test("refusals prevent a quorum if one group cannot do without the refusing nodes", () => {
+  test("is unreachable if any group has too few nodes that have not refused", () => {
     expect(isPrevented(moving, among(1))).toBe(false);
     expect(isPrevented(moving, among(4, 5))).toBe(true);
   });

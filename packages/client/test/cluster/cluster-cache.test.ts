@@ -10,7 +10,7 @@ let directory: string;
 let cacheFile: string;
 let cluster: FakeCluster;
 const clients: QuorumFs[] = [];
-/** Names of what was logged. */
+/** The names of the logged events. */
 let logged: string[];
 
 beforeEach(async () => {
@@ -25,7 +25,7 @@ afterEach(async () => {
   await rm(directory, { recursive: true });
 });
 
-/** Lets time pass until the promise has settled, which may depend on a file and so on no timer. */
+/** Advances time until the promise settles; it may be waiting for file I/O rather than a timer. */
 async function passing<T>(promise: Promise<T>): Promise<T> {
   let settled = false;
   const mark = (): void => void (settled = true);
@@ -79,7 +79,7 @@ describe("the cluster cache file", () => {
     expect(logged).toEqual([]);
   });
 
-  it("is dropped if the SuperNode returns with another cluster", async () => {
+  it("is dropped if the SuperNode that comes up belongs to a different cluster", async () => {
     await remember();
     const { network, clock } = cluster;
     const superNode = network.servers.get(superNodeAddress);

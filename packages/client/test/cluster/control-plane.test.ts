@@ -8,7 +8,7 @@ async function withoutSuperNode() {
   return { cluster, client };
 }
 
-test("a command that could not be sent reaches the SuperNode once, when it is back", async () => {
+test("an unsent command is delivered exactly once after the SuperNode returns", async () => {
   const { cluster, client } = await withoutSuperNode();
   const calls: string[] = [];
   const unary = async (path: string) => {

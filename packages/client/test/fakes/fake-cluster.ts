@@ -36,7 +36,7 @@ export const sha256 = (content: Uint8Array): Buffer => createHash("sha256").upda
 
 export const superNodeAddress = "super:7000";
 
-/** A cluster without protocol: three DataNodes that answer as the test says. */
+/** Three fake DataNodes that run no protocol and answer as the test says. */
 export class FakeCluster {
   readonly network = new FakeNetwork();
   readonly clock = new VirtualClock();
@@ -56,7 +56,7 @@ export class FakeCluster {
   /** What the answers to probes say about other clients' writes. */
   lastWriteAgoMs: () => number | undefined = () => undefined;
   cluster: Cluster;
-  /** What each DataNode has of chunks; it outlives the node's death. */
+  /** Each DataNode's chunks; they survive when the node is killed. */
   readonly chunks = new Map<number, FakeChunks>();
   readonly #publish: ((update: WatchLayoutResponse["update"]) => void)[] = [];
   readonly #streams = new Map<number, Set<ServerEnd>>();
@@ -85,7 +85,7 @@ export class FakeCluster {
     this.network.servers.set(addressOf(id), this.#dataNode(id));
   }
 
-  /** Connections break, new ones are refused. */
+  /** Breaks the node's connections and refuses new ones. */
   killNode(id: number): void {
     this.network.servers.delete(addressOf(id));
     for (const stream of this.#streams.get(id) ?? []) stream.break();
@@ -283,7 +283,7 @@ function nodeOf(id: number): Node {
   };
 }
 
-/** Not random at all, which is all that these tests need. */
+/** A deterministic sequence, which is enough for these tests. */
 function sequence(): Random {
   let count = 0;
   let ids = 0;

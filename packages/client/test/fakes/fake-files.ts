@@ -12,7 +12,7 @@ export interface FakeFile {
 const vote = { nodes: [1, 2], replicas: [1, 2, 3], durability: Durability.DURABILITY_FSYNC };
 const noBytes = new Uint8Array(0);
 
-/** Files as all DataNodes of a fake cluster know them: `cluster.react = files.react`. */
+/** The files that all DataNodes of a fake cluster share: `cluster.react = files.react`. */
 export class FakeFiles {
   readonly files = new Map<string, FakeFile>();
   /** Puts that were applied. */

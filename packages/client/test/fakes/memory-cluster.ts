@@ -28,13 +28,13 @@ interface Stored {
 const vote = { acknowledged: [1, 2], replicas: [1, 2, 3], durability: "fsync" as const };
 const pieceBytes = 64 * 1024;
 
-/** The files of a cluster in memory: what the command line asks of the SDK, with faults where a test wants them. */
+/** An in-memory implementation of the SDK calls that the CLI uses, with fault injection. */
 export class MemoryCluster implements QuorumFs {
   readonly files = new Map<string, Stored>();
   readonly puts: { readonly name: string; readonly options: PutOptions }[] = [];
   /** The etags of files uploaded in parts, by name. Other files use their SHA-256. */
   readonly partsEtags = new Map<string, string>();
-  /** Throws where a test wants a transfer to fail; called for each piece of content that goes in or out. */
+  /** Called for each piece of content that is written or read; a test throws here to fail the transfer. */
   onPiece: (name: string, bytesSoFar: number) => void = () => undefined;
   #version = 0;
 
@@ -257,7 +257,7 @@ export class MemoryCluster implements QuorumFs {
 
   /** The samples that `activity` yields before it goes silent. */
   readonly samples: ActivitySample[] = [];
-  /** What has happened, oldest first. */
+  /** Past events, oldest first. */
   readonly happened: ClusterEvent[] = [];
   /** The events that a watch yields. */
   readonly coming: ClusterEvent[] = [];

@@ -52,7 +52,7 @@ export class MemoryLayout implements Layout {
   readonly applied: { readonly changes: readonly NodeChange[]; readonly baseLayout: number | undefined }[] = [];
   /** What `plan` answers. */
   planned: LayoutPlan = plan;
-  /** What is under way, if anything. */
+  /** The change in progress, if any. */
   change: LayoutChange | undefined;
   /** The states that watchers see. If the last is not final, the change stays in it. */
   steps: readonly LayoutChange[] = [done];

@@ -23,7 +23,7 @@ export class ObservedCluster {
   readonly cluster = new FakeCluster();
   readonly asked: unknown[] = [];
   readonly streams: (readonly Told[])[] = [];
-  /** What has happened, oldest first. */
+  /** Past events, oldest first. */
   log: Event[] = [];
 
   async connect(): Promise<QuorumFs> {

@@ -9,7 +9,7 @@ export interface Bench {
   readonly cluster: FakeCluster;
   readonly files: FakeFiles;
   readonly fs: QuorumFs;
-  /** Of DataNode `id`. */
+  /** The chunks of DataNode `id`. */
   readonly chunks: (id: number) => FakeChunks;
   /** Lets time pass until the promise has settled. */
   readonly settle: <T>(promise: Promise<T>) => Promise<T>;

@@ -6,7 +6,7 @@ interface Timer {
   action: (() => void) | undefined;
 }
 
-/** Time that stands still until a test needs it to pass. */
+/** A clock that advances only when a test says so. */
 export class VirtualClock implements Clock {
   #nowMs = 0;
   /** In the order in which they fire. */

@@ -1,11 +1,11 @@
 import { describe, expect, it } from "@jest/globals";
 import { FileTurns } from "../../src/operation/file-turns.js";
 import { CongestionWindow } from "../../src/operation/congestion-window.js";
-import { WaitingRoom } from "../../src/operation/waiting-room.js";
+import { QueueLimit } from "../../src/operation/queue-limit.js";
 
 describe("congestion window size", () => {
   it("shrinks once per burst of refusals, and grows with successes", () => {
-    const window = new CongestionWindow(1000, new WaitingRoom());
+    const window = new CongestionWindow(1000, new QueueLimit());
     const enter = (): number => {
       let begun = 0;
       while (window.enter(() => true)) begun += 1;
@@ -21,8 +21,8 @@ describe("congestion window size", () => {
 });
 
 describe("congestion window", () => {
-  it("starts the next in order when one leaves, skipping cancelled ones", () => {
-    const window = new CongestionWindow(3, new WaitingRoom());
+  it("starts the next queued operation when one finishes, skipping cancelled ones", () => {
+    const window = new CongestionWindow(3, new QueueLimit());
     const begun: number[] = [];
     for (let index = 0; index < 3; index += 1) window.enter(() => true);
     window.enter(() => false);
@@ -34,7 +34,7 @@ describe("congestion window", () => {
   });
 
   it("does not overflow the stack when many operations finish immediately", () => {
-    const window = new CongestionWindow(1, new WaitingRoom());
+    const window = new CongestionWindow(1, new QueueLimit());
     window.enter(() => true);
     let ended = 0;
     for (let index = 0; index < 60_000; index += 1) {
@@ -50,7 +50,7 @@ describe("congestion window", () => {
   });
 
   it("refuses when too many operations of one client are waiting", () => {
-    const turns = new FileTurns(new WaitingRoom());
+    const turns = new FileTurns(new QueueLimit());
     const start = (): void => {
       for (let index = 0; index < 100_000; index += 1) turns.enter(`files/${index % 7}`, () => true);
     };

@@ -66,7 +66,7 @@ describe("failover", () => {
     expect(coordinatorsOf(cluster)[1]).not.toBe(first);
   });
 
-  it("put: hanging coordinator is abandoned within a second", async () => {
+  it("put: abandons a hung coordinator within a second", async () => {
     const cluster = new FakeCluster();
     const fs = await open(cluster);
     cluster.react = (_node, request) => (cluster.operations.length === 1 ? "hang" : resultOf(request));
@@ -80,7 +80,7 @@ describe("failover", () => {
     expect(cancelled?.node).toBe(coordinatorsOf(cluster)[0]);
   });
 
-  it("put: a node that answers others is slow, not gone, and is waited for", async () => {
+  it("put: keeps waiting for a slow node that still answers other requests", async () => {
     const cluster = new FakeCluster();
     const fs = await open(cluster);
     cluster.react = (_node, request) => ({
@@ -98,7 +98,7 @@ describe("failover", () => {
     expect(new Set(coordinatorsOf(cluster)).size).toBe(1);
   });
 
-  it("get: a cluster that is slow as a whole is waited for", async () => {
+  it("get: keeps waiting if the whole cluster is slow", async () => {
     const cluster = new FakeCluster();
     const fs = await open(cluster);
     cluster.react = (_node, request) => ({ afterMs: 2000, result: resultOf(request) });
@@ -272,7 +272,7 @@ describe("failover", () => {
     await cluster.clock.settle(writes);
   });
 
-  it("get: a slow node is asked less", async () => {
+  it("get: sends fewer requests to a slow node", async () => {
     const cluster = new FakeCluster();
     const fs = await open(cluster);
     cluster.react = (node, request) => ({ afterMs: node === 1 ? 100 : 1, result: resultOf(request) });

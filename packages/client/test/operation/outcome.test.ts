@@ -36,7 +36,7 @@ describe("outcome of a mutation", () => {
     expect(cluster.operations).toHaveLength(1);
   });
 
-  it("a failed precondition after a lost attempt is definite, since the retry said may_have_run", async () => {
+  it("a failed precondition after a lost attempt is definite, since the retry set may_have_run", async () => {
     const cluster = new FakeCluster();
     const fs = await open(cluster);
     cluster.react = () => (cluster.operations.length === 1 ? "break" : precondition);

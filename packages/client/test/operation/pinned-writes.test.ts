@@ -15,7 +15,7 @@ beforeEach(async () => {
 });
 afterEach(() => client.close());
 
-/** @returns the requests that it took */
+/** @returns the requests that were sent */
 async function requestsOf(perform: (name: string) => Promise<unknown>): Promise<readonly Seen[]> {
   const before = cluster.operations.length;
   await cluster.clock.settle(Promise.all(names.map(perform)));

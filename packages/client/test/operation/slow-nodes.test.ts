@@ -145,7 +145,7 @@ describe("a write that waits behind other clients' writes", () => {
     return cluster.operations.map(({ node }) => node);
   }
 
-  it("keeps its place while the node completes writes, and probes it only now and then", async () => {
+  it("stays at a node that is still completing writes, and probes it only occasionally", async () => {
     const cluster = new FakeCluster();
     cluster.lastWriteAgoMs = () => 5;
     expect(await putQueued(cluster)).toHaveLength(1);

@@ -8,7 +8,7 @@ describe("retry budget", () => {
     expect(granted.every(Boolean)).toBe(true);
   });
 
-  it("under lasting overload retries stay a fraction of the traffic", () => {
+  it("limits retries to a fraction of the traffic under sustained overload", () => {
     const budget = new RetryBudget(0);
     while (budget.withdraw(0));
     let granted = 0;

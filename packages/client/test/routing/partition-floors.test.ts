@@ -23,7 +23,7 @@ describe("partition floors", () => {
     expect(mutations()).toMatchObject([{ mayHaveRun: false, seenVersion: 40 }]);
   });
 
-  it("an attempt that may have run and its retries carry the same floor", async () => {
+  it("retries of an attempt that may have run carry the same floor as that attempt", async () => {
     const { fs, cluster, settle } = bench;
     const { react } = cluster;
     cluster.floors = Array.from({ length: 1024 }, () => 40);

@@ -4,19 +4,19 @@ import { WritePin } from "../../src/routing/write-pin.js";
 const node = 2;
 let pin: WritePin;
 let nowMs = 0;
-let isWell: boolean;
+let isHealthy: boolean;
 let picks: number;
 
 beforeEach(() => {
   nowMs = 0;
-  isWell = true;
+  isHealthy = true;
   picks = 0;
   const pick = () => {
     picks += 1;
     return node;
   };
   const random = { fraction: () => 0, bytes: (length: number) => new Uint8Array(length) };
-  pin = new WritePin({ pick, isWell: () => isWell, random });
+  pin = new WritePin({ pick, isHealthy: () => isHealthy, random });
 });
 
 /** @returns the share of them that were pinned */
@@ -39,7 +39,7 @@ test("pins writes to one node under a steady load, but not for a one-second burs
 
 const oneAtATime = { everyMs: 4, unpinnedMs: 4, pinnedMs: 3 };
 
-test("a client that writes one file after the other is pinned", () => {
+test("a client that writes files one at a time is pinned", () => {
   write({ seconds: 2, ...oneAtATime });
   expect(write({ seconds: 10, ...oneAtATime })).toBe(1);
 });
@@ -47,14 +47,17 @@ test("a client that writes one file after the other is pinned", () => {
 test.each([
   ["grows", oneAtATime, {}],
   ["shrinks", {}, oneAtATime],
-])("the load %s: the client measures again without the pin, and returns to the same node", (_case, before, after) => {
-  write({ seconds: 5, ...before });
-  expect(write({ seconds: 2, ...after })).toBeCloseTo(0.5, 1);
-  expect(write({ seconds: 10, ...after })).toBe(1);
-  expect(picks).toBe(1);
-});
+])(
+  "when the load %s, the client measures without the pin and then pins the same node again",
+  (_case, before, after) => {
+    write({ seconds: 5, ...before });
+    expect(write({ seconds: 2, ...after })).toBeCloseTo(0.5, 1);
+    expect(write({ seconds: 10, ...after })).toBe(1);
+    expect(picks).toBe(1);
+  },
+);
 
-test("a pin that helped under a heavy load is given up if it does harm under a light one", () => {
+test("a pin that helped under heavy load is dropped if it hurts under light load", () => {
   write({ seconds: 5 });
   expect(write({ seconds: 20, ...oneAtATime, pinnedMs: 6 })).toBeLessThan(0.6);
 });
@@ -70,7 +73,7 @@ test("if more writes are pending at the same rate, the pin ends and another node
 test("an unhealthy node does not get the pin back after the load has changed", () => {
   write({ seconds: 5 });
   write({ seconds: 1, ...oneAtATime });
-  isWell = false;
+  isHealthy = false;
   write({ seconds: 1, ...oneAtATime });
   expect(picks).toBe(2);
 });
@@ -113,7 +116,7 @@ test("a pin that makes writes much slower ends before its trial is over", () => 
 
 test("a pin ends when its node is unhealthy", () => {
   write({ seconds: 3 });
-  isWell = false;
+  isHealthy = false;
   write({ seconds: 0.5 });
   expect(pin.nodeAt(nowMs)).toBeUndefined();
 });

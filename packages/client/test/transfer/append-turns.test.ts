@@ -1,14 +1,14 @@
 import { describe, expect, it } from "@jest/globals";
 import { QuorumError } from "@quorumfs/core";
-import { WaitingRoom } from "../../src/operation/waiting-room.js";
+import { QueueLimit } from "../../src/operation/queue-limit.js";
 import { AppendTurns } from "../../src/transfer/append-turns.js";
 import { Lifetime } from "../../src/transfer/lifetime.js";
 
 const ended = new QuorumError({ code: "cancelled", message: "ended" });
 
 describe("append turns", () => {
-  it("keeps the order of turns when a waiter gives up", async () => {
-    const turns = new AppendTurns(new WaitingRoom());
+  it("keeps queued appends in order when one is cancelled", async () => {
+    const turns = new AppendTurns(new QueueLimit());
     const order: number[] = [];
     let release: () => void = () => undefined;
     const first = turns.run("x", new Lifetime(), async () => {

@@ -90,7 +90,7 @@ describe("append", () => {
     await expectContent(whole);
   });
 
-  it("reads a file that was put whole only once", async () => {
+  it("reads a file written by put only for the first append", async () => {
     const { fs, settle } = bench;
     const whole = pattern(9 * mebibyte + 2);
     await settle(fs.put("files/x", whole.subarray(0, 9 * mebibyte)));

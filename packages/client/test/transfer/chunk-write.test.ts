@@ -7,7 +7,9 @@ import { ChunkWrite } from "../../src/transfer/chunk-write.js";
 
 const kib = 1024;
 
-/** @returns the sizes of the pieces that are sent, in KiB; what `onProgress` gets; and a way to answer as the replica */
+/**
+ * @returns the sizes of the pieces that are sent, in KiB; what `onProgress` gets; and a way to answer as the replica
+ */
 function startWrite(options: { isBulk: boolean; lastMebibyteMs: number; chunkKib: number }) {
   const progress: number[] = [];
   const sent: number[] = [];

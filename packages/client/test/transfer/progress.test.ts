@@ -8,7 +8,7 @@ describe("progress", () => {
     const clock = new VirtualClock();
     const told: number[] = [];
     const lifetime = new Lifetime();
-    const progress = new Progress(clock, { tell: ({ bytes }) => told.push(bytes), totalBytes: 500, lifetime });
+    const progress = new Progress(clock, { onProgress: ({ bytes }) => told.push(bytes), totalBytes: 500, lifetime });
     for (let step = 0; step < 50; step += 1) {
       progress.add(10);
       await clock.advance(10);

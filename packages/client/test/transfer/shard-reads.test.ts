@@ -34,7 +34,7 @@ async function storeCoded(name: string, { size = 4096 * kibibyte, afterMs = 0 } 
 
 /** Reads and checks a range. Returns the requests that this took, in KiB. */
 async function requestsFor({ offset = 0, length = content.length - offset } = {}): Promise<string[]> {
-  // Lets the client hear what the SuperNode has published.
+  // Let the SuperNode's update reach the client.
   await bench.cluster.clock.quiet();
   for (const id of nodes) bench.chunks(id).reads.length = 0;
   const got = await bench.settle(bench.fs.get("files/x", { offset, length }));
@@ -54,7 +54,7 @@ describe("a read of a coded chunk", () => {
     ]);
   });
 
-  it("does not cut a block that spans two shards", async () => {
+  it("does not split a block that spans two shards", async () => {
     await storeCoded("2+1", { size: 1100 * kibibyte });
     expect(await requestsFor()).toEqual(["1: 0-576", "2: 576-1100"]);
     expect(await requestsFor({ offset: 560 * kibibyte })).toEqual(["1: 560-576", "2: 576-1100"]);
@@ -65,7 +65,7 @@ describe("a read of a coded chunk", () => {
     expect(await requestsFor()).toEqual(["1: 0-300"]);
   });
 
-  it("asks one holder for all of it if the shards are copies", async () => {
+  it("asks one holder for the whole chunk if the shards are plain copies", async () => {
     await storeCoded("2x");
     bench.cluster.setState(1, NodeState.NODE_STATE_DOWN);
     expect(await requestsFor()).toEqual(["2: 0-4096"]);

@@ -36,7 +36,7 @@ describe("upload buffers", () => {
     expect(buffers.takenBytes).toBeLessThanOrEqual(uploadBytesMax);
   });
 
-  it("a waiter that gives up leaves the buffer to the others", async () => {
+  it("a cancelled waiter leaves the buffer to the others", async () => {
     const buffers = new UploadBuffers(new VirtualClock());
     const [lifetime, other] = [new Lifetime(), new Lifetime()];
     const taken: ChunkBuffer[] = [];
@@ -53,7 +53,7 @@ describe("upload buffers", () => {
     const clock = new VirtualClock();
     const buffers = new UploadBuffers(clock);
     for (let index = 0; index < 3; index += 1) {
-      buffers.straggles(straggler(buffers, await buffers.take(new Lifetime()), () => undefined));
+      buffers.addStraggler(straggler(buffers, await buffers.take(new Lifetime()), () => undefined));
     }
     await clock.advance(49);
     expect(buffers.crowded).toBe(false);
@@ -68,7 +68,7 @@ describe("upload buffers", () => {
     const cut: number[] = [];
     for (let index = 0; index < 6; index += 1) {
       const buffer = await buffers.take(lifetime);
-      buffers.straggles(straggler(buffers, buffer, () => cut.push(index)));
+      buffers.addStraggler(straggler(buffers, buffer, () => cut.push(index)));
     }
     await clock.advance(1000);
     expect(cut).toEqual([]);

@@ -49,7 +49,7 @@ describe("upload", () => {
     expect([0, 1, 2, 3].map(copiesOf)).toEqual([3, 3, 3, 3]);
   });
 
-  it.each([0, 1, 131_072])("a stream of %i bytes goes in one call", async (length) => {
+  it.each([0, 1, 131_072])("sends a stream of %i bytes in a single call", async (length) => {
     const { fs, settle, chunks } = bench;
     await settle(fs.put("files/x", inPieces(content.subarray(0, length), 10_000)));
     expect(equal(await contentOf("files/x"), content.subarray(0, length))).toBe(true);
@@ -112,7 +112,7 @@ describe("upload", () => {
     chunks(3).onWrite = () => "mute";
     await settle(fs.put("files/x", pattern(20 * chunkBytes)));
     expect(cluster.clock.nowMs()).toBeLessThan(2500);
-    // It is not sent a chunk each time, once it holds its share of the memory.
+    // Once it holds its share of the memory, it is skipped for some chunks.
     expect(chunks(3).offered.length).toBeLessThan(12);
   });
 
@@ -186,7 +186,7 @@ describe("upload", () => {
 
   it("counts buffered data as progress on a slow link", async () => {
     const { fs, settle, cluster, chunks } = bench;
-    // The streams take everything at once; the replicas get it that much later.
+    // The streams take everything at once; the replicas receive it after these delays.
     for (const [id, delayMs] of [
       [1, 20_000],
       [2, 21_000],
@@ -234,7 +234,7 @@ describe("upload", () => {
     expect(files.applied).toBe(0);
   });
 
-  it("a source that throws: its error is the cause, nothing is committed", async () => {
+  it("commits nothing if the source throws, and reports its error as the cause", async () => {
     const { fs, settle, files, chunks } = bench;
     const broken = new Error("the pipe broke");
     async function* source(): AsyncGenerator<Uint8Array> {

@@ -11,7 +11,7 @@ const pauseLongestMs = 1_000;
  * Backs off to let other writers finish.
  * @param round how many races were lost, from 1
  */
-export async function pauseForOthers(
+export async function backOffAfterConflict(
   { clock, random }: Pick<TransferContext, "clock" | "random">,
   lifetime: Lifetime,
   round: number,

@@ -4,7 +4,7 @@ import { QuorumError } from "@quorumfs/core";
 export const waitingMax = 65_536;
 
 /** Limits the number of waiting operations, across all windows and queues that share it. */
-export class WaitingRoom {
+export class QueueLimit {
   #count = 0;
 
   /** @throws QuorumError `resource_exhausted` */
