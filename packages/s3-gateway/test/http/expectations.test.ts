@@ -31,7 +31,7 @@ describe("Expect", () => {
     ["100-Continue", "200 true"],
     ["200", "200 false"],
     ["", "200 false"],
-  ])("%j", async (expectation, answer) => {
+  ])("with the value %j, the status and expectsContinue are %j", async (expectation, answer) => {
     expect(await answerTo(expectation)).toBe(answer);
   });
 });
