@@ -249,7 +249,7 @@ interface Console extends AsyncDisposable {
 type SuperNodeParty = "supernode" | `supernode-${number}`;
 /** A member of a local cluster: DataNode 1 to N by its number, a SuperNode, the S3 gateway, or all clients together. */
 type Party = number | SuperNodeParty | "gateway" | "client";
-/** @param index from 0 */
+/** @param index counts from 0 */
 declare function superNodeParty(index: number): SuperNodeParty;
 declare function partyName(party: Party): string;
 /** Which messages a fault applies to. An omitted side matches every party. */
@@ -377,7 +377,7 @@ declare class Member {
 }
 /** One of the cluster's DataNodes. */
 interface LocalNode {
-  /** The number that `kill`, `restart` and other methods take. Counts from 1 in order of creation. */
+  /** The number that `kill`, `restart` and other methods take. Nodes are numbered from 1, in order of creation. */
   readonly id: number;
   /**
    * The node's id in the cluster and the SDK. Equals `id` unless the node rejoined with an empty or outdated disk and
@@ -393,13 +393,16 @@ interface LocalNode {
 }
 /** One of the cluster's SuperNodes. */
 interface LocalSuperNode {
-  /** What `kill`, `restart` and `partition` take. */
+  /** The name to pass to `kill`, `restart` and `partition`. */
   readonly id: SuperNodeParty;
   /** `host:port`, the same after a restart. */
   readonly address: string;
   readonly dataDir: string;
   readonly running: boolean;
-  /** The node's own view: a partitioned leader takes a moment to notice that it has lost leadership. */
+  /**
+   * Whether this SuperNode believes that it leads. A partitioned leader takes a moment to notice that it no longer
+   * does.
+   */
   readonly leader: boolean;
 }
 interface PartitionOptions {
@@ -409,7 +412,7 @@ interface PartitionOptions {
 interface AddNodeOptions {
   /** Default: the next one of the cluster's `zones`. */
   readonly zone?: string;
-  /** Determines its share of the files. Default: the size of the volume, as for the other nodes. */
+  /** Determines the node's share of the files. Default: the size of the volume, as for the other nodes. */
   readonly capacityBytes?: number;
 }
 /** A copy of a node's disk; see `snapshotDisk`. */
@@ -453,7 +456,7 @@ declare class LocalCluster implements AsyncDisposable {
   get seed(): number;
   /** Opens a client that is closed with the cluster. Faults that name "client" apply to it. */
   client(options?: Omit<ConnectOptions, "endpoints" | "network">): Promise<QuorumFs>;
-  /** Simulates kill -9: the member flushes and answers nothing more. Resolves when it is gone. */
+  /** Simulates kill -9: the member stops at once, without flushing or answering. Resolves when it has stopped. */
   kill(member: number | SuperNodeParty): Promise<void>;
   /** Stops a member gracefully. */
   stop(member: number | SuperNodeParty): Promise<void>;
@@ -473,8 +476,8 @@ declare class LocalCluster implements AsyncDisposable {
    */
   replaceDisk(id: number, disk: ReplacedDisk): Promise<void>;
   /**
-   * Cuts the network between two groups: what is sent is lost, connections break, new ones fail, until `heal()`.
-   * "client" stands for all clients, "supernode", "supernode-2" and so on for a SuperNode, a number for a DataNode.
+   * Cuts the network between two groups until `heal()`: messages are lost, open connections break and new ones fail. A
+   * number names a DataNode, "supernode", "supernode-2" and so on name a SuperNode, and "client" names all clients.
    */
   partition(groupA: readonly Party[], groupB: readonly Party[], options?: PartitionOptions): Fault;
   /** Drops individual messages (requests, responses, stream frames) while connections stay up. */
@@ -510,7 +513,7 @@ interface StartClusterOptions {
   readonly log?: Log;
   /** Receives the DataNodes' spans; clients take their own tracer. Default: no tracing. */
   readonly tracer?: Tracer;
-  /** Decides which messages `dropMessages({ fraction })` hits. Default: a random one; see `cluster.seed`. */
+  /** Seeds the random faults, such as `dropMessages({ fraction })`. Default: a random seed; see `cluster.seed`. */
   readonly seed?: number;
   /** DataNodes that stay stopped until `restart`. A new cluster does not finish forming until then. */
   readonly initiallyStopped?: readonly number[];

@@ -881,7 +881,7 @@ type AuditSetting = (typeof auditSettings)[number];
 declare const auditSettings: readonly ["off", "writes", "all"];
 /** One operation on a file, with its caller and its outcome. */
 interface AuditEntry {
-  /** The DataNode that has coordinated the operation, and has its entry. */
+  /** The DataNode that coordinated the operation and logged this entry. */
   readonly node: number;
   readonly at: WallDate;
   /** `put`, `get`, `stat`, `delete` or `list`; `note` for an entry about the log itself. */
@@ -930,10 +930,10 @@ interface AcceptedAuditFinding {
 type AuditCheck =
   | {
       readonly node: number /** The number of entries present. */;
-      readonly entries: number /** When the oldest file of the log was begun; undefined: there is none. */;
+      readonly entries: number /** When the log's oldest file was started; undefined if it has no files. */;
       readonly since:
         | WallDate
-        | undefined /** Until when the SuperNode can vouch that nothing was changed; undefined: it knows nothing of this log. */;
+        | undefined /** The log is proven unchanged up to this time; undefined if the SuperNode has no hashes for it. */;
       readonly provedUntil: WallDate | undefined /** Empty if the log is intact, apart from accepted findings. */;
       readonly findings: readonly AuditFinding[] /** Oldest first; absent if there are none. */;
       readonly accepted?: readonly AcceptedAuditFinding[];
@@ -952,14 +952,14 @@ interface BucketStoreInfo {
   /** The scheme of each S3 storage class that the bucket accepts besides `STANDARD`. */
   readonly classes: Readonly<Record<string, string>>;
 }
-/** What is absent stays as it is. */
+/** Omitted fields are left unchanged. */
 interface BucketStoreChange {
   readonly scheme?: string;
   readonly afterMs?: number;
   /** `null` removes a class; its files then get the bucket's own scheme. */
   readonly classes?: Readonly<Record<string, string | null>>;
 }
-/** How many of each may fail at the same time, whichever they are. */
+/** How many disks, machines or zones may fail at the same time, in the worst case. */
 interface Failures {
   readonly disks: number;
   readonly machines: number;
@@ -994,8 +994,8 @@ interface StorePlan {
 /** Where replicas must have a write before they acknowledge it: on disk or in memory. */
 type DurabilityClass = "fsync" | "memory";
 /**
- * What can be stored: bytes in memory (not to be changed until the put has ended), text as UTF-8, a Blob, a web stream, or
- * anything that yields bytes when iterated, such as a Node stream (`fs.createReadStream`, `process.stdin`).
+ * What can be stored: bytes in memory (not to be changed until the put has ended), text as UTF-8, a Blob, a web stream,
+ * or anything that yields bytes when iterated, such as a Node stream (`fs.createReadStream`, `process.stdin`).
  */
 type FileContent =
   | Uint8Array
@@ -1024,14 +1024,14 @@ interface FileInfo {
   /** The name-value pairs that the writer attached. */
   readonly attributes: Readonly<Record<string, string>>;
   /**
-   * In a bucket that has been versioned, except in `list`: decimal digits, or `"null"` for the one version that was written
-   * while versioning was off or suspended. Unlike `version`, it never changes.
+   * In a bucket that has been versioned, except in `list`: decimal digits, or `"null"` for the one version that was
+   * written while versioning was off or suspended. Unlike `version`, it never changes.
    */
   readonly versionId?: string;
   /** Present if the version has a retention or a legal hold. */
   readonly lock?: FileLock;
 }
-/** Until then, the version cannot be purged. */
+/** Prevents a version from being purged before `until`. */
 interface FileRetention {
   /** `governance`: a key with the right `bypass` can shorten or override it. `compliance`: it can only be extended. */
   readonly mode: "governance" | "compliance";
@@ -1077,19 +1077,19 @@ interface ReadResult extends VoteInfo, Traced {
   /** Bytes that `body` will deliver. */
   readonly length: number;
   /**
-   * The bytes, in order, each verified before it is handed out. Nothing is fetched far ahead of the reader. Read it to its
-   * end or cancel it. A web stream: iterate it with `for await`, or turn it into a Node stream with `Readable.fromWeb`.
-   * Fails with a `QuorumError`: `unavailable`, `corrupt`, `cancelled`.
+   * The bytes, in order, each verified before it is handed out. Nothing is fetched far ahead of the reader. Read it to
+   * its end or cancel it. A web stream: iterate it with `for await`, or turn it into a Node stream with
+   * `Readable.fromWeb`. Fails with a `QuorumError`: `unavailable`, `corrupt`, `cancelled`.
    */
   readonly body: ReadableStream<Uint8Array>;
   /**
-   * The same bytes as `body`, if they came with the answer: those of a file of up to 128 KiB. Undefined for a larger one. Cheaper
-   * than a stream; a caller that uses it can ignore `body`.
+   * The same bytes as `body`, if they came with the answer: those of a file of up to 128 KiB. Undefined for a larger
+   * one. Cheaper than a stream; a caller that uses it can ignore `body`.
    */
   readonly content?: Uint8Array | undefined;
   /**
-   * Passes the bytes to `sink` in order, in place of `body` and at a fraction of its cost. Each piece is verified against the
-   * checksums in the file's manifest first; the SHA-256 of the whole is not computed.
+   * Passes the bytes to `sink` in order, in place of `body` and at a fraction of its cost. Each piece is verified
+   * against the checksums in the file's manifest first; the SHA-256 of the whole is not computed.
    *
    * @throws what `sink` throws, which ends the download; else as `body`
    */
@@ -1099,8 +1099,8 @@ interface ReadResult extends VoteInfo, Traced {
 interface FileHandle extends Disposable {
   readonly file: FileInfo;
   /**
-   * Reads `length` bytes, or fewer if the file ends first. They are verified, and the caller may keep or modify them. Reads
-   * may run at the same time. One that begins where another has ended makes the handle read ahead.
+   * Reads `length` bytes, or fewer if the file ends first. They are verified, and the caller may keep or modify them.
+   * Reads may run at the same time. One that begins where another has ended makes the handle read ahead.
    *
    * @throws QuorumError `invalid_argument` for an `offset` past the end, `unavailable`, `corrupt`, `cancelled`
    */
@@ -1138,8 +1138,8 @@ interface UploadedPart {
 /** What every operation takes. */
 interface OperationOptions {
   /**
-   * Deadline of the whole operation, retries included. Default 30,000. For a transfer of content above 128 KiB, which may
-   * take hours: the longest time without progress.
+   * Deadline of the whole operation, retries included. Default 30,000. For a transfer of content above 128 KiB, which
+   * may take hours: the longest time without progress.
    */
   readonly timeoutMs?: number;
   /**
@@ -1159,7 +1159,10 @@ interface TraceOptions {
 interface VersionOptions {
   /** As in `FileInfo`. */
   readonly versionId?: string | undefined;
-  /** The newest version that was created by then, by the DataNodes' clocks, and has not been purged. Needs the right `list`. */
+  /**
+   * The newest version that was created by then, by the DataNodes' clocks, and has not been purged. Needs the right
+   * `list`.
+   */
   readonly asOf?: WallDate | undefined;
 }
 interface ReadOptions extends OperationOptions, TraceOptions, VersionOptions {
@@ -1209,7 +1212,7 @@ interface MutationOptions extends OperationOptions, TraceOptions, ConditionOptio
    */
   readonly mayHaveRun?: boolean;
 }
-/** What a put has read and stored. */
+/** The size and hash of the content that a put has stored. */
 interface StoredContent {
   /** Bytes. */
   readonly size: number;
@@ -1241,11 +1244,15 @@ interface PutOptions extends MutationOptions, ProgressOptions {
    */
   readonly resume?: boolean;
   /**
-   * Whether a put that fails leaves what it has sent for {@link resume}. Otherwise it frees that space before it throws,
-   * unless the vote on the file has begun. Default: true, except that a put without `resume` frees it after `resource_exhausted`.
+   * Whether a failed put keeps its uploaded chunks for {@link resume}. Otherwise it frees that space before it throws,
+   * unless the vote on the file has begun. Default: true, except that a put without `resume` frees it after
+   * `resource_exhausted`.
    */
   readonly keepOnFailure?: boolean;
-  /** Called once all content is stored, just before the vote on it. Before that the put has had no effect. What it throws ends the put. */
+  /**
+   * Called once all content is stored, just before the vote on it. Before that the put has had no effect. What it
+   * throws ends the put.
+   */
   readonly onCommit?: () => void;
 }
 /** Options for an upload in parts. */
@@ -1281,7 +1288,7 @@ interface ListUploadsOptions extends OperationOptions {
   readonly prefix?: string;
 }
 interface RenewUploadOptions extends UploadOptions {
-  /** Needed only if the last part is more than 24 hours old, to save what has not been deleted yet. */
+  /** Needed only if the lease has expired after 24 hours, to rescue the parts that have not been deleted yet. */
   readonly parts?: readonly UploadedPart[];
 }
 /** Like the options of a put. The content comes from the source, and so do the attributes unless others are given. */
@@ -1290,12 +1297,15 @@ interface CopyOptions extends Omit<PutOptions, "size" | "resume" | "keepOnFailur
   readonly fromVersionId?: string;
 }
 interface SetAttributesOptions extends OperationOptions, ConditionOptions {
-  /** In a versioned bucket, changes this version in place instead of making a new one. Conditions apply to the current one. */
+  /**
+   * In a versioned bucket, changes this version in place instead of making a new one. Conditions apply to the current
+   * one.
+   */
   readonly versionId?: string;
 }
 /** Needs `versionId` or `asOf`. Conditions apply to the current version. */
 interface RestoreOptions extends Omit<MutationOptions, "trace">, VersionOptions {
-  /** The file is deleted. */
+  /** Requires that the file is currently deleted. */
   readonly ifAbsent?: boolean;
 }
 interface LockOptions extends OperationOptions {
@@ -1334,9 +1344,11 @@ interface ProbeDisksOptions extends MaintenanceOptions {
   readonly files?: number;
 }
 interface DeleteOptions extends MutationOptions, Pick<LockOptions, "bypassGovernance"> {
-  /** Purges this version or delete marker for good. Needs the right `purge`. Conditions apply to the current version. */
+  /**
+   * Purges this version or delete marker for good. Needs the right `purge`. Conditions apply to the current version.
+   */
   readonly versionId?: string;
-  /** Only with `versionId`: the file is deleted. */
+  /** Only with `versionId`: requires that the file is currently deleted. */
   readonly ifAbsent?: boolean;
   /** In a versioned bucket, adds a delete marker even if the file does not exist, as S3 does. */
   readonly evenIfAbsent?: boolean;
@@ -1356,8 +1368,8 @@ interface ListOptions extends OperationOptions {
 }
 interface ListVersionsOptions extends ListOptions {
   /**
-   * Begins with the versions of `after` that are older than this one, which may have been purged since. For the null
-   * version, `String(sequence)` has that property, and `"null"` does not.
+   * Begins with the versions of `after` that are older than this one, which may have been purged since. To continue
+   * after a null version that may have been purged, pass `String(sequence)` instead of `"null"`.
    */
   readonly afterVersionId?: string;
 }
@@ -1396,7 +1408,7 @@ interface AuditQuery extends OperationOptions {
   readonly prefix?: string;
   /** Name of an access key. */
   readonly key?: string;
-  /** In ms since 1970, as `until`. */
+  /** In ms since 1970, like `until`. */
   readonly since?: number;
   readonly until?: number;
   /** `ok`, `failed` for everything else, or the code of an error, such as `permission_denied`. */
@@ -1405,7 +1417,9 @@ interface AuditQuery extends OperationOptions {
   readonly newest?: number;
 }
 interface PlanLayoutOptions extends OperationOptions {
-  /** The new N, from 1 to 15. Each bucket's R and W follow; the plan's warnings say how. Default: N stays. */
+  /**
+   * The new N, from 1 to 15. Each bucket's R and W are adjusted, as listed in the plan's warnings. Default: unchanged.
+   */
   readonly replicas?: number | undefined;
 }
 interface ApplyLayoutOptions extends PlanLayoutOptions {
@@ -1427,13 +1441,13 @@ interface ActivityOptions extends OperationOptions {
 interface EventFilterOptions extends OperationOptions {
   /** Event kinds or their prefixes: `node` matches all of `node.*`. */
   readonly kinds?: readonly string[];
-  /** Only what is about this DataNode. */
+  /** Only events that concern this DataNode. */
   readonly node?: number;
   /** The minimum severity. */
   readonly severity?: EventSeverity;
 }
 interface ListEventsOptions extends EventFilterOptions {
-  /** Only events older than the one of this id. */
+  /** Only events older than the one with this id. */
   readonly before?: number;
   /** 1 to 1000; default 100. */
   readonly limit?: number;
@@ -1494,9 +1508,12 @@ interface AccessKeyInfo {
   readonly createdAt: WallDate;
   /** Newest first. `anonymous` has none: its rules are for requests without a key. */
   readonly pairs: readonly AccessKeyPairInfo[];
-  /** From then on it is refused, but stays listed and can be extended. Absent: never. */
+  /** After this time the key is rejected, but stays listed and can be extended. Absent: never. */
   readonly expiresAt?: WallDate;
-  /** Through S3 or the SDK, where an open connection counts; a few seconds behind. Absent: no use is known. */
+  /**
+   * The last use through S3 or the SDK; an open SDK connection counts as use. Lags by a few seconds. Absent if no use
+   * is known.
+   */
   readonly lastUsedAt?: WallDate;
   /** The key belongs to an S3 gateway, whose certificate depends on it. */
   readonly isGateway?: true;
@@ -1504,7 +1521,7 @@ interface AccessKeyInfo {
 interface AccessKeyPairInfo {
   readonly accessKey: string;
   readonly createdAt: WallDate;
-  /** From then on it is refused; undefined: it does not expire. */
+  /** After this time the pair is rejected; undefined if it never expires. */
   readonly expiresAt: WallDate | undefined;
 }
 /** A key with its newest pair. Only an export reveals the secret again. */
@@ -1533,8 +1550,8 @@ interface ExportedAccessKey {
 }
 interface CreateAccessKeyOptions extends OperationOptions {
   /**
-   * At least one of `RIGHTS:BUCKET`, `RIGHTS:BUCKET/PREFIX` and `RIGHTS:*`. Rights are `read`, `write`, `delete`, `list` and
-   * `admin`, separated by commas, or `all`.
+   * At least one of `RIGHTS:BUCKET`, `RIGHTS:BUCKET/PREFIX` and `RIGHTS:*`. Rights are `read`, `write`, `delete`,
+   * `list` and `admin`, separated by commas, or `all`.
    */
   readonly allow: readonly string[];
   /** An existing pair to import, for clients that already use it with another store. Default: a new one. */
@@ -1542,29 +1559,31 @@ interface CreateAccessKeyOptions extends OperationOptions {
     readonly accessKey: string;
     readonly secretKey: string;
   };
-  /** From then on the key is refused, and calls in progress end within a second. Default: never. */
+  /** After this time the key is rejected, and calls in progress end within a second. Default: never. */
   readonly expiresAt?: WallDate | "never" | undefined;
 }
-/** What is left out stays as it is. */
+/** Omitted options are left unchanged. */
 interface SetAccessKeyOptions extends OperationOptions {
   /** Replaces all rules, for calls in progress too. */
   readonly allow?: readonly string[] | undefined;
-  /** An expired key works again if this is in the future. */
+  /** A time in the future also reactivates an expired key. */
   readonly expiresAt?: WallDate | "never" | undefined;
   /**
-   * Replaces all pairs, unless the key has this one. Connections that were opened with the same access key stay open;
-   * for a secret that has leaked, use {@link AccessKeys.revoke}.
+   * Replaces all of the key's pairs with this one, unless the key already has it. Connections that were opened with the
+   * same access key stay open; for a secret that has leaked, use {@link AccessKeys.revoke}.
    */
   readonly pair?: CreateAccessKeyOptions["pair"] | undefined;
   /** Only reports what would change. */
   readonly dryRun?: boolean;
 }
 interface ChangedAccessKey extends AccessKeyInfo {
-  /** The options that differed from what the key had. */
+  /** The options whose values changed. */
   readonly changed: readonly ("allow" | "expiresAt" | "pair")[];
 }
 interface RotateAccessKeyOptions extends OperationOptions {
-  /** How long the present pairs keep working, in milliseconds; at most a year. Default: 24 hours. 0: they stop at once. */
+  /**
+   * How long the existing pairs keep working, in milliseconds; at most a year. Default: 24 hours. 0: they stop at once.
+   */
   readonly graceMs?: number;
 }
 /**
@@ -1577,21 +1596,24 @@ interface RotateAccessKeyOptions extends OperationOptions {
 interface AccessKeys {
   /**
    * Creates a key. Its secret is in the result; {@link list} does not return it. The key `anonymous` stands for
-   * requests without a key; it can be allowed to `read` and `list` in buckets that are named.
+   * requests without a key; it can be allowed to `read` and `list` in explicitly named buckets.
    *
    * @param name 1 to 64 letters, digits and `. _ @ -`, with a letter or digit first
-   * @throws QuorumError `invalid_argument`, `precondition_failed` if the name or the pair belongs to a key
+   * @throws QuorumError `invalid_argument`, `precondition_failed` if the name or the pair is already taken
    */
   create(name: string, options: CreateAccessKeyOptions): Promise<NewAccessKey>;
   /** All keys, sorted by name, without secrets. */
   list(options?: OperationOptions): Promise<readonly AccessKeyInfo[]>;
-  /** Changes a key in place. @throws QuorumError `precondition_failed` if the pair is taken, or the key was ever revoked */
+  /**
+   * Changes a key in place.
+   * @throws QuorumError `precondition_failed` if the pair is taken, or the key was ever revoked
+   */
   set(name: string, options: SetAccessKeyOptions): Promise<ChangedAccessKey>;
   enable(name: string, options?: OperationOptions): Promise<AccessKeyInfo>;
   /** Requests with the key are refused until it is enabled. */
   disable(name: string, options?: OperationOptions): Promise<AccessKeyInfo>;
   delete(name: string, options?: OperationOptions): Promise<void>;
-  /** Gives a key a new pair. @throws QuorumError `precondition_failed` if five pairs of it still work */
+  /** Gives a key a new pair. @throws QuorumError `precondition_failed` if the key already has five valid pairs */
   rotate(name: string, options?: RotateAccessKeyOptions): Promise<NewAccessKey>;
   /**
    * Permanently revokes all secrets and certificates of a key, and ends the calls that use them. The DataNodes are
@@ -1601,9 +1623,15 @@ interface AccessKeys {
    * @throws QuorumError `unavailable` if no node could be reached
    */
   revoke(name: string, options?: OperationOptions): Promise<RevocationResult>;
-  /** All keys with their secrets, by name: for backups. Needs the right `operate`, and is recorded as the event `key.exported`. */
+  /**
+   * All keys with their secrets, by name: for backups. Needs the right `operate`, and is recorded as the event
+   * `key.exported`.
+   */
   export(options?: OperationOptions): Promise<readonly ExportedAccessKey[]>;
-  /** Creates a key as {@link export} returned it, without the pairs that have expired since. @throws QuorumError as {@link create} */
+  /**
+   * Creates a key as {@link export} returned it, without the pairs that have expired since.
+   * @throws QuorumError as {@link create}
+   */
   import(key: ExportedAccessKey, options?: OperationOptions): Promise<void>;
   /**
    * Yields all keys with their secrets, immediately and after each change, for services that check signatures. Survives
@@ -1653,12 +1681,12 @@ interface ShareOptions extends OperationOptions {
   readonly gatewayUrl?: string | undefined;
 }
 interface ShareLink {
-  /** Anybody who has it can use it. */
+  /** Anyone with this URL can use it, without credentials. */
   readonly url: string;
   readonly method: "GET" | "PUT";
   /** Earlier than asked for if the key expires first. */
   readonly expiresAt: WallDate;
-  /** The name of the access key that has signed it. Disabling or revoking that key ends the link. */
+  /** The name of the access key that signed the link. Disabling or revoking that key invalidates it. */
   readonly key: string;
 }
 /**
@@ -1680,8 +1708,8 @@ interface Audit {
    */
   verify(options?: MaintenanceOptions): Promise<readonly AuditCheck[]>;
   /**
-   * Checks the log of one node, and accepts what is found. From then on {@link verify} lists it under `accepted` instead of
-   * `findings`. This cannot be undone.
+   * Checks the log of one node, and accepts what is found. From then on {@link verify} lists it under `accepted`
+   * instead of `findings`. This cannot be undone.
    *
    * @returns the findings that were accepted; empty if there were none
    * @throws QuorumError `unavailable` if the node is a member and does not answer
@@ -1695,13 +1723,14 @@ interface Audit {
   /**
    * For gateways: has a DataNode record requests that were refused before they reached one.
    *
-   * @throws QuorumError `permission_denied` for other callers in a cluster with TLS; `unavailable` if no DataNode takes them
+   * @throws QuorumError `permission_denied` for other callers in a cluster with TLS; `unavailable` if no DataNode takes
+   * them
    */
   recordRefusals(refusals: RecordRefusalsRequest, options?: OperationOptions): Promise<void>;
 }
 /**
- * The work on the chunks of buckets that have a scheme, of one DataNode or of the cluster. Bytes are those of whole
- * chunks, except in `shardBytes` and `leavingBytes`.
+ * Erasure coding and repair progress, for one DataNode or the whole cluster. Byte counts are chunk sizes, except that
+ * `shardBytes` and `leavingBytes` count what is on disk.
  */
 interface CodingInfo {
   /** The chunks are still being checked after a start or a change, so the other figures are incomplete. */
@@ -1709,7 +1738,10 @@ interface CodingInfo {
   /** Stored shards; they are part of a load's `chunks` and `chunkBytes`. */
   readonly shards: number;
   readonly shardBytes: number;
-  /** Chunks that remain copies for now: they are too new, a holder of their shards is down, or the scheme is crowded. */
+  /**
+   * Chunks that are not coded yet: they are too new, a shard holder is down, or the cluster is too small for the
+   * scheme.
+   */
   readonly waitingBytes: number;
   /** Fully protected chunks that are being coded, converted or moved. */
   readonly convertingBytes: number;
@@ -1719,7 +1751,7 @@ interface CodingInfo {
   readonly degraded: readonly DegradedChunks[];
   /** The estimated time to repair those that can be read; undefined if there are none, or repair is not progressing. */
   readonly repairMs: number | undefined;
-  /** Chunks that were converted or repaired: since the start, and lately per second. */
+  /** Bytes converted or repaired since the node started; `bytesPerSecond` is the recent rate. */
   readonly doneBytes: number;
   readonly bytesPerSecond: number;
   /** Why the last failed step failed; undefined if no chunk is waiting for a retry. */
@@ -1753,11 +1785,11 @@ interface LayoutInfo {
   /** Sorted by node. */
   readonly shares: readonly NodeShare[];
   /**
-   * Largest difference of a node's partitions from its ideal share, as a fraction of that share; 0 is perfectly even. Nodes
-   * without a share of their own, which drain or leave, do not count.
+   * Largest difference of a node's partitions from its ideal share, as a fraction of that share; 0 is perfectly even.
+   * Nodes without a share of their own, which drain or leave, do not count.
    */
   readonly unevenness: number;
-  /** Undefined: there is none. */
+  /** Undefined if no change is in progress. */
   readonly change: LayoutChange | undefined;
 }
 /** The part of all partitions (1,024) that one DataNode holds; each partition is held by N of them. */
@@ -1794,7 +1826,10 @@ interface LayoutPlan {
   readonly warnings: readonly string[];
   /** N after the change. Undefined from a SuperNode of an earlier release. */
   readonly replicas?: number | undefined;
-  /** Slots of the shard tables that get another DataNode; `transfers` includes their bytes. Undefined if no scheme is in use. */
+  /**
+   * Slots of the shard tables that get another DataNode; `transfers` includes their bytes. Undefined if no scheme is in
+   * use.
+   */
   readonly shardMoves?: number | undefined;
 }
 interface PartitionMove {
@@ -1823,12 +1858,12 @@ interface LayoutChange {
   /** One sentence: `node 4 joins`. */
   readonly reason: string;
   readonly startedAt: WallDate;
-  /** Undefined: it is under way. */
+  /** Undefined while the change is in progress. */
   readonly endedAt: WallDate | undefined;
-  /** The layout that it started from, and the newest that it has made. */
+  /** The layout that the change started from; `lastLayout` is the newest that it has produced. */
   readonly firstLayout: number;
   readonly lastLayout: number;
-  /** Partitions that move, have moved, and are moving now. */
+  /** The number of partitions to move; `movesDone` have moved, and `moving` are in transit. */
   readonly movesTotal: number;
   readonly movesDone: number;
   readonly moving: number;
@@ -1929,13 +1964,14 @@ interface NodeInfo {
   readonly address: string;
   readonly zone: string;
   /**
-   * Shared by the DataNodes of one machine (`quorumfs-datanode --processes` or `--disks`), which never hold two replicas of a file.
-   * Each reports its part of the machine's capacity and disk space, so these add up. Absent: it has no such name.
+   * Shared by the DataNodes of one machine (`quorumfs-datanode --processes` or `--disks`), which never hold two
+   * replicas of a file. Each reports its part of the machine's capacity and disk space, so these add up. Absent if the
+   * node has no machine name.
    */
   readonly machine?: string;
   /**
-   * Shared by the DataNodes that fail together: their `--machine`, or else the host of their address. The replicas of a file
-   * go to different hosts if there are enough. Absent if the node last joined a SuperNode of an earlier release.
+   * Shared by the DataNodes that fail together: their `--machine`, or else the host of their address. The replicas of a
+   * file go to different hosts if there are enough. Absent if the node last joined a SuperNode of an earlier release.
    */
   readonly host?: string;
   /** The path of its disk on its machine, if it was started with `--disks`. */
@@ -1959,7 +1995,7 @@ declare const operationKinds: readonly ["get", "stat", "put", "delete", "list"];
 type OperationKind = (typeof operationKinds)[number];
 /** A cluster's activity in one second, or over several seconds combined. */
 interface ActivitySample {
-  /** The end of that time, by the SuperNode's wall clock. */
+  /** The end of the interval, by the SuperNode's wall clock. */
   readonly at: WallDate;
   /** The length of the interval: normally 1, more in results of {@link summarizeActivity}. */
   readonly seconds: number;
@@ -2130,11 +2166,11 @@ interface BucketUsage {
 interface ReplicationReport {
   /** The part of the bucket that is replicated. */
   readonly prefix: string;
-  /** Where to, for people. */
+  /** The destination, for display. */
   readonly target: string;
   /** The target has every change that is older than this. */
   readonly lagMs: number;
-  /** Files that are known to need work, and those of them whose last attempt failed. */
+  /** Files waiting to be replicated; `failing` counts those whose last attempt failed. */
   readonly pending: number;
   readonly failing: number;
 }
@@ -2147,7 +2183,7 @@ interface BucketSettingsInfo {
   /** Grows with every change; 0 if the bucket has never had settings. */
   readonly revision: number;
   readonly settings: BucketSettings;
-  /** For each notification target that has rules: a cursor of the change feed from when it got the first one. */
+  /** For each notification target that has rules: the change feed's cursor at the time its first rule was added. */
   readonly notificationCursors?: Readonly<Record<string, string>>;
 }
 /** What one pass over a bucket did, or in a dry run would do. */
@@ -2197,8 +2233,8 @@ interface LifecycleAction {
   readonly error?: QuorumError;
 }
 /**
- * The names to which buckets may send notifications. The cluster knows only the names: `quorumfs notify serve` has the
- * URL of a target, and sends the requests.
+ * The targets to which buckets may send notifications. The cluster stores only their names; `quorumfs notify serve`
+ * knows their URLs and sends the requests.
  */
 interface NotificationTargets {
   /** Sorted. */
@@ -2271,8 +2307,8 @@ interface SuperNodeInfo {
   readonly address: string;
   readonly leader: boolean;
   /**
-   * All keep a copy of the control state, but only a `voter` counts towards a majority and can lead. A `standby` gets its vote as
-   * soon as that makes three or more voters; a `spare` only by `add` or `replace`.
+   * All keep a copy of the control state, but only a `voter` counts towards a majority and can lead. A `standby` is
+   * promoted as soon as that makes three or more voters; a `spare` only by `add` or `replace`.
    */
   readonly role: "voter" | "standby" | "spare";
   /** As the leader sees it. */
@@ -2281,16 +2317,16 @@ interface SuperNodeInfo {
 /**
  * The SuperNodes of the cluster. A new one is started with `quorumfs-supernode --join`.
  *
- * Changes throw QuorumError `not_found` for an unknown address, `precondition_failed` if they would leave no working majority, and
- * `unknown_outcome` if the leader fails meanwhile. With TLS they need the right `operate`.
+ * Changes throw QuorumError `not_found` for an unknown address, `precondition_failed` if they would leave no working
+ * majority, and `unknown_outcome` if the leader fails meanwhile. With TLS they need the right `operate`.
  */
 interface SuperNodes {
   list(options?: OperationOptions): Promise<readonly SuperNodeInfo[]>;
-  /** The addresses that this client knows, without asking: those that it was given and those that it has learned. */
+  /** The configured and discovered SuperNode addresses. Makes no request. */
   known(): readonly string[];
-  /** Gives a spare its vote. Does nothing for a SuperNode that is not a spare. */
+  /** Promotes a spare to a voter. Does nothing for a SuperNode that is not a spare. */
   add(address: string, options?: OperationOptions): Promise<void>;
-  /** Removes `old` and gives `by` its vote, in one step. */
+  /** Removes `old` and promotes `by` to a voter, in one step. */
   replace(
     addresses: {
       readonly old: string;
@@ -2307,8 +2343,8 @@ interface SuperNodes {
   createJoinToken(options?: ValidityOptions): Promise<JoinToken>;
 }
 /**
- * Results of workloads, which the console keeps in the control state: the newest 100, up to 2 MiB in all. With TLS this needs the
- * right `observe`, and each access key sees only its own.
+ * Results of workloads, which the console keeps in the control state: the newest 100, up to 2 MiB in all. With TLS this
+ * needs the right `observe`, and each access key sees only its own.
  */
 interface WorkloadReports {
   /** @param report any text of up to 256 KiB */
@@ -2322,7 +2358,7 @@ interface ClusterStatus {
   readonly version: string;
   readonly startedAt: WallDate;
   readonly ready: boolean;
-  /** One sentence for people: `ready`, or what is missing. */
+  /** A human-readable sentence: `ready`, or what is missing. */
   readonly condition: string;
   /** N: the number of replicas of each file. */
   readonly replicas: number;
@@ -2347,7 +2383,7 @@ interface ClusterStatus {
   };
 }
 /**
- * Going on after more DataNodes were lost than the quorums allow; see docs/RECOVERY.md. Every call needs the right
+ * Recovery after more DataNodes were lost than the quorums allow; see docs/RECOVERY.md. Every call needs the right
  * `operate`.
  */
 interface Recovery {
@@ -2360,8 +2396,8 @@ interface Recovery {
    */
   plan(lost?: readonly number[], options?: OperationOptions): Promise<RecoveryPlan>;
   /**
-   * Gives up the plan's nodes for ever, with all writes that only they have. Resolves when the surviving files are
-   * served again; `timeoutMs` does not limit the work on versioned buckets that this includes.
+   * Permanently abandons the plan's lost nodes, along with all writes that only they have. Resolves when the surviving
+   * files are served again; `timeoutMs` does not limit the work on versioned buckets that this includes.
    *
    * @returns the layout change that makes new copies
    * @throws QuorumError as {@link plan}, and `precondition_failed` if the layout has changed since
@@ -2376,7 +2412,9 @@ interface Recovery {
    * @throws QuorumError `unavailable` if a DataNode does not answer, since the report would be wrong
    */
   report(options?: OperationOptions): AsyncIterable<FileLoss>;
-  /** Accepts the losses: the cluster forgets which files may be old, and collects chunks without a record. Idempotent. */
+  /**
+   * Accepts the losses: the cluster forgets which files may be old, and collects chunks without a record. Idempotent.
+   */
   finish(options?: OperationOptions): Promise<void>;
 }
 interface RecoveryRisk {
@@ -2397,15 +2435,16 @@ interface RecoveryPlan extends RecoveryRisk {
   readonly baseLayout: number;
   /** N after the recovery: lower than before if too few machines are left. */
   readonly replicas: number;
-  /** These go on with their survivors alone. */
+  /** Partitions that have lost their quorum, and continue with their surviving replicas only. */
   readonly partitionsWithoutQuorum: number;
-  /** Of these, the ones that start empty. */
+  /** The subset with no surviving replica; these start empty. */
   readonly partitionsWithoutSurvivor: number;
 }
 interface FileLoss {
   /**
    * - `unreadable`: a part of its content is gone.
-   * - `missing`: some of its content survives, but not the file. It may also have been deleted, or never been completed.
+   * - `missing`: some of its content survives, but not the file. It may also have been deleted, or never been
+   * completed.
    * - `old`: a newer version was acknowledged, and is gone.
    * - `possibly_old`: a newer version, or a delete, may have been acknowledged.
    */
@@ -2471,9 +2510,9 @@ interface ClusterEvent {
   /** One of {@link EventKind}; a newer cluster may report kinds that this version does not know. */
   readonly kind: EventKind | (string & {});
   readonly severity: EventSeverity;
-  /** The DataNode that it is about; undefined: none in particular. */
+  /** The DataNode concerned, if any. */
   readonly node: number | undefined;
-  /** A sentence. May carry names of files: show it as text. */
+  /** A sentence. It may contain file names, so escape it before use in HTML. */
   readonly message: string;
   readonly fields: Readonly<Record<string, string>>;
 }
@@ -2488,7 +2527,7 @@ interface BallotInfo {
   readonly counter: number;
   /** The DataNode that proposes. */
   readonly node: number;
-  /** How often that DataNode has started. */
+  /** How many times that DataNode has started. */
   readonly incarnation: number;
 }
 /**
@@ -2533,7 +2572,7 @@ interface Explanation {
   /** If the version has chunks: every DataNode that should hold some. */
   readonly chunkHolders: readonly ChunkHolder[];
   /**
-   * How many more DataNodes, whichever they are, can be lost before the file cannot be read; -1 if its content cannot be
+   * How many more DataNodes, in the worst case, can be lost before the file cannot be read; -1 if its content cannot be
    * read now. Only for files with chunks, in buckets that have had a scheme.
    */
   readonly spareNodes?: number;
@@ -2555,7 +2594,7 @@ interface ReplicaVote {
   readonly node: number;
   readonly address: string;
   readonly zone: string;
-  /** While the file moves: in which of the two groups the replica votes; else `current`. */
+  /** The group in which the replica votes; always `current` unless the file is moving. */
   readonly group: "current" | "joining" | "both";
   /** Whether the verdict depends on this replica's answer. */
   readonly counted: boolean;
@@ -2679,9 +2718,9 @@ interface UnfinishedUploads {
   readonly unreachable: readonly NodeFailure[];
 }
 interface AbortedUpload {
-  /** On all DataNodes together. */
+  /** Summed over all DataNodes. */
   readonly freedBytes: number;
-  /** What stays until the upload's lease ends, because a vote on it has begun or DataNodes have moved it. */
+  /** Bytes that are kept until the upload's lease ends, because a vote on it has begun or DataNodes have moved it. */
   readonly keptBytes: number;
   /** It was an open S3 multipart upload, and is closed now. */
   readonly isS3: boolean;
@@ -2787,15 +2826,16 @@ interface QuorumFs extends AsyncDisposable {
     options?: SetAttributesOptions,
   ): Promise<PutResult>;
   /**
-   * Copies one version of a file, whatever is written meanwhile. The DataNodes copy content above 128 KiB among themselves and
-   * verify its checksums; a chunk passes through this client only if they cannot. The copy has the etag of its source.
+   * Copies one version of a file, whatever is written meanwhile. The DataNodes copy content above 128 KiB among
+   * themselves and verify its checksums; a chunk passes through this client only if they cannot. The copy has the etag
+   * of its source.
    *
    * @throws QuorumError as {@link read} and {@link put}
    */
   copy(from: string, to: string, options?: CopyOptions): Promise<PutResult>;
   /**
-   * Reads a file, or a range of it, into memory. Whole files are checked against their SHA-256, ranges against the checksums
-   * of the blocks that they touch.
+   * Reads a file, or a range of it, into memory. Whole files are checked against their SHA-256, ranges against the
+   * checksums of the blocks that they touch.
    *
    * @throws QuorumError `invalid_argument` (also for more than 256 MiB, which needs {@link read}, or an `offset` past
    *   the end), `not_found`, `corrupt` (no replica could deliver an undamaged copy), `quorum_unavailable`,
@@ -2809,8 +2849,8 @@ interface QuorumFs extends AsyncDisposable {
    */
   read(name: string, options?: GetOptions): Promise<ReadResult>;
   /**
-   * Votes once on a file's version, and returns a handle that reads this version at any offset. Close it when done: until
-   * then, the DataNodes keep the version's content.
+   * Votes once on a file's version, and returns a handle that reads this version at any offset. Close it when done:
+   * until then, the DataNodes keep the version's content.
    *
    * @throws QuorumError as {@link get}
    */
@@ -2818,17 +2858,17 @@ interface QuorumFs extends AsyncDisposable {
   /** Returns a file's metadata without its content. Throws the same errors as {@link get}. */
   stat(name: string, options?: ReadOptions): Promise<StatResult>;
   /**
-   * Deletes a file; resolves once W replicas have the delete. In a versioned bucket, this only adds a delete marker. With
-   * `versionId`, it purges that version for good; if that was the current one, the next older one takes its place.
+   * Deletes a file; resolves once W replicas have the delete. In a versioned bucket, this only adds a delete marker.
+   * With `versionId`, it purges that version for good; if that was the current one, the next older one takes its place.
    *
    * @throws QuorumError `not_found` if there is no such file or version; `permission_denied` with `details.locked` if a
    *   retention or a legal hold protects the version; else as {@link put}
    */
   delete(name: string, options?: DeleteOptions): Promise<DeleteResult>;
   /**
-   * Lists the versions and delete markers of a bucket's files, by path and newest first. It has every version that existed
-   * throughout the call exactly once, and none that was purged before it. In a bucket that has never been versioned, each
-   * file is a null version.
+   * Lists the versions and delete markers of a bucket's files, by path and newest first. It has every version that
+   * existed throughout the call exactly once, and none that was purged before it. In a bucket that has never been
+   * versioned, each file is a null version.
    *
    * @throws QuorumError as {@link list}
    */
@@ -2836,8 +2876,8 @@ interface QuorumFs extends AsyncDisposable {
   /**
    * Makes a new version with the content and attributes of an existing one. It moves no data and removes no version.
    *
-   * @throws QuorumError `not_found`, with `details.deleteMarker` if `versionId` names a marker; `invalid_argument` if the
-   *   bucket is not versioned; else as {@link put}
+   * @throws QuorumError `not_found`, with `details.deleteMarker` if `versionId` names a marker; `invalid_argument` if
+   * the bucket is not versioned; else as {@link put}
    */
   restore(name: string, options: RestoreOptions): Promise<PutResult>;
   /**
@@ -2847,11 +2887,11 @@ interface QuorumFs extends AsyncDisposable {
    */
   undelete(name: string, options?: OperationOptions): Promise<PutResult>;
   /**
-   * Changes the retention or the legal hold of a version, in a bucket with Object Lock. A retention that has not ended can
-   * only be extended in the same mode, unless it is in governance mode and `bypassGovernance` is set.
+   * Changes the retention or the legal hold of a version, in a bucket with Object Lock. A retention that has not ended
+   * can only be extended in the same mode, unless it is in governance mode and `bypassGovernance` is set.
    *
-   * @throws QuorumError `permission_denied` with `details.locked`; `invalid_argument` if the bucket has no Object Lock; else
-   *   as {@link restore}
+   * @throws QuorumError `permission_denied` with `details.locked`; `invalid_argument` if the bucket has no Object Lock;
+   * else as {@link restore}
    */
   lock(name: string, options: LockOptions): Promise<PutResult>;
   /**
@@ -2863,7 +2903,10 @@ interface QuorumFs extends AsyncDisposable {
    * `cancelled`
    */
   explain(name: string, options?: OperationOptions): Promise<Explanation>;
-  /** The chunks of a file and their partitions, without fetching them. Needs the right `read`. @throws QuorumError as `get` */
+  /**
+   * The chunks of a file and their partitions, without fetching them. Needs the right `read`.
+   * @throws QuorumError as `get`
+   */
   chunks(name: string, options?: OperationOptions): Promise<FileChunks>;
   /**
    * Lists a bucket in byte order of path. Each entry was true at some instant within the call; the listing is not a
@@ -2999,11 +3042,11 @@ interface Layout {
   replace(node: number, replacement: number, options?: RemoveNodeOptions): Promise<LayoutChange | undefined>;
 }
 /**
- * Files that are uploaded in parts: in any order, several at a time, by any processes. The client keeps no state of an upload, so
- * any process that has its id and the results of {@link Uploads.part} can continue it.
+ * Files that are uploaded in parts: in any order, several at a time, by any processes. The client keeps no state of an
+ * upload, so any process that has its id and the results of {@link Uploads.part} can continue it.
  *
- * There is no file until {@link Uploads.complete}. What is not needed then, or was never completed, is deleted 24 hours after
- * the last part was stored or {@link Uploads.renew} was called. {@link Uploads.abort} frees the space at once.
+ * There is no file until {@link Uploads.complete}. What is not needed then, or was never completed, is deleted 24 hours
+ * after the last part was stored or {@link Uploads.renew} was called. {@link Uploads.abort} frees the space at once.
  *
  * @throws QuorumError as `put`
  */
@@ -3029,16 +3072,17 @@ interface Uploads {
   /** Keeps the parts for another 24 hours. */
   renew(name: string, options: RenewUploadOptions): Promise<void>;
   /**
-   * The unfinished uploads of a bucket: puts, uploads in parts and S3 multipart uploads, in progress or interrupted. Needs the
-   * right `list`. An upload that has just become a file may still be listed; aborting it does no harm.
+   * The unfinished uploads of a bucket: puts, uploads in parts and S3 multipart uploads, in progress or interrupted.
+   * Needs the right `list`. An upload that has just become a file may still be listed; aborting it does no harm.
    *
    * @throws QuorumError `not_found`, `permission_denied`; `unavailable` if no DataNode answers
    */
   list(bucket: string, options?: ListUploadsOptions): Promise<UnfinishedUploads>;
   /**
-   * Frees the space of an unfinished upload at once, and closes it if it is an S3 multipart upload. Needs the right `write`.
-   * Safe at any time, and to repeat: it never damages a file. An upload that is still running fails, unless the vote on it has
-   * begun; then its chunks stay, and it may still take effect. An unknown id is no error: nothing is freed.
+   * Frees the space of an unfinished upload at once, and closes it if it is an S3 multipart upload. Needs the right
+   * `write`. Safe at any time, and to repeat: it never damages a file. An upload that is still running fails, unless
+   * the vote on it has begun; then its chunks stay, and it may still take effect. An unknown id is no error: nothing is
+   * freed.
    *
    * @throws QuorumError as {@link Uploads.list}
    */
@@ -3047,8 +3091,9 @@ interface Uploads {
 /** Buckets are created and deleted by the SuperNode, so these calls need it to be up. */
 interface Buckets {
   /**
-   * @param name 3 to 63 of a-z, 0-9, `-` and `.`, with a letter or digit at both ends and next to each dot, and not an IPv4
-   *   address. With a dot in front of such a name, the bucket is an internal one of a program, and lists leave it out.
+   * @param name 3 to 63 of a-z, 0-9, `-` and `.`, with a letter or digit at both ends and next to each dot, and not an
+   * IPv4 address. With a dot in front of such a name, the bucket is an internal one of a program, and lists leave it
+   * out.
    * @throws QuorumError `invalid_argument` also unless 1 ≤ R, W ≤ N and R + W > N; `precondition_failed` if a bucket of
    *   this name exists
    */
@@ -3061,23 +3106,24 @@ interface Buckets {
    */
   known(): readonly BucketInfo[];
   /**
-   * Changes what the audit log records of a bucket; DataNodes follow within a moment, and note it in their logs.
+   * Changes what the audit log records for a bucket. DataNodes apply the change within moments, and log it.
    *
-   * @throws QuorumError `not_found`, `permission_denied` without the right `operate`: the administrator of a bucket cannot stop
-   *   its audit
+   * @throws QuorumError `not_found`, `permission_denied` without the right `operate`: the administrator of a bucket
+   * cannot stop its audit
    */
   setAudit(name: string, setting: AuditSetting, options?: OperationOptions): Promise<BucketInfo>;
   /**
    * Turns a bucket's change feed on and sets how long it keeps changes, or turns it off.
    *
-   * @param keepMs 1 second to 365 days. 0 turns the feed off: all cursors expire, and a watch does not turn it on again.
+   * @param keepMs 1 second to 365 days. 0 turns the feed off: all cursors expire, and a watch does not turn it on
+   * again.
    * @throws QuorumError `invalid_argument`, `not_found`, `permission_denied` without the right `admin`;
    *   `precondition_failed` for 0 while the bucket has notification rules
    */
   setFeed(name: string, keepMs: number, options?: OperationOptions): Promise<BucketInfo>;
   /**
-   * Changes how a bucket stores its large files: erasure coded, or as copies. The DataNodes convert existing files in the
-   * background; `status().coding` shows what is left.
+   * Changes how a bucket stores its large files: erasure coded, or as copies. The DataNodes convert existing files in
+   * the background; `status().coding` shows what is left.
    *
    * @throws QuorumError `invalid_argument`, `not_found`, `permission_denied` without the right `admin`;
    *   `precondition_failed` if a scheme does not fit the cluster, or while a part of it runs an earlier release
@@ -3097,8 +3143,8 @@ interface Buckets {
   /** @throws QuorumError `not_found` */
   info(name: string, options?: OperationOptions): Promise<BucketInfo>;
   /**
-   * Like {@link info}, but asks up to three DataNodes and returns the newest answer. It works without the SuperNode, and
-   * never describes a bucket that was deleted before the call.
+   * Like {@link info}, but asks up to three DataNodes and returns the newest answer. It works without the SuperNode,
+   * and never describes a bucket that was deleted before the call.
    *
    * @throws QuorumError `unavailable` if none of them knows the bucket, or it is being deleted
    */
@@ -3110,13 +3156,14 @@ interface Buckets {
    */
   settings(name: string, options?: OperationOptions): Promise<BucketSettingsInfo>;
   /**
-   * Replaces the documents that `change` names, all or none. S3 gateways follow within about a second. A change of
-   * versioning, Object Lock or the quota resolves once every DataNode that is up follows it.
+   * Atomically replaces the settings in `change`. S3 gateways apply them within about a second. A change of
+   * versioning, Object Lock or the quota resolves once every live DataNode has applied it.
    *
    * @param options.ifRevision change them only if they still have this revision
-   * @throws QuorumError `invalid_argument`, `not_found`, `unknown_outcome`; `permission_denied` without the right `admin`
-   *   (`all` for public access, lifecycle and notifications), or if the public access block forbids it; `precondition_failed` for
-   *   another revision, for a change that versioning or Object Lock rules out, or while a part of the cluster runs an earlier release
+   * @throws QuorumError `invalid_argument`, `not_found`, `unknown_outcome`; `permission_denied` without the right
+   * `admin` (`all` for public access, lifecycle and notifications), or if the public access block forbids it;
+   * `precondition_failed` for another revision, for a change that versioning or Object Lock rules out, or while a part
+   * of the cluster runs an earlier release
    */
   setSettings(
     name: string,
@@ -3127,13 +3174,16 @@ interface Buckets {
       },
   ): Promise<BucketSettingsInfo>;
   /**
-   * A bucket's size over time, oldest first: hourly for two days, and daily for 90. The last sample is of now, unless the
-   * bucket takes seconds to count or was just counted. Empty until the first count has ended.
+   * A bucket's size over time, oldest first: hourly for two days, and daily for 90. The last sample is current, unless
+   * the bucket takes seconds to count or was just counted. Empty until the first count has ended.
    *
    * @throws QuorumError as {@link settings}, but the right `observe` is enough too
    */
   usage(name: string, options?: OperationOptions): Promise<readonly BucketUsage[]>;
-  /** The replications of a bucket that have reported to the current leader within a day. @throws QuorumError as {@link settings} */
+  /**
+   * The replications of a bucket that have reported to the current leader within a day.
+   * @throws QuorumError as {@link settings}
+   */
   replications(name: string, options?: OperationOptions): Promise<readonly ReplicationInfo[]>;
   /** For programs that replicate a bucket. Needs the right `read` for the report's prefix. */
   reportReplication(name: string, report: ReplicationReport, options?: OperationOptions): Promise<void>;
@@ -3145,7 +3195,7 @@ interface Buckets {
 interface RunLifecycleOptions extends OperationOptions {
   /** Changes nothing, and reports what is due. */
   readonly dryRun?: boolean;
-  /** Applies only these of the bucket's rules. A dry run takes any rules, to try them before they are stored. */
+  /** Applies only this subset of the bucket's rules. A dry run accepts any rules, so they can be tested first. */
   readonly rules?: readonly LifecycleRule[];
   /** Called for everything that is due. The pass waits for it. */
   readonly onAction?: (action: LifecycleAction) => void | Promise<void>;
@@ -3167,7 +3217,7 @@ interface Lifecycle {
 interface ChunkCacheOptions {
   /** Created if it is missing. The content is stored unencrypted, in files that only their owner can read. */
   readonly directory: string;
-  /** At least 64 MiB. Each further process that shares the directory can exceed it by a tenth. */
+  /** At least 64 MiB. Each additional process that shares the directory may exceed the limit by 10 %. */
   readonly bytesMax: number;
 }
 interface ConnectOptions {
@@ -3181,8 +3231,8 @@ interface ConnectOptions {
    */
   readonly cacheFile?: string;
   /**
-   * Keeps what is read of files above 128 KiB on a local disk, for clients that are far from the cluster. Each read still
-   * votes on the version, so it is never stale. Default: no cache.
+   * Caches the content of files above 128 KiB on a local disk, for clients that are far from the cluster. Each read
+   * still votes on the version, so it is never stale. Default: no cache.
    */
   readonly chunkCache?: ChunkCacheOptions | undefined;
   /**
@@ -3221,8 +3271,8 @@ interface ConnectOptions {
  */
 declare function connect(options: ConnectOptions): Promise<QuorumFs>;
 /**
- * Creates a login from an access key. Nothing else needs to be known about the cluster: the server must prove that it
- * knows the key too before it is trusted.
+ * Creates a login from an access key. No CA certificate is needed: the server is trusted only after it proves that it
+ * knows the key too.
  *
  * @param endpoint `host:port` of a SuperNode
  * @throws QuorumError `unavailable`; `permission_denied` if the key is wrong or the server is in another cluster
