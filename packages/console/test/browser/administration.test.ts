@@ -49,7 +49,8 @@ const dialog = (): Locator => page.locator("dialog");
 const panel = (name: string): Locator => page.locator(`section[aria-label="${name}"]`);
 const row = (text: string): Locator => page.locator("tbody tr", { hasText: text });
 const see = (text: string | RegExp, within = page.locator("body")) => within.getByText(text).first().waitFor();
-const activate = (control: Locator) => (isSoak ? pressByKeyboard(control) : control.dispatchEvent("click"));
+const activate = (control: Locator) =>
+  isSoak ? pressByKeyboard(control) : control.and(page.locator(":not(:disabled)")).dispatchEvent("click");
 const press = (name: string, within = page.locator("main")) =>
   activate(within.getByRole("button", { name, exact: true }));
 const follow = (name: string, within = page.locator("main")) =>
@@ -68,7 +69,6 @@ async function open(view: string, url = cluster.url): Promise<void> {
 
 async function submit(name: string): Promise<void> {
   const title = await dialog().getAttribute("aria-label");
-  await dialog().locator("button:enabled", { hasText: name }).last().waitFor();
   await press(name, dialog());
   await page.locator(`dialog[aria-label="${title}"]`).waitFor({ state: "detached" });
 }
