@@ -12,29 +12,40 @@ const version = installedVersion();
 
 await runBinary({
   name: "nemesis",
-  description:
-    "Starts a cluster of real processes on this machine, lets several clients read and write small and big files, injects\n" +
-    "faults, heals, and then looks at every promise: nothing acknowledged is lost, stale or damaged, no two writers win, nothing\n" +
-    "that was deleted comes back, all histories are linearizable, all replicas are equal and in sync in the end.\n\n" +
-    "Faults: kill (kill -9 of DataNodes and clients), pause (SIGSTOP), partition, one-way (one direction of a link), slow (delay,\n" +
-    "bandwidth), disk-full (a small volume, where mounting is allowed), bit-flip (in files at rest), lose-disk (emptied, or rolled\n" +
-    "back to an older copy), swap-disk (a machine with --disks joins, loses a disk, gets a new one, and leaves),\n" +
-    "join and drain (DataNodes come and go), supernode (kill -9 and SIGSTOP of it; of several,\n" +
-    "the leader is hit, and also cut off), gateway (kill -9 and SIGSTOP of an S3 gateway).\n\n" +
-    "Exit code 1 if a promise was broken; logs and data are left then, and the seed that is printed chooses the same faults\n" +
-    "again (when exactly they hit is the machine's). Ctrl-C ends early, with a report of what there is.",
+  description: [
+    "Runs a cluster of real processes on this machine under load, injects faults, and then checks",
+    "the guarantees: no acknowledged write is lost or damaged, no deleted file comes back, every",
+    "history is linearizable, and all replicas end up in sync.",
+    "",
+    "Faults:",
+    "kill: sends SIGKILL to DataNodes and clients",
+    "pause: suspends processes with SIGSTOP",
+    "partition: splits the network",
+    "one-way: cuts one direction of a link",
+    "slow: adds latency or limits bandwidth",
+    "disk-full: fills a DataNode's volume (needs permission to mount)",
+    "bit-flip: flips bits in stored data",
+    "lose-disk: empties a disk, or rolls it back to an older copy",
+    "swap-disk: adds a machine with --disks, replaces one of its disks, and removes the machine",
+    "join, drain: adds and removes DataNodes",
+    "resize: changes the number of copies",
+    "scheme: changes the erasure coding scheme",
+    "supernode: kills or suspends the SuperNode; with several, the leader, which is also cut off",
+    "gateway: kills or suspends an S3 gateway",
+    "",
+    "If a guarantee is violated, the command exits with 1 and keeps the logs and data. The printed",
+    "seed repeats the same faults, though not their exact timing. Ctrl-C stops the run and reports",
+    "the results so far.",
+  ].join("\n"),
   version,
   settings,
   examples: [
-    ["$0 --minutes 10 --report out", "everything for ten minutes; out/report.html shows it over time"],
-    ["$0 --faults kill,supernode --minutes 2", "only processes that die"],
-    [
-      "$0 --faults partition,one-way,slow --nodes 3 --seed 7",
-      "only the network, on three DataNodes, again with seed 7",
-    ],
-    ["$0 --faults bit-flip,lose-disk,disk-full --ops-rate 30", "disks, with little load"],
-    ["$0 --supernodes 3 --faults supernode,join,drain --leader-kills 200", "time the takeovers of 200 leaders"],
-    ["$0 --tls --encrypt --supernodes 3 --gateways 2", "with TLS, encryption at rest, three SuperNodes and S3"],
+    ["$0 --minutes 10 --report out", "The default faults for ten minutes, with a timeline in out/report.html"],
+    ["$0 --faults kill,supernode --minutes 2", "Only process failures"],
+    ["$0 --faults partition,one-way,slow --nodes 3 --seed 7", "Only network faults, on three DataNodes, with seed 7"],
+    ["$0 --faults bit-flip,lose-disk,disk-full --ops-rate 30", "Only disk faults, under light load"],
+    ["$0 --supernodes 3 --faults supernode,join,drain --leader-kills 200", "Measure the time of 200 failovers"],
+    ["$0 --tls --encrypt --supernodes 3 --gateways 2", "With TLS, encryption at rest, three SuperNodes and S3"],
   ],
   configOf: (values) => nemesisConfig(values, Math.floor(systemRandom().fraction() * 2 ** 32)),
   start: async (config) => start(config),

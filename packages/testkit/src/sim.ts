@@ -10,7 +10,7 @@ import { parseQuorum, registerCommand } from "./register-command.js";
 import { scenarioNames } from "./system/control/run-control.js";
 import { systemCommand, traceSystem } from "./system-command.js";
 
-const seedOption = { type: "number", default: 1, describe: "the first seed; the next ones follow on" } as const;
+const seedOption = { type: "number", default: 1, describe: "The first seed; further runs count up from it" } as const;
 
 /** A yargs check that these options are positive integers. */
 function positiveIntegers<Name extends string>(...names: readonly Name[]) {
@@ -25,21 +25,25 @@ await yargs(hideBin(process.argv))
   .scriptName("npm run sim --")
   .command(
     "$0",
-    "Play whole clusters with faults, changes of the layout and clients, and check what came of it.",
+    "Simulate whole clusters with clients, faults and layout changes, and check the guarantees.",
     (command) =>
       command
         .option("seed", seedOption)
-        .option("seeds", { type: "number", default: 500, describe: "how many" })
+        .option("seeds", { type: "number", default: 500, describe: "Number of seeds to run" })
         .option("jobs", {
           type: "number",
           default: availableParallelism(),
-          defaultDescription: "as many as there are cores",
-          describe: "processes that play",
+          defaultDescription: "one per core",
+          describe: "Number of worker processes",
         })
-        .option("trace", { type: "boolean", default: false, describe: "print all that happens in the run of --seed" })
-        .option("shrink", { type: "boolean", default: true, describe: "cut a failing plan down" })
-        .example("$0 --seeds 20000", "look for trouble; Ctrl-C ends early, with what was covered")
-        .example("$0 --seed 4711 --trace", "watch one run")
+        .option("trace", { type: "boolean", default: false, describe: "Run only --seed, and print every event" })
+        .option("shrink", {
+          type: "boolean",
+          default: true,
+          describe: "Shrink a failing run to the steps that make it fail",
+        })
+        .example("$0 --seeds 20000", "Search for bugs; Ctrl-C stops and prints the results so far")
+        .example("$0 --seed 4711 --trace", "Trace one run")
         .check(positiveIntegers("seed", "seeds", "jobs")),
     async ({ seed, trace, ...options }) => {
       const interrupt = new AbortController();
@@ -51,20 +55,20 @@ await yargs(hideBin(process.argv))
   )
   .command(
     "register",
-    "Play histories of one file, and check each for linearizability.",
+    "Simulate operations on one file, and check each history for linearizability.",
     (command) =>
       command
         .option("seed", seedOption)
-        .option("histories", { type: "number", default: 10_000, describe: "how many, for each quorum" })
+        .option("histories", { type: "number", default: 10_000, describe: "Number of histories per quorum" })
         .option("quorum", {
           type: "string",
           array: true,
           default: ["3/2/2", "5/3/3", "5/2/4", "3/3/1", "3/1/3"],
-          describe: "N/R/W; may be given several times",
+          describe: "Quorum sizes as N/R/W; can be repeated",
         })
-        .option("trace", { type: "boolean", default: false, describe: "print every message of every history" })
-        .example("$0 register --histories 100000", "look for trouble")
-        .example("$0 register --seed 4711 --histories 1 --quorum 5/3/3 --trace", "watch one history")
+        .option("trace", { type: "boolean", default: false, describe: "Print every message of every history" })
+        .example("$0 register --histories 100000", "Search for bugs")
+        .example("$0 register --seed 4711 --histories 1 --quorum 5/3/3 --trace", "Trace one history")
         .check(positiveIntegers("seed", "histories"))
         .check(({ quorum }) => quorum.map(parseQuorum).length > 0),
     ({ quorum, ...options }) => {
@@ -73,14 +77,14 @@ await yargs(hideBin(process.argv))
   )
   .command(
     "control",
-    "Play clusters with 1, 3 and 5 SuperNodes that fail, lose disks and are replaced.",
+    "Simulate clusters with 1, 3 and 5 SuperNodes that fail, lose disks and are replaced.",
     (command) =>
       command
         .option("seed", seedOption)
-        .option("seeds", { type: "number", default: 30, describe: "how many, for each scenario" })
-        .option("scenario", { choices: scenarioNames, describe: "only this one" })
-        .option("trace", { type: "boolean", default: false, describe: "print all that happens" })
-        .example("$0 control --scenario chaos --seeds 1000", "look for trouble")
+        .option("seeds", { type: "number", default: 30, describe: "Number of seeds per scenario" })
+        .option("scenario", { choices: scenarioNames, describe: "Run only this scenario" })
+        .option("trace", { type: "boolean", default: false, describe: "Print every event" })
+        .example("$0 control --scenario chaos --seeds 1000", "Search for bugs in one scenario")
         .check(positiveIntegers("seed", "seeds")),
     async (options) => {
       if (!(await controlCommand(options))) process.exitCode = 1;

@@ -51,39 +51,47 @@ export interface NemesisConfig {
 
 /** The flags of the command line, by name. */
 export const settings = {
-  minutes: { type: "number", default: 10, describe: "How long faults are injected; each kind comes at least once" },
+  minutes: { type: "number", default: 10, describe: "How long to inject faults; each kind occurs at least once" },
   faults: {
     type: "string",
     defaultDescription: "all but swap-disk; gateway only with --gateways",
     describe: `Kinds of faults, separated by commas: ${faultNames.join(", ")}`,
   },
-  seed: { type: "number", describe: "Chooses faults and operations", defaultDescription: "random; printed" },
-  nodes: { type: "number", default: 5, describe: "DataNodes at first; join and drain change that" },
-  supernodes: { type: "number", default: 1, describe: "1, 3 or 5; with several, the fault supernode hits the leader" },
+  seed: {
+    type: "number",
+    describe: "Seed for the choice of faults and operations",
+    defaultDescription: "random; printed",
+  },
+  nodes: { type: "number", default: 5, describe: "Initial number of DataNodes" },
+  supernodes: { type: "number", default: 1, describe: "Number of SuperNodes: 1, 3 or 5" },
   gateways: {
     type: "number",
     default: 0,
-    describe: "S3 gateways; as many S3 clients use them, on the same files as the other clients",
+    describe: "Number of S3 gateways; each adds an S3 client, which shares files with the other clients",
   },
   tls: { type: "boolean", default: false, describe: "Require TLS and access keys" },
-  encrypt: { type: "boolean", default: false, describe: "Let every DataNode encrypt its data" },
+  encrypt: { type: "boolean", default: false, describe: "Turn on encryption at rest" },
   "leader-kills": {
     type: "number",
     default: 0,
     defaultDescription: "none",
-    describe: "Only kill leaders, instead of also pausing them and cutting them off, and end after so many",
+    describe: "Stop after killing this many SuperNode leaders; do not suspend them or cut them off",
   },
-  replicas: { type: "number", default: 3, describe: "N, DataNodes that hold a file" },
-  zones: { type: "string", default: "a,b,c", describe: "Zones that the DataNodes are put into in turn" },
-  clients: { type: "number", default: 3, describe: "Client processes that use the SDK" },
-  "ops-rate": { type: "number", default: 120, describe: "Operations a second of all clients together" },
-  report: { type: "string", describe: "Directory that gets report.html and report.json" },
+  replicas: { type: "number", default: 3, describe: "Number of copies of each file (N)" },
+  zones: {
+    type: "string",
+    default: "a,b,c",
+    describe: "Zones, separated by commas; DataNodes are assigned to them in turn",
+  },
+  clients: { type: "number", default: 3, describe: "Number of client processes that use the SDK" },
+  "ops-rate": { type: "number", default: 120, describe: "Operations per second, over all clients" },
+  report: { type: "string", describe: "Write report.html and report.json to this directory" },
   markdown: {
     type: "string",
-    describe: "File that gets the table of faults; docs/RELIABILITY.md gets it in its place",
+    describe: "Write the table of faults to this file; in docs/RELIABILITY.md, replace the existing table",
   },
   json: { type: "boolean", default: false, describe: "Print the report as JSON on stdout instead of a table" },
-  keep: { type: "boolean", default: false, describe: "Leave logs and data; a violation always leaves them" },
+  keep: { type: "boolean", default: false, describe: "Keep the logs and data even if nothing was violated" },
   "timeout-minutes": {
     type: "number",
     defaultDescription: "none",
@@ -121,7 +129,7 @@ export function nemesisConfig(values: SettingValues, randomSeed: number): Nemesi
   const { minutes, nodes, replicas } = values;
   if (!(minutes > 0 && minutes <= 24 * 60)) throw invalidArgument("--minutes must be above 0 and at most 1440, a day");
   if (!(values["ops-rate"] > 0 && values["ops-rate"] <= 5_000)) {
-    throw invalidArgument("--ops-rate must be above 0 and at most 5000: the load is to meet faults, not to be one");
+    throw invalidArgument("--ops-rate must be above 0 and at most 5000: a higher rate would only test overload");
   }
   const timeoutMinutes = values["timeout-minutes"];
   if (timeoutMinutes !== undefined && !(timeoutMinutes > 0 && timeoutMinutes <= 7 * 24 * 60)) {
