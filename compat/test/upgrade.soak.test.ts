@@ -1,5 +1,5 @@
 /**
- * Upgrades a cluster of the last release under load, as docs/OPERATIONS.md describes it. The release is built from the
+ * Upgrades a cluster of the last release under load, as docs/UPGRADE.md describes it. The release is built from the
  * git history, unless QUORUMFS_TEST_RELEASE names a built clone of it.
  */
 import { execFile } from "node:child_process";

@@ -32,7 +32,7 @@ export const alerts: readonly Alert[] = [
     description: "Prometheus cannot reach {{ $labels.instance }} in zone {{ $labels.zone }}.",
     meaning:
       "The process or its machine is down or hangs, or Prometheus cannot reach it. With N=3, all files can be read and written while one node is down; if a second one fails, some cannot.",
-    todo: "Check with `quorumfs node list` whether the node is also down for the cluster. Start the service; it catches up by itself. If its disk has failed, see [Replace a disk or a machine](OPERATIONS.md#replace-a-disk-or-a-machine). After `dead-after`, other nodes take over its files.",
+    todo: "Check with `quorumfs node list` whether the node is also down for the cluster. Start the service; it catches up by itself. If its disk has failed, see [Replace a disk or a machine](NODES.md#replace-a-disk-or-a-machine). After `dead-after`, other nodes take over its files.",
   },
   {
     name: "SuperNodeAbsent",
@@ -43,7 +43,7 @@ export const alerts: readonly Alert[] = [
     description: "Prometheus gets no metrics from a SuperNode.",
     meaning:
       "Clients that are connected can still read, write and list files. But no DataNode can join, no partition moves, no bucket can be created, new `quorumfs` commands cannot connect, and nodes that fail are not replaced.",
-    todo: "Start the service. If its store is lost or damaged, see [the SuperNode's store](OPERATIONS.md#the-supernodes-store). If it is running, check that Prometheus can reach `console-port`.",
+    todo: "Start the service. If its store is lost or damaged, see [the SuperNode's store](SUPERNODES.md#rebuild-a-lost-store). If it is running, check that Prometheus can reach `console-port`.",
   },
   {
     name: "NoLeader",
@@ -117,7 +117,7 @@ export const alerts: readonly Alert[] = [
     summary: "{{ $value }} chunks have been missing shards for an hour",
     description: "A DataNode is down and was not replaced, or repair is slow or blocked.",
     meaning: "No data is lost, but these chunks survive fewer failures than their scheme promises.",
-    todo: "`quorumfs status` says how many more shards they can lose, how long repair will take, and what blocks it. Bring the node back, or [replace it](OPERATIONS.md#replace-a-disk-or-a-machine).",
+    todo: "`quorumfs status` says how many more shards they can lose, how long repair will take, and what blocks it. Bring the node back, or [replace it](NODES.md#replace-a-disk-or-a-machine).",
   },
   {
     name: "SchemeCrowded",
@@ -172,7 +172,7 @@ export const alerts: readonly Alert[] = [
     description:
       "{{ $value | humanizePercentage }} of its volume is free; below full-below (5 %), it accepts no new content.",
     meaning: "The node soon has no space left to take over files from a node that is lost.",
-    todo: "[Add a node](OPERATIONS.md#add-drain-replace). If one node has much less space than the others, set its `capacity` and run `quorumfs layout apply`. Space that the dashboard shows as *Reclaimable* is freed automatically.",
+    todo: "[Add a node](NODES.md). If one node has much less space than the others, set its `capacity` and run `quorumfs layout apply`. Space that the dashboard shows as *Reclaimable* is freed automatically.",
   },
   {
     name: "DamageFound",
@@ -182,7 +182,7 @@ export const alerts: readonly Alert[] = [
     description: "{{ $value | humanize }} of its {{ $labels.what }}s did not match their checksum in the last hour.",
     meaning:
       "A disk, a cable or memory has corrupted data. Damaged data is never served; it is replaced from another replica.",
-    todo: "Once a year is normal. If it happens twice in a week, check the memory and the disk of the machine (`smartctl -a`), and [replace](OPERATIONS.md#replace-a-disk-or-a-machine) what is faulty.",
+    todo: "Once a year is normal. If it happens twice in a week, check the memory and the disk of the machine (`smartctl -a`), and [replace](NODES.md#replace-a-disk-or-a-machine) what is faulty.",
   },
   {
     name: "DamageRemains",
@@ -325,6 +325,6 @@ export const alerts: readonly Alert[] = [
     summary: "{{ $value }} different versions are running",
     description: "An upgrade was started but not finished.",
     meaning: "Different versions work together during an upgrade, but should not run together permanently.",
-    todo: "`quorumfs doctor` lists the versions of the SuperNode and the DataNodes, the *S3* dashboard those of the gateways. [Upgrade](OPERATIONS.md#upgrade) the rest.",
+    todo: "`quorumfs doctor` lists the versions of the SuperNode and the DataNodes, the *S3* dashboard those of the gateways. [Upgrade](UPGRADE.md) the rest.",
   },
 ];

@@ -13,7 +13,7 @@ const intro = `# Metrics
 
 Written by \`npm run docs\` from the code; do not edit it. Names follow Prometheus' conventions: base units (seconds, bytes), \`_total\` for counters.
 A histogram has the series \`_bucket\`, \`_sum\` and \`_count\`. Prometheus adds the labels of its targets, which the SuperNode provides: \`process\`, \`node\`, \`zone\`.
-[OPERATIONS.md](OPERATIONS.md#watch) says how to scrape them, and [ALERTS.md](ALERTS.md) what the alerts mean.`;
+[MONITORING.md](MONITORING.md) says how to scrape them, and [ALERTS.md](ALERTS.md) what the alerts mean.`;
 
 export function metricsPage(registries: readonly Registry[]): string {
   const chapters = registries.map(({ title, served, metrics }) => {

@@ -121,7 +121,7 @@ export function checkVersions({ status, version }: Facts): readonly Judgement[] 
   return [
     warning(
       `different versions are running (${list})`,
-      "upgrade the others one by one, as described in docs/OPERATIONS.md",
+      "upgrade the others one by one, as described in docs/UPGRADE.md",
     ),
   ];
 }

@@ -10,6 +10,10 @@ export const repository = fileURLToPath(new URL("../../../../../", import.meta.u
 const pages = [
   "README.md",
   "docs/OPERATIONS.md",
+  "docs/MACHINES.md",
+  "docs/MONITORING.md",
+  "docs/NODES.md",
+  "docs/UPGRADE.md",
   "docs/SECURITY.md",
   "docs/AUDIT.md",
   "docs/ENCRYPTION.md",

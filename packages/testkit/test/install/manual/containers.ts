@@ -14,7 +14,7 @@ export function describeContainers(installation: Installation): void {
     notRun("docs/OPERATIONS.md", "compose.yaml up", "needs a Docker engine");
     notRun("docs/OPERATIONS.md", "compose.yaml exec", "needs a Docker engine");
 
-    const { text } = block("docs/OPERATIONS.md", "@opentelemetry/api");
+    const { text } = block("docs/MONITORING.md", "@opentelemetry/api");
     const tracing = installation.further((folder) =>
       folder.run("env", [`npm_config_prefix=${folder.path}`, "bash", "-c", text]),
     );

@@ -102,7 +102,7 @@ export function describeSecurity(installation: Installation): void {
       await host(11).run("quorumfs audit verify");
     });
 
-    step("docs/OPERATIONS.md", "--processes auto", "use all cores", async (block) => {
+    step("docs/MACHINES.md", "--processes auto", "use all cores", async (block) => {
       await host(11).run("echo 10.0.0.11 s1 >> /etc/hosts");
       // The machine has a DataNode already. A limit on the cores keeps the test small on a large machine.
       const env = { QUORUMFS_DATA_DIR: "data/cores", QUORUMFS_PORT: "7002" };

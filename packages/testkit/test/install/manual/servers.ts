@@ -1,5 +1,5 @@
 /**
- * Tests `quorumfs-server`: the README's three machines, and docs/OPERATIONS.md with the unit that the package ships.
+ * Tests `quorumfs-server`: the README's three machines, and the procedures that use the package's systemd unit.
  */
 import { expect, test } from "@jest/globals";
 import { isInstalled } from "../../../../../scripts/test-programs.mjs";
@@ -8,7 +8,6 @@ import { timeoutMs } from "../shell.js";
 import { type Block, notRun } from "./blocks.js";
 import { describeHosts, editing, type Host } from "./hosts.js";
 
-const page = "docs/OPERATIONS.md";
 const three = "10.0.0.11,10.0.0.12,10.0.0.13";
 
 /** An S3 request by a client that trusts only the cluster's authority. */
@@ -69,14 +68,19 @@ export function describeServers(installation: Installation): void {
       await Promise.all(servers.map((job) => job.stop()));
     });
 
-    step(page, "QUORUMFS_BUCKETS", "one machine takes its key and bucket from the environment", async (block) => {
-      const server = await host(14).serve(block);
-      const request = (rest: string) => s3("app:change-this-secret", `${rest} http://127.0.0.1:9000/uploads/a`);
-      expect(await host(14).run(`${request("-X PUT -d hello")}; ${request("")}`)).toBe("hello");
-      await server.stop();
-    });
+    step(
+      "docs/OPERATIONS.md",
+      "QUORUMFS_BUCKETS",
+      "one machine takes its key and bucket from the environment",
+      async (block) => {
+        const server = await host(14).serve(block);
+        const request = (rest: string) => s3("app:change-this-secret", `${rest} http://127.0.0.1:9000/uploads/a`);
+        expect(await host(14).run(`${request("-X PUT -d hello")}; ${request("")}`)).toBe("hello");
+        await server.stop();
+      },
+    );
 
-    step(page, "systemd-sysusers", "install", async (block) => {
+    step("docs/OPERATIONS.md", "systemd-sysusers", "install", async (block) => {
       await admin("quorumfs secret > secret");
       await copySecret();
       // Skip the install: the hosts use the shared installation, which the same README line has made.
@@ -84,16 +88,21 @@ export function describeServers(installation: Installation): void {
       await Promise.all([host(11), host(12), host(13), host(14)].map((machine) => machine.run(rest)));
     });
 
-    step(page, "enable --now quorumfs-server", "start the service on one machine", (block) => {
+    step("docs/OPERATIONS.md", "enable --now quorumfs-server", "start the service on one machine", (block) => {
       startService = (machine, peers) => machine.run(block, editing({ PEERS: peers }));
       return startService(host(11), "10.0.0.11");
     });
 
-    step(page, /^quorumfs status\nquorumfs doctor$/m, "log in, and check the cluster", async (block) => {
-      const output = await host(11).run(block, { env: { QUORUMFS_TIMEOUT: "2m" } });
-      expect(output).toMatch(/ok +tls +required/);
-      expect(output).toContain("N = 1");
-    });
+    step(
+      "docs/OPERATIONS.md",
+      /^quorumfs status\nquorumfs doctor$/m,
+      "log in, and check the cluster",
+      async (block) => {
+        const output = await host(11).run(block, { env: { QUORUMFS_TIMEOUT: "2m" } });
+        expect(output).toMatch(/ok +tls +required/);
+        expect(output).toContain("N = 1");
+      },
+    );
 
     step("docs/SECURITY.md", "quorumfs key create ci", "create access keys", async (block) => {
       const [, accessKey, secretKey] = /access key +(\S+)[^]*?secret[ a-z]* +(\S+)/i.exec(await admin(block)) ?? [];
@@ -108,7 +117,7 @@ export function describeServers(installation: Installation): void {
       await admin("quorumfs login 10.0.0.11 --secret-file secret; quorumfs key revoke admin");
     });
 
-    step(page, /^quorumfs layout apply --replicas 3$/, "grow to three machines", async (block) => {
+    step("docs/OPERATIONS.md", /^quorumfs layout apply --replicas 3$/, "grow to three machines", async (block) => {
       // While the first machine is down, the two empty ones are a majority, but must not create a new cluster.
       await admin("systemctl stop quorumfs-server");
       await Promise.all([host(12), host(13)].map((machine) => startService(machine, three)));
@@ -120,12 +129,12 @@ export function describeServers(installation: Installation): void {
       expect(await admin("quorumfs status")).toContain("N = 3");
     });
 
-    notRun(page, "--disks /mnt", "needs disks; processes/disks.test.ts runs it on directories");
-    notRun(page, "quorumfs token > /mnt", "needs disks; processes/disks.test.ts runs it on directories");
+    notRun("docs/MACHINES.md", "--disks /mnt", "needs disks; processes/disks.test.ts runs it on directories");
+    notRun("docs/MACHINES.md", "quorumfs token > /mnt", "needs disks; processes/disks.test.ts runs it on directories");
 
     let old = "";
 
-    step(page, "mount the new disk", "the first machine loses its disk, and joins again", async (block) => {
+    step("docs/NODES.md", "mount the new disk", "the first machine loses its disk, and joins again", async (block) => {
       old = await nodeAt(host(11));
       await admin(block);
       await ready(host(11));
@@ -134,12 +143,12 @@ export function describeServers(installation: Installation): void {
       await threeVoters();
     });
 
-    step(page, "node remove OLD", "remove the old disk's node", async (block) => {
+    step("docs/NODES.md", "node remove OLD", "remove the old disk's node", async (block) => {
       await change(block.fill({ OLD: old }));
       await expectServing(host(11));
     });
 
-    step(page, "node replace OLD NEW", "replace a machine by one at another address", async (block) => {
+    step("docs/NODES.md", "node replace OLD NEW", "replace a machine by one at another address", async (block) => {
       const lost = await nodeAt(host(13));
       await host(13).run("systemctl stop quorumfs-server");
       // A machine stays ready when a peer stops.
@@ -151,7 +160,7 @@ export function describeServers(installation: Installation): void {
       await expectServing(host(14));
     });
 
-    step(page, "systemctl restart quorumfs-server", "restart a machine for an upgrade", async (block) => {
+    step("docs/UPGRADE.md", "systemctl restart quorumfs-server", "restart a machine for an upgrade", async (block) => {
       // Skip the install, as in the first step.
       await change(block.fill({ "npm install --global ./quorumfs-VERSION.tgz": "" }));
       await ready(host(11));
@@ -159,16 +168,21 @@ export function describeServers(installation: Installation): void {
     });
 
     if (isInstalled("nft")) {
-      step(page, "nft add table", "the firewall lets only Prometheus reach the metrics", async (block) => {
-        const health = "curl -fsS --connect-timeout 1 http://10.0.0.11:7101/healthz";
-        await host(12).run(health);
-        await admin(block);
-        expect(await host(12).attempt(health)).toMatchObject({ code: 28 });
-        await host(14).run(
-          `ip address add 10.0.0.20/24 dev eth0; ${health} --interface 10.0.0.20; ${readyz(host(11))}`,
-        );
-      });
-    } else notRun(page, "nft add table", "nft is not installed");
+      step(
+        "docs/OPERATIONS.md",
+        "nft add table",
+        "the firewall lets only Prometheus reach the metrics",
+        async (block) => {
+          const health = "curl -fsS --connect-timeout 1 http://10.0.0.11:7101/healthz";
+          await host(12).run(health);
+          await admin(block);
+          expect(await host(12).attempt(health)).toMatchObject({ code: 28 });
+          await host(14).run(
+            `ip address add 10.0.0.20/24 dev eth0; ${health} --interface 10.0.0.20; ${readyz(host(11))}`,
+          );
+        },
+      );
+    } else notRun("docs/OPERATIONS.md", "nft add table", "nft is not installed");
 
     test(
       "the server exits with code 2 if one of its processes rejects a setting",

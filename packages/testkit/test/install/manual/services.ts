@@ -4,8 +4,6 @@ import type { Installation } from "../installation.js";
 import { type Block } from "./blocks.js";
 import { describeHosts, editing, type Host } from "./hosts.js";
 
-const page = "docs/OPERATIONS.md";
-
 export function describeServices(installation: Installation): void {
   describeHosts("services", { installation, numbers: [11, 12, 13] }, (host, step) => {
     const machines = (): readonly Host[] => [host(11), host(12), host(13)];
@@ -28,7 +26,7 @@ export function describeServices(installation: Installation): void {
       expect(await host(11).until(request)).toBe("kept\n");
     };
 
-    step(page, "systemd-sysusers", "install, and start the services", async (block) => {
+    step("docs/OPERATIONS.md", "systemd-sysusers", "install, and start the services", async (block) => {
       // Skip the install: the hosts use the shared installation, which the same README line has made.
       const install = block.fill({ "npm install --global ./quorumfs-[0-9]*.tgz": "" });
       await Promise.all(machines().map((machine) => machine.run(install)));
@@ -57,11 +55,11 @@ export function describeServices(installation: Installation): void {
       await expectServing();
     });
 
-    step(page, "QUORUMFS_RESEED_FROM", "rebuild the SuperNode's store", async (block) => {
+    step("docs/SUPERNODES.md", "QUORUMFS_RESEED_FROM", "rebuild the SuperNode's store", async (block) => {
       expect(await admin(block)).toContain("builds");
     });
 
-    step(page, "create-keys.sh", "create the access keys again", async (block) => {
+    step("docs/SUPERNODES.md", "create-keys.sh", "create the access keys again", async (block) => {
       await admin(block);
       expect(await admin("quorumfs key list")).toMatch(/^ci /m);
       await expectServing();
@@ -76,12 +74,12 @@ export function describeServices(installation: Installation): void {
       await expectServing();
     });
 
-    step(page, "systemctl try-restart", "change the address of the SuperNode's machine", async (block) => {
+    step("docs/NODES.md", "systemctl try-restart", "change the address of the SuperNode's machine", async (block) => {
       await admin("ip address del 10.0.0.11/24 dev eth0; ip address add 10.0.0.21/24 dev eth0");
       for (const machine of machines()) await machine.run(block);
     });
 
-    step(page, "login 10.0.0.21:7000", "log in at the new address", async (block) => {
+    step("docs/NODES.md", "login 10.0.0.21:7000", "log in at the new address", async (block) => {
       await host(11).run(block, { env: await adminKey() });
       expect(await admin("quorumfs node list")).toMatch(/10.0.0.21:7001 .* up /);
       expect(await admin("ls .config/quorumfs/logins")).toBe("10.0.0.21_7000.json");
