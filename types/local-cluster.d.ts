@@ -149,7 +149,7 @@ interface DataNodeConfig {
   readonly host: string;
   /** 0 picks any free port. */
   readonly port: number;
-  /** host:port at which others reach this node; empty: the address it listens on. */
+  /** host:port at which others reach this node. If empty, the address that it listens on is used. */
   readonly advertise: string;
   /** host:port of the SuperNode. */
   readonly supernode: string;
@@ -159,7 +159,10 @@ interface DataNodeConfig {
   readonly forgiveStore: boolean;
   /** This node's failure zone. Replicas are spread over as many zones as possible. */
   readonly zone: string;
-  /** Nodes with the same machine name never hold the same file. Undefined: nodes that advertise the same host are one machine. */
+  /**
+   * Nodes with the same machine name never hold the same file. If undefined, nodes that advertise the same host count
+   * as one machine.
+   */
   readonly machine: string | undefined;
   /**
    * Whether `machine` was generated to group the processes of one service. If so, nodes with the same advertised host
@@ -168,11 +171,11 @@ interface DataNodeConfig {
   readonly isMachineGenerated?: boolean;
   /** How many nodes were started together with this one, itself included. */
   readonly processes: number;
-  /** How many of them share this node's volume and `capacityBytes`. Undefined: all. */
+  /** How many of those nodes share this node's volume and `capacityBytes`. Default: all of them. */
   readonly processesOnVolume?: number | undefined;
   /** This node's entry in `--disks`, for display. */
   readonly diskPath?: string | undefined;
-  /** This node's share of the files, relative to the others'; 0: the size of the volume. */
+  /** This node's share of the files, relative to the others'; 0 means the size of the volume. */
   readonly capacityBytes: number;
   /** A replica that has not answered a vote within this time counts as failed for that vote. */
   readonly voteTimeoutMs: number;
@@ -205,7 +208,10 @@ interface SuperNodeConfig {
   readonly host: string;
   /** 0 takes any free port. */
   readonly port: number;
-  /** host:port under which others reach this SuperNode when there are several; empty: where it listens. */
+  /**
+   * host:port under which others reach this SuperNode when there are several. If empty, the address that it listens on
+   * is used.
+   */
   readonly advertise?: string;
   /** host:port of SuperNodes whose cluster this one joins if its store is empty. */
   readonly join?: readonly string[];
@@ -213,19 +219,25 @@ interface SuperNodeConfig {
   readonly spare?: boolean;
   /** With `reseedFrom`, after a majority of several SuperNodes was lost: the generation of the new group. */
   readonly generation?: number;
-  /** N, the number of DataNodes that hold each file; fixed at creation. 0: the stored value, or 3 for a new cluster. */
+  /**
+   * N, the number of DataNodes that hold each file; fixed at creation. 0 means the stored value, or 3 for a new
+   * cluster.
+   */
   readonly replicas: number;
   /** The number of partitions; fixed at creation. Fewer are cheaper, but spread the files less evenly. */
   readonly partitions: number;
-  /** DataNodes that must have joined before files are spread over them; 0: as many as replicas. */
+  /** How many DataNodes must have joined before files are spread over them; 0 means as many as there are replicas. */
   readonly initialNodes: number;
   /** A DataNode that is silent for this long is suspect. */
   readonly suspectAfterMs: number;
   /** A DataNode that is silent for this long is down. */
   readonly downAfterMs: number;
-  /** A DataNode that is down for this long is removed from the layout, if enough others are up; 0: never. */
+  /** A DataNode that is down for this long is removed from the layout, if enough others are up. 0 turns this off. */
   readonly deadAfterMs: number;
-  /** host:port of DataNodes to rebuild the store from, if it is behind their view of the cluster; empty: never. */
+  /**
+   * host:port of DataNodes to rebuild the store from, if it is behind their view of the cluster. If empty, the store is
+   * never rebuilt.
+   */
   readonly reseedFrom: readonly string[];
   /** With `reseedFrom`: the numbers of DataNodes that are gone for good, and are declared lost. */
   readonly reseedLost?: readonly number[];

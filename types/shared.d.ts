@@ -46,7 +46,7 @@ interface TraceStep {
         readonly incarnation: number;
       }
     | undefined;
-  /** Human-readable. */
+  /** A human-readable description. */
   readonly detail: string;
 }
 /** The steps of one operation. */
@@ -102,9 +102,9 @@ interface ErrorDetails {
   readonly currentVersion?: number;
   /** The id under which client, coordinator and replicas logged the operation. */
   readonly requestId?: string;
-  /** A watch cannot resume from its cursor, for `precondition_failed`. */
+  /** With `precondition_failed`: a watch cannot resume from its cursor. */
   readonly cursorExpired?: boolean;
-  /** The bucket has reached its quota, for `permission_denied`. */
+  /** With `permission_denied`: the bucket has reached its quota. */
   readonly quotaExceeded?: true;
   /** With `not_found`: the version that was asked for is a delete marker, and has this id. */
   readonly deleteMarker?: string;
@@ -406,7 +406,7 @@ type CancelTimer = () => void;
  * The services' source of time. Production injects the operating system's clock. The simulator injects a virtual one,
  * so that a ten-minute outage takes milliseconds and a seed reproduces a run.
  *
- * The register's safety does not depend on the clock: it decides when to give up, never what is true.
+ * The register's safety does not depend on the clock: time only decides when an operation gives up.
  */
 interface Clock {
   /** Milliseconds since an arbitrary start; never goes back. Fractions are meaningful. */
@@ -437,9 +437,14 @@ type ClusterRight = (typeof clusterRights)[number];
 interface AccessRule {
   /** In the order of {@link rights}, `bypass` and {@link clusterRights}; no duplicates. */
   readonly rights: readonly (Right | ClusterRight)[];
-  /** `*`: every bucket, also those that are created later; internal ones only in a rule with `operate`. */
+  /**
+   * A bucket name, or `*` for every bucket, including those created later. `*` covers internal buckets only in a rule
+   * with `operate`.
+   */
   readonly bucket: string;
-  /** The prefix of the paths that the rule covers; empty: the whole bucket. It may end in the middle of a name. */
+  /**
+   * The prefix of the paths that the rule covers, or empty for the whole bucket. It may end in the middle of a name.
+   */
   readonly prefix: string;
 }
 /**
@@ -492,14 +497,14 @@ interface OwnCertificate {
 /** The identity that a server's certificate must have. */
 interface ExpectedServer {
   readonly role: CertificateRole;
-  /** Undefined: any cluster that the authority has signed for. */
+  /** If undefined, any cluster that the authority has signed for is accepted. */
   readonly clusterId?: string | undefined;
-  /** Undefined: any server with this role. */
+  /** If undefined, any server with this role is accepted. */
   readonly id?: string | undefined;
 }
 /** A caller's identity, as established by TLS. */
 interface ProvedCaller {
-  /** Undefined if it presented no certificate. */
+  /** Undefined if the caller presented no certificate. */
   readonly name: CertificateName | undefined;
   /** When its certificate was issued, by the wall clock; 0 without one. */
   readonly issuedAtMs: number;
@@ -632,13 +637,13 @@ interface Listener {
 interface ConnectOptions$1 {
   /** `host:port`. */
   readonly address: string;
-  /** Connections of different purposes share nothing, so that bulk data delays no vote. */
+  /** Connections of different purposes share nothing, so that bulk data does not delay votes. */
   readonly purpose: "votes" | "files" | "bulk" | "control";
   /** Sent with every call: cluster id, node id and the like (lower-case keys). */
   readonly identity: ReadonlyMap<string, string>;
   /** Headers that are computed for each call, because the proof of an access key expires within minutes. */
   readonly credentials?: (() => ReadonlyMap<string, string>) | undefined;
-  /** The identity that the server must prove over TLS. Undefined: plaintext. */
+  /** The identity that the server must prove over TLS. If undefined, the connection uses plaintext. */
   readonly server?: ExpectedServer | undefined;
 }
 /** The network as the services see it: grpc-js in production, a seeded one in the simulator. */
@@ -665,9 +670,9 @@ interface AccessCredential extends KeyPair {
   readonly isEnabled: boolean;
   /** Wall-clock time, like all times here. */
   readonly createdAtMs: number;
-  /** When the pair expires. Undefined: it is valid until it is deleted or replaced. */
+  /** When the pair expires. If undefined, it is valid until it is deleted or replaced. */
   readonly expiresAtMs: number | undefined;
-  /** Pairs and certificates of this key that were created up to this time are revoked; 0: none are. */
+  /** Pairs and certificates of this key that were created up to this time are revoked. 0 means that none are. */
   readonly revokedAtMs: number;
   /**
    * Signing keys for single days, by days since 1970. Nodes that are not given the secret (it is then empty) verify
@@ -692,9 +697,9 @@ interface LifecycleRule {
   readonly prefix?: string;
   /** S3 object tags that the file must all have. */
   readonly tags?: Readonly<Record<string, string>>;
-  /** Bytes, exclusive. */
+  /** Matches only files larger than this many bytes. */
   readonly largerThan?: number;
-  /** Bytes, exclusive. */
+  /** Matches only files smaller than this many bytes. */
   readonly smallerThan?: number;
   /** Deletes files this long after they were written. In a versioned bucket, that makes a delete marker. */
   readonly expireDays?: number;
@@ -704,7 +709,10 @@ interface LifecycleRule {
   readonly expireMarkers?: boolean;
   /** Removes older versions this long after they were replaced. */
   readonly expireOlderDays?: number;
-  /** Keeps this many older versions of each file whatever their age. Without `expireOlderDays`, the rest go at once. */
+  /**
+   * Keeps this many older versions of each file whatever their age. Without `expireOlderDays`, the rest are removed at
+   * once.
+   */
   readonly keepOlder?: number;
   /** Aborts unfinished uploads this long after they began. */
   readonly abortUploadsDays?: number;
@@ -730,7 +738,10 @@ interface NotificationRule {
   /** The region in the ARN that an S3 client gave. It has no effect, and is only stored to be returned. */
   readonly region?: string;
 }
-/** `suspended`: existing versions stay, but a write replaces the file's null version instead of adding one. */
+/**
+ * While versioning is `suspended`, existing versions stay, but a write replaces the file's null version instead of
+ * adding one.
+ */
 type BucketVersioning = "enabled" | "suspended";
 /** The retention of new versions that do not name their own. It has either `days` or `years`, up to 100 years. */
 interface DefaultRetention {
@@ -772,7 +783,7 @@ interface CorsRule {
 }
 /** Policy, ACL and CORS apply to requests through S3 gateways. */
 interface BucketSettings {
-  /** Absent: the bucket has never been versioned. Once set, it cannot be removed. */
+  /** Absent if the bucket has never been versioned. Once set, it cannot be removed. */
   readonly versioning?: BucketVersioning;
   /** Needs versioning to be enabled. Once set, only its default retention can be changed or removed. */
   readonly objectLock?: ObjectLockSettings;
@@ -781,9 +792,9 @@ interface BucketSettings {
   /** An S3 bucket policy as JSON text, at most 20 KiB; docs/S3.md says which statements are supported. */
   readonly policy?: string;
   readonly acl?: PublicAcl;
-  /** Absent: the gateway's `--public-acls` decides whether ACLs count, and nothing else is blocked. */
+  /** If absent, the gateway's `--public-acls` decides whether ACLs count, and nothing else is blocked. */
   readonly publicAccessBlock?: PublicAccessBlock;
-  /** 1 to 100 rules, of which the first match applies. Absent: the gateway's `--cors-origin` decides. */
+  /** 1 to 100 rules, of which the first match applies. If absent, the gateway's `--cors-origin` decides. */
   readonly cors?: readonly CorsRule[];
   /** Every write through a gateway counts as asking for encryption, and so fails unless all DataNodes encrypt. */
   readonly encryption?: "AES256";

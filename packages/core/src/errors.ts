@@ -49,9 +49,9 @@ export interface ErrorDetails {
   readonly currentVersion?: number;
   /** The id under which client, coordinator and replicas logged the operation. */
   readonly requestId?: string;
-  /** A watch cannot resume from its cursor, for `precondition_failed`. */
+  /** With `precondition_failed`: a watch cannot resume from its cursor. */
   readonly cursorExpired?: boolean;
-  /** The bucket has reached its quota, for `permission_denied`. */
+  /** With `permission_denied`: the bucket has reached its quota. */
   readonly quotaExceeded?: true;
   /** With `not_found`: the version that was asked for is a delete marker, and has this id. */
   readonly deleteMarker?: string;

@@ -20,7 +20,7 @@ export interface DataNodeConfig {
   readonly host: string;
   /** 0 picks any free port. */
   readonly port: number;
-  /** host:port at which others reach this node; empty: the address it listens on. */
+  /** host:port at which others reach this node. If empty, the address that it listens on is used. */
   readonly advertise: string;
   /** host:port of the SuperNode. */
   readonly supernode: string;
@@ -30,7 +30,10 @@ export interface DataNodeConfig {
   readonly forgiveStore: boolean;
   /** This node's failure zone. Replicas are spread over as many zones as possible. */
   readonly zone: string;
-  /** Nodes with the same machine name never hold the same file. Undefined: nodes that advertise the same host are one machine. */
+  /**
+   * Nodes with the same machine name never hold the same file. If undefined, nodes that advertise the same host count
+   * as one machine.
+   */
   readonly machine: string | undefined;
   /**
    * Whether `machine` was generated to group the processes of one service. If so, nodes with the same advertised host
@@ -39,11 +42,11 @@ export interface DataNodeConfig {
   readonly isMachineGenerated?: boolean;
   /** How many nodes were started together with this one, itself included. */
   readonly processes: number;
-  /** How many of them share this node's volume and `capacityBytes`. Undefined: all. */
+  /** How many of those nodes share this node's volume and `capacityBytes`. Default: all of them. */
   readonly processesOnVolume?: number | undefined;
   /** This node's entry in `--disks`, for display. */
   readonly diskPath?: string | undefined;
-  /** This node's share of the files, relative to the others'; 0: the size of the volume. */
+  /** This node's share of the files, relative to the others'; 0 means the size of the volume. */
   readonly capacityBytes: number;
   /** A replica that has not answered a vote within this time counts as failed for that vote. */
   readonly voteTimeoutMs: number;
@@ -81,7 +84,7 @@ const retireAfterMsDefault = 600_000;
 /** Leaves room for records, repairs, and writes that arrive before others learn that this node is full. */
 const fullBelowDefault = 0.05;
 
-/** A node that was down for an hour on a busy day catches up within minutes, using a third of a core. */
+/** At this rate, a node that was down for an hour on a busy day catches up within minutes, using a third of a core. */
 const catchUpRecordsPerSecondDefault = 4000;
 const catchUpBytesPerSecondDefault = 64 * 1024 * 1024;
 

@@ -45,8 +45,8 @@ export interface SupervisedNode {
   close(): Promise<void>;
 }
 
-// Once should be enough, since the cluster has no reason to refuse a new store. Repeats indicate a bug and would fill
-// the disk.
+// Setting a store aside once should be enough, since the cluster has no reason to refuse a new store. Repeats indicate
+// a bug and would fill the disk.
 const setAsideMax = 3;
 
 /** @throws QuorumError what the first run failed with */

@@ -199,7 +199,7 @@ describe("certificates", () => {
     ],
     ["of a client", withCertificate({ role: "client", id: "ci" }, { claims: "2" })],
     ["of a gateway", withCertificate({ role: "gateway", id: "g1" }, { claims: "2" })],
-  ])("%s lets nobody vote or join", async (_what, call) => {
+  ])("a certificate %s allows neither voting nor joining", async (_what, call) => {
     expect(await answerTo(call, exchange)).toContain("permission_denied");
     expect(await answerTo(call, join)).toContain("permission_denied");
   });

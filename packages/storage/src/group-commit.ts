@@ -24,7 +24,7 @@ interface Group {
 export class GroupCommit {
   readonly #apply: (writes: readonly TableWrite[]) => Promise<unknown>;
   readonly #endOfTurn: (action: () => void) => void;
-  /** Oldest first; the first one is being applied if `#running`. */
+  /** The queued groups, oldest first. While `#running` is set, the first one is being applied. */
   readonly #groups: Group[] = [];
   #running = false;
   #scheduled = false;

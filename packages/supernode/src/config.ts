@@ -10,7 +10,10 @@ export interface SuperNodeConfig {
   readonly host: string;
   /** 0 takes any free port. */
   readonly port: number;
-  /** host:port under which others reach this SuperNode when there are several; empty: where it listens. */
+  /**
+   * host:port under which others reach this SuperNode when there are several. If empty, the address that it listens on
+   * is used.
+   */
   readonly advertise?: string;
   /** host:port of SuperNodes whose cluster this one joins if its store is empty. */
   readonly join?: readonly string[];
@@ -18,19 +21,25 @@ export interface SuperNodeConfig {
   readonly spare?: boolean;
   /** With `reseedFrom`, after a majority of several SuperNodes was lost: the generation of the new group. */
   readonly generation?: number;
-  /** N, the number of DataNodes that hold each file; fixed at creation. 0: the stored value, or 3 for a new cluster. */
+  /**
+   * N, the number of DataNodes that hold each file; fixed at creation. 0 means the stored value, or 3 for a new
+   * cluster.
+   */
   readonly replicas: number;
   /** The number of partitions; fixed at creation. Fewer are cheaper, but spread the files less evenly. */
   readonly partitions: number;
-  /** DataNodes that must have joined before files are spread over them; 0: as many as replicas. */
+  /** How many DataNodes must have joined before files are spread over them; 0 means as many as there are replicas. */
   readonly initialNodes: number;
   /** A DataNode that is silent for this long is suspect. */
   readonly suspectAfterMs: number;
   /** A DataNode that is silent for this long is down. */
   readonly downAfterMs: number;
-  /** A DataNode that is down for this long is removed from the layout, if enough others are up; 0: never. */
+  /** A DataNode that is down for this long is removed from the layout, if enough others are up. 0 turns this off. */
   readonly deadAfterMs: number;
-  /** host:port of DataNodes to rebuild the store from, if it is behind their view of the cluster; empty: never. */
+  /**
+   * host:port of DataNodes to rebuild the store from, if it is behind their view of the cluster. If empty, the store is
+   * never rebuilt.
+   */
   readonly reseedFrom: readonly string[];
   /** With `reseedFrom`: the numbers of DataNodes that are gone for good, and are declared lost. */
   readonly reseedLost?: readonly number[];
@@ -45,7 +54,7 @@ export interface SuperNodeConfig {
 /** More DataNodes than the design is meant for. It bounds the size of the cluster view that watchers get. */
 export const nodesMax = 1000;
 
-/** N of a new cluster: survives the loss of one node. */
+/** The replica count of a new cluster. Three replicas survive the loss of one node. */
 export const replicasDefault = 3;
 
 /**

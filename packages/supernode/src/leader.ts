@@ -72,11 +72,11 @@ export interface LeaderOptions {
   /** The address under which others reach this SuperNode; known once it listens. */
   readonly address: () => string;
   readonly tlsMode: TlsSetting;
-  /** Undefined: the cluster has no TLS. */
+  /** Undefined if the cluster has no TLS. */
   readonly openAuthority: ((clusterId: string) => Promise<Authority>) | undefined;
   /** Called when this SuperNode has removed itself from its group. */
   readonly onRemoved: () => Promise<void>;
-  /** Undefined: lifecycle rules are applied only on request. */
+  /** If undefined, lifecycle rules are applied only on request. */
   readonly runPass: LifecycleScheduleOptions["run"] | undefined;
   readonly version: string;
   readonly gauges: Pick<Metrics, "gauge">;
@@ -115,7 +115,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   await recoverDeletions(state);
   const authority = await options.openAuthority?.(clusterId);
   const stopping = new AbortController();
-  // Every watch listens to it, and Node.js would warn of a leak beyond ten listeners.
+  // Every watch listens to this signal, and Node.js would warn of a leak beyond ten listeners.
   setMaxListeners(0, stopping.signal);
   // Serializes changes, so that each one sees what the previous one has stored.
   const changes = new Semaphore({

@@ -17,14 +17,14 @@ import { remainingIn } from "./layout/next-step.js";
 export interface SuperNodeInstruments {
   /** The duration of commits. */
   readonly commitSeconds: Histogram;
-  /** `new`, `restarted`, `again`, `refused`. */
+  /** By outcome: `new`, `restarted`, `again`, `refused`. */
   readonly joins: CounterFamily<"outcome">;
-  /** `started`, `done`, `stopped`. */
+  /** By outcome: `started`, `done`, `stopped`. */
   readonly layoutChanges: CounterFamily<"outcome">;
   /** By outcome: `done`, `failed`, `abandoned`. */
   readonly querySeconds: HistogramFamily<"outcome">;
   readonly queryFiles: { add(count: number): void };
-  /** `done`, `failed`. */
+  /** By outcome: `done`, `failed`. */
   readonly lifecyclePasses: CounterFamily<"outcome">;
   /** The outcomes are the names of a pass's counters. */
   readonly lifecycleActions: CounterFamily<"outcome">;

@@ -52,17 +52,17 @@ export interface SuperNodeOptions {
   readonly metrics?: Metrics;
   /** Facts about its process and host. Omit if it does not have a process of its own. */
   readonly processFacts?: () => ProcessFacts;
-  /** Undefined: the cluster has no TLS, and all callers have all rights. */
+  /** If undefined, the cluster has no TLS, and all callers have all rights. */
   readonly security?: SuperNodeSecurity | undefined;
   /**
-   * The SuperNode cannot go on: its disk refused a write, or its store is damaged. It makes no further changes; close
-   * it, and end the process if it has one of its own. Called at most once.
+   * Called if the SuperNode cannot continue, because its disk refused a write, or its store is damaged. It makes no
+   * further changes; close it, and end the process if it has one of its own. It is called at most once.
    */
   readonly onFatal?: (error: QuorumError) => void;
-  /** The SuperNode was removed from its cluster and serves nothing any more; close it. Called at most once. */
+  /** Called at most once, if the SuperNode was removed from its cluster. It serves nothing any more, so close it. */
   readonly onLeft?: () => void;
   /**
-   * Runs a lifecycle pass over a bucket, as a client of this SuperNode. Undefined: the rules are applied only on
+   * Runs a lifecycle pass over a bucket, as a client of this SuperNode. If undefined, the rules are applied only on
    * request.
    *
    * @param superNode its cluster, and the address on which it listens
@@ -77,7 +77,7 @@ export interface SuperNodeOptions {
 }
 
 export interface SuperNodeSecurity {
-  /** `off`: callers with a certificate or a login still use TLS, but nobody needs to. */
+  /** With `off`, callers that have a certificate or a login still use TLS, but nobody is required to. */
   readonly tlsMode: TlsSetting;
   /** Called before the SuperNode listens; from then on its network speaks TLS. */
   readonly open: (clusterId: string) => Promise<Authority>;
@@ -94,9 +94,9 @@ export interface SuperNodeSecurity {
 export interface StartedSecurity {
   /** A key with all rights, if this start had to create one. This is the only place where its secret is returned. */
   readonly operatorKey: KeyPair | undefined;
-  /** Admits new nodes for an hour. */
+  /** A token that admits new nodes for an hour. */
   readonly joinToken: string;
-  /** In PEM. */
+  /** The authority's certificate, in PEM. */
   readonly authority: string;
 }
 

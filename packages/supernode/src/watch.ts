@@ -11,7 +11,7 @@ export interface WatchOptions {
   /** The watcher's current identity. */
   readonly principal: () => Principal | undefined;
   readonly clock: Clock;
-  /** Aborting any of them ends the watch. */
+  /** The watch ends when any of these signals is aborted. */
   readonly signals: readonly CancelSignal[];
 }
 

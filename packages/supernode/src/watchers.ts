@@ -12,7 +12,10 @@ export class Watchers {
     return this.#count;
   }
 
-  /** Passes a stream through, if the limit allows. @throws QuorumError `resource_exhausted`, at its first message */
+  /**
+   * Passes a stream through, if the limit allows. @throws QuorumError `resource_exhausted`, when the first message is
+   * requested
+   */
   async *counted<T>(stream: AsyncGenerator<T>): AsyncGenerator<T> {
     if (this.#count >= watchersMax) {
       const message = `${watchersMax} clients are already watching; try again later`;

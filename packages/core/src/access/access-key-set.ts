@@ -9,9 +9,9 @@ export interface AccessCredential extends KeyPair {
   readonly isEnabled: boolean;
   /** Wall-clock time, like all times here. */
   readonly createdAtMs: number;
-  /** When the pair expires. Undefined: it is valid until it is deleted or replaced. */
+  /** When the pair expires. If undefined, it is valid until it is deleted or replaced. */
   readonly expiresAtMs: number | undefined;
-  /** Pairs and certificates of this key that were created up to this time are revoked; 0: none are. */
+  /** Pairs and certificates of this key that were created up to this time are revoked. 0 means that none are. */
   readonly revokedAtMs: number;
   /**
    * Signing keys for single days, by days since 1970. Nodes that are not given the secret (it is then empty) verify

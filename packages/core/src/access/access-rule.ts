@@ -27,9 +27,14 @@ export type ClusterRight = (typeof clusterRights)[number];
 export interface AccessRule {
   /** In the order of {@link rights}, `bypass` and {@link clusterRights}; no duplicates. */
   readonly rights: readonly (Right | ClusterRight)[];
-  /** `*`: every bucket, also those that are created later; internal ones only in a rule with `operate`. */
+  /**
+   * A bucket name, or `*` for every bucket, including those created later. `*` covers internal buckets only in a rule
+   * with `operate`.
+   */
   readonly bucket: string;
-  /** The prefix of the paths that the rule covers; empty: the whole bucket. It may end in the middle of a name. */
+  /**
+   * The prefix of the paths that the rule covers, or empty for the whole bucket. It may end in the middle of a name.
+   */
   readonly prefix: string;
 }
 

@@ -49,7 +49,7 @@ export interface GrantRequest {
   /** The name of the caller's key; undefined if it has none. */
   readonly key: string | undefined;
   readonly action: PolicyAction;
-  /** Undefined: asks whether the action is allowed on at least one path. */
+  /** The path to check. If undefined, the question is whether the action is allowed on at least one path. */
   readonly path: string | undefined;
 }
 

@@ -47,7 +47,7 @@ export interface CorsRule {
 
 /** Policy, ACL and CORS apply to requests through S3 gateways. */
 export interface BucketSettings {
-  /** Absent: the bucket has never been versioned. Once set, it cannot be removed. */
+  /** Absent if the bucket has never been versioned. Once set, it cannot be removed. */
   readonly versioning?: BucketVersioning;
   /** Needs versioning to be enabled. Once set, only its default retention can be changed or removed. */
   readonly objectLock?: ObjectLockSettings;
@@ -56,9 +56,9 @@ export interface BucketSettings {
   /** An S3 bucket policy as JSON text, at most 20 KiB; docs/S3.md says which statements are supported. */
   readonly policy?: string;
   readonly acl?: PublicAcl;
-  /** Absent: the gateway's `--public-acls` decides whether ACLs count, and nothing else is blocked. */
+  /** If absent, the gateway's `--public-acls` decides whether ACLs count, and nothing else is blocked. */
   readonly publicAccessBlock?: PublicAccessBlock;
-  /** 1 to 100 rules, of which the first match applies. Absent: the gateway's `--cors-origin` decides. */
+  /** 1 to 100 rules, of which the first match applies. If absent, the gateway's `--cors-origin` decides. */
   readonly cors?: readonly CorsRule[];
   /** Every write through a gateway counts as asking for encryption, and so fails unless all DataNodes encrypt. */
   readonly encryption?: "AES256";

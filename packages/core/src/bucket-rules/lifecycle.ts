@@ -12,9 +12,9 @@ export interface LifecycleRule {
   readonly prefix?: string;
   /** S3 object tags that the file must all have. */
   readonly tags?: Readonly<Record<string, string>>;
-  /** Bytes, exclusive. */
+  /** Matches only files larger than this many bytes. */
   readonly largerThan?: number;
-  /** Bytes, exclusive. */
+  /** Matches only files smaller than this many bytes. */
   readonly smallerThan?: number;
 
   /** Deletes files this long after they were written. In a versioned bucket, that makes a delete marker. */
@@ -25,7 +25,10 @@ export interface LifecycleRule {
   readonly expireMarkers?: boolean;
   /** Removes older versions this long after they were replaced. */
   readonly expireOlderDays?: number;
-  /** Keeps this many older versions of each file whatever their age. Without `expireOlderDays`, the rest go at once. */
+  /**
+   * Keeps this many older versions of each file whatever their age. Without `expireOlderDays`, the rest are removed at
+   * once.
+   */
   readonly keepOlder?: number;
   /** Aborts unfinished uploads this long after they began. */
   readonly abortUploadsDays?: number;
@@ -97,7 +100,7 @@ export class LifecyclePolicy {
   readonly rules: readonly LifecycleRule[];
   readonly #dayMs: number;
 
-  /** @param dayLengthMs tests shorten it */
+  /** @param dayLengthMs the length of a day, which tests shorten */
   constructor(rules: readonly LifecycleRule[], dayLengthMs = dayMs) {
     this.rules = rules.filter(({ disabled }) => !disabled);
     this.#dayMs = dayLengthMs;

@@ -25,7 +25,7 @@ export interface ShardTable<Node extends number = number> {
 }
 
 interface SizedChunk {
-  /** 16 bytes. */
+  /** The 16-byte upload id. */
   readonly upload: Uint8Array;
   readonly index: number;
   readonly bytes: number;

@@ -22,7 +22,7 @@ export interface ChunkSituation<Node extends number> {
   readonly held: readonly PiecePlace<Node>[];
   /** Where the layout puts the chunk's copies. */
   readonly copies: readonly PiecePlace<Node>[];
-  /** N. It is less than the number of `copies` while their partition moves. */
+  /** The replica count, N. It is less than the number of `copies` while their partition is moving. */
   readonly replicas: number;
   /** Where the shard table puts the chunk's shards; undefined if the chunk should be stored as copies. */
   readonly shards: readonly PiecePlace<Node>[] | undefined;
@@ -49,7 +49,8 @@ export interface CodingStep<Node extends number> {
   /** The chunk has a scheme, but stays as copies for now. */
   readonly isWaiting: boolean;
   /**
-   * The one holder that computes missing pieces and reports the chunk's state. A second would only duplicate the work.
+   * The one holder that computes missing pieces and reports the chunk's state. A second one would only duplicate the
+   * work.
    */
   readonly driver: Node | undefined;
   /** How many more pieces the chunk can lose; -1 if it is unreadable, and undefined if it has lost none. */

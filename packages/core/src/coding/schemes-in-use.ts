@@ -1,4 +1,4 @@
-/** Which schemes the buckets of a cluster ask for, and what they cost. */
+/** Which erasure coding schemes the buckets of a cluster use, and what those schemes cost. */
 import { type BucketStore, type ShardTable, tableOf } from "./bucket-store.js";
 import { parseScheme, sameScheme, type Scheme, widthOf } from "./scheme.js";
 

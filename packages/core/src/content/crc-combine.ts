@@ -10,7 +10,7 @@ import { blockBytes } from "./manifest.js";
 const polynomial = 0x82f63b78;
 const one = 0x8000_0000;
 
-/** x to the power of 2^n, for n from 0. */
+/** Element n is x to the power of 2^n. */
 const squares: readonly number[] = squaresOfX();
 
 /**

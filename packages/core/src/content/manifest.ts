@@ -26,7 +26,7 @@ const uploadIdBytes = 16;
 
 /** Consecutive chunks of one upload. Each has `chunkBytes`, except the last, which has `lastBytes`. */
 export interface Extent {
-  /** 16 bytes. */
+  /** The 16-byte upload id. */
   readonly upload: Uint8Array;
   /** Index of the first chunk within its upload. */
   readonly first: number;
@@ -37,7 +37,7 @@ export interface Extent {
 }
 
 export interface Manifest {
-  /** In the order of the file's bytes; empty if they are in `pages`. */
+  /** The extents in the order of the file's bytes; empty if they are stored in `pages`. */
   readonly extents: readonly Extent[];
   /** Chunks whose concatenated bytes are an encoded manifest that holds the extents. */
   readonly pages?: Extent;

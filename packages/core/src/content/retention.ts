@@ -13,7 +13,9 @@ import { type Ballot, compareBallots } from "../register/ballot.js";
 
 /** What a DataNode knows about an upload. */
 export type UploadStanding =
-  /** No chosen version is known to reference it. Its client may still be uploading until `untilMs` (wall clock). */
+  /**
+   * No chosen version is known to reference the upload. Its client may still be uploading until `untilMs` (wall clock).
+   */
   | {
       readonly kind: "leased";
       readonly untilMs: number;
@@ -23,7 +25,7 @@ export type UploadStanding =
        */
       readonly abortable?: true;
     }
-  /** A chosen version has referenced it. */
+  /** A chosen version has referenced the upload. */
   | { readonly kind: "kept" };
 
 /** What happens to a chunk when a DataNode learns of a chosen version. */
@@ -80,9 +82,9 @@ export function isLeaseOver(upload: UploadStanding, nowMs: number): boolean {
 }
 
 /**
- * Whether a retired chunk may be restored when its upload resumes. While the upload is only leased it may: the stored
- * bytes equal those that would be resent. Once a version has referenced the upload, nothing can reference the chunk
- * again.
+ * Whether a retired chunk may be restored when its upload resumes. That is allowed while the upload is only leased,
+ * because the stored bytes equal those that would be resent. Once a version has referenced the upload, nothing can
+ * reference the chunk again.
  */
 export function isRevivable(upload: UploadStanding): boolean {
   return upload.kind === "leased";

@@ -2,7 +2,7 @@ import { QuorumError } from "../errors.js";
 import type { Condition } from "../register/condition.js";
 
 export interface FailedCondition {
-  /** `bucket/path`. */
+  /** The file's name, as `bucket/path`. */
   readonly file: string;
   readonly condition: Condition;
   /**

@@ -38,7 +38,7 @@ export interface TraceStep {
   /** The duration of whatever this step completes; 0 if it completes nothing. */
   readonly tookMs: number;
   readonly ballot: { readonly counter: number; readonly node: number; readonly incarnation: number } | undefined;
-  /** Human-readable. */
+  /** A human-readable description. */
   readonly detail: string;
 }
 

@@ -1,4 +1,4 @@
-/** Puts a judgement into sentences, for users who want to understand the vote on their file. */
+/** Explains a `Judgement` in sentences, for users who want to know how the replicas vote on their file. */
 import { unreachable } from "../assert.js";
 import type { NodeId } from "../ids.js";
 import {
@@ -211,7 +211,7 @@ function valueText(value: Value | undefined): string {
   return value.kind === "live" ? `version ${counter} (${value.size} bytes)` : `a delete, version ${counter}`;
 }
 
-/** `2 of 3 acknowledgements`; for each group while the file moves. */
+/** Formats a quorum as `2 of 3 acknowledgements`; while the file is moving, once for each group. */
 function ofEachGroup(voters: Electorate, kind: QuorumKind, what: string): string {
   const texts = voters.groups.map((group) => {
     const size = quorumSize(group, kind);

@@ -9,7 +9,7 @@ export interface BackOffBounds {
  * The delay after consecutive failures: exponential, capped, and shortened by up to half at random, so that callers
  * that lost the same peer do not retry in step (Brooker, "Exponential Backoff And Jitter").
  *
- * @param failures from 1
+ * @param failures the number of consecutive failures, at least 1
  */
 export function backOffMs(failures: number, { firstMs, longestMs }: BackOffBounds, random: Random): number {
   return Math.min(longestMs, firstMs * 2 ** (failures - 1)) * (1 - random.fraction() / 2);

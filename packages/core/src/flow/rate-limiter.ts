@@ -6,7 +6,7 @@ import { pause } from "./pause.js";
 const waitMinMs = 10;
 
 export interface Rates {
-  /** `Infinity`: only the bytes count. */
+  /** With `Infinity`, only the bytes are limited. */
   readonly recordsPerSecond: number;
   readonly bytesPerSecond: number;
 }

@@ -119,7 +119,7 @@ export class Semaphore {
       };
       const abandon = (): void => {
         waiting.refuse(cancelled());
-        // The waiters behind it may fit now.
+        // The waiters behind the one that gave up may fit now.
         this.#admit();
       };
       this.#waiting.add(waiting);

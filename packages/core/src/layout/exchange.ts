@@ -33,7 +33,7 @@ export function level(exchange: Exchange): void {
   }
 }
 
-/** Undefined if all nodes are within their bounds, or no move helps. */
+/** The next chain of moves; undefined if all nodes are within their bounds, or no move helps. */
 function nextSteps(exchange: Exchange): readonly Step[] | undefined {
   const { counts, ideals, low, high } = exchange;
   const excess = (index: number): number => (counts[index] ?? 0) - (ideals[index] ?? 0);

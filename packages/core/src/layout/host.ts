@@ -14,7 +14,7 @@ export interface OnHost {
   /** `host:port`. */
   readonly address: string;
   readonly machine?: string | undefined;
-  /** Undefined if an earlier release recorded the node. */
+  /** Undefined if the node was recorded by an earlier release. */
   readonly host?: string | undefined;
 }
 

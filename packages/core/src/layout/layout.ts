@@ -26,7 +26,7 @@ export interface PartitionAssignment {
 /** The numbered assignment of all partitions; a higher number supersedes a lower one. */
 export interface Layout {
   readonly number: number;
-  /** N. While it is being changed, some groups still have another size. */
+  /** The replica count, N. While it is being changed, some groups still have another size. */
   readonly replicas: number;
   /** The number of the last layout that was part of a change of N, if any. */
   readonly resizedAt?: number | undefined;

@@ -3,11 +3,11 @@ import { invalidArgument } from "../errors/invalid-argument.js";
 
 export interface OnMachine {
   readonly id: number;
-  /** Undefined: the node is a machine of its own. */
+  /** If undefined, the node counts as a machine of its own. */
   readonly machine?: string | undefined;
 }
 
-/** Never only digits, so that commands can tell a machine's name from a node's id. */
+/** A name may not consist of digits only, so that commands can tell a machine's name from a node's id. */
 const namePattern = /^(?!\d+$)[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
 
 /** @throws QuorumError `invalid_argument` */

@@ -1,9 +1,9 @@
 /**
  * Which nodes hold a partition: weighted rendezvous hashing (Thaler and Ravishankar 1998; the weights by Schindelhauer
- * and Schomaker 2005). Each node draws a score per partition, and the highest scores win. So a node that comes or goes
- * moves only what it gains or loses, and a node of twice the capacity holds twice as much.
+ * and Schomaker 2005). Each node draws a score per partition, and the highest scores win. So when a node joins or
+ * leaves, only the partitions that it gains or loses move, and a node of twice the capacity holds twice as much.
  *
- * Zones: replicas go to as many different zones as there are before a zone gets a second one. A machine never gets two.
+ * Every zone gets one replica before any zone gets a second. A machine never gets two.
  */
 import type { NodeId, PartitionId } from "../ids.js";
 import { mix32 } from "./hash.js";

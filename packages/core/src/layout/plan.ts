@@ -22,7 +22,7 @@ export type Targets = readonly (readonly NodeId[])[];
 export interface PlanOptions {
   /** Where each partition is, or will be once the moves in progress have finished. */
   readonly current: Targets;
-  /** N. */
+  /** The replica count, N. */
   readonly replicas: number;
   /** The nodes that are to hold files, on at least N machines. */
   readonly nodes: readonly PlacementNode[];
@@ -72,14 +72,14 @@ class Draft {
   readonly #machineOf: readonly number[];
   readonly #zoneOf: readonly number[];
   readonly #spread: readonly ZoneSpread[];
-  /** Uniform in [0, 1), by partition and node: the same for the same pair in every plan. */
+  /** A pseudo-random number in [0, 1) for each pair of partition and node. It is the same in every plan. */
   readonly #draws: Float64Array;
-  /** By partition: the current nodes that stay, in order, with successors in place of replaced nodes. */
+  /** For each partition, the current nodes that stay, in order, with successors in place of replaced nodes. */
   readonly #before: readonly (readonly number[])[];
-  /** By partition: whether the current first replica is also the first in `#before`. */
+  /** For each partition, whether the current first replica is also the first in `#before`. */
   readonly #firstStays: readonly boolean[];
   readonly #members: number[][];
-  /** By node: its partitions. */
+  /** The partitions of each node. */
   readonly #held: Set<number>[];
   readonly #counts: number[];
 

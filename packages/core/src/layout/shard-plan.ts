@@ -38,7 +38,8 @@ interface Tally {
   readonly min: number;
   readonly max: number;
   /**
-   * By partition: the shards placed in this domain, plus those reserved so that its subdomains can reach their `min`.
+   * For each partition, the shards placed in this domain, plus those reserved so that its subdomains can reach their
+   * `min`.
    */
   readonly claimed: Uint8Array;
 }
@@ -196,7 +197,7 @@ function claim({ path }: Holder, partition: number, change: 1 | -1): void {
   }
 }
 
-/** Uniform in [0, 1), and the same for the same pair in every plan. */
+/** A pseudo-random number in [0, 1), which is the same for the same arguments in every plan. */
 function draw(place: number, { id }: Holder): number {
   return mix32(mix32(place + 1) ^ id) / 2 ** 32;
 }

@@ -10,11 +10,11 @@ import { utf8Length } from "../file/utf8.js";
 import type { Value } from "../register/value.js";
 
 export interface ListQuery {
-  /** Only paths that start with it; empty for all. */
+  /** Only paths that start with this prefix are listed; empty to list all. */
   readonly prefix: string;
-  /** Rolls up paths; empty for none. */
+  /** The delimiter at which paths are rolled up into common prefixes; empty for none. */
   readonly delimiter: string;
-  /** Start after this path or common prefix; empty: from the beginning. */
+  /** The listing starts after this path or common prefix; empty to start at the beginning. */
   readonly after: string;
   /** The maximum number of files and common prefixes; at least 1. */
   readonly limit: number;
@@ -94,7 +94,7 @@ export class ListAssembly {
     if (this.#under === undefined) this.#bytes += file.attributesBytes ?? attributesMessageBytes(file.value.attributes);
   }
 
-  /** Records that every file up to and including `upTo` has been added; undefined: all files have. */
+  /** Records that every file up to and including `upTo` has been added. An undefined `upTo` means all files. */
   reached(upTo: string | undefined): void {
     if (this.done) return;
     if (upTo === undefined) this.#nextAfter = "";

@@ -23,7 +23,7 @@ export type RangeEntry =
       readonly kind: "record";
       readonly path: string;
       readonly accepted: Ballot;
-      /** Without content. */
+      /** The value, without its content. */
       readonly value: Value;
       readonly committed: Ballot;
       /** The paths after this one that share its common prefix are left out. */
@@ -54,7 +54,7 @@ export type MergedEntry =
 export interface MergedRange {
   /** In byte order of path; deleted files are left out. */
   readonly entries: readonly MergedEntry[];
-  /** The last path that all pages cover; undefined: they cover the rest of the range. */
+  /** The last path that all pages cover; undefined if they cover the rest of the range. */
   readonly upTo: string | undefined;
 }
 

@@ -39,7 +39,7 @@ export function assignmentsOf<Assignment>(table: Maybe<PartitionTable<Assignment
   return table?.partitions ?? [];
 }
 
-/** The nodes that hold a partition. Undefined: there is no such partition, or no table yet. */
+/** The nodes that hold a partition. Undefined if there is no such partition, or no table yet. */
 export function assignmentAt<Assignment>(
   table: Maybe<PartitionTable<Assignment>>,
   partition: number,
@@ -114,7 +114,7 @@ export function destinationOf<Node extends number>({ nodes, joining }: Groups<No
   return joining.length > 0 ? joining : nodes;
 }
 
-/** {@link destinationOf} each partition. */
+/** The result of {@link destinationOf} for each partition. */
 export function destinations(layout: Layout): Targets {
   return layout.partitions.map(destinationOf);
 }

@@ -5,7 +5,7 @@ export type CancelTimer = () => void;
  * The services' source of time. Production injects the operating system's clock. The simulator injects a virtual one,
  * so that a ten-minute outage takes milliseconds and a seed reproduces a run.
  *
- * The register's safety does not depend on the clock: it decides when to give up, never what is true.
+ * The register's safety does not depend on the clock: time only decides when an operation gives up.
  */
 export interface Clock {
   /** Milliseconds since an arbitrary start; never goes back. Fractions are meaningful. */

@@ -152,13 +152,13 @@ export interface Listener {
 export interface ConnectOptions {
   /** `host:port`. */
   readonly address: string;
-  /** Connections of different purposes share nothing, so that bulk data delays no vote. */
+  /** Connections of different purposes share nothing, so that bulk data does not delay votes. */
   readonly purpose: "votes" | "files" | "bulk" | "control";
   /** Sent with every call: cluster id, node id and the like (lower-case keys). */
   readonly identity: ReadonlyMap<string, string>;
   /** Headers that are computed for each call, because the proof of an access key expires within minutes. */
   readonly credentials?: (() => ReadonlyMap<string, string>) | undefined;
-  /** The identity that the server must prove over TLS. Undefined: plaintext. */
+  /** The identity that the server must prove over TLS. If undefined, the connection uses plaintext. */
   readonly server?: ExpectedServer | undefined;
 }
 

@@ -23,15 +23,15 @@ export interface TlsSource {
 /** The identity that a server's certificate must have. */
 export interface ExpectedServer {
   readonly role: CertificateRole;
-  /** Undefined: any cluster that the authority has signed for. */
+  /** If undefined, any cluster that the authority has signed for is accepted. */
   readonly clusterId?: string | undefined;
-  /** Undefined: any server with this role. */
+  /** If undefined, any server with this role is accepted. */
   readonly id?: string | undefined;
 }
 
 /** A caller's identity, as established by TLS. */
 export interface ProvedCaller {
-  /** Undefined if it presented no certificate. */
+  /** Undefined if the caller presented no certificate. */
   readonly name: CertificateName | undefined;
   /** When its certificate was issued, by the wall clock; 0 without one. */
   readonly issuedAtMs: number;

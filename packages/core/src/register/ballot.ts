@@ -3,7 +3,7 @@
  * incarnation make it unique, so that two coordinators, or one before and after a restart, never share a ballot.
  */
 export interface Ballot {
-  /** Below 2^53. */
+  /** Always below 2^53. */
   readonly counter: number;
   /** The proposing DataNode. */
   readonly node: number;

@@ -10,8 +10,8 @@
  *
  * That bound must be known for certain. A DataNode therefore keeps one number for all its files, the *ceiling*: no
  * ballot that it has promised, voted for or kept as a floor has a higher counter. The ceiling is raised in the same
- * commit as the promise that needs it, and in strides, so that few promises do. It is stored apart from the records, so
- * damage to a record does not affect it. If it is lost too, the replica keeps abstaining.
+ * commit as the promise that needs it, and in large steps, so that few promises need to raise it. It is stored apart
+ * from the records, so damage to a record does not affect it. If it is lost too, the replica keeps abstaining.
  *
  * A repair is thus an identity round that starts above the ceiling. It needs a full quorum of promises from the other
  * replicas, so repair is impossible if R = N, where the lost vote may have been the only one. If the others hold

@@ -15,8 +15,8 @@ import type { ReplicaReply } from "./messages.js";
 import type { MutationRequest } from "./mutation.js";
 
 /**
- * Whether CREATE may be used: a PREPARE that found no record at the coordinator and at any one other replica would have
- * to lead to an ACCEPT.
+ * Whether CREATE may be used. It may only if an ordinary PREPARE that found no record at the coordinator and at any one
+ * other replica would always lead to an ACCEPT.
  */
 export function mayCreate(request: MutationRequest, ballot: Ballot): boolean {
   const { voters, self, intent, condition, mayHaveRun, mayBeRepeated, seenVersion } = request;

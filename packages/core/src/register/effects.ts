@@ -64,6 +64,6 @@ export type CommonOutcome =
  */
 export interface Kept {
   readonly next: Ballot;
-  /** May lack its content. */
+  /** The value, possibly without its content. */
   readonly current: Value;
 }

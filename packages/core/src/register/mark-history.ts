@@ -17,7 +17,7 @@ const marksMax = 512;
 /** Consecutive mutations of one file, oldest first. */
 export interface KnownMarks {
   readonly marks: readonly RequestMark[];
-  /** Whether the first of them created the file. */
+  /** Whether the first of these mutations created the file. */
   readonly fromStart: boolean;
 }
 

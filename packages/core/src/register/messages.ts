@@ -28,7 +28,7 @@ export type ReplicaRequest =
 /** A replica's state of a file, as reported to a coordinator. */
 export interface ReplicaState {
   readonly kind: "state";
-  /** Zero if the replica has no value. */
+  /** The ballot at which the replica accepted its value; zero if it has no value. */
   readonly accepted: Ballot;
   readonly value: Value | undefined;
   /** Highest ballot that the replica knows to be chosen: a hint that saves rounds, zero if it knows none. */

@@ -60,7 +60,10 @@ export interface MutationRequest {
   readonly self: { readonly node: NodeId; readonly incarnation: number };
   readonly intent: Intent;
   readonly condition: Condition;
-  /** 16 bytes; the same in every attempt. Empty for an update that does no harm if it is applied twice. */
+  /**
+   * The 16-byte request id, which is the same in every attempt. Empty for an update that does no harm if it is applied
+   * twice.
+   */
   readonly requestId: Uint8Array;
   /** An earlier attempt, through this or another coordinator, may have taken effect. */
   readonly mayHaveRun: boolean;

@@ -26,9 +26,9 @@ import { type Value, hasContent } from "./value.js";
 export interface ReadingRequest {
   readonly voters: Electorate;
   readonly self: { readonly node: NodeId; readonly incarnation: number };
-  /** False for a stat: version and size only. */
+  /** False for a stat, which needs only the version and size. */
   readonly withContent: boolean;
-  /** For the identity round, if one is needed. */
+  /** The counter hint for the identity round, if one is needed; see `MutationRequest`. */
   readonly counterHint: number;
   readonly requestId: Uint8Array;
   readonly nowMs: number;

@@ -21,7 +21,9 @@ export interface Register {
 
 /** What a replica still knows about a record that it cannot read. See `ceiling.ts`. */
 export interface Forgotten {
-  /** No ballot that it has promised or voted for has a counter above it; undefined if even that is lost. */
+  /**
+   * No ballot that the replica has promised or voted for has a higher counter. Undefined if the ceiling is lost too.
+   */
   readonly ceiling: number | undefined;
 }
 
@@ -48,7 +50,7 @@ export interface ReplicaStep {
   readonly store?: Register;
   /** Delete the record and set the partition's floor, atomically and durably, before the reply is sent. */
   readonly erase?: { readonly floor: number };
-  /** New hint; kept in memory only. */
+  /** The new commit hint, which is kept in memory only. */
   readonly committed?: Ballot;
 }
 

@@ -38,7 +38,7 @@ export type Takeover =
   /** The highest value may or may not be chosen: run a transfer round. */
   | { readonly kind: "unsettled" }
   | { readonly kind: "nothing" }
-  /** Too few of the old group have answered to tell. */
+  /** Too few members of the old group have answered to decide. */
   | { readonly kind: "short"; readonly needed: number; readonly got: number };
 
 export interface TakeoverQuestion {

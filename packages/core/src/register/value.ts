@@ -4,7 +4,7 @@ import type { Ballot } from "./ballot.js";
 export interface RequestMark {
   /** 16 bytes, chosen by the client. */
   readonly requestId: Uint8Array;
-  /** 0 if its condition failed, so that it created no version and never will. */
+  /** 0 if the mutation's condition failed, so that it created no version and never will. */
   readonly counter: number;
 }
 

@@ -21,9 +21,9 @@ export interface DigestChange {
  * any order. The table takes 2 KiB for each partition.
  */
 export class DigestTable {
-  /** Low half, high half of each digest. */
+  /** Each digest as two numbers: its low half, then its high half. */
   readonly #halves: Uint32Array;
-  /** The same for each whole partition, since most comparisons find no difference. */
+  /** The digest of each whole partition, in the same form. It is kept because most comparisons find no difference. */
   readonly #wholes: Uint32Array;
   readonly partitions: number;
 

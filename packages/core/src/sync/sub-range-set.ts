@@ -19,7 +19,7 @@ export class SubRangeSet {
 
   /**
    * @param bitmap 32 bytes, low bits first
-   * @throws QuorumError `invalid_argument`: another length
+   * @throws QuorumError `invalid_argument`if the bitmap has another length
    */
   static fromBitmap(bitmap: Uint8Array): SubRangeSet {
     if (bitmap.length === bitmapBytes) return new SubRangeSet(bitmap.slice());

@@ -1,6 +1,6 @@
 import { invalidArgument } from "../errors/invalid-argument.js";
 
-/** `127.0.0.1:7000`, `[::1]:7000`. */
+/** Formats an address: `127.0.0.1:7000`, `[::1]:7000`. */
 export function addressOf(host: string, port: number): string {
   return `${host.includes(":") && !host.startsWith("[") ? `[${host}]` : host}:${port}`;
 }

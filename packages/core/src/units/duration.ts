@@ -23,7 +23,7 @@ export function parseDuration(text: string): number {
   throw invalidArgument(`${JSON.stringify(text)} is not a duration; write it as 500ms, 30s, 5m or 1h30m`);
 }
 
-/** `9 s`, `3 min 20 s`, `2 h 5 min`, `13 days 4 h`. */
+/** Formats a duration: `9 s`, `3 min 20 s`, `2 h 5 min`, `13 days 4 h`. */
 export function durationText(seconds: number): string {
   const whole = Math.ceil(seconds);
   if (whole < 60) return `${whole} s`;

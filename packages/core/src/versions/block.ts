@@ -38,7 +38,10 @@ export type PendingChange =
 export interface VersionBlock {
   /** The counter of the ballot that created the version. 0 in a head that holds no version. */
   readonly id: number;
-  /** It was written while versioning was off or suspended. A file has at most one such version. */
+  /**
+   * Set for a null version, which was written while versioning was off or suspended. A file has at most one such
+   * version.
+   */
   readonly isNull?: true | undefined;
   readonly isMarker?: true | undefined;
   readonly lock?: VersionLock | undefined;

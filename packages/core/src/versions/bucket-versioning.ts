@@ -2,7 +2,10 @@
 import { QuorumError } from "../errors.js";
 import { invalidArgument } from "../errors/invalid-argument.js";
 
-/** `suspended`: existing versions stay, but a write replaces the file's null version instead of adding one. */
+/**
+ * While versioning is `suspended`, existing versions stay, but a write replaces the file's null version instead of
+ * adding one.
+ */
 export type BucketVersioning = "enabled" | "suspended";
 
 /** The retention of new versions that do not name their own. It has either `days` or `years`, up to 100 years. */

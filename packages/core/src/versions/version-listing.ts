@@ -68,7 +68,7 @@ export function mergeVersions(
       last = { path, id };
     }
   }
-  // The entries may have ended at a copy that is newer than the listed head, or within a listed common prefix.
+  // The page of entries may have ended at a copy that is newer than the listed head, or within a listed common prefix.
   const isPastEnd =
     end?.path === last.path ? last.id < end.id : commonPrefixes.at(-1) === last.path && end?.path.startsWith(last.path);
   return { versions, commonPrefixes, next: isPastEnd ? last : end };

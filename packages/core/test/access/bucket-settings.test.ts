@@ -72,7 +72,7 @@ test.each([
   expect(() => checkSettingsChange(change, "site")).toThrow(expect.objectContaining({ code: "invalid_argument" }));
 });
 
-test("a public access block refuses public policies and ACLs, but no policy for named keys", () => {
+test("a public access block refuses public policies and ACLs, but allows policies for named keys", () => {
   const blocked = { publicAccessBlock: publicAccessBlock(true) };
   expect(() => changeSettings(blocked, { policy: policyOf(read) }, "site")).toThrow("forbids a public policy");
   expect(() => changeSettings(blocked, { acl: "authenticated-read" }, "site")).toThrow("forbids a public ACL");

@@ -49,7 +49,7 @@ describe("retention rules", () => {
 class Node {
   known: Ballot | undefined;
   readonly uploads = new Map<string, UploadStanding>();
-  /** By upload and index; true: retired. */
+  /** The stored chunks by upload and index. The value is true for a retired chunk. */
   readonly chunks = new Map<string, boolean>();
 
   store(upload: string, index: number, nowMs: number): void {

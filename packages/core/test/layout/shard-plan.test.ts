@@ -33,7 +33,7 @@ function most({ scheme, nodes }, keyOf = (id) => id) {
 
 const moved = (before, after) => before.nodes.filter((node, slot) => after.nodes[slot] !== node);
 
-test("4+2 on three two-disk machines: each holds two shards, and all serve data shards", () => {
+test("4+2 on three machines with two disks each gives every machine two shards, including data shards", () => {
   const table = plan("4+2", cluster([2, 2, 2]));
   expect([most(table), most(table, machineOf), table.crowded]).toEqual([1, 2, false]);
   const dataShards = tally(table.nodes.filter((_, slot) => slot % 6 < 4));
@@ -85,7 +85,7 @@ test("shards spread over zones, unless that would put too many on one machine", 
   expect(most(plan("4+2", cluster([4, 1, 1, 1, 1, 1], { zones: ["a"] })), machineOf)).toBe(1);
 });
 
-test("a table is crowded only if a machine failure would lose a coded chunk, but not one with N copies", () => {
+test("a table counts as crowded only if losing a machine would lose a coded chunk that N copies would have kept", () => {
   expect(plan("4+2", cluster([3, 3]), { replicas: 2 }).crowded).toBe(true);
   expect(plan("4+2", cluster([3, 3]), { replicas: 1 }).crowded).toBe(false);
   expect(plan("4+2", cluster([6]), { replicas: 1 }).crowded).toBe(false);

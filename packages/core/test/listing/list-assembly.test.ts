@@ -91,7 +91,7 @@ describe("list assembly", () => {
     expect(assembly.nextAfter).toBe("k");
   });
 
-  it("a page does not stop at a path that would read as a common prefix", () => {
+  it("a page does not stop at a path that could be mistaken for a common prefix", () => {
     const assembly = new ListAssembly({ ...everything, delimiter: "-" });
     expect(assembly.stopHere("a-")).toBe(false);
   });

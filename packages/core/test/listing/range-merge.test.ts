@@ -32,7 +32,7 @@ describe("range merge (N=3 R=2 W=2)", () => {
     expect(summary(pages(page([record("a", 4)]), page([record("a", 4)])))).toEqual(["a:live"]);
   });
 
-  it("needs a read of a file that only one of two replicas has", () => {
+  it("a file that only one of two replicas reports has to be read separately", () => {
     expect(summary(pages(page([record("a", 4)]), page([])))).toEqual(["a:unknown"]);
   });
 
@@ -40,7 +40,7 @@ describe("range merge (N=3 R=2 W=2)", () => {
     expect(summary(pages(page([record("a", 4, { committed: 4 })]), page([])))).toEqual(["a:live"]);
   });
 
-  it("needs a read if a newer ballot appears beside a committed older one", () => {
+  it("a file has to be read separately if a newer ballot appears beside a committed older one", () => {
     const held = pages(page([record("a", 5, { committed: 4 })]), page([record("a", 4, { committed: 4 })]));
     expect(summary(held)).toEqual(["a:unknown"]);
   });
@@ -56,7 +56,7 @@ describe("range merge (N=3 R=2 W=2)", () => {
     ]);
   });
 
-  it("a tombstone with one vote has to be read", () => {
+  it("a tombstone with one vote has to be read separately", () => {
     expect(summary(pages(page([record("a", 4, { kind: "tombstone" })]), page([record("a", 3)])))).toEqual([
       "a:unknown",
     ]);

@@ -39,7 +39,7 @@ describe("range merge of pages that skip the rest of a common prefix (N=3 R=2 W=
     ]);
   });
 
-  it("asks for the rest if all reported files turn out to be deleted", () => {
+  it("asks for the skipped paths if all reported files turn out to be deleted", () => {
     const tombstone = record("a/1", 2, deleted);
     const held = [[record("a/1", 1, skipping), record("b", 1)], ...[1, 2].map(() => [tombstone, record("b", 1)])];
     expect(merge(...held)).toEqual(["a/1:skipped", "b:live"]);

@@ -33,7 +33,7 @@ describe("the history of a file's mutations beyond its request ring", () => {
     expect(withEarlier(ringAt(30), history)).toEqual(middle(marks(13, 30)));
   });
 
-  test("is not needed for a ring that is not full", () => {
+  test("is not needed while the ring is not full", () => {
     expect(withEarlier(marks(1, 7), undefined)).toEqual({ marks: marks(1, 7), fromStart: true });
     expect(withEarlier(marks(1, 8), undefined)).toEqual(middle(marks(1, 8)));
   });

@@ -23,7 +23,7 @@ describe("a value that a read does not know to be chosen", () => {
     expect(effects.at(-1)).toMatchObject({ kind: "send", request: { kind: "accept", ballot: ballot(2) } });
   });
 
-  test("prepares a new ballot while the partition moves, because the other group may not have promised the old one", () => {
+  test("is settled at a new ballot while the partition moves, because one group may not have promised the old one", () => {
     const machine = reading([from, to]);
     const effects = [n1, n2, n3, n4, n5].flatMap((node) => machine.onReply(1, node, node === n1 ? fresh : old));
     expect(effects.at(-1)).toMatchObject({ kind: "send", request: { kind: "prepare", ballot: ballot(3) } });

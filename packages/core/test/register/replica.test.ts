@@ -22,9 +22,9 @@ const collected: ReplicaView = { register: undefined, floor: 10, committed: zero
 /** The partition's floor is high, but the file has a record of its own. */
 const underFloor: ReplicaView = { ...used, floor: 10 };
 
-/** Its record is damaged; every ballot in it was below the ceiling. */
+/** A replica with a damaged record, all of whose ballots were below the ceiling. */
 const forgetful: ReplicaView = { ...fresh, forgotten: { ceiling: 12 }, floor: 3 };
-/** Its ceiling is lost too. */
+/** A replica that has lost its ceiling as well. */
 const lost: ReplicaView = { ...fresh, forgotten: { ceiling: undefined } };
 
 const nackUsed = { kind: "nack", promised: ballot(5), floor: 0 };

@@ -43,7 +43,7 @@ describe("taking a file over", () => {
     expect(decide([holds(3), holds(3), holds(3)], all)).toMatchObject({ kind: "chosen", ballot: ballot(3) });
   });
 
-  test("a node of the old group cannot leave its own record out", () => {
+  test("a node of the old group must include its own record among the answers", () => {
     const answers = new Map([
       [n2, holds(3, 3)],
       [n3, holds(3, 3)],

@@ -120,7 +120,7 @@ describe("a set of sub-ranges", () => {
     );
   });
 
-  test.each([0, 31, 33])("a bit map of %d bytes is refused", (length) => {
+  test.each([0, 31, 33])("a bitmap of %d bytes is refused", (length) => {
     expect(() => SubRangeSet.fromBitmap(new Uint8Array(length))).toThrow("bit map");
   });
 });

@@ -83,7 +83,7 @@ test("a retention ends only when the lower bound on the time has reached it", ()
   expect(plan(purge, { head, target: head, certainMs: 50 }).refusal).toBeUndefined();
 });
 
-test("a node with a stale view of suspended versioning does not replace a locked null version", () => {
+test("a locked null version is not replaced by a node that still believes versioning is suspended", () => {
   const plain = live({ id: 5, isNull: true, nullId: 5 });
   const hold = { kind: "amend", version: "null", legalHold: true, bypass: false };
   const head = plan(hold, { head: plain, target: plain }).update.make(at(6));
@@ -98,7 +98,7 @@ test("the version block is dropped with the last version, once that version's en
   expect(hasBlock(clearPending(emptied).make(at(7)))).toBe(false);
 });
 
-test("a purge may have been evicted from the request ring even if the file's version is unchanged", () => {
+test("a purge counts as possibly evicted from the request ring even if the file's version is unchanged", () => {
   const ring = Array.from({ length: 8 }, (_, index) => ({ requestId: new Uint8Array(16), counter: 20 + index }));
   expect(mayBeForgotten({ value: { ...live({ id: 5, revision: 27 }), ring }, erased: 0, lowest: 10 })).toBe(true);
 });

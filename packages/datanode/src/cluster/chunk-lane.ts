@@ -27,9 +27,9 @@ export function fitsChunkLane(ranges: readonly ChunkRange[]): boolean {
 export interface ChunkLaneOptions {
   /** For error messages: `DataNode 2 at 127.0.0.1:7002`. */
   readonly peer: string;
-  /** For the lane, whose frames must not wait behind bulk data. */
+  /** The channel for the lane, whose frames must not wait behind bulk data. */
   readonly channel: Channel;
-  /** For calls that are sent outside the lane. */
+  /** The channel for calls that are sent outside the lane. */
   readonly bulk: () => Channel;
   readonly clock: Clock;
   readonly random: Random;
@@ -103,7 +103,10 @@ export class ChunkLane {
   }
 }
 
-/** Shared, because most writes give up on their slowest replica and a stack trace for each is expensive. */
+/**
+ * One error object serves all calls, because most writes give up on their slowest replica and a stack trace for each is
+ * expensive.
+ */
 const cancelled = new QuorumError({ code: "cancelled", message: "the call was cancelled" });
 
 function failureOf(reply: ChunkReply["reply"]): QuorumError {

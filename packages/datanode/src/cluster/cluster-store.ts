@@ -30,7 +30,7 @@ export class ClusterStore {
   #view: ClusterView;
   /** Highest revision that is stored or being stored. */
   #newest: number;
-  /** Generation of the SuperNodes that published it. */
+  /** The generation of the SuperNodes that published that revision. */
   #generation: number;
   /** Settles when that revision has taken effect. */
   #installing: Promise<void> = Promise.resolve();

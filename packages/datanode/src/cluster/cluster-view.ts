@@ -48,11 +48,11 @@ export interface BucketView {
   readonly durability: "fsync" | "memory";
   /** The bucket is being deleted: its files can be read but not changed. */
   readonly deleting: boolean;
-  /** It has reached its quota. */
+  /** The bucket has reached its quota. */
   readonly full?: boolean | undefined;
   /** Which operations the audit log records. Refusals are always recorded. */
   readonly audit: "off" | "writes" | "all";
-  /** Undefined if it has never been versioned. */
+  /** Undefined if the bucket has never been versioned. */
   readonly versioning?: BucketVersioning | undefined;
   readonly objectLock?: ObjectLockSettings | undefined;
   /** Its erasure coding settings; undefined if its chunks have only ever been N copies. */
@@ -65,7 +65,10 @@ export interface NodeView {
   readonly id: NodeId;
   /** host:port. */
   readonly address: string;
-  /** As reported by the SuperNode. Use it to choose which nodes to ask, never to decide which votes count. */
+  /**
+   * The node's health, as reported by the SuperNode. Use it to choose which nodes to ask, never to decide which votes
+   * count.
+   */
   readonly state: "up" | "suspect" | "down";
   /** Changes when the node restarts. */
   readonly incarnation: number;
@@ -112,7 +115,7 @@ export class ClusterView {
   readonly #numbersByCertificate: ReadonlyMap<string, number>;
   readonly #formerNumbers: ReadonlySet<number>;
   readonly #bucketsByName: ReadonlyMap<string, BucketView>;
-  /** Cache by bucket, then by partition; filled on demand. */
+  /** A cache of places, by bucket and then by partition. It is filled on demand. */
   readonly #places = new Map<BucketId, (FilePlace | undefined)[]>();
   /** Shared by places with the same voters, like the assignments in {@link layoutFrom}. */
   readonly #electorates = new Map<string, Electorate>();

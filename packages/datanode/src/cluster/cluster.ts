@@ -104,14 +104,14 @@ export class Cluster {
     return this.#superNode.addresses;
   }
 
-  /** Asks the SuperNode for the newest view. @throws QuorumError `unavailable`: it does not answer */
+  /** Asks the SuperNode for the newest view. @throws QuorumError `unavailable` if it does not answer */
   readonly refresh = async (): Promise<void> => {
     if (!this.#membership)
       throw new QuorumError({ code: "unavailable", message: "this DataNode has not joined its cluster yet" });
     await this.#membership.refresh();
   };
 
-  /** Fetches a newer layout from the SuperNode or a peer. @throws QuorumError `unavailable`: none has one */
+  /** Fetches a newer layout from the SuperNode or a peer. @throws QuorumError `unavailable` if none has one */
   readonly follow = async (): Promise<void> => {
     await this.#peerViews.follow();
   };

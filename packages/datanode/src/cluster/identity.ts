@@ -20,7 +20,7 @@ export interface Identity {
   readonly fault: RememberedFault | undefined;
 }
 
-/** `given_up`: the cluster has recovered without this node, so the store must not be set aside either. */
+/** `given_up` means that the cluster has recovered without this node, so the store must not be set aside either. */
 type RememberedFault = FinalFault | "given_up";
 
 /** The faults that make a store permanently unusable. */

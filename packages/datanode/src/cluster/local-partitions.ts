@@ -64,7 +64,7 @@ export class LocalPartitions implements ViewCompanion {
   readonly #written: Map<PartitionId, LocalPartition>;
   /** The state on disk, which is the one in effect. */
   readonly #durable = new Map<PartitionId, LocalPartition>();
-  /** By partition, whether `#durable` says `held`. An array, because every vote checks it several times. */
+  /** For each partition, whether `#durable` says `held`. It is an array because every vote checks it several times. */
   readonly #held: boolean[] = new Array<boolean>(partitionCount).fill(false);
   readonly #listeners = new Set<() => void>();
   /** The newest view, installed or being installed. */
@@ -243,7 +243,7 @@ function partitionIn(key: Uint8Array): PartitionId {
   return Buffer.from(key).readUInt32BE(0) as PartitionId;
 }
 
-/** u8 state, f64 joined, f64 synced. */
+/** A row is the state (u8), then `joined` and `synced` (f64 each). */
 function encode({ state, joined, synced }: LocalPartition): Buffer {
   const row = Buffer.allocUnsafe(at.end);
   row.writeUInt8(states.indexOf(state), at.state);

@@ -1,6 +1,7 @@
 import { LatencyEstimate } from "@quorumfs/core";
 
-// Time one vote in this many, and always one if no timed vote is pending. This tracks changes promptly at little cost.
+// One vote in this many is timed, and so is any vote that is sent while no timed vote is pending. This tracks changes
+// promptly at little cost.
 const timedEvery = 8;
 // The assumed latency of a peer that has not answered yet.
 const firstMs = 1;

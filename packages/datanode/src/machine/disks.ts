@@ -13,9 +13,9 @@ import { processesMax } from "./process-count.js";
 export const joinFile = "join";
 
 export interface RosterEntry {
-  /** Absolute. */
+  /** The disk's absolute path. */
   readonly path: string;
-  /** From 1. It determines the ports. */
+  /** The disk's number, starting at 1. It determines the ports. */
   readonly number: number;
   /** Whether the path was a mount point when a DataNode last served from it; absent if none ever has. */
   readonly usedAs?: "mount" | "directory";

@@ -1,6 +1,6 @@
 import { invalidArgument } from "@quorumfs/core";
 
-/** `--processes`; undefined: as many as the data directory has stores. */
+/** The value of `--processes`. If undefined, one process runs for each store in the data directory. */
 export type ProcessesSetting = number | "auto" | undefined;
 
 /** Keeps the nodes' ports below the metrics ports, which start 100 higher. */

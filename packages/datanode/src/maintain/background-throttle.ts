@@ -13,7 +13,7 @@ export class BackgroundThrottle {
   readonly #isBusy: () => boolean;
   readonly #limiter: RateLimiter;
   #workedSinceMs: number;
-  /** How long the bytes spent since the last check of the client load take at their rate. */
+  /** The time that the bytes spent since the last check of the client load should take at the allowed rate. */
   #spentMs = 0;
 
   constructor(options: { readonly clock: Clock; readonly isBusy: () => boolean }) {

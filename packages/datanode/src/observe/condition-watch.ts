@@ -43,7 +43,7 @@ export class ConditionWatch {
   #hasRoomSinceMs: number | undefined;
   #isFull = false;
   #refusedBefore = 0;
-  /** Undefined: not refusing. */
+  /** The current period of refusals; undefined while the node is not refusing load. */
   #refusing: { refused: number; readonly sinceMs: number; lastMs: number } | undefined;
   /** The current catch-up; undefined if there is none. */
   #fetching: { readonly sinceMs: number; records: number; isReported: boolean } | undefined;

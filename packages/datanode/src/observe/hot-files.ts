@@ -13,7 +13,7 @@ const decayMs = 10_000;
 /** Counters that decay below this are removed. */
 const countMin = 0.01;
 
-/** A busy node counts one operation in this many, with that weight. Random sampling avoids aliasing. */
+/** A busy node counts only one operation in this many, and weights it accordingly. Random sampling avoids aliasing. */
 const sampleEvery = 32;
 
 /** With fewer samples than this, a file may look hot by chance. */

@@ -9,7 +9,7 @@ export class StoreMeter {
   readonly seconds = new Histogram(commitSecondsBounds);
   readonly writes = new Histogram(groupWritesBounds);
   bytes = 0;
-  /** How much of each kind is encrypted with the current key, 0 to 1; undefined: the node does not encrypt. */
+  /** How much of each kind is encrypted with the current key, 0 to 1; undefined if the node does not encrypt. */
   encrypted: { readonly records: number; readonly chunks: number } | undefined;
 
   /** Records a group of commits that has become durable. */

@@ -37,7 +37,7 @@ export interface ServingOptions
   readonly limits: AdmissionLimits;
   readonly ownersPerSecond: number;
   readonly uploadLeaseMs: number;
-  /** False: operations are not counted. */
+  /** If false, operations are not counted. */
   readonly countsOperations: boolean;
   readonly tracer: Tracer;
   readonly clock: Clock;

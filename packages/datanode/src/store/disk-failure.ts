@@ -3,7 +3,10 @@ import { watchedDisk } from "@quorumfs/storage";
 import type { EventOutbox } from "../observe/event-outbox.js";
 
 export interface FailingDisk {
-  /** The same disk. All commits go through it, so that background work also stops using a disk that has failed. */
+  /**
+   * The disk, wrapped so that its failure is noticed. All commits go through it, so that background work also stops
+   * using a disk that has failed.
+   */
   readonly disk: Disk;
   /** For code that detects a disk failure in another way. */
   readonly onDiskFailure: (error: QuorumError) => void;

@@ -29,7 +29,7 @@ class Subject {
     return this.#store.install(clusterOf(this.#store.view.revision + 1, partitions));
   }
 
-  /** After kill -9. */
+  /** The same node, restarted after kill -9. */
   restarted(): Subject {
     return new Subject(this.disk.crash());
   }
@@ -92,7 +92,7 @@ describe("local partitions", () => {
     expect(subject.restarted().localPartitions.dropping).toEqual([first]);
   });
 
-  test("a node that rejoins a partition clears it first, and begins under the current layout", async () => {
+  test("a node that rejoins a partition clears its old data first, and then joins under the current layout", async () => {
     const subject = new Subject(new MemoryDisk());
     await subject.follow({ nodes: [1, 2, 4], layout: 1 });
     await subject.follow({ nodes: others, layout: 2 });
@@ -108,7 +108,7 @@ describe("local partitions", () => {
     expect(subject.restarted().held()).toEqual([true]);
   });
 
-  test("a join restarts if a new move supersedes its layout, but not if the move completes", async () => {
+  test("joining a partition starts over if a new move supersedes the layout, but not if the move completes", async () => {
     const subject = new Subject(new MemoryDisk());
     await subject.follow({ nodes: others, layout: 1 });
     await subject.follow({ nodes: others, joining: [1, 2, 4], layout: 2 });
@@ -147,7 +147,7 @@ describe("local partitions", () => {
     expect(subject.restarted().localPartitions.dropping).toEqual([]);
   });
 
-  test("a partition is durably marked as synced, for one joint layout only", async () => {
+  test("marking a partition as synced is durable, and applies to one joint layout only", async () => {
     const subject = new Subject(new MemoryDisk());
     await subject.follow({ nodes: others, layout: 1 });
     await subject.follow({ nodes: others, joining: [1, 2, 4], layout: 2 });

@@ -63,7 +63,7 @@ describe("which disks may start", () => {
     await expect(admit(usedAs, facts)).rejects.toThrow(message);
   });
 
-  test("the other disks start after a few seconds if one hangs, and do not count it", async () => {
+  test("if one disk hangs, the others start after a few seconds and do not count it", async () => {
     const clock = new StepClock();
     const admitted = new Disks(rosterFor(["/a", "/b"], []), clock).admit(1, used);
     await clock.pass(5000);

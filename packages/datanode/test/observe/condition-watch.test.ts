@@ -79,7 +79,7 @@ describe("disk space events", () => {
 });
 
 describe("damage events", () => {
-  test("the first damage is reported within a second, and a burst that follows as one total", async () => {
+  test("the first damage is reported within a second, and a burst that follows is reported as one total", async () => {
     watch.found("record", "a/b of bucket number 1");
     await clock.pass(1000);
     expect(told()).toEqual(["damage.found: a record was found damaged: a/b of bucket number 1"]);

@@ -49,7 +49,7 @@ describe("event delivery", () => {
     expect(Math.max(...beats.map(({ events }) => events.length))).toBe(32);
   });
 
-  test("events from a SuperNode outage are delivered when it is back", async () => {
+  test("events that occur during a SuperNode outage are delivered when the SuperNode is back", async () => {
     cluster = await SmallCluster.start();
     cluster.network.kill("super:1");
     await restart(1, { earlierNews: news });

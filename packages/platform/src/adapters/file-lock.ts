@@ -14,12 +14,15 @@ import { join } from "node:path";
 /** The holder recorded in a lock file. Fields that could not be determined are undefined. */
 interface Holder {
   readonly pid: number;
-  /** In ticks since boot. */
+  /** The process's start time, in clock ticks since boot. */
   readonly start: string | undefined;
   readonly boot: string | undefined;
 }
 
-/** Locks held by this process. Its own id in a lock file does not show whether that lock is stale or live. */
+/**
+ * The locks that this process holds. A lock file with our own process id may be left from an earlier process with that
+ * id.
+ */
 const held = new Set<string>();
 
 /** Thrown when the lock is already held. */

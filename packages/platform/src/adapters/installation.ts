@@ -47,8 +47,8 @@ export const serverRuntime = {
   environment: {
     // fsync runs on the libuv thread pool, and a DataNode has many in flight.
     UV_THREADPOOL_SIZE: "8",
-    // By default glibc gives each thread its own arena, and each stays at the peak size that V8's compiler or LMDB ever
-    // needed. A single arena saves a little more, but costs about 10 % more CPU time on a busy machine.
+    // By default glibc gives each thread its own arena, and each arena stays at the peak size that V8's compiler or
+    // LMDB ever needed. A single arena saves a little more, but costs about 10 % more CPU time on a busy machine.
     MALLOC_ARENA_MAX: "2",
   },
 } as const;

@@ -4,7 +4,7 @@ import { readSmallFile } from "./small-file.js";
 
 /** Durable storage for one string. */
 export interface PrivateFile {
-  /** Absolute, for messages. */
+  /** The file's absolute path, for use in messages. */
   readonly path: string;
   /** Returns undefined if nothing has been written yet. */
   read(): Promise<string | undefined>;

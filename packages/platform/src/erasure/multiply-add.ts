@@ -10,13 +10,14 @@
 import { multiply } from "./galois.js";
 
 export interface Workspace {
-  /** The caller may use all of it from {@link firstFreeByte} on. */
+  /** The caller may use this memory from {@link firstFreeByte} on. */
   readonly memory: Uint8Array;
   /** `target` and `source` are offsets in `memory`. `bytes` is rounded up to a multiple of 64, and is not zero. */
   readonly multiplyAdd: (target: number, source: number, bytes: number, factor: number) => void;
 }
 
-// The memory begins with a table for each factor: its products with 0x00 to 0x0f, then with 0x00, 0x10 to 0xf0.
+// The memory begins with a table for each factor: its products with 0x00 to 0x0f, then with 0x00 to 0xf0 in steps of
+// 0x10.
 const tableBytes = 32;
 
 // Large buffers begin at or just after the start of a page. On AMD Zen, memcpy is several times slower if source and

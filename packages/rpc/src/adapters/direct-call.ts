@@ -21,8 +21,8 @@ export function isDirect({ path }: { readonly path: string }): boolean {
 
 /**
  * `signal` only ends the wait; the call runs on until its answer or deadline. Cancelling would reset the stream for
- * most writes, which give up on their slowest replica, and Node.js closes a connection that keeps resetting more than
- * 33 streams a second.
+ * most writes, because they give up on their slowest replica, and Node.js closes a connection that keeps resetting more
+ * than 33 streams a second.
  */
 export function callOnce<Request, Response>(
   open: () => Duplex<Request, Response>,

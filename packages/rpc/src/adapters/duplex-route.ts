@@ -17,7 +17,7 @@ import { ServerDuplex } from "./server-duplex.js";
 import { toStatus } from "./status.js";
 import { timeoutFromHeader } from "./timeout-header.js";
 
-/** Shared, because every stream closes sooner or later and a stack trace for each is expensive. */
+/** One error object serves all streams: each of them closes sooner or later, and stack traces are expensive. */
 const disconnected = new QuorumError({ code: "cancelled", message: "the caller has disconnected" });
 
 /** Serves the calls of a duplex route. Whatever its handler throws becomes a status; nothing ends the process. */

@@ -29,10 +29,10 @@ export class FrameReader {
   }
 
   /**
-   * The next whole message.
+   * Returns the next complete message.
    *
    * @throws QuorumError `resource_exhausted` as soon as a message says that it is larger than {@link messageBytesMax};
-   * `invalid_argument` for a compressed one, since we announce no compression
+   *   `invalid_argument` for a compressed one, since we announce no compression
    */
   next(): Buffer | undefined {
     if (this.#partial !== undefined) return this.#fillPartial(this.#partial);

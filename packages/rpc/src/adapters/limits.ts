@@ -74,7 +74,7 @@ const channelOptions: ChannelOptions = {
   "grpc.max_reconnect_backoff_ms": 1_000,
   // The default DNS interval of 30 s would likewise delay reconnecting to a node whose address has changed.
   "grpc.dns_min_time_between_resolutions_ms": 1_000,
-  // Every channel has its own connection, so that bulk data delays no vote.
+  // Every channel has its own connection, so that bulk data does not delay votes.
   "grpc.use_local_subchannel_pool": 1,
   // Retries are left to our callers, which know what is safe to repeat.
   "grpc.enable_retries": 0,

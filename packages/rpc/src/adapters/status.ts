@@ -74,9 +74,9 @@ function encodeDetail(error: QuorumError): Buffer {
 export interface FailedCall {
   readonly address: string;
   readonly timeoutMs: number | undefined;
-  /** We cancelled it ourselves. */
+  /** Whether we cancelled the call ourselves. */
   readonly cancelled: boolean;
-  /** Its request was handed to a connection. */
+  /** Whether the call's request was handed to a connection. */
   readonly sent: boolean;
 }
 

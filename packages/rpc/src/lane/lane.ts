@@ -6,7 +6,7 @@ export type { CallDone } from "./call-table.js";
 /** Cancels a call, so that `done` is not called. Does nothing if repeated, or after `done`. */
 export type CancelCall = () => void;
 
-/** A request or reply. The lane sets `id`, and the peer's reply echoes it. 0 means that no reply is wanted. */
+/** A request or reply. The lane sets `id`, and the peer's reply echoes it. An id of 0 means that no reply is wanted. */
 export interface LaneMessage {
   id: number;
 }
@@ -47,7 +47,8 @@ export interface LaneOptions<Request extends LaneMessage, Response extends LaneM
   readonly onFrame?: (requests: number) => void;
 }
 
-// Enough for 60,000 operations/s at a round trip of 17 ms, yet few enough that a stalled peer ties up little memory.
+// This many calls are enough for 60,000 operations/s at a round trip of 17 ms, yet few enough that a stalled peer ties
+// up little memory.
 export const inFlightMaxDefault = 1024;
 export const queuedMaxDefault = 4096;
 // Far below the receive limit of 4 MiB, so that an inexact `bytesOf` does no harm. Larger frames would save nothing
@@ -99,7 +100,7 @@ export class Lane<Request extends LaneMessage, Response extends LaneMessage, Req
   #cancelLinger: CancelTimer | undefined;
   #cancelRetry: CancelTimer | undefined;
   #retryAtMs = 0;
-  /** Why the peer has refused the last stream. */
+  /** The error with which the peer refused the last stream. */
   #denial: QuorumError | undefined;
   #cancelSweep: CancelTimer | undefined;
   #sweepAtMs = Infinity;
@@ -121,7 +122,7 @@ export class Lane<Request extends LaneMessage, Response extends LaneMessage, Req
     this.#backOff = new BackOff(reconnectBounds, options.random);
   }
 
-  /** Whether the peer has answered on the present stream. */
+  /** Whether the peer has answered on the current stream. */
   get up(): boolean {
     return this.#state === "up";
   }
@@ -145,8 +146,8 @@ export class Lane<Request extends LaneMessage, Response extends LaneMessage, Req
    * Sends a request (its `id` is set here) and calls `done` once, never before `call` has returned.
    *
    * The lane's own errors: `unavailable` (peer not reachable, stream lost, no reply within `timeoutMs`), with
-   * `details.mayHaveRun`; `resource_exhausted` when `queuedMax` others wait already; `cancelled` after `close`. Any
-   * answer from the peer, even an error, is a response.
+   * `details.mayHaveRun`; `resource_exhausted` when `queuedMax` other calls are already waiting; `cancelled` after
+   * `close`. Any answer from the peer, even an error, is a response.
    */
   call(request: Request, options: { readonly timeoutMs: number }, done: CallDone<Response>): CancelCall {
     const refusal = this.#refusal();
@@ -235,7 +236,7 @@ export class Lane<Request extends LaneMessage, Response extends LaneMessage, Req
     this.#options.clock.endOfTurn(this.#flush);
   }
 
-  /** Whether more calls are in flight than queued, so that the queued ones can wait for a larger batch. */
+  /** Whether more calls are in flight than queued, so that the queued ones can wait to form a larger batch. */
   get #shouldLinger(): boolean {
     const { inFlight, queued } = this;
     return inFlight >= lingerInFlightMin && queued > 0 && queued < inFlight;

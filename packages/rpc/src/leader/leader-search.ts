@@ -16,7 +16,7 @@ export interface FoundLeader {
 
 export interface LeaderSearchOptions {
   readonly likely: string;
-  /** May grow with each answer. */
+  /** The addresses to poll. The list may grow with each answer. */
   readonly addresses: () => readonly string[];
   readonly ask: (address: string, signal: AbortSignal) => Promise<FindLeaderResponse>;
   readonly signal: AbortSignal;

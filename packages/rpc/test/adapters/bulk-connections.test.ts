@@ -226,7 +226,7 @@ describe("a malformed connection is closed, and the server carries on", () => {
   });
 });
 
-test("this release of Node.js reads an accepted socket without a copy", async () => {
+test("this release of Node.js can read from an accepted socket without copying", async () => {
   const server = createServer().listen(0, "127.0.0.1");
   await once(server, "listening");
   const client = connectTcp((server.address() as AddressInfo).port, "127.0.0.1");

@@ -63,7 +63,7 @@ test("thousands of cancelled calls do not disturb the others on their connection
   }
 });
 
-test.each([0, 2])("a call with %i requests is refused", async (count) => {
+test.each([0, 2])("a direct call that carries %i requests is refused", async (count) => {
   answer = never;
   const stream = channel.duplex(statChunks, {});
   for (let sent = 0; sent < count; sent += 1) stream.write(request);
@@ -80,7 +80,7 @@ test("a grpc-js client can call a direct route", async () => {
   expect(got).toEqual(response);
 });
 
-test("a direct call reaches a grpc-js server, as release 0.1.0 runs it", async () => {
+test("a direct call can reach a grpc-js server, which release 0.1.0 uses", async () => {
   const server = new Server();
   const handle: handleUnaryCall<StatChunksRequest, StatChunksResponse> = (_call, reply) => reply(null, response);
   server.addService({ statChunks }, { statChunks: handle });

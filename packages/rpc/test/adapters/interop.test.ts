@@ -93,7 +93,7 @@ describe("a grpc-js client calling our server", () => {
     expect(error.metadata.get("quorumfs-error-bin")).toHaveLength(1);
   });
 
-  test("its deadline ends the call on both sides", async () => {
+  test("the client's deadline ends the call on both sides", async () => {
     const gone = deferred();
     const listener = await ourServer((_, context) => {
       context.signal.addEventListener("abort", () => gone.resolve());

@@ -118,7 +118,7 @@ describe("server verification", () => {
     ["of another cluster", async () => authority.source(), { ...anyDataNode, clusterId: "c2" }],
     ["with another id", async () => authority.source(), { ...anyDataNode, id: "n2" }],
     ["with another role", async () => authority.source(), { role: "supernode" as const }],
-  ])("%s: unavailable, and nothing was sent", async (_what, sourceOf, server) => {
+  ])("a call to a server %s fails with unavailable, and nothing is sent", async (_what, sourceOf, server) => {
     const address = await listen(authority.source(serverCertificate));
     const channel = connect(address, await sourceOf(), { server });
     const unary = await errorOf(ask(channel));
@@ -185,7 +185,7 @@ test("a renewed certificate is used from the next connection on, and open stream
   expect(await ask(connect(address, authority.source(), { server }))).toBe("tls");
 });
 
-test("renewals under load fail no call, and cut no stream", async () => {
+test("certificate renewals under load do not fail calls or cut streams", async () => {
   const source = authority.source(serverCertificate);
   const clientSource = authority.source(clientCertificate);
   const address = await listen(source);

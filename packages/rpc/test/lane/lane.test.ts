@@ -45,7 +45,7 @@ class Bench {
     return stream;
   }
 
-  /** Texts of the frames on the present stream, without probes. */
+  /** The texts in each frame of the current stream, excluding probes. */
   get frames(): string[][] {
     return this.stream.written.filter(({ length }) => length > 0).map((frame) => frame.map(({ text }) => text));
   }
@@ -67,7 +67,7 @@ class Bench {
     this.clock.endTurn();
   }
 
-  /** Answers the n-th request of the present stream. */
+  /** Answers the n-th request of the current stream. */
   reply(index: number, text: string): void {
     const request = this.stream.written.flat()[index];
     if (request === undefined) throw new Error(`request ${index} was not sent`);
@@ -110,7 +110,7 @@ describe("waiting for a larger batch", () => {
     expect(bench.frames.at(-1)).toEqual(["e", "f"]);
   });
 
-  test("queued calls are sent once they are as many as the unanswered ones", () => {
+  test("queued calls are sent once there are as many of them as unanswered calls", () => {
     const bench = busyBench();
     bench.send("g", "h");
     expect(bench.frames.at(-1)).toEqual(["e", "f", "g", "h"]);
@@ -178,7 +178,7 @@ describe("batching", () => {
 });
 
 describe("bounds", () => {
-  test("inFlightMax calls are sent; the others go out as replies come", () => {
+  test("at most inFlightMax calls are in flight, and the others are sent as replies arrive", () => {
     const bench = upBench({ inFlightMax: 2 });
     bench.send("a", "b", "c", "d");
     expect(bench.frames).toEqual([["a", "b"]]);
@@ -228,7 +228,7 @@ describe("deadlines and cancelling", () => {
     expect(bench.clock.timers).toBe(0);
   });
 
-  test("a call that could not be sent in time certainly had no effect", () => {
+  test("a call that could not be sent in time is reported as having had no effect", () => {
     const bench = upBench({ inFlightMax: 1 });
     bench.call("a", 1000);
     bench.call("b", 100);

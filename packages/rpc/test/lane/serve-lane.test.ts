@@ -188,7 +188,7 @@ describe("the peer cancels or disconnects", () => {
     expect(bench.frames).toEqual([["1:ok", "2:ok"]]);
   });
 
-  test("half-closed by the peer: running requests are still answered, then the stream ends", () => {
+  test("after the peer half-closes, running requests are still answered, and then the stream ends", () => {
     const bench = new Bench();
     bench.receive(1);
     bench.stream.finish();

@@ -59,7 +59,7 @@ export class FakeDuplex<Out, In> implements Duplex<Out, In> {
     this.#drain();
   }
 
-  /** The stream is over. */
+  /** Ends the stream. */
   finish(error?: Error): void {
     this.#end(error);
   }

@@ -17,9 +17,9 @@ const pathCharsMax = 1024;
 export class RefusalLimit {
   readonly #clock: Clock;
   readonly #onOmitted: (omitted: OmittedRefusals) => void;
-  /** In this window, by key. */
+  /** The number of refusals logged in the current window, by access key. */
   readonly #counts = new Map<string, number>();
-  /** In this window, by bucket and key. */
+  /** The refusals omitted in the current window, by bucket and access key. */
   readonly #omitted = new Map<string, OmittedRefusals>();
   #cancelTimer: CancelTimer | undefined;
 

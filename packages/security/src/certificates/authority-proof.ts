@@ -48,7 +48,7 @@ export async function proveAuthority(options: {
   throw denied(`${address} does not know this access key, so it may not be the cluster that it says it is`);
 }
 
-/** The server's part. @throws QuorumError `permission_denied` */
+/** The server's side of {@link proveAuthority}. @throws QuorumError `permission_denied` */
 export function answerProof(
   { accessKey, atSeconds, proof }: ProveAuthorityRequest,
   server: {

@@ -39,7 +39,10 @@ export interface CertificateKeeperOptions {
   readonly log: Log;
 }
 
-/** The fraction of its lifetime after which a certificate is renewed. Early, since the issuer may be down for days. */
+/**
+ * The fraction of its lifetime after which a certificate is renewed. It is renewed this early because the issuer may be
+ * down for days.
+ */
 const renewedAfter = 2 / 3;
 const checkEveryMs = 60 * 60 * 1000;
 const retryBounds = { firstMs: 10_000, longestMs: checkEveryMs };

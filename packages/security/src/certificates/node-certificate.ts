@@ -9,7 +9,7 @@ import { fingerprintOf, hasAuthorityKeyIdentifier } from "./key-pair.js";
 
 /** Durable, private storage for a node's certificate. */
 export interface CertificateFiles {
-  /** For messages. */
+  /** The directory's path, for use in messages. */
   readonly directory: string;
   read(): Promise<StoredCertificate | undefined>;
   write(certificate: StoredCertificate): Promise<void>;

@@ -62,7 +62,7 @@ export class AdmittedCall implements CallContext {
     return ending;
   }
 
-  /** Cuts the call off if its caller may not make it any more. @returns whether it may go on */
+  /** Cuts the call off if its caller is no longer allowed to make it. @returns whether the call may continue */
   recheck(): boolean {
     if (this.#refusal) return false;
     try {
@@ -76,7 +76,7 @@ export class AdmittedCall implements CallContext {
     return !this.#refusal;
   }
 
-  /** @throws QuorumError `permission_denied` once it was cut off */
+  /** @throws QuorumError `permission_denied` if the call has been cut off */
   throwIfCut(): void {
     if (this.#refusal) throw this.#refusal;
   }

@@ -25,7 +25,7 @@ export class PlaintextCallers {
     if (this.#callers.size > callersMax && oldest !== undefined) this.#callers.delete(oldest);
   }
 
-  /** The latest first. */
+  /** The callers, most recently seen first. */
   get all(): PlaintextCaller[] {
     return [...this.#callers.values()].reverse();
   }

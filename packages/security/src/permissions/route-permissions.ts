@@ -110,7 +110,7 @@ export const routePermissions = {
     access: ({ upload, bucket, path }) => ({ right: upload ? "write" : "read", bucket, path }),
   },
   "/quorumfs.v1.AccessService/DeleteAccessKey": operate,
-  // Grants nothing new: this right can also create a token for a gateway, which receives the secrets.
+  // This reveals nothing new: the same right can create a token for a gateway, and gateways receive the secrets.
   "/quorumfs.v1.AccessService/ExportAccessKeys": operate,
   "/quorumfs.v1.AccessService/ImportAccessKey": operate,
   "/quorumfs.v1.AccessService/ListAccessKeys": operate,
@@ -147,7 +147,7 @@ export const routePermissions = {
     access: ({ name, report }) => ({ right: "read", bucket: name, path: report?.prefix }),
   },
   "/quorumfs.v1.AdminService/SaveWorkloadReport": observe,
-  // Not for the bucket's administrators, who could otherwise stop the log of their own actions.
+  // A bucket's administrators may not do this, or they could turn off the log of their own actions.
   "/quorumfs.v1.AdminService/SetBucketAudit": operate,
   "/quorumfs.v1.AdminService/SetBucketStore": bucketAdmin,
   "/quorumfs.v1.AdminService/SetNotificationTarget": operate,

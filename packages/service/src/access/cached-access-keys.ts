@@ -41,13 +41,13 @@ export class CachedAccessKeys {
   readonly #keys = new AccessKeys();
   readonly #closing = new AbortController();
   readonly #running: Promise<void>;
-  /** Aborted to skip the pause that follows the current attempt. */
+  /** Aborting this skips the pause that follows the current attempt. */
   #hurried = new AbortController();
   #becomeReady: () => void = () => undefined;
   #installed: Pick<AccessKeySet, "clusterId" | "revision"> | undefined;
   /** The last logged reason why the keys may be stale; undefined while they are up to date. */
   #problem: string | undefined;
-  /** Since when changes may have been missed; undefined while the watch is live. */
+  /** The time since which changes may have been missed; undefined while the watch is live. */
   #unconfirmedSinceMs: number | undefined;
 
   constructor(options: CachedAccessKeysOptions) {

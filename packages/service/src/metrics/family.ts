@@ -2,7 +2,7 @@ import { assert } from "@quorumfs/core";
 
 export type Labels<Name extends string = string> = Readonly<Record<Name, string>>;
 
-/** Nothing for a metric without labels, else a value for each of them. */
+/** The arguments that select a series: none if the metric has no labels, otherwise a value for each label. */
 export type LabelArguments<Name extends string> = [Name] extends [never] ? [] : [Labels<Name>];
 
 /**

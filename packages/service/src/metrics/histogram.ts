@@ -12,7 +12,7 @@ export class Histogram implements HistogramCounts {
   readonly #counts: Float64Array;
   #sum = 0;
 
-  /** @param bounds highest value of each bucket, ascending; one more bucket takes the rest */
+  /** @param bounds the highest value of each bucket, ascending; one extra bucket counts all larger values */
   constructor(bounds: readonly number[]) {
     this.#bounds = Float64Array.from(bounds);
     this.#counts = new Float64Array(bounds.length + 1);

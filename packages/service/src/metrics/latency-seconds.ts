@@ -9,7 +9,7 @@ export const latencySecondsBounds: readonly number[] = Array.from(
   (_, index) => Number((latencyBoundMs((index + 1) * perBound) / 1000).toPrecision(6)),
 );
 
-/** @param counts by core's latency buckets; those missing at the end are 0 */
+/** @param counts one count for each of core's latency buckets; missing counts at the end are taken as 0 */
 export function latencySecondsCounts(counts: readonly number[]): readonly number[] {
   assert(counts.length <= latencyBuckets, "there are no such buckets of latencies");
   const merged = new Array<number>(latencySecondsBounds.length + 1).fill(0);

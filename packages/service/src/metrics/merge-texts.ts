@@ -3,7 +3,7 @@
  * that names its process.
  */
 export function mergeMetricsTexts(pages: ReadonlyMap<string, string>, label: string): string {
-  /** By metric: its comment lines, then its series. */
+  /** For each metric, its comment lines and its series. */
   const families = new Map<string, { readonly comments: readonly string[]; readonly series: string[] }>();
   for (const [process, page] of pages) {
     let comments: string[] = [];

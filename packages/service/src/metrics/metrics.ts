@@ -24,7 +24,7 @@ export interface MetricDescription {
 export interface MetricOptions<Name extends string> {
   /** `quorumfs_<process>_<what>_<unit>`, in base units (seconds, bytes). Counters end in `_total`. */
   readonly name: string;
-  /** A sentence. */
+  /** A one-sentence description. */
   readonly help: string;
   /** Names of labels, each with a bounded set of values. */
   readonly labels?: readonly Name[];
@@ -46,7 +46,7 @@ export interface ReadOptions<Name extends string> extends MetricOptions<Name> {
 }
 
 export interface HistogramOptions<Name extends string> extends CountedOptions<Name> {
-  /** Highest value of each bucket, ascending; one more takes the rest. */
+  /** The highest value of each bucket, ascending. One extra bucket counts all larger values. */
   readonly bounds: readonly number[];
 }
 
@@ -113,7 +113,7 @@ export class Metrics {
     return this.#writing;
   }
 
-  /** What is declared, in the order of declaration. */
+  /** The declared metrics, in the order of declaration. */
   list(): readonly MetricDescription[] {
     return this.#descriptions;
   }

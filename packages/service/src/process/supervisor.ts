@@ -5,11 +5,11 @@
 import { BackOff, type Clock, type ErrorCode, noop, pause, QuorumError, type Random } from "@quorumfs/core";
 
 export interface Supervised {
-  /** Resolves with its address once it serves; rejects if it exits first. */
+  /** Resolves with the process's address once it is serving; rejects if it exits first. */
   readonly ready: Promise<string>;
-  /** `left`: it was removed from the cluster, and must not be restarted. Never rejects. */
+  /** Resolves with `left` if the process was removed from the cluster and must not be restarted. Never rejects. */
   readonly exited: Promise<"left" | QuorumError>;
-  /** Resolves when it has exited, or when even killing it has failed. Idempotent. */
+  /** Resolves when the process has exited, or when even killing it has failed. Idempotent. */
   stop(): Promise<void>;
 }
 

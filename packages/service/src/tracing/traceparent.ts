@@ -5,7 +5,7 @@
 export interface SpanIdentity {
   readonly traceId: string;
   readonly spanId: string;
-  /** Bit 0: it is sampled. */
+  /** Bit 0 is set if the trace is sampled. */
   readonly traceFlags: number;
 }
 

@@ -29,11 +29,11 @@ const bytesPerRewrite = 256 * 1024;
 
 const keyBytes = 6;
 
-/** Undefined bytes mean that the row is deleted. */
+/** A row's number and content. Undefined content means that the row is deleted. */
 type Row = readonly [number: number, bytes: Uint8Array | undefined];
 
 interface TableState {
-  /** The first byte of its keys in the tree. */
+  /** The table's number, which is the first byte of each of its keys in the tree. */
   readonly number: number;
   count: number;
 }

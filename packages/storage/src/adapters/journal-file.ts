@@ -34,7 +34,7 @@ export interface JournalOptions {
    * Whether the main thread may wait for a fast disk. Set it only if nothing else shares the process; default false.
    */
   readonly mayBlock?: boolean;
-  /** Whether the journal bypasses the page cache where it can, which takes a third less CPU time; default false. */
+  /** Whether the journal bypasses the page cache where it can, which saves a third of the CPU time; default false. */
   readonly directIo?: boolean;
 }
 

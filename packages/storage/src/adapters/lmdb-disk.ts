@@ -101,7 +101,7 @@ export function openLmdbDisk(options: LmdbDiskOptions): Disk & Rewritable {
     disk = new JournaledDisk({ directory, tables, journal, start, settleMs, unlock, onCommit });
     return disk;
   } catch (error) {
-    // Nothing is pending, so it closes immediately.
+    // Nothing is pending, so the tables close immediately.
     void tables?.close();
     unlock();
     if (error instanceof QuorumError) throw error;
@@ -118,7 +118,7 @@ interface Replayed {
   readonly salt: Uint8Array;
   /** Number of the last frame that is in the tables. */
   readonly applied: number;
-  /** Undefined: the frames are not encrypted. */
+  /** Undefined if the frames are not encrypted. */
   readonly cipher: FrameCipher | undefined;
 }
 
@@ -246,7 +246,7 @@ class JournaledDisk implements Disk, Rewritable {
     return this.#group.commit(writes);
   }
 
-  /** Fails all commits from now on. */
+  /** Makes all later commits fail. */
   refuse(error: QuorumError): void {
     this.#group.refuse(error);
   }
@@ -291,7 +291,7 @@ class JournaledDisk implements Disk, Rewritable {
       await this.#checkpointing;
       this.#checkpoint();
     }
-    // The upper layer owns the frame's memory, so the layers must not be switched before the frame is added.
+    // The upper layer owns the frame's memory, so the layers must not be switched until the frame has been added.
     this.#isAppending = true;
     const frame = encodeFrame({ salt: this.#salt, number: this.#number + 1, writes }, this.#upper.allocate(bytes));
     const stored = this.#cipher ? encryptFrame(frame, this.#cipher) : frame;

@@ -85,8 +85,8 @@ function flipBack(path: string, bit: number): void {
 }
 
 /**
- * Opens a view of the file at its current size. @param descriptor throws once the file is closed, since the number may
- * be reused
+ * Opens a view of the file at its current size. @param descriptor returns the file descriptor; it throws once the file
+ * is closed, since the number may then be reused
  */
 export function pageFile(descriptor: () => number): PageFile {
   const { size } = fstatSync(descriptor());

@@ -49,7 +49,7 @@ export function openTables(
     requireRoom(plainDirectory, encryptedDirectory);
     return new MovingTables({ plain: new LmdbTables(plainDirectory, options), encrypted, onMoved: dropPlain });
   } catch (error) {
-    // Nothing is pending, so it closes immediately.
+    // Nothing is pending, so the store closes immediately.
     void encrypted.close();
     throw error;
   }
@@ -74,7 +74,7 @@ function encryptedTables(lmdb: LmdbTables, keys: DataKeys): EncryptedTables {
   }
 }
 
-/** Running out of space mid-migration would stop the node, and every later start too. */
+/** Running out of space mid-migration would stop the node, and make every later start fail too. */
 function requireRoom(plainDirectory: string, encryptedDirectory: string): void {
   const [plain, encrypted] = [plainDirectory, encryptedDirectory].map((one) => statSync(join(one, "data.mdb")).size);
   const neededBytes = (plain ?? 0) * growthMax - (encrypted ?? 0);

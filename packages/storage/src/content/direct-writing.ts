@@ -4,7 +4,8 @@ import { type OpenFile, writeAll } from "./file-system.js";
 import { systemCodeOf } from "./system-error.js";
 
 /**
- * Fewer bytes are not worth a second descriptor and a separate write, so a small file is written in one ordinary call.
+ * Below this size, direct I/O is not worth a second descriptor and a separate write, so a small file is written in one
+ * ordinary call.
  */
 const directBytesMin = 512 * 1024;
 

@@ -13,9 +13,9 @@ export interface FileSystem {
   rename(path: string, newPath: string): Promise<void>;
   unlink(path: string): Promise<void>;
   makeDirectory(path: string): Promise<void>;
-  /** Fails unless it is empty. */
+  /** Fails unless the directory is empty. */
   removeDirectory(path: string): Promise<void>;
-  /** Names in a directory, in no order. */
+  /** The names in a directory, in no particular order. */
   list(path: string): Promise<readonly string[]>;
   size(path: string): Promise<number>;
   space(path: string): { readonly freeBytes: number; readonly totalBytes: number };

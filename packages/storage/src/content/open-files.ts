@@ -6,7 +6,7 @@ import type { OpenFile } from "./file-system.js";
 import { isMissing } from "./system-error.js";
 
 interface Entry {
-  /** Undefined: there is no such file. */
+  /** Resolves to undefined if there is no such file. */
   readonly file: Promise<OpenFile | undefined>;
   users: number;
   isForgotten: boolean;
@@ -24,7 +24,7 @@ export class OpenFiles {
     this.#max = options.max;
   }
 
-  /** Undefined if there is no such file. */
+  /** Runs an action on the open file. Returns undefined if there is no such file. */
   async use<T>(path: string, action: (file: OpenFile) => Promise<T>): Promise<T | undefined> {
     const entry = this.#entries.get(path) ?? this.#open(path);
     this.#entries.delete(path);

@@ -17,7 +17,7 @@ export class Quarantine {
   readonly #directory: string;
   readonly #fileSystem: FileSystem;
   readonly #bytesMax: number;
-  /** Oldest first. */
+  /** The quarantined files, oldest first. */
   #entries: Entry[] | undefined;
   #next = 1;
   /** Serializes moves. */

@@ -15,13 +15,13 @@ export const tagBytes = 16;
 export const nonceBytes = 12;
 
 export interface DataKey {
-  /** Counts up with each rotation, from 1. */
+  /** The key's number, which starts at 1 and grows with each rotation. */
   readonly number: number;
   readonly bytes: Uint8Array;
 }
 
 export class DataKeys {
-  /** Oldest first. There are several while data under older keys is being re-encrypted. */
+  /** The data keys, oldest first. There are several while data under older keys is being re-encrypted. */
   readonly all: readonly DataKey[];
   /** The key for all new writes. */
   readonly current: DataKey;

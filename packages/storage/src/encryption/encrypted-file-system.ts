@@ -192,7 +192,7 @@ class EncryptedReading implements OpenFile {
 class EncryptedWriting implements OpenFile {
   readonly #file: OpenFile;
   readonly #key: Buffer;
-  /** Written with the first block. */
+  /** The file's header, which is written together with the first block. */
   readonly #header: Buffer;
   /** Content of the block that is not full yet. */
   readonly #rest: Buffer[] = [];

@@ -11,7 +11,7 @@ export interface Rewritable {
   /**
    * Re-encrypts a batch of data that is unencrypted or uses an old key. Calls must not overlap.
    *
-   * @returns undefined: nothing is left to do
+   * @returns undefined if nothing is left to do
    * @throws QuorumError
    */
   rewriteSome(): Promise<RewriteStep | undefined>;

@@ -99,7 +99,7 @@ export class RowCipher {
       const found = this.#decrypt(id, near);
       if (found?.isAuthentic) return found.text.subarray(0, -checksumBytes);
     }
-    // LMDB stores the row's length. If a bit of it was wrongly set, the real row ends earlier.
+    // LMDB stores the row's length. If a bit of that length flipped from 0 to 1, the real row ends earlier.
     for (let bytes = 1; bytes < row.length; bytes *= 2) {
       const found = (row.length & bytes) === 0 ? undefined : this.#decrypt(id, row.subarray(0, row.length - bytes));
       if (found?.isAuthentic) return found.text.subarray(0, -checksumBytes);

@@ -13,14 +13,14 @@ const slabs = new BufferPool((bytes) => Buffer.allocUnsafeSlow(bytes).buffer);
 
 export interface LayerEntry {
   readonly key: string;
-  /** Undefined: removed. */
+  /** Undefined if the key has been removed. */
   readonly value: FramedValue | undefined;
   /** Whether the key exists in the older layers or the table. Cached on the first lookup. */
   existsBelow?: boolean;
 }
 
 /**
- * Writes that are in the journal and not in the tables yet: the newest of each key, in memory.
+ * Holds in memory the newest write of each key that is in the journal but not in the tables yet.
  *
  * Frames are indexed only on a read, or when many have accumulated. The index drops out of the CPU's caches between two
  * commits, so one large update costs much less than many small ones.
@@ -84,12 +84,15 @@ export class Layer {
     return this.#tables.get(table)?.get(key);
   }
 
-  /** In order of key. */
+  /** A table's entries, sorted by key. */
   entries(table: string): readonly LayerEntry[] {
     return this.#tables.get(table)?.sorted() ?? [];
   }
 
-  /** Yields entries in the direction of the range. Lazy, because a scan that seeks often reads only a few each time. */
+  /**
+   * Yields entries in the direction of the range. Lazy, because a scan with many seeks reads only a few entries after
+   * each.
+   */
   *within(table: string, { start, end, reverse = false }: TableRange): Generator<LayerEntry, undefined> {
     const entries = this.entries(table);
     if (entries.length === 0) return;

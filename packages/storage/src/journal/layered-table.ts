@@ -11,7 +11,7 @@ interface Entry {
 export class LayeredTable implements Table {
   readonly name: string;
   readonly #base: Table;
-  /** Newest first. */
+  /** Returns the layers, newest first. */
   readonly #layers: () => readonly Layer[];
 
   constructor(base: Table, layers: () => readonly Layer[]) {

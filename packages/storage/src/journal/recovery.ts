@@ -17,7 +17,7 @@ export function framesToReplay(options: {
   readonly segments: readonly Buffer[];
   readonly salt: Uint8Array;
   readonly applied: number;
-  /** Undefined: the frames are not encrypted. */
+  /** Undefined if the frames are not encrypted. */
   readonly cipher?: FrameCipher | undefined;
 }): readonly Frame[] {
   const { segments, salt, applied, cipher } = options;

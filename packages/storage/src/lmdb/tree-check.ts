@@ -145,7 +145,7 @@ class TreeCheck {
   readonly #file: PageFile;
   readonly #lastPage: number;
   readonly #txn: number;
-  /** 1 for each page that was found in use or free, by number. */
+  /** Indexed by page number: 1 once the page has been found in a tree or on the free list. */
   readonly seen: Uint8Array;
   seenCount = 0;
 

@@ -23,7 +23,7 @@ import {
 /** The position of a bit in the file. */
 export interface FileBit {
   readonly page: number;
-  /** In the page, counted from the first byte's lowest bit. */
+  /** The bit's index in the page, counted from the first byte's lowest bit. */
   readonly bit: number;
 }
 

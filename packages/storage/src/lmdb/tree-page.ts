@@ -118,7 +118,7 @@ export interface Overflow {
 
 /**
  * Reads ignore the header of overflow pages, but LMDB trusts it when it replaces the value. It frees the pages that the
- * header names, and takes pages of a future transaction for writable memory, which ends the process with SIGSEGV.
+ * header names, and treats pages of a future transaction as writable memory, which crashes the process with SIGSEGV.
  *
  * @param txn the newest transaction
  */
@@ -136,7 +136,7 @@ const nodeStarts = new Uint8Array(2 ** 15);
 
 export class TreePage {
   readonly count: number;
-  /** The transaction that wrote it. */
+  /** The transaction that wrote the page. */
   readonly txn: number;
   readonly #isLeaf: boolean;
   readonly #bytes: Buffer;

@@ -44,7 +44,7 @@ interface CheckedPage {
   readonly parent: CheckedPage | undefined;
   /** The index among the parent's children. */
   readonly index: number;
-  /** 1 for a leaf. */
+  /** The page's height in the tree; 1 for a leaf. */
   readonly level: number;
   /** The children read so far, by index. */
   readonly children: Map<number, CheckedPage> | undefined;
@@ -75,7 +75,7 @@ export class TreeReader {
   readonly #isIntact: RowCheck | undefined;
   #root: CheckedPage | undefined;
   #cachedBranches = 0;
-  /** Oldest first. */
+  /** The cached leaves, oldest first. */
   readonly #cachedLeaves: CheckedPage[] = [];
   /** Pages that were read ahead. Each is checked when it is used. */
   #run: { readonly first: number; readonly bytes: Buffer } | undefined;

@@ -3,7 +3,7 @@ import { entryBytes, type Leaf, nodeBytes, type OutsideValue, type TreeNode } fr
 
 export interface TreeChange {
   readonly key: string;
-  /** Undefined: removes the key. */
+  /** The new value, or undefined to remove the key. */
   readonly value: Uint8Array | undefined;
 }
 

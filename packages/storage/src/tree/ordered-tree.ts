@@ -23,9 +23,9 @@ export interface TreeRows {
 
 /** The state needed to reopen a tree. */
 export interface TreePlace {
-  /** 0: the tree is empty. */
+  /** The root's row number; 0 if the tree is empty. */
   readonly root: number;
-  /** Rows are numbered in the order in which they are made. */
+  /** The number of the next new row. Rows are numbered in order of creation. */
   readonly nextRow: number;
 }
 

@@ -15,7 +15,7 @@ const at = { checksum: 2, root: 6, nextRow: 12, tables: 18 } as const;
 const tableHeadBytes = 8;
 
 export interface TableState {
-  /** The first byte of its keys in the tree. */
+  /** The table's number, which is the first byte of each of its keys in the tree. */
   readonly number: number;
   readonly count: number;
 }

@@ -19,7 +19,7 @@ interface Child {
 
 /** Collects changes to a tree without modifying the tree itself. */
 export class TreeUpdate {
-  /** Undefined: removed. */
+  /** The changed nodes by row number; undefined for a removed node. */
   readonly nodes = new Map<number, TreeNode | undefined>();
   /** Values stored in separate rows. */
   readonly values = new Map<number, Buffer | undefined>();

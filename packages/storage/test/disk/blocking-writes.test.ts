@@ -15,7 +15,7 @@ function blockedShare(writeMs: number): number {
 }
 
 describe("journal writes on the main thread", () => {
-  test("a fast disk is always written from the main thread", () => {
+  test("writes to a fast disk always stay on the main thread", () => {
     expect(blockedShare(1)).toBe(1);
   });
 
@@ -23,7 +23,7 @@ describe("journal writes on the main thread", () => {
     expect(blockedShare(writeMs)).toBeLessThan(0.02);
   });
 
-  test("a fast disk stays on the main thread when every other write waits for a CPU core", () => {
+  test("writes to a fast disk stay on the main thread even if half of them wait for a CPU core", () => {
     const writes = new BlockingWrites();
     for (let index = 0; index < 1000; index += 1) writes.record({ fromMs: 0, untilMs: index % 2 === 0 ? 0.2 : 6 });
     expect(writes.isAllowed(7)).toBe(true);

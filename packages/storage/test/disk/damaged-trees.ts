@@ -168,7 +168,7 @@ function flippedBitTests({ randomFlips, bitsOfEachByte }: Sample): void {
       },
     ],
     ["anywhere", (random: number) => Math.floor(random * file.length)],
-  ])(`%s, chosen from seed ${seed}: no key is lost silently`, async (_where, byteOf) => {
+  ])(`a flipped bit %s loses no key silently (seed ${seed})`, async (_where, byteOf) => {
     for (const [byte, bit] of randomBits(randomFlips, byteOf)) {
       const outcome = await withBitFlipped(byte, bit);
       expect([byte, bit, allowed.has(outcome) || outcome]).toEqual([byte, bit, true]);

@@ -2,7 +2,7 @@ import { type Disk, QuorumError, type Table, type TableRange, type TableWrite } 
 
 type Rows = Map<string, Map<string, Uint8Array>>;
 
-/** The data that remains after a disk is closed. Open the next disk on it. */
+/** The data that remains after a disk is closed. Pass it to a new disk to simulate a reopening. */
 export class MemoryPlatter {
   readonly rows: Rows = new Map();
   commits = 0;

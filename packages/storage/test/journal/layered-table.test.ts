@@ -14,9 +14,9 @@ const groups = fc.array(fc.record({ changes, isReplayed: fc.boolean(), isRead: f
 
 interface Group {
   readonly changes: readonly { key: Buffer; value: Uint8Array | undefined }[];
-  /** Added as in crash recovery, instead of as a frame. */
+  /** Whether the writes are added as in crash recovery, instead of as a frame. */
   readonly isReplayed?: boolean;
-  /** The layer is read before the next group is added. */
+  /** Whether the layer is read before the next group is added. */
   readonly isRead?: boolean;
 }
 

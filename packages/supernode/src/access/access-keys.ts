@@ -82,7 +82,7 @@ export class AccessKeys {
     return this.#revision;
   }
 
-  /** Sorted by name, without secrets. */
+  /** The keys, sorted by name, without their secrets. */
   list(): AccessKey[] {
     return this.withSecrets().map(({ key }) => ({ ...key, lastUsedAtMs: this.#use.lastUsedAtMs(key) }));
   }
@@ -111,7 +111,7 @@ export class AccessKeys {
     return this.#use.close();
   }
 
-  /** Sorted by name. */
+  /** The keys with their secrets, sorted by name. */
   withSecrets(): StoredKey[] {
     return [...this.#keys.keys()].sort().map((name) => this.get(name));
   }
@@ -350,7 +350,8 @@ export class AccessKeys {
   }
 
   async #commit(name: string, key: StoredKey | undefined): Promise<void> {
-    // Based on the time, so that a rebuilt or restored store never reuses a revision for different keys.
+    // The revision is based on the time, so that a rebuilt or restored store never reuses a revision for different
+    // keys.
     const revision = Math.max(this.#revision + 1, this.#options.clock.wallMs());
     await this.#store.commit({ name, key, revision });
     this.#revision = revision;
@@ -399,7 +400,7 @@ function withRulesSpelledOut(key: AccessKey): AccessKey {
   return { ...key, rules: key.rules.flatMap(spelledOut) };
 }
 
-/** The newest pair expires with the key, and replaced pairs expire no later than that. 0: never. */
+/** The newest pair expires with the key, and replaced pairs expire no later than that. An expiry of 0 means never. */
 function withExpiry(key: AccessKey, expiresAtMs: number): AccessKey {
   const pairs = key.pairs.map((pair, index) => ({
     ...pair,

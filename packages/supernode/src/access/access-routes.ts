@@ -125,7 +125,7 @@ async function* watchKeys(options: {
   /** A DataNode gets day keys instead of secrets, and new ones long before they run out. */
   readonly isDataNode: boolean;
   readonly clock: Clock;
-  /** Aborting any of them ends the watch. */
+  /** The watch ends when any of these signals is aborted. */
   readonly signals: readonly CancelSignal[];
 }): AsyncGenerator<WatchAccessKeysResponse> {
   const { keys, clusterId, isDataNode, clock, signals } = options;

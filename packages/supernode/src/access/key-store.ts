@@ -6,13 +6,13 @@ import { StoredRow } from "../cluster/stored-row.js";
 
 export interface StoredKeys {
   readonly keys: readonly AccessKeySecrets[];
-  /** 0: no key was ever stored. */
+  /** 0 if no key was ever stored. */
   readonly revision: number;
 }
 
 export interface KeyCommit {
   readonly name: string;
-  /** Undefined deletes the key. */
+  /** The key to store, or undefined to delete it. */
   readonly key: AccessKeySecrets | undefined;
   readonly revision: number;
 }
@@ -46,7 +46,7 @@ export class KeyStore {
     return { keys, revision: meta ? new StoredRow("the revision of the access keys", meta).count("revision") : 0 };
   }
 
-  /** Resolves when it is durable. */
+  /** Resolves when the change is durable. */
   async commit({ name, key, revision }: KeyCommit): Promise<void> {
     await this.#disk.commit([
       this.#keys.write(Buffer.from(name), key && AccessKeySecrets.encode(key).finish()),

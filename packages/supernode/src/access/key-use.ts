@@ -17,7 +17,7 @@ export interface KeyUseOptions {
 export class KeyUse {
   readonly #options: KeyUseOptions;
   readonly #table: SealedTable;
-  /** Wall-clock times by key name that are not durable yet; 0 deletes the row. */
+  /** The times of use that are not durable yet, by key name. A time of 0 deletes the row. */
   readonly #unstored = new Map<string, number>();
   #cancelStore: CancelTimer | undefined;
   #isClosed = false;

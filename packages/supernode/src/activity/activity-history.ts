@@ -46,7 +46,7 @@ export class ActivityHistory {
   readonly #options: ActivityHistoryOptions;
   /** The reports received since the last sample. */
   #reports = new Map<number, { readonly load: Load | undefined; readonly activity: Activity | undefined }>();
-  /** Oldest first, and encoded: as objects they would take ten times the memory. */
+  /** The samples, oldest first. They are kept encoded, since objects would take ten times the memory. */
   readonly #history: RowQueue;
   /** Samples that are being written to disk. */
   #unwritten = 0;
@@ -87,7 +87,7 @@ export class ActivityHistory {
     this.#reports.set(node, { load: load ?? before?.load, activity: activity ?? before?.activity });
   }
 
-  /** The last seconds, oldest first; without hot files, buckets, and the details of loads. */
+  /** The samples of the last `seconds` seconds, oldest first, without hot files, buckets or load details. */
   last(seconds: number): ActivitySample[] {
     if (seconds <= 0) return [];
     const samples = this.#history.values.slice(-seconds).map((bytes) => ActivitySample.decode(bytes));

@@ -13,7 +13,7 @@ export interface ActivityRoutesOptions {
   readonly stopping: CancelSignal;
 }
 
-/** WatchActivity of AdminService. */
+/** The WatchActivity route of AdminService. */
 export function activityRoutes(options: ActivityRoutesOptions): readonly Route[] {
   const { history, clusterId, watchers, stopping } = options;
   return [

@@ -31,12 +31,12 @@ export class AcceptedGaps {
     this.#sealed = new SealedTable(this.#rows);
   }
 
-  /** Oldest first. */
+  /** The accepted gaps, oldest first. */
   list(): AuditGap[] {
     return intactRows(this.#rows, this.#options.log).map((row) => AuditGap.decode(row));
   }
 
-  /** Resolves when it is durable. @throws QuorumError `invalid_argument` */
+  /** Resolves when the record is durable. @throws QuorumError `invalid_argument` */
   async accept({ gaps, reason }: AcceptAuditGapsRequest, by: string): Promise<void> {
     const { disk, notice, clock } = this.#options;
     if (reason.trim() === "" || reason.length > textCharsMax) {
@@ -61,7 +61,7 @@ export class AcceptedGaps {
   }
 }
 
-/** Sorts by time. The hash keeps one record from ever replacing another. */
+/** The keys sort by time. The hash keeps one record from ever replacing another. */
 function keyOf({ acceptedAtMs }: AuditGap, row: Uint8Array): Buffer {
   const time = Buffer.alloc(8);
   time.writeBigUInt64BE(BigInt(acceptedAtMs));

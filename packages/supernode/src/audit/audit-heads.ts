@@ -32,7 +32,7 @@ export class AuditHeads {
   readonly #heads: SealedTable;
   readonly #expiredRows: Table;
   readonly #expired: SealedTable;
-  /** By node, oldest first: the heads that may still be thinned out, and the last permanent one. */
+  /** For each node, oldest first: the heads that may still be thinned out, and the last permanent one. */
   readonly #recent = new Map<number, AuditHead[]>();
 
   constructor(options: AuditHeadsOptions) {
@@ -46,7 +46,7 @@ export class AuditHeads {
     for (const head of this.list().heads) if (head.atMs >= sinceMs) this.#recentOf(head.node).push(head);
   }
 
-  /** Resolves when it is durable. */
+  /** Resolves when the head is durable. */
   async record(head: AuditHead, expiredEntries: number): Promise<void> {
     const { disk, clock } = this.#options;
     const stamped = { ...head, atMs: clock.wallMs() };
@@ -145,7 +145,9 @@ function logKeyOf({ node, log }: Pick<AuditHead, "node" | "log">): Buffer {
   return Buffer.concat([key, log]);
 }
 
-/** Includes the time, so that a later report of the same position with another hash cannot replace the first. */
+/**
+ * The key includes the time, so that a later report of the same position with another hash cannot replace the first.
+ */
 function keyOf(head: AuditHead): Buffer {
   const order = Buffer.alloc(8);
   order.writeBigUInt64BE(BigInt(head.atMs));

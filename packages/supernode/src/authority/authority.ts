@@ -15,7 +15,7 @@ import {
 } from "@quorumfs/security";
 
 export interface AuthorityOptions {
-  /** Signs the certificates of the cluster. */
+  /** The certificate and key that sign the cluster's certificates. */
   readonly own: OwnCertificate;
   readonly clusterId: string;
   readonly clock: Clock;
@@ -38,7 +38,7 @@ const idBytes = 8;
 
 /** Issues the certificates of a cluster's processes. */
 export class Authority {
-  /** SHA-256 of its certificate. */
+  /** The SHA-256 of the authority's certificate. */
   readonly fingerprint: Uint8Array;
   readonly #options: AuthorityOptions;
 
@@ -47,7 +47,7 @@ export class Authority {
     this.fingerprint = fingerprintOf(options.own.chain);
   }
 
-  /** In PEM. */
+  /** The authority's certificate, in PEM. */
   get certificate(): string {
     return this.#options.own.chain;
   }
@@ -61,7 +61,7 @@ export class Authority {
   }: CertificateTerms): Promise<IssuedCertificate> {
     const { own, clusterId, clock, random } = this.#options;
     const name: CertificateName = { clusterId, role, id: id ?? Buffer.from(random.bytes(idBytes)).toString("hex") };
-    // Takes 200 ms to load, so clusters without TLS should not load it.
+    // This module takes 200 ms to load, so it is loaded only in clusters with TLS.
     const { issueCertificate } = await import("./adapters/certificates.js");
     const chain = await issueCertificate(own, { name, hosts, publicKey, days, wallMs: clock.wallMs() });
     return { chain, authority: own.chain };
@@ -87,7 +87,8 @@ export class Authority {
   }
 
   /**
-   * Its certificate and private key, for a new SuperNode. @throws QuorumError `permission_denied`, `invalid_argument`
+   * The authority's certificate and private key, for a new SuperNode. @throws QuorumError `permission_denied`,
+   * `invalid_argument`
    */
   share(token: string): OwnCertificate {
     checkJoinToken({ ...this.#secrets, kind: "supernode" }, token, this.#options.clock.wallMs());

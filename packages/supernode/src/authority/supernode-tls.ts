@@ -4,9 +4,9 @@ import { Authority } from "./authority.js";
 
 /** Durable storage for a cluster's certificate authority. */
 export interface AuthorityFiles {
-  /** Named in messages. */
+  /** The directory's path, for use in messages. */
   readonly directory: string;
-  /** Undefined: there is none yet. */
+  /** Returns undefined if there is no authority yet. */
   read(): Promise<{ readonly own: OwnCertificate; readonly clusterId: string | undefined } | undefined>;
   write(authority: { readonly own: OwnCertificate; readonly clusterId: string }): Promise<void>;
 }

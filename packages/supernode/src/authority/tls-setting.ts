@@ -7,7 +7,7 @@ export interface TlsFacts {
   readonly flag: (typeof tlsFlags)[number];
   /** The operator accepts plaintext on a network that others can reach. */
   readonly insecure: boolean;
-  /** Only this machine reaches the SuperNode. */
+  /** Whether the SuperNode is reachable only from this machine. */
   readonly isLoopback: boolean;
   readonly isNewCluster: boolean;
   /** The cluster's previous setting; undefined if it never had TLS. */

@@ -42,7 +42,7 @@ const placeCharsMax = 500;
 type NodeName = Pick<CertificateName, "role" | "id">;
 
 export interface TrustServiceOptions {
-  /** Undefined: the cluster has no TLS. */
+  /** Undefined if the cluster has no TLS. */
   readonly authority: Authority | undefined;
   readonly tlsMode: TlsSetting;
   readonly clusterId: string;

@@ -30,7 +30,7 @@ const targetsMax = 100;
 
 export class NotificationTargets {
   readonly #options: NotificationTargetsOptions;
-  /** Key and value are both the name. */
+  /** Each row has the target's name as both key and value. */
   readonly #table: SealedTable;
 
   constructor(options: NotificationTargetsOptions) {

@@ -18,7 +18,8 @@ export function withSettings(
   if (versioning && before.durability === Durability.DURABILITY_MEMORY) {
     throw invalidArgument(`bucket ${before.name} cannot have versions: with durability memory, a crash can lose them`);
   }
-  // Based on the time, so that a rebuilt or restored store never reuses a revision for different settings.
+  // The revision is based on the time, so that a rebuilt or restored store never reuses a revision for different
+  // settings.
   const revision = Math.max((before.settingsRevision ?? 0) + 1, wallMs);
   const retention = objectLock?.defaultRetention;
   const bucket: Bucket = {

@@ -46,7 +46,7 @@ export function settingsRoutes(options: SettingsOptions): readonly Route[] {
     unaryRoute(AdminServiceService.getBucketSettings, async ({ name }, call) => {
       checkCallersCluster(call, state.clusterId);
       requireMayReadSettings(call.principal, name);
-      // Under the lock, because the store may already show a commit that is not durable yet.
+      // Read under the lock, because the store may already show a commit that is not durable yet.
       return changes.run(async () => ({ settings: settingsOf(state.requireBucket(name), options) }));
     }),
     unaryRoute(AdminServiceService.setBucketSettings, async (request, call) => {

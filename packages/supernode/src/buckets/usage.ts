@@ -32,7 +32,7 @@ export interface BucketUsageOptions {
 
 const tableName = "bucket-usage";
 const hourMs = 3_600_000;
-/** Measuring a bucket takes at most 5 % of the time on request, and 1 % on schedule. */
+/** These limit measuring to 5 % of the time if it is requested, and to 1 % if it is scheduled. */
 const restFactors = { requested: 20, scheduled: 100 } as const;
 /** A request waits this long for a new measurement, and otherwise gets the earlier samples. */
 const waitMs = 2_000;
@@ -42,7 +42,7 @@ const kept = { hourlyMs: 2 * dayMs, dailyMs: 90 * dayMs } as const;
 interface Measurements {
   latest?: UsageSample;
   running?: Promise<void> | undefined;
-  /** By the monotonic clock. */
+  /** When the measurement ended, by the monotonic clock. */
   endedAtMs: number;
   elapsedMs: number;
 }

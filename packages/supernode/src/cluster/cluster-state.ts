@@ -51,7 +51,7 @@ interface Observation {
   readonly synced: ReadonlyMap<number, number>;
 }
 
-/** `optional`: plaintext is still served, and may do everything. */
+/** With `optional`, plaintext is still served, and plaintext callers may do everything. */
 export type TlsSetting = "off" | "optional" | "required";
 
 const tlsModeToWire: Readonly<Record<TlsSetting, TlsMode>> = {
@@ -119,7 +119,10 @@ export class ClusterState {
     return this.#revision;
   }
 
-  /** N. While N is changing, this is the size of the smallest replica group, to which the buckets' R and W refer. */
+  /**
+   * The replica count, N. While N is changing, this is the size of the smallest replica group, to which the buckets' R
+   * and W refer.
+   */
   get replicas(): number {
     return this.#replicas;
   }
@@ -136,7 +139,7 @@ export class ClusterState {
     return this.#layout;
   }
 
-  /** In order of id. */
+  /** The members, sorted by id. */
   get members(): readonly Member[] {
     return [...this.#members.values()].sort((a, b) => a.id - b.id);
   }
@@ -145,7 +148,7 @@ export class ClusterState {
     return [...this.#formers.values()].sort((a, b) => a.id - b.id);
   }
 
-  /** In order of id. */
+  /** The layout changes, sorted by id. */
   get changes(): readonly Change[] {
     return [...this.#changes.values()].sort((a, b) => a.id - b.id);
   }
@@ -165,7 +168,7 @@ export class ClusterState {
     return this.#shardTables;
   }
 
-  /** In order of name. */
+  /** The buckets, sorted by name. */
   get buckets(): readonly Bucket[] {
     return [...this.#buckets.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
   }

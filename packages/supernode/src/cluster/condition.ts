@@ -31,7 +31,7 @@ const recoveryNote = "files may have been lost: read quorumfs recover report, th
 type Roster = Pick<ClusterState, "members" | "healthOf">;
 
 /**
- * Ready means that every file of every bucket can be read and written with the DataNodes that are not down.
+ * The cluster is ready if every file of every bucket can be read and written with the DataNodes that are not down.
  *
  * @param mayName whether the caller may see a bucket; by default it may see all
  */
@@ -146,7 +146,9 @@ function goneNote({ members, healthOf }: Roster, holders: ReadonlySet<NodeId>): 
   ];
 }
 
-/** Counts for the worst affected bucket; in a tie, prefers one that is not internal. */
+/**
+ * Counts the partitions without a quorum in the worst affected bucket. In a tie, it prefers one that is not internal.
+ */
 function partitionsWithoutQuorum(state: ClusterState): { lost: number; total: number; bucket: string } {
   const isThere = (id: NodeId): boolean => state.healthOf(id) !== "down";
   const countLacking = quorumCounter(state.layout, isThere);

@@ -26,7 +26,7 @@ export interface StoredCluster {
   /** The target layout of the most recent change. */
   readonly targets: Targets | undefined;
   readonly shardTables: ShardTables | undefined;
-  /** In order of id. */
+  /** The layout changes, sorted by id. */
   readonly changes: readonly Change[];
   readonly buckets: readonly Bucket[];
 }
@@ -44,10 +44,10 @@ export interface ControlChange {
   /** The id of a layout change to remove from the history. */
   readonly droppedChange?: number;
   readonly buckets?: readonly Bucket[];
-  /** Their settings are removed with them. */
+  /** The buckets to remove, together with their settings. */
   readonly removedBuckets?: readonly Bucket[];
   readonly settings?: StoredBucketSettings;
-  /** From now on, other SuperNodes share this store. */
+  /** Set if other SuperNodes share this store from now on. */
   readonly isReplicated?: boolean;
 }
 
@@ -82,7 +82,7 @@ export class ControlStore {
   /**
    * Opens the store, creates a cluster if there is none, and counts this start.
    *
-   * @param options.replicas N; 0 takes what the store says, or the default for a new cluster
+   * @param options.replicas the replica count; 0 means the stored value, or the default for a new cluster
    * @throws QuorumError `invalid_argument` when the cluster in the store has another N; `corrupt`
    */
   static async open(options: { disk: Disk; random: Random; replicas: number }): Promise<ControlStore> {
@@ -154,7 +154,7 @@ export class ControlStore {
     return row && StoredBucketSettings.decode(row);
   }
 
-  /** The id of the next bucket; used up by the commit that stores a bucket with it. */
+  /** The id for the next bucket. It is used up once a bucket has been stored with it. */
   get nextBucketId(): number {
     return this.#identity.bucketsMade + 1;
   }

@@ -6,14 +6,14 @@ const nodesMax = 100;
  * is their SuperNode, which has lost its store and started a new cluster.
  */
 export class ForeignNodes {
-  /** By address. */
+  /** The cluster id of each foreign node, by the node's address. */
   readonly #clusters = new Map<string, string>();
 
   refused(address: string, clusterId: string): void {
     if (this.#clusters.size < nodesMax) this.#clusters.set(address, clusterId);
   }
 
-  /** The node at this address has now joined with another store. */
+  /** Records that the node at this address has now joined with another store. */
   admitted(address: string): void {
     this.#clusters.delete(address);
   }

@@ -22,11 +22,17 @@ export interface Identity {
 }
 
 export const identityFormat = 2;
-/** The store is replicated among SuperNodes. Earlier releases refuse it, since they would ignore the others. */
+/**
+ * The format of a store that is replicated among SuperNodes. Earlier releases refuse it, since they would ignore the
+ * other SuperNodes.
+ */
 export const replicatedFormat = 3;
-/** A bucket has had settings, or N has changed. Earlier releases refuse it, since they would ignore both. */
+/**
+ * The format once a bucket has had settings, or N has changed. Earlier releases refuse it, since they would ignore
+ * both.
+ */
 export const settingsFormat = 4;
-/** Also has shard tables, which earlier releases would not publish. */
+/** The format once the store also has shard tables, which earlier releases would not publish. */
 export const shardsFormat = 5;
 
 export function encodeIdentity(identity: Identity): Uint8Array {

@@ -21,7 +21,7 @@ const versionPattern = /^[\w.+-]{0,64}$/;
 /** The inputs of the decision. */
 export interface JoinView {
   readonly clusterId: string;
-  /** Number of the newest layout that the SuperNode knows; 0: none. */
+  /** The number of the newest layout that the SuperNode knows; 0 if there is none. */
   readonly layout: number;
   readonly revision: number;
   readonly members: readonly Member[];
@@ -32,7 +32,10 @@ export interface JoinView {
 /** What a Join changes. */
 export interface Admission {
   readonly member: Member;
-  /** Members whose address or certificate now belongs to the joining node. They lose it, to avoid any confusion. */
+  /**
+   * Members whose address or certificate now belongs to the joining node. It is taken from them, so that no two members
+   * share one.
+   */
   readonly displaced: readonly Member[];
 }
 
@@ -52,7 +55,7 @@ export function admit(view: JoinView, request: JoinRequest, certificateId = ""):
   const neighbours = view.members.filter((other) => other.id !== id && other.address === request.address);
   const alive = neighbours.find((other) => view.healthOf(other.id) === "up");
   if (alive) {
-    // Temporary: a replacement may try to join before the old node is known to be down.
+    // This refusal is temporary: a replacement may try to join before the old node is known to be down.
     throw refuse("unavailable", `address ${request.address} is in use by node ${alive.id}, which is up`);
   }
   const displaced = view.members
@@ -108,8 +111,8 @@ function checkCluster(view: JoinView, request: JoinRequest): void {
   }
   if (request.layout > view.layout || request.revision > view.revision) {
     const known = request.layout > view.layout ? `layout ${request.layout}` : `revision ${request.revision}`;
-    // Temporary: the DataNode has the newer state. It keeps serving, and retries until the SuperNode's store has been
-    // restored.
+    // The refusal is temporary, because the DataNode has the newer state. It keeps serving, and retries until the
+    // SuperNode's store has been restored.
     throw refuse(
       "unavailable",
       `the DataNode knows ${known}, but this SuperNode does not: the SuperNode's store is out of date, perhaps restored from an ` +

@@ -1,7 +1,7 @@
 import { byMachine, hostOf, type PlacementNode } from "@quorumfs/core";
 import type { Member } from "./member.js";
 
-/** The unit in which messages count replicas: DataNodes if no machine has a name. */
+/** The word for what holds a replica, in messages: machines, or DataNodes if no machine has a name. */
 export function unitOf(members: readonly Member[]): "machines" | "DataNodes" {
   return members.some(({ machine }) => machine !== undefined) ? "machines" : "DataNodes";
 }

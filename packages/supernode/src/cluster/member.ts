@@ -23,14 +23,15 @@ export function fileRulesFor(format: number): number {
 export interface Member {
   readonly id: NodeId;
   /**
-   * The 16-byte id of its store: another store is another node. Empty if unknown; it is then taken from the next Join.
+   * The 16-byte id of its store. A different store means a different node. Empty if unknown; it is then taken from the
+   * next Join.
    */
   readonly storeId: Uint8Array;
   readonly address: string;
   readonly zone: string;
   /** See `hostOf`. Stored, because a displaced node loses its address. */
   readonly host?: string;
-  /** Absent: the node has no machine name. */
+  /** Absent if the node has no machine name. */
   readonly machine?: string;
   /** With `machine`: how many DataNodes were started together with this one, itself included. */
   readonly processes?: number;
@@ -39,14 +40,14 @@ export interface Member {
   readonly capacityBytes: number;
   readonly incarnation: number;
   readonly version: string;
-  /** 16 random bytes of the run that joined; empty: not known. */
+  /** The 16-byte random id of the run that joined; empty if it is not known. */
   readonly runId: Uint8Array;
   /** How many commits its store is known to have. */
   readonly commits: number;
   readonly role: Role;
-  /** The DataNode that took over its address with another store while it was down; 0: none. */
+  /** The DataNode that took over its address with another store while it was down; 0 if there is none. */
   readonly displacedBy: number;
-  /** host:port of its metrics over HTTP; empty: it serves none. */
+  /** The host:port of its HTTP metrics; empty if it serves none. */
   readonly metricsAddress: string;
   /** The feature level of its release; see `JoinRequest.file_rules`. */
   readonly fileRules: number;
@@ -55,7 +56,8 @@ export interface Member {
   /** The id in its certificate; empty if it has none, and speaks plaintext. */
   readonly certificateId: string;
   /**
-   * Present if its last Join was refused for an old copy of its store. It then needs its certificate for a new store.
+   * Present if its last Join was refused because its store was an old copy. It then needs its certificate for a new
+   * store.
    */
   readonly isRolledBack?: true;
 }
@@ -63,7 +65,7 @@ export interface Member {
 /** A DataNode that has left. Its number is never reused, and its store is refused. */
 export interface FormerNode {
   readonly id: NodeId;
-  /** Empty: not known. */
+  /** Empty if it is not known. */
   readonly storeId: Uint8Array;
   readonly leftAtMs: number;
   /** Present if a bucket was audited when it left, which means that it took an audit log with it. */

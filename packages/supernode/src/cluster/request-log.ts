@@ -5,14 +5,14 @@ import { RowQueue } from "./row-queue.js";
 import { hex } from "./stored-row.js";
 
 const idBytes = 16;
-/** More changes than the SuperNodes can commit in the few seconds during which a client retries a request. */
+/** This is more changes than the SuperNodes can commit in the few seconds during which a client retries a request. */
 const rowsMax = 10_000;
 
 /** Remembers which requests have taken effect, so that a client can safely retry one after a change of leader. */
 export class RequestLog {
   readonly #state: ClusterState;
   readonly #rows: RowQueue;
-  /** Durable ids only, oldest first. */
+  /** The ids of the requests whose changes are durable, oldest first. */
   readonly #done: Set<string>;
 
   constructor(options: { readonly state: ClusterState; readonly disk: Disk; readonly log: Log }) {

@@ -40,7 +40,7 @@ export class RowQueue {
     }
   }
 
-  /** Oldest first, including those that are not durable yet. */
+  /** The rows, oldest first, including those that are not durable yet. */
   get values(): Uint8Array[] {
     return this.#rows.map(({ value }) => value);
   }

@@ -45,7 +45,7 @@ export class StoredRow {
     return this.#fields.has(name) && this.flag(name);
   }
 
-  /** Written in hex. */
+  /** Reads a field that was written in hexadecimal. */
   bytes(name: string): Uint8Array {
     const value = this.text(name);
     return /^([0-9a-f]{2})*$/.test(value) ? Buffer.from(value, "hex") : this.#refuse(name);

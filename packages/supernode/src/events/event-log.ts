@@ -44,7 +44,7 @@ export interface EventLogOptions {
 }
 
 export interface EventDetails {
-  /** The DataNode that it is about. */
+  /** The DataNode that the event is about. */
   readonly node?: number;
   readonly fields?: Readonly<Record<string, string | number>>;
 }
@@ -58,11 +58,11 @@ export class EventLog {
   readonly #options: EventLogOptions;
   readonly #store: EventStore;
   readonly #rates = new EventRates();
-  /** In order of id; all durable. */
+  /** The durable events, sorted by id. */
   readonly #events: Event[];
-  /** By DataNode, including changes that are not written yet. */
+  /** The trail of each DataNode, including changes that are not written yet. */
   readonly #trails = new Map<number, NodeTrail>();
-  /** By DataNode, as stored on disk. */
+  /** The trail of each DataNode, as stored on disk. */
   readonly #durable = new Map<number, NodeTrail>();
   readonly #changedTrails = new Set<number>();
   readonly #droppedTrails = new Set<number>();
@@ -74,7 +74,7 @@ export class EventLog {
   #cancelAlive: CancelTimer | undefined;
   #cancelLeftOut: CancelTimer | undefined;
   #isClosed = false;
-  /** The wall-clock time at which a SuperNode last served from this store; 0: never. */
+  /** The wall-clock time at which a SuperNode last served from this store; 0 if none ever has. */
   readonly lastAliveAtMs: number;
 
   constructor(options: EventLogOptions) {
@@ -100,7 +100,7 @@ export class EventLog {
     return this.#events.length;
   }
 
-  /** How many were written of each kind since the start. */
+  /** How many events of each kind have been written since the start. */
   get counts(): ReadonlyMap<string, number> {
     return this.#counts;
   }
@@ -166,7 +166,7 @@ export class EventLog {
     this.#flush();
   }
 
-  /** Newest first. @param beforeId 0 starts at the newest */
+  /** Lists events, newest first. @param beforeId 0 starts at the newest */
   list(options: { readonly wanted: (event: Event) => boolean; readonly beforeId: number; readonly limit: number }): {
     readonly events: Event[];
     readonly more: boolean;
@@ -285,7 +285,7 @@ export class EventLog {
       try {
         await this.#store.commit({ events, dropped, trails, droppedTrails, aliveAtMs: clock.wallMs() });
       } catch (thrown) {
-        // The disk has failed or the term is over, and either ends these services.
+        // The disk has failed or the term is over, and in both cases the leader's services stop.
         this.#isClosed = true;
         this.#writing = undefined;
         if (events.length > 0)

@@ -15,7 +15,7 @@ const subjectsMax = 10_000;
 
 export interface Subject {
   readonly kind: string;
-  /** 0: none in particular. */
+  /** The DataNode that the event is about; 0 if none. */
   readonly node: number;
 }
 

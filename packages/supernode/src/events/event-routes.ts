@@ -26,7 +26,7 @@ const limitDefault = 100;
 /** Keeps a message of a watch to a few hundred KiB. */
 const eventsPerMessageMax = 500;
 
-/** More than twice the number of kinds that exist. */
+/** This is more than twice the number of kinds that exist. */
 const kindsMax = 100;
 
 export interface EventRoutesOptions {
@@ -37,7 +37,7 @@ export interface EventRoutesOptions {
   readonly stopping: CancelSignal;
 }
 
-/** ListEvents and WatchEvents of AdminService. */
+/** The ListEvents and WatchEvents routes of AdminService. */
 export function eventRoutes(options: EventRoutesOptions): readonly Route[] {
   const { events, clusterId, watchers, stopping } = options;
   return [

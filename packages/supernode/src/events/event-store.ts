@@ -18,10 +18,10 @@ export const reportedHealths = ["up", "suspect", "down"] as const;
 export type ReportedHealth = (typeof reportedHealths)[number];
 
 export interface StoredEvents {
-  /** In order of id. */
+  /** The events, sorted by id. */
   readonly events: readonly Event[];
   readonly trails: readonly NodeTrail[];
-  /** The last wall-clock time at which the SuperNode is known to have run; 0: never. */
+  /** The last wall-clock time at which the SuperNode is known to have run; 0 if it never has. */
   readonly aliveAtMs: number;
 }
 
@@ -68,7 +68,7 @@ export class EventStore {
     };
   }
 
-  /** Resolves when it is durable. */
+  /** Resolves when the commit is durable. */
   async commit({ events, dropped, trails, droppedTrails, aliveAtMs }: EventCommit): Promise<void> {
     const writes: TableWrite[] = [
       ...events.map((event) => this.#events.write(idKey(event.id), Event.encode(event).finish())),

@@ -23,7 +23,7 @@ export class HealthEvents {
     this.#options = options;
   }
 
-  /** A new node has joined, or a known one has restarted. */
+  /** Records that a new node has joined, or that a known one has restarted. */
   started(node: NodeId, how: "new" | "restarted"): void {
     const { state, events } = this.#options;
     const member = state.member(node);

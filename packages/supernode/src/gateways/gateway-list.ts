@@ -19,7 +19,7 @@ interface Report extends Omit<Gateway, "up"> {
 export class GatewayList {
   readonly #clock: Clock;
   readonly #startedMs: number;
-  /** By address, the oldest report first. */
+  /** The latest report of each gateway, by address, oldest first. */
   readonly #reports = new Map<string, Report>();
 
   constructor(clock: Clock) {
@@ -40,7 +40,7 @@ export class GatewayList {
     if (this.#reports.size > gatewaysMax) this.#reports.delete(oldest);
   }
 
-  /** Sorted by address. */
+  /** The gateways, sorted by address. */
   list(): Gateway[] {
     const nowMs = this.#clock.nowMs();
     return [...this.#reports.values()]

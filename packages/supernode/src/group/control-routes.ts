@@ -12,7 +12,7 @@ export interface ControlRoutesOptions {
   readonly voter: Voter;
   readonly participant: Participant;
   readonly gate: LeaderGate;
-  /** Undefined: the cluster has never had TLS. */
+  /** Undefined if the cluster has never had TLS. */
   readonly tlsMode: TlsSetting | undefined;
   readonly clock: Clock;
 }

@@ -12,7 +12,7 @@ type Prepare = Omit<ControlVoteRequest, "to"> & { readonly ballot: Ballot; reado
  * cut off does not depose a working leader. Non-voting members stop after the dry run, which tells them whether they
  * were removed.
  *
- * @param attempt from 1; later ones wait longer for answers, in case the machines are overloaded
+ * @param attempt counts from 1; later attempts wait longer for answers, in case the machines are overloaded
  * @returns the promised ballot, or undefined if this SuperNode was not elected
  */
 export async function campaign(voter: Voter, peers: Peers, attempt: number): Promise<Ballot | undefined> {
@@ -32,7 +32,7 @@ export async function campaign(voter: Voter, peers: Peers, attempt: number): Pro
   const mayLead = votersOf(group).includes(id) || group.removed.includes(id);
   if (highestTerm === undefined || !mayLead || voter.state.promised !== promised) return undefined;
   const request = prepare(highestTerm + 1, false);
-  // Its own promise comes first, so that it never uses this ballot again after a crash.
+  // The candidate stores its own promise first, so that it never uses this ballot again after a crash.
   if (!(await voter.vote({ ...request, to: id }))) return undefined;
   return (await collectPromises(peers, request, voteTimeoutMs)) === undefined ? undefined : request.ballot;
 }

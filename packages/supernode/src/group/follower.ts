@@ -22,7 +22,7 @@ export interface FollowerOptions {
 /** The leader's view of another SuperNode. Keeps it up to date, with one message in flight at a time. */
 export class Follower {
   readonly #options: FollowerOptions;
-  /** The ballot of its value, according to its last reply. */
+  /** The ballot of the follower's value, according to its last reply. */
   #position: Ballot | undefined;
   #held: Ballot;
   #confirmedRound = 0;
@@ -37,12 +37,12 @@ export class Follower {
     this.#heardAtMs = options.clock.nowMs();
   }
 
-  /** The highest ballot that it is known to have voted for. */
+  /** The highest ballot that the follower is known to have voted for. */
   get held(): Ballot {
     return this.#held;
   }
 
-  /** The latest round in which it confirmed that it had promised nothing to a later leader. */
+  /** The latest round in which the follower confirmed that it had promised nothing to a later leader. */
   get confirmedRound(): number {
     return this.#confirmedRound;
   }
@@ -51,7 +51,7 @@ export class Follower {
     return this.#options.clock.nowMs() - this.#heardAtMs;
   }
 
-  /** Whether it answers and keeps up. */
+  /** Whether the follower answers and keeps up. */
   get isUp(): boolean {
     return this.#options.clock.nowMs() - this.#votedAtMs < voteTimeoutMs + silenceMs;
   }

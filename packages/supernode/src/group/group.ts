@@ -9,7 +9,10 @@ import { Group, type GroupMember } from "@quorumfs/proto";
 
 /** Room for five voters and their replacements. */
 const membersMax = 10;
-/** How many removed members are remembered. An older one still cannot win an election, but is not told why. */
+/**
+ * How many removed members are remembered. A member that has been forgotten still cannot win an election, but is not
+ * told why.
+ */
 const removedMax = 32;
 /**
  * A group of two voters stops when either fails, which is worse than one voter. So the second SuperNode gets no vote

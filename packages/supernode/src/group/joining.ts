@@ -19,7 +19,7 @@ interface ConnectionOptions {
 export interface JoinOptions extends ConnectionOptions {
   /** The addresses of the cluster's SuperNodes. */
   readonly addresses: readonly string[];
-  /** Empty: whichever cluster they belong to. */
+  /** If empty, it joins whichever cluster those SuperNodes belong to. */
   readonly clusterId: string;
   readonly signal: CancelSignal;
   readonly clock: Clock;

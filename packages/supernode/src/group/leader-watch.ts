@@ -35,7 +35,7 @@ export class LeaderWatch {
     return this.#options.clock.nowMs() < Math.min(sinceMs + leaderStickinessMs, endsAtMs);
   }
 
-  /** A leader has been heard from, or a candidate was given a promise. */
+  /** Call when a leader has been heard from, or a candidate has been given a promise. */
   heard(): void {
     this.#silence = silenceSince(this.#options.clock.nowMs());
   }

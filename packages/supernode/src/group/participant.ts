@@ -29,7 +29,7 @@ export class Participant {
   readonly #stop = new AbortController();
   readonly #watch: LeaderWatch;
   #term: Term | undefined;
-  /** Campaigns since a leader was last heard from. */
+  /** The number of campaigns since a leader was last heard from. */
   #attempts = 0;
 
   constructor(options: ParticipantOptions) {

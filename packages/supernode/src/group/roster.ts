@@ -89,7 +89,7 @@ export class Roster {
     return term.group ?? groupOfOne({ clusterId: state.clusterId, generation: 0, id: 0, address: address() });
   }
 
-  /** One change of the voters at a time: an earlier leader may have left one half done. */
+  /** Runs one change of the voters at a time, because an earlier leader may have left one half done. */
   #change(begin: () => Promise<void>): Promise<void> {
     return this.#options.changes.run(async () => {
       await this.#settle();

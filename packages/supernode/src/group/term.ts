@@ -27,7 +27,7 @@ import type { Voter } from "./voter.js";
 import { founderState } from "./voter-record.js";
 
 export interface TermOptions {
-  /** Promised by a majority. Undefined: there is no group. */
+  /** The ballot that a majority has promised to this leader; undefined if there is no group. */
   readonly ballot: Ballot | undefined;
   readonly voter: Voter;
   readonly peers: Peers;
@@ -79,7 +79,7 @@ export class Term {
     if (this.#ballot) this.#armCheck();
   }
 
-  /** 0 without a group. */
+  /** The term's number; 0 without a group. */
   get number(): number {
     return this.#ballot?.counter ?? 0;
   }

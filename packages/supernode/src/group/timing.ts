@@ -10,9 +10,9 @@ export const leaderStickinessMs = 450;
 export const silenceMs = 650;
 /** Each further SuperNode in line waits this much longer, so that they rarely compete. */
 export const staggerMs = 120;
-/** For a message that writes nothing. */
+/** The timeout for a message that the receiver does not have to store. */
 export const pollTimeoutMs = 400;
-/** For a message that the receiver must store. */
+/** The timeout for a message that the receiver must store. */
 export const voteTimeoutMs = 1500;
 /** A leader that has not heard from a majority for this long steps down. */
 export const isolationMs = 2000;

@@ -21,7 +21,7 @@ export function founderState(id: number, group: Group): VoterState {
   return voterState({ id, promised: ballot, accepted: ballot, group });
 }
 
-/** Never 0. */
+/** A random member id, which is never 0. */
 export function newMemberId(random: Random): number {
   return Buffer.from(random.bytes(4)).readUInt32BE() || 1;
 }

@@ -71,7 +71,7 @@ export class Voter {
     this.#state = readVoter(options.disk);
   }
 
-  /** Always durable. */
+  /** The voter's state, as far as it is durable. */
   get state(): VoterState {
     return this.#state;
   }
@@ -168,7 +168,7 @@ export class Voter {
       // A member lost its disk and was restarted without --join. Clients must not mistake its empty cluster for theirs.
       await this.#retire(`this address belongs to the group of SuperNodes at ${addressesOf(theirs).join(", ")}`);
     } else if (compareBallots(accepted, memberOf(theirs, id)?.held ?? zeroBallot) < 0) {
-      // It has forgotten votes, so it must never vote under this id again.
+      // This SuperNode has forgotten votes, so it must never vote under this id again.
       log.error("supernode.rolled-back", { reason: "this store is an old copy; joining again as a new member" });
       await this.#store(voterState({ id: newMemberId(random), group: theirs }));
     }
@@ -188,7 +188,7 @@ export class Voter {
     const { disk } = this.#options;
     const base = this.#state.accepted;
     await disk.commit([...toWrites(disk, rows ?? []), voterWrite(disk, state)]);
-    // The zero ballot names no value: the tables may hold anything then.
+    // The zero ballot does not identify a value, so the tables may hold anything.
     if (isZeroBallot(base)) this.#recent = new RecentWrites();
     else if (rows) this.#recent.add(base, rows);
     this.#state = state;

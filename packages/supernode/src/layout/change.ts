@@ -10,24 +10,24 @@ export interface Change {
   /** A sequence number within the cluster. */
   readonly id: number;
   readonly state: ChangeState;
-  /** One sentence. */
+  /** Why the layout is changed, in one sentence. */
   readonly reason: string;
-  /** Whether the SuperNode started it by itself, because DataNodes are down. */
+  /** Whether the SuperNode started the change by itself, because DataNodes are down. */
   readonly automatic: boolean;
   /** DataNodes that get no partitions because they are down, whatever their role. */
   readonly without: readonly NodeId[];
   readonly startedAtMs: number;
-  /** 0 until it has ended. */
+  /** 0 until the change has ended. */
   readonly endedAtMs: number;
   readonly firstLayout: number;
   readonly lastLayout: number;
   /** The number of partitions that get another set of DataNodes. */
   readonly movesTotal: number;
-  /** Set when it ends; until then, progress is computed from the layout. */
+  /** Set when the change ends; until then, progress is computed from the layout. */
   readonly movesDone: number;
   /** The estimated size of all moves. */
   readonly bytesTotal: number;
-  /** The caller that stopped it; absent if it was not stopped, or the SuperNode stopped it. */
+  /** The caller that stopped the change; absent if it was not stopped, or if the SuperNode stopped it. */
   readonly stoppedBy?: string;
 }
 

@@ -41,7 +41,7 @@ interface ChangeStart {
   readonly reason: string;
   readonly automatic: boolean;
   readonly without: readonly NodeId[];
-  /** The caller that asked for it. Default: the SuperNode itself. */
+  /** The caller that asked for the change. Default: the SuperNode itself. */
   readonly by?: string;
   /** Set if the plan starts from a new layout, as in a recovery. That layout is then published in the same commit. */
   readonly isNewBase?: boolean;
@@ -49,7 +49,7 @@ interface ChangeStart {
 
 export interface ApplyTerms {
   readonly baseLayout: number;
-  /** The new N; undefined if it stays. */
+  /** The new replica count; undefined if it does not change. */
   readonly replicas: number | undefined;
   readonly requireUpgraded: () => void;
   readonly by: string;
@@ -77,7 +77,7 @@ export class LayoutChanges {
   /**
    * Starts what {@link plan} has shown, superseding any change in progress.
    *
-   * @param terms.baseLayout the layout that the plan was made for; 0: any
+   * @param terms.baseLayout the layout that the plan was made for; 0 accepts any layout
    * @param terms.requireUpgraded throws if a part of the cluster could not follow a change of N
    * @returns the change that is now in progress; undefined if nothing has to move
    * @throws QuorumError as `plan` does, and `precondition_failed` if the layout has changed since

@@ -43,7 +43,7 @@ export interface LayoutDriverOptions {
   readonly layoutChanges: LayoutChanges;
   /** The lock that serializes all changes to the cluster. */
   readonly changes: Semaphore;
-  /** A DataNode that is down for this long is replaced; 0: never. */
+  /** A DataNode that is down for this long is replaced. 0 turns this off. */
   readonly deadAfterMs: number;
   readonly notice: Notice;
   readonly clock: Clock;
@@ -155,7 +155,7 @@ export class LayoutDriver {
         const changes = lost.map((node) => ({ node, role: "lost" as const, replacedBy: undefined }));
         const request = { changes, without, replacements, from: undefined, rebalance: true, holdersOnly: true };
         const plan = makePlan(layoutChanges.view(), request);
-        // A new disk that can take nothing would otherwise restart the running change at every check.
+        // Without this check, a new disk that can take no partitions would restart the running change again and again.
         const isUsed = [...replacements.values()].some((id) => plan.targets.some((nodes) => nodes.includes(id)));
         if (isUsed || lost.length > 0) await layoutChanges.begin(plan, { reason, automatic: true, without });
         return;

@@ -42,7 +42,7 @@ export interface PlanView {
 export interface RoleChange {
   readonly node: NodeId;
   readonly role: Role;
-  /** The node that takes over its partitions; undefined: any nodes. */
+  /** The node that takes over this node's partitions. If undefined, any nodes may. */
   readonly replacedBy: NodeId | undefined;
 }
 
@@ -54,7 +54,9 @@ export interface PlanRequest {
   readonly without: readonly NodeId[];
   /** The successor of each replaced node, in addition to those in `changes`. */
   readonly replacements: ReadonlyMap<NodeId, NodeId>;
-  /** The previous target to plan from; undefined: the current layout, with its moves completed. */
+  /**
+   * The previous target to plan from. If undefined, the plan starts from the current layout with its moves completed.
+   */
   readonly from: Targets | undefined;
   /** If false, only the replicas of departing nodes are reassigned. */
   readonly rebalance: boolean;
@@ -77,7 +79,7 @@ export interface Plan {
   readonly tables: readonly ShardTable[];
   /** How many slots of these tables move to another DataNode. */
   readonly shardMoves: number;
-  /** Covers both partitions and shards. */
+  /** The transfers of both partitions and shards. */
   readonly transfers: readonly NodeTransfer[];
   /** Counts partitions only, because a change does not wait for shards to move. */
   readonly bytesTotal: number;

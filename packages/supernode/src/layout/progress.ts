@@ -12,7 +12,7 @@ export function changeToWire(
   now: {
     readonly layout: Layout | undefined;
     readonly targets: Targets | undefined;
-    /** Undefined: not known. */
+    /** Undefined if it is not known. */
     readonly remainingMs: number | undefined;
     readonly obstacles: readonly string[];
   },

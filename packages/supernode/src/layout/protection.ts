@@ -51,7 +51,7 @@ function survivedBy(members: readonly Member[], groups: Groups, spare: number): 
   return { disks: survived(diskOf), machines: survived(hostOf), zones: survived(({ zone }) => zone) };
 }
 
-/** How many failure domains may fail, in the worst case: those with the most members of the group. */
+/** How many failure domains may fail, assuming that those with the most members of the group fail first. */
 function domainsWithin(spare: number, group: readonly number[], domains: ReadonlyMap<number, string>): number {
   const sizes = new Map<string | undefined, number>();
   for (const node of group) sizes.set(domains.get(node), (sizes.get(domains.get(node)) ?? 0) + 1);

@@ -20,7 +20,7 @@ export function reasonOf(plan: Plan, changes: readonly RoleChange[]): string {
   return reasons.length === 0 ? "the load is rebalanced" : reasons.join(", ");
 }
 
-/** `DataNode 2`, `DataNodes 2, 3`. */
+/** Formats node ids as `DataNode 2` or `DataNodes 2, 3`. */
 export function dataNodes(ids: readonly number[]): string {
   return `DataNode${ids.length === 1 ? "" : "s"} ${ids.join(", ")}`;
 }

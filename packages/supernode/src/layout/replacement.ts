@@ -21,7 +21,7 @@ export interface ReplacementView {
   readonly dead: readonly NodeId[];
   /** Whether an operator has stopped the replacement of this node. */
   readonly isLeftAlone: (id: NodeId) => boolean;
-  /** In words: `15 minutes`. */
+  /** The value of `--dead-after` in words, such as `15 minutes`. */
   readonly deadAfter: string;
 }
 
@@ -35,7 +35,7 @@ export type Replacement =
       readonly reason: string;
       readonly without: readonly NodeId[];
       readonly replacements: ReadonlyMap<NodeId, NodeId>;
-      /** Undefined: plan from the current layout. */
+      /** If undefined, the plan starts from the current layout. */
       readonly from: Targets | undefined;
       readonly automatic: boolean;
     }

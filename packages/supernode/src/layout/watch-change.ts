@@ -10,7 +10,7 @@ export interface WatchChangeOptions {
   readonly state: ClusterState;
   readonly driver: LayoutDriver;
   readonly clock: Clock;
-  /** Aborting any of them ends the watch. */
+  /** The watch ends when any of these signals is aborted. */
   readonly signals: readonly CancelSignal[];
 }
 

@@ -18,7 +18,7 @@ export interface LifecycleScheduleOptions extends LifecyclePassesOptions {
   readonly stopping: AbortSignal;
 }
 
-/** More than one, so that a large bucket does not hold up the others. */
+/** More than one pass may run at a time, so that a large bucket does not hold up the others. */
 const runningMax = 2;
 /** A large bucket is scanned for at most a tenth of the time, but still once a day. */
 const restPerWork = 9;

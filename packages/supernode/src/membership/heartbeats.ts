@@ -72,7 +72,7 @@ export class Heartbeats {
     return this.#presumed.has(node);
   }
 
-  /** The node has just joined: for the first time, after a restart, or again within the same run. */
+  /** Records that the node has joined: for the first time, after a restart, or again within the same run. */
   joined(node: NodeId, how: "new" | "restarted" | "again"): void {
     this.#presumed.delete(node);
     if (how !== "again") this.#healthEvents.started(node, how);

@@ -38,7 +38,7 @@ export class Membership {
     this.#nodes.set(node, { health: "suspect", heardAtMs: nowMs });
   }
 
-  /** The node has joined, or sent a heartbeat. */
+  /** Records that the node has joined, or sent a heartbeat. */
   heard(node: NodeId, nowMs: number): readonly HealthChange[] {
     const status = this.#nodes.get(node);
     if (!status) {
@@ -49,12 +49,12 @@ export class Membership {
     return change(node, status, "up");
   }
 
-  /** The node has left the cluster. */
+  /** Forgets a node that has left the cluster. */
   forget(node: NodeId): void {
     this.#nodes.delete(node);
   }
 
-  /** The node's stream has broken: it is suspect at once, and down after the usual timeout. */
+  /** Records that the node's stream has broken. The node is suspect at once, and down after the usual timeout. */
   lost(node: NodeId): readonly HealthChange[] {
     const status = this.#nodes.get(node);
     return status?.health === "up" ? change(node, status, "suspect") : [];

@@ -10,7 +10,7 @@ import { probe } from "../group/joining.js";
 import type { Memory } from "./memory.js";
 
 export interface GenerationFacts {
-  /** As given by the operator; 0: not given. */
+  /** The generation that the operator gave; 0 if none was given. */
   readonly generation: number;
   readonly memories: readonly Memory[];
   /** The group in this SuperNode's store. */

@@ -21,7 +21,7 @@ import { type Seed, seedFrom, seedFromStore } from "./seed.js";
 export interface ReseedOptions {
   /** host:port of DataNodes. */
   readonly addresses: readonly string[];
-  /** The generation of the new group, if the cluster has had several SuperNodes; 0: not given. */
+  /** The generation of the new group, if the cluster has had several SuperNodes; 0 if none was given. */
   readonly generation: number;
   /** The DataNodes that are gone for good, and so need not answer. */
   readonly lost: readonly number[];
@@ -69,7 +69,7 @@ export async function reseed(options: ReseedOptions): Promise<boolean> {
   const along: TableWrite[] = [];
   if (isNewGroup) {
     const id = newMemberId(random);
-    // The address is filled in by its first write as the leader.
+    // This SuperNode fills in its address with its first write as the leader.
     const founded = groupOfOne({ clusterId: seed.identity.clusterId, generation, id, address: "" });
     along.push(voterWrite(disk, founderState(id, founded)));
   }

@@ -181,7 +181,7 @@ function memberOf(node: Node, memories: readonly Memory[], { members }: Existing
 function formerOf(id: NodeId, { members, formers, leftAtMs }: ExistingStore, buckets: readonly Bucket[]): FormerNode {
   const stored = members.find((member) => member.id === id);
   const storeId = stored?.storeId ?? new Uint8Array(0);
-  // Whether it had an audit log is no longer known, so assume that it did if any bucket is audited.
+  // Whether the node had an audit log is no longer known, so assume that it did if any bucket is audited.
   return (
     formers.find((former) => former.id === id) ?? {
       id,

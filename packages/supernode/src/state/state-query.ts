@@ -3,7 +3,7 @@ import { FileHealth, type GetFileSystemStateRequest, type ListFilesOnNodeRequest
 
 /** A validated state query. */
 export interface StateQuery {
-  /** Empty: all buckets, but internal ones only if `internal` is set. */
+  /** The bucket to query. If empty, all buckets are queried, but internal ones only if `internal` is set. */
   readonly bucket: string;
   readonly internal: boolean;
   readonly prefix: string;

@@ -56,7 +56,10 @@ export async function wholeBucket(
   return layout() === now ? { windows, left: left ?? new Set() } : undefined;
 }
 
-/** The limit is one record, so a node that would have to scan its records stops there and says so. */
+/**
+ * The request allows a scan of only one record. A node without counters therefore stops at once, and reports that it
+ * stopped.
+ */
 function requestFor(bucket: number, parts: Uint8Array): ScanWindowRequest {
   return { bucket, prefix: "", after: "", until: "", limit: 1, parts, sizeMin: 0, sizeMax: undefined };
 }

@@ -28,7 +28,7 @@ export interface PageOptions {
 
 export interface Pages {
   readonly pages: readonly FilePage[];
-  /** There were more files than `filesMax`. */
+  /** Whether there were more files than `filesMax`. */
   readonly isCut: boolean;
 }
 

@@ -1,7 +1,7 @@
 /**
  * Plans what a state query asks of each node. For each partition, all replicas send a digest, and one of them also
- * sends the rows if they match the query. While the replicas are equal, that depends only on the partition, and is
- * known in advance. Pure.
+ * sends the rows if they match the query. While the replicas are equal, whether the rows match depends only on the
+ * partition, and so is known in advance. Pure.
  */
 import { assignmentsOf, type Layout, membersOf, type NodeId } from "@quorumfs/core";
 import { ScanPart } from "@quorumfs/proto";
@@ -9,7 +9,7 @@ import type { StateQuery } from "./state-query.js";
 
 /** Where a partition's files are, if its replicas are equal. Partitions on the same nodes share one object. */
 export interface PartitionView {
-  /** The nodes that vote on it. */
+  /** The nodes that vote on the partition. */
   readonly voters: readonly NodeId[];
   /** The voters, and the nodes that are taking it over. */
   readonly replicas: readonly NodeId[];
@@ -35,7 +35,7 @@ export interface PlanOptions {
   readonly query: Pick<StateQuery, "health" | "heldBy" | "assignedTo" | "totalsOnly">;
   /** The query's sequence number, so that equivalent nodes take turns. */
   readonly turn: number;
-  /** Only these partitions; undefined: all. */
+  /** Limits the query to these partitions. Default: all. */
   readonly only?: ReadonlySet<number> | undefined;
 }
 
@@ -95,7 +95,7 @@ function mayMatch({ replicas, asked }: PartitionView, { heldBy, assignedTo }: Pl
   return heldBy === undefined || asked.includes(heldBy);
 }
 
-/** Whether its files match the query if its replicas are equal. */
+/** Whether a partition's files match the query, provided that its replicas are equal. */
 function matchesWhenEqual(view: PartitionView, replicas: number, { health }: PlanOptions["query"]): boolean {
   if (health === "any") return true;
   return isUnderReplicated(view, view.asked, replicas) === (health === "under_replicated");

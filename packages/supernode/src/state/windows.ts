@@ -70,7 +70,7 @@ export interface WindowsOptions {
   readonly size: WindowSize;
   readonly filesLeft: () => number;
   readonly turn: number;
-  /** Only files of these partitions; undefined: all. */
+  /** Limits the scan to the files of these partitions. Default: all. */
   readonly only?: ReadonlySet<number> | undefined;
   /** Delete markers count as files. Digests leave them out, so all copies are compared, which is slower. */
   readonly withMarkers?: boolean;
@@ -89,7 +89,7 @@ interface Lead {
 
 interface Part {
   readonly after: string;
-  /** Empty: as far as the first node gets. */
+  /** Where the window ends; empty to let the first node decide. */
   readonly until: string;
 }
 

@@ -27,7 +27,7 @@ function start({ disk = new MemoryDisk(), clock = new VirtualClock(), takesMs = 
   return { ask, stop, disk, clock };
 }
 
-test("hourly samples for two days, and daily ones before that, survive a change of leader", async () => {
+test("keeps hourly samples for two days and daily ones after that, even across a change of leader", async () => {
   const { stop, disk, clock } = start();
   await clock.advance(5 * dayMs);
   stop.abort();

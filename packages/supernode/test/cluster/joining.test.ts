@@ -57,13 +57,13 @@ describe("join", () => {
     ).toBe(1);
   });
 
-  test("a member's certificate admits its own store, and no other", () => {
+  test("a member's certificate is accepted only with that member's own store", () => {
     const known = view([member(1, { certificateId: "n1" })]);
     expect(admit(known, request({ storeId: store(1), incarnation: 5, address: "host:1" }), "n1").member.id).toBe(1);
     expect(() => admit(known, request({}), "n1")).toThrow("has the certificate of node 1, but another store");
   });
 
-  test("the certificate of a member whose store was rolled back passes to its new store, unless that member is up", () => {
+  test("the certificate of a rolled-back member passes to its new store, unless the member is up", () => {
     const members = [member(1, { certificateId: "n1", isRolledBack: true })];
     expect(admit(view(members, { health: "down" }), request({}), "n1")).toMatchObject({
       member: { id: 2, certificateId: "n1" },
@@ -79,7 +79,7 @@ describe("join", () => {
     }
   });
 
-  test("a node gets the number that it asks for if that is free, or its own", () => {
+  test("a node gets the number that it asks for if that number is free or already its own", () => {
     expect(admit(view([member(1)]), request({ nodeId: 7 })).member.id).toBe(7);
     const again = request({ nodeId: 1, storeId: store(1), incarnation: 6, address: "moved:9", clusterId: "c1" });
     expect(admit(view([member(1)], { health: "suspect" }), again)).toEqual({

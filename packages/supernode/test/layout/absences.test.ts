@@ -33,7 +33,7 @@ describe("absences", () => {
     expect(absences.longerThan(1000)).toEqual([a]);
   });
 
-  test("when a machine returns, its nodes that are still down get the full time again, once", () => {
+  test("when a machine returns, the timeout restarts once for those of its nodes that are still down", () => {
     const absences = new Absences();
     for (const nowMs of [0, 3000]) absences.update([a, b], nowMs, [[a, b]]);
     absences.update([b], 4000, [[a, b]]);

@@ -84,7 +84,7 @@ test.each([
   ["aabbccdd", 1],
   ["aaaabb", 2],
   ["aaaa", 3],
-])("on the hosts %s, the first layout puts at most %i replicas on one, and uses every node", (hosts, most) => {
+])("with the hosts %s, the first layout uses every node and puts at most %i replicas on one host", (hosts, most) => {
   const targets = destinations(layoutOf(on(hosts)));
   expect(mostOnOneHost(targets, hosts)).toBe(most);
   expect(new Set(targets.flat()).size).toBe(hosts.length);
@@ -149,7 +149,7 @@ test("one of three hosts is not rebuilt on the other two automatically, but can 
   expect(plan.warnings).toContainEqual(expect.stringContaining("3 replicas on 2 machines"));
 });
 
-test("a swapped disk is declared lost only once it holds nothing, and its successor then gets a share", () => {
+test("a swapped disk is declared lost only once it holds nothing, and its replacement then gets a share", () => {
   const [first, ...others] = on("aabc");
   const old = { ...first, machine: "a", disk: "/mnt/a", displacedBy: 5 };
   const fresh = joined(5, { address: "a:7001", machine: "a", disk: "/mnt/a" });

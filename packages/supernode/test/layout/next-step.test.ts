@@ -68,7 +68,7 @@ describe("beginning moves", () => {
     expect(next?.partitions.map(({ joining }) => joining.length)).toEqual([0, 3]);
   });
 
-  test("begins nothing while stopping, and reorders nodes without a move", () => {
+  test("begins no move while stopping, and reorders a partition's nodes without moving it", () => {
     const layout = layoutOf([{}, {}]);
     const targets = [ids(1, 2, 4), ids(3, 1, 2)];
     expect(step(layout, targets, { stopping: true }).layout).toBeUndefined();
@@ -88,7 +88,7 @@ describe("ending moves", () => {
     });
   });
 
-  test("waits until all of the new set have taken the partition over, in the layout in which they joined", () => {
+  test("waits until all new nodes have taken the partition over under the layout in which they joined", () => {
     for (const lacking of ids(1, 2, 4)) {
       const hasSynced = (id: NodeId): boolean => id !== lacking;
       expect(step(joint, targets, { ...everybody, hasSynced }).layout).toBeUndefined();
@@ -103,7 +103,7 @@ describe("ending moves", () => {
     [{ replicas: 3, read: 3, write: 1 }, 3],
     // A majority is needed, although one node would intersect every read and write quorum.
     [{ replicas: 3, read: 3, write: 3 }, 2],
-  ])("with %j, waits until %i of the old set know of the move", (quorum, needed) => {
+  ])("with %j, waits until %i of the old nodes know of the move", (quorum, needed) => {
     for (const aware of [0, 1, 2, 3]) {
       const hasLearned = (id: NodeId): boolean => id <= aware;
       const { layout } = step(joint, targets, { ...everybody, hasLearned, quorums: [quorum] });

@@ -189,7 +189,7 @@ test("a node that is already taking over from a lost one can be named as its rep
 });
 
 describe("reasons", () => {
-  test("names the nodes that get their share, and what was asked for", () => {
+  test("names the nodes that get their share, and the requested role changes", () => {
     const changes = [
       { node: nodeId(1), role: "draining" as const, replacedBy: undefined },
       { node: nodeId(2), role: "leaving" as const, replacedBy: nodeId(5) },

@@ -91,7 +91,7 @@ test("after a rotation, the old pair works exactly until its grace period ends",
 const set = (change) =>
   fixture.channel.unary(AccessServiceService.setAccessKey, SetAccessKeyRequest.fromPartial(change), {});
 
-test("no pair outlives its key, which keeps its newest secret and can be extended", async () => {
+test("no key pair outlives its key, and an expired key keeps its newest secret so that it can be extended", async () => {
   await create("ci");
   const expiresAtMs = fixture.clock.wallMs() + hourMs;
   await set({ name: "ci", expiresAtMs });
@@ -113,7 +113,7 @@ test("a key is changed in place, but a revoked secret cannot be restored", async
   await expect(set(change)).rejects.toThrow("was revoked");
 });
 
-test("a silent gateway is listed as down, then dropped; the key uses that it reported survive a restart", async () => {
+test("a silent gateway is listed as down and later dropped, and the key usage that it reported survives a restart", async () => {
   await create("ci");
   const gateways = async () => (await fixture.channel.unary(AccessServiceService.listGateways, {}, {})).gateways;
   const report = { address: "g:9000", url: "http://g:9000", version: "1", usedKeys: ["ci"], stopping: false };
@@ -270,7 +270,7 @@ describe("export and import", () => {
     expect(logged.join()).not.toContain(first.secretKey);
   });
 
-  test("refuses a name or a pair that is taken, a pair without its secret, and a pair for anonymous", async () => {
+  test("refuses a name or key pair that is taken, a pair without its secret, and a pair for the anonymous key", async () => {
     await create("ci");
     const [{ key, secrets } = { secrets: new Map() }] = await exported();
     const named = (name: string) => key && { ...key, name };

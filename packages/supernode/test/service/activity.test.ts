@@ -48,7 +48,7 @@ describe("activity", () => {
     await watching.end();
   });
 
-  test("a watch gets as much history as there is, and an empty first message if it asks for none", async () => {
+  test("a watch gets all available history, or an empty first message if it asks for none", async () => {
     const [all, none] = [watch(900), watch(0)];
     await fixture.clock.advance(1000);
     expect(all.messages[0]?.length).toBeGreaterThanOrEqual(0);

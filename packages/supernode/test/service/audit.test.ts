@@ -45,7 +45,7 @@ test("reported heads of audit logs survive restarts, and never replace each othe
   ]);
 });
 
-test("an expiry is remembered, and the heads before it are deleted", async () => {
+test("remembers how far a log has expired, and deletes the heads before that point", async () => {
   for (const count of [3, 7, 9]) {
     await record(count);
     await fixture.clock.advance(10_000);

@@ -22,7 +22,7 @@ async function events({ limit = 1000, beforeId = 0, ...given }: Query = {}) {
   return fixture.channel.unary(AdminServiceService.listEvents, { filter, beforeId, limit }, {});
 }
 
-/** Oldest first: `node.joined 2`. */
+/** The events, oldest first, in the form `node.joined 2`. */
 async function story(query: Query = {}): Promise<readonly string[]> {
   const { events: found } = await events(query);
   return found.map(({ kind, node }) => (node === 0 ? kind : `${kind} ${node}`)).reverse();

@@ -137,7 +137,7 @@ export class Fixture {
     return (await this.channel.unary(AdminServiceService.applyLayout, { changes, baseLayout }, {})).change;
   }
 
-  /** Newest first. */
+  /** The layout changes, newest first. */
   async changes(): Promise<readonly LayoutChange[]> {
     return (await this.channel.unary(AdminServiceService.listLayoutChanges, {}, {})).changes;
   }
@@ -158,7 +158,7 @@ export class Fixture {
     return (await this.channel.unary(AdminServiceService.getStatus, {}, {})).condition;
   }
 
-  /** In order of node: `1 up`, `2 down`. */
+  /** The health of each node, sorted by id: `1 up`, `2 down`. */
   async health(): Promise<readonly string[]> {
     const { nodes } = await this.cluster();
     return nodes.map(({ id, state }) => `${id} ${["", "up", "suspect", "down"][state]}`);

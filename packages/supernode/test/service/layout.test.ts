@@ -57,7 +57,7 @@ describe("a node joins", () => {
     expect(await fixture.changes()).toEqual([]);
   });
 
-  test("apply gives it its share in batches, and leaves no partition moving", async () => {
+  test("apply gives the node its share in batches, and leaves no partition moving", async () => {
     const change = await fixture.apply();
     expect(change).toMatchObject({ id: 1, reason: "DataNode 4 gets its share", movesTotal: 768, movesDone: 0 });
     await fixture.clock.advance(300);
@@ -234,7 +234,7 @@ describe("a node is removed", () => {
     expect(await fixture.cluster()).toMatchObject({ formerNodes: [2] });
   });
 
-  test("if a bucket needs all replicas, a node that is down blocks the move and a lost one does not", async () => {
+  test("if a bucket needs all replicas, a node that is down blocks the move, but a lost node does not", async () => {
     await begin(4);
     await fixture.createBucket("strict", { read: 1, write: 3 });
     await fixture.node(2).kill();

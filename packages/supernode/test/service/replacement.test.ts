@@ -60,7 +60,7 @@ describe("a DataNode is dead", () => {
     expect(await fixture.shares()).toMatch(/ 2:512 /);
   });
 
-  test("if an operator stops the change, it is not replaced until it has returned once", async () => {
+  test("if an operator stops the change, the node is not replaced again until it has been up", async () => {
     await begin(4);
     for (const node of fixture.nodes) node.takesOver = false;
     await fixture.node(2).kill();
@@ -110,7 +110,7 @@ describe("a DataNode is dead", () => {
     expect(await fixture.changes()).toEqual([]);
   });
 
-  test("time before the SuperNode's start, or while it was paused, does not count", async () => {
+  test("time before the SuperNode started, or while it was paused, does not count towards the timeout", async () => {
     await begin(4);
     await fixture.node(2).kill();
     await fixture.clock.advance(5000);

@@ -92,7 +92,7 @@ describe("the SuperNode's store is lost", () => {
 });
 
 describe("an old copy of the SuperNode's store", () => {
-  test("refuses DataNodes that know of a bucket that it lacks, and says how to recover", async () => {
+  test("refuses DataNodes that know of a bucket missing from the copy, and says how to recover", async () => {
     const backup = fixture.backUp();
     await fixture.createBucket("later");
     await fixture.clock.advance(600);

@@ -40,7 +40,7 @@ const tags = { team: "web" };
 const rowKey = Buffer.from([0, 0, 0, 1]);
 const table = () => new SealedTable(fixture.disk.table("bucket-settings"));
 
-test("settings are refused until DataNodes and gateways are upgraded, and then raise the store's format", async () => {
+test("settings are refused until DataNodes and gateways are upgraded, and storing them raises the store's format", async () => {
   const node = fixture.node(2);
   await node.join({ fileRules: 1, incarnation: (node.incarnation += 1) });
   const gone = new AbortController();
@@ -59,7 +59,7 @@ test("settings are refused until DataNodes and gateways are upgraded, and then r
   expect(ControlStore.identityOn(fixture.disk)).toMatchObject({ format: 4 });
 });
 
-test("a change keeps the other documents, takes effect once, and can be conditional on a revision", async () => {
+test("a change leaves the other settings alone, takes effect only once, and can be conditional on a revision", async () => {
   const requestId = new Uint8Array(16);
   const { settings } = await set({ tags, acl: "public-read" }, { requestId });
   await set({ acl: null }, { ifRevision: settings.revision });
@@ -110,7 +110,7 @@ test("memory buckets and internal buckets cannot be versioned", async () => {
   await expect(create("open", { acl: "public-read" })).rejects.toThrow("after creating");
 });
 
-test("versioning and Object Lock cannot be turned off, and survive the loss of the documents", async () => {
+test("versioning and Object Lock cannot be turned off, and survive the loss of the other settings", async () => {
   const objectLock = { defaultRetention: { mode: "compliance", years: 2 } };
   await expect(set({ objectLock })).rejects.toThrow("needs versioning on");
   await setAndConfirm({ versioning: "suspended" });

@@ -188,7 +188,7 @@ function play({ contents: some, windowRecords, keepsCount }: Scene, layout: Layo
     return various.flatMap((copy, index) => {
       if (!copy.isThere) return [];
       const { counter: own, tombstone, corrupt } = copy;
-      // One version is either a file or its deletion.
+      // The same version must be a file on every node, or a deletion on every node.
       const isTombstone = tombstone && own === 2;
       const isFile = !isTombstone && !corrupt;
       if (own === 2 && isFile && various.some((other) => other.tombstone && other.counter === 2)) return [];

@@ -97,7 +97,7 @@ describe("file-system state", () => {
     expect(limits).toEqual([1, 1, 1, 1]);
   });
 
-  test("if a DataNode is down, returns the others' files and names it", async () => {
+  test("if a DataNode is down, returns the files of the other nodes and names the missing one", async () => {
     put(everywhere("a", 1));
     await fixture.node(2).kill();
     await fixture.clock.advance(3000);
@@ -172,7 +172,7 @@ describe("file-system state", () => {
 });
 
 describe("while partitions move", () => {
-  /** Paths whose partition is joint, and whose is not. */
+  /** Two paths: one in a partition that is moving, and one in a partition that is not. */
   async function paths(): Promise<{ readonly joint: string; readonly still: string }> {
     const { layout } = await fixture.cluster();
     const isJoint = (path: string): boolean => layout?.partitions[partitionOf(bucketId(1), path)]?.joining.length !== 0;

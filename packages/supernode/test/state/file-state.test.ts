@@ -6,7 +6,7 @@ import { entryOf } from "../support/fake-data-node.js";
 describe("state of one file", () => {
   const [one, two, three] = [nodeId(1), nodeId(2), nodeId(3)];
 
-  test("the highest accepted ballot decides; a node with that version is a holder at any ballot", () => {
+  test("the highest accepted ballot decides the version, and a node that has this version at any ballot holds it", () => {
     const newest = entryOf({ bucket: 1, path: "p", counter: 7, size: 70 });
     const settledAgain = { ...newest, accepted: { counter: 9, node: 2, incarnation: 1 } };
     const older = entryOf({ bucket: 1, path: "p", counter: 5, size: 50 });

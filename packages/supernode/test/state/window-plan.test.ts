@@ -16,7 +16,7 @@ function plan(layout: Layout, given: Partial<PlanOptions["query"]> = {}, away: r
   return windowPlan({ layout, canAsk: (node) => !away.includes(node), query: { ...everything, ...given }, turn: 0 });
 }
 
-/** For each node, how many partitions it is asked this part for. */
+/** For each node, the number of partitions for which it is asked to send this part. */
 function counts({ parts }: WindowPlan, part: number): number[] {
   return [...parts.values()].map((told) => told.filter((one) => one === part).length);
 }
@@ -69,7 +69,7 @@ describe("plan of a state query", () => {
     expect(lacking.parts.has(nodeId(2))).toBe(false);
   });
 
-  test("a query for one node covers only its partitions; with heldBy, none if the node is down", () => {
+  test("a query for one node covers only that node's partitions, and a heldBy query covers none if it is down", () => {
     const layout = layoutOf(5);
     const own = layout.partitions.filter(({ nodes }) => nodes.includes(nodeId(2))).length;
     const told = ({ parts }: WindowPlan): number =>

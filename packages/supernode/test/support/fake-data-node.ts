@@ -84,7 +84,7 @@ export class FakeDataNode {
   /** The acknowledgements that it has received, in order. */
   readonly acknowledged: number[] = [];
   commits = 1;
-  /** 0: any free port. */
+  /** 0 takes any free port. */
   port = 0;
   zone = "default";
   capacityBytes = 1000;

@@ -36,7 +36,7 @@ export class Revocations {
     }
   }
 
-  /** By key name: credentials issued up to this time are invalid. */
+  /** The revocation time of each key, by name. Credentials issued up to that time are invalid. */
   get all(): ReadonlyMap<string, number> {
     return this.#known;
   }

@@ -19,7 +19,7 @@ export function hasStore(directory: string): boolean {
   return existsSync(join(directory, store));
 }
 
-/** @param number from 1 */
+/** @param number the process's number, starting at 1 */
 export function processDirectory(dataDirectory: string, number: number): string {
   return number === 1 ? dataDirectory : join(dataDirectory, `process-${number}`);
 }
@@ -58,7 +58,7 @@ export async function storedMachineName(
 
 export interface RosterFile {
   readonly path: string;
-  /** Empty if there is no file. @throws QuorumError `unavailable` */
+  /** Returns an empty list if there is no file. @throws QuorumError `unavailable` */
   read(): Promise<readonly RosterEntry[]>;
   /** Writes take effect in the order of the calls. @throws QuorumError `unavailable` */
   write(roster: readonly RosterEntry[]): Promise<void>;

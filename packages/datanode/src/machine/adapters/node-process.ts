@@ -15,13 +15,13 @@ import { errorCodeOfExit, type Running, type Supervised, Supervisor } from "@quo
 import type { DiskFacts, Siblings } from "../disks.js";
 
 export interface NodeProcess extends Supervised {
-  /** Identifies it in the log. */
+  /** The fields that identify the process in the log. */
   readonly fields: LogFields;
 }
 
 /** Which of a machine's processes this is. */
 export interface Slot {
-  /** From 1. */
+  /** The process's number, starting at 1. */
   readonly number: number;
   readonly count: number;
   readonly machine: string | undefined;
@@ -29,7 +29,7 @@ export interface Slot {
   readonly disk?: { readonly path: string; readonly onVolume?: number; readonly joinToken?: string | undefined };
 }
 
-/** From child to parent. A string is the node's address, or `left`. */
+/** A message from child to parent. A string is either the node's address or `left`. */
 type Message =
   | string
   | { readonly kind: "inspected"; readonly facts: DiskFacts }
@@ -108,7 +108,7 @@ export function ownSlot(): Slot | undefined {
   return path.length === 0 ? slot : { ...slot, disk: { path: path.join("/") } };
 }
 
-/** Resolves if the main process admits this child's disk. Otherwise it stops this process. */
+/** Resolves if the main process admits this child's disk. Otherwise the main process stops this one. */
 export function askToStart(facts: DiskFacts): Promise<Siblings> {
   send({ kind: "inspected", facts });
   return new Promise((resolve) => process.once("message", (siblings: Siblings) => resolve(siblings)));
@@ -125,7 +125,10 @@ function send(message: Message): void {
   process.send?.(message, noop);
 }
 
-/** Runs a node for as long as the main process keeps the link open. Sends it the node's address, and later `left`. */
+/**
+ * Runs a node for as long as the main process keeps the link open. Sends the main process the node's address, and later
+ * `left`.
+ */
 export async function runAsChild(start: () => Promise<Running>): Promise<Running> {
   // Exit at once, since a node that waits for its SuperNode may never finish starting.
   const quit = () => process.exit(0);

@@ -67,7 +67,7 @@ export function removeJoinFile(path: string): void {
   rmSync(join(path, joinFile), { force: true });
 }
 
-/** @returns why it failed, unless the disk is only full: a full disk still serves reads and deletes */
+/** @returns why the write failed, unless the disk is only full: a full disk still serves reads and deletes */
 async function tryWrite(path: string): Promise<string | undefined> {
   const file = join(path, "probe");
   try {

@@ -18,7 +18,7 @@ import { diskFailure, inspectDisk, joinTokenOn, probeDisk, removeJoinFile } from
 
 export interface DisksOptions {
   readonly disks: readonly string[];
-  /** Undefined: the name in the data directory. */
+  /** If undefined, the name stored in the data directory is used. */
   readonly machine: string | undefined;
   readonly dataDirectory: string;
   /** @throws QuorumError `invalid_argument` */
@@ -27,7 +27,9 @@ export interface DisksOptions {
   readonly openLog: () => ProcessLog;
 }
 
-/** A late inspection is only logged: a restarted process would hang on that disk too. */
+/**
+ * An inspection that takes longer than this is only logged, because a restarted process would hang on that disk too.
+ */
 const inspectionLateMs = 30_000;
 
 /** @throws QuorumError if no disk can start */

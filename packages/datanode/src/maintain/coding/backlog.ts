@@ -1,7 +1,7 @@
 import type { CodingStatus, DegradedChunks } from "@quorumfs/proto";
 import { type ChunkKey, chunkKeyBytes } from "../../store/chunks/chunk-key.js";
 
-/** Per queue: 128 GiB of chunks in about 15 MiB of memory. A later scan finds the rest again. */
+/** Each queue holds tasks for 128 GiB of chunks, in about 15 MiB of memory. A later scan finds the rest again. */
 const queuedMax = 32_768;
 
 /** Queue priority: degraded chunks are ranked by how many more pieces they can lose, and all others get this rank. */
@@ -18,13 +18,16 @@ export interface Tally {
 /** A chunk that must be checked again. */
 export interface Task {
   readonly chunk: ChunkKey;
-  /** By the monotonic clock. */
+  /** When the task is due, by the monotonic clock. */
   readonly dueAtMs: number;
   /** How many more pieces the chunk can lose, if it has lost any. */
   readonly spare?: number | undefined;
-  /** Consecutive checks that left it unfinished. */
+  /** The number of consecutive checks that left the chunk unfinished. */
   readonly attempts?: number;
-  /** Another holder has asked for it to be coded now, because it considers the chunk old enough or needs the space. */
+  /**
+   * Another holder has asked for the chunk to be coded now, because it considers the chunk old enough or needs the
+   * space.
+   */
   readonly isUrged?: boolean;
   /** The chunk is only waiting to become old enough for coding. */
   readonly isYoung?: boolean;
@@ -72,7 +75,7 @@ export class Backlog {
     for (const queue of this.#queues) queue.delete(name);
   }
 
-  /** Marks due tasks as ready. If space is scarce, also those that are only waiting to become old enough. */
+  /** Marks due tasks as ready. If space is scarce, it also marks those that are only waiting to become old enough. */
   promote(nowMs: number, isScarce: boolean): void {
     for (const task of this.#later.values()) {
       if (task.dueAtMs <= nowMs || (isScarce && task.isYoung)) this.put({ ...task, dueAtMs: nowMs }, nowMs);

@@ -19,7 +19,7 @@ import { PieceDelivery } from "./piece-delivery.js";
 import { Survey } from "./survey.js";
 
 /**
- * Chunks per batch, which share their queries to peers. A batch takes about half a second, so urgent chunks never wait
+ * The chunks of a batch share their queries to peers. A batch takes about half a second, so urgent chunks never wait
  * long.
  */
 const batchChunks = 32;
@@ -96,7 +96,7 @@ export class CodingLoop {
     this.#worker.wake();
   }
 
-  /** Another holder of these chunks thinks that this node has work to do on them. */
+  /** Called when another holder of these chunks thinks that this node has work to do on them. */
   urge(chunks: readonly ChunkKey[]): void {
     const nowMs = this.#options.clock.nowMs();
     for (const chunk of chunks) {

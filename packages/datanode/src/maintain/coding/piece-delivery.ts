@@ -18,7 +18,7 @@ import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import { NamedChunks } from "../../store/chunks/retention/named-chunks.js";
 import type { Finding } from "./survey.js";
 
-/** Each chunk takes up to 12 MiB. Several at once overlap their waits for the network and the disks. */
+/** Each chunk takes up to 12 MiB. Handling several at once overlaps their waits for the network and the disks. */
 const chunksAtOnce = 4;
 
 const readTimeoutMs = 10_000;

@@ -37,7 +37,7 @@ export interface HeldChunk {
   readonly targets: ChunkTargets;
   /** This node's referenced pieces that are not part of the chunk's final placement. */
   readonly strays: readonly LocalPiece[];
-  /** How long until it may be coded. */
+  /** How long until the chunk may be coded. */
   readonly youngForMs: number;
 }
 

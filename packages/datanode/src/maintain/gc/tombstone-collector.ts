@@ -35,7 +35,7 @@ import { TransferPace } from "../resync/transfer-pace.js";
 /** Default minimum age of a tombstone before it is collected. By then the delete has reached every replica. */
 export const tombstoneGraceMsDefault = 300_000;
 
-/** Each takes two voting rounds, so this costs a few per cent of a core. */
+/** Each collection takes two voting rounds, so this costs a few per cent of a core. */
 const collectionsPerSecond = 200;
 const collectionsAtOnce = 8;
 

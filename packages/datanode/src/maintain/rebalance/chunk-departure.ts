@@ -42,7 +42,7 @@ export interface ChunkDepartureOptions {
 
 interface Leaving {
   readonly key: ChunkKey;
-  /** Undefined if its row is damaged, so that it cannot be handed over. */
+  /** Undefined if the chunk's row is damaged, so that the chunk cannot be handed over. */
   readonly content: ChunkContent | undefined;
   readonly partition: PartitionId;
 }

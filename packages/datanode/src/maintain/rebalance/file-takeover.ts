@@ -39,13 +39,13 @@ export interface FileToTake {
   /** Layout number of its partition. */
   readonly layout: number;
   readonly takeover: Extract<Takeover, { kind: "chosen" | "unsettled" }>;
-  /** What this node's replica has accepted; undefined: nothing. */
+  /** The ballot that this node's replica has accepted; undefined if it has accepted none. */
   readonly own: Ballot | undefined;
   /** Whether this node is also in the old group. */
   readonly stays: boolean;
 }
 
-/** `held`: this node already had the file. */
+/** `held` means that this node already had the file. */
 export type FileTaken = { readonly kind: "held" } | { readonly kind: "copied" | "settled"; readonly bytes: number };
 
 export interface FileTakeoverOptions {
@@ -86,7 +86,7 @@ export class FileTakeover {
   /**
    * Resolves when this node has done its part to give the new group the file.
    *
-   * @throws QuorumError `unavailable`, `quorum_unavailable`: it cannot be done right now
+   * @throws QuorumError `unavailable`, `quorum_unavailable`if that is not possible right now
    */
   async take(file: FileToTake): Promise<FileTaken> {
     const { takeover, own, stays } = file;
@@ -105,7 +105,7 @@ export class FileTakeover {
       case "corrupt":
         return this.#transfer(file);
       case "refused":
-        // Its bucket is being deleted.
+        // The file's bucket is being deleted.
         if (reply.code === "not_found") return held;
         throw new QuorumError({ code: "unavailable", message: reply.reason });
       case "stale_layout":

@@ -1,6 +1,6 @@
 /**
- * Deletes the data of partitions that this node no longer holds. Records go at once, since nothing reads them; chunks
- * go once their new replicas have them. A partition that the node rejoins is cleared of records first.
+ * Deletes the data of partitions that this node no longer holds. Records are deleted at once, since nothing reads them;
+ * chunks are deleted once their new replicas have them. A partition that the node rejoins is cleared of records first.
  */
 import { assignmentAt, type Clock, type Log, type PartitionId } from "@quorumfs/core";
 import type { ClusterStore } from "../../cluster/cluster-store.js";

@@ -22,7 +22,10 @@ import type { PartitionVersion } from "../../cluster/local-partitions.js";
 import type { MovePace } from "./move-pace.js";
 import type { FileName, RecordWindow, RecordWindows, WindowFile, WindowPartition } from "./record-windows.js";
 
-/** Concurrent files. Their votes share commits. Each holds at most 128 KiB, or rarely a 1 MiB manifest. */
+/**
+ * How many files are taken over at once. Their votes share commits. Each holds at most 128 KiB, or rarely a 1 MiB
+ * manifest.
+ */
 const filesAtOnce = 32;
 
 export interface RecordTakeoverOptions {

@@ -36,13 +36,13 @@ export interface WindowFile extends FileName {
 }
 
 export interface RecordWindow {
-  /** Unordered. */
+  /** The files, in no particular order. */
   readonly files: readonly WindowFile[];
   /** The nodes that have reported the whole window. */
   readonly told: ReadonlySet<NodeId>;
   /** Errors of the other nodes. */
   readonly failures: ReadonlyMap<NodeId, QuorumError>;
-  /** Where the next window begins; undefined: this was the last one. */
+  /** Where the next window begins; undefined if this was the last one. */
   readonly reach: FileName | undefined;
   /** In the last window, each partition's highest floor among the nodes that answered. */
   readonly floors: ReadonlyMap<PartitionId, number>;

@@ -7,7 +7,7 @@ const retryLongestMs = 5_000;
 export interface WorkerOptions {
   readonly clock: Clock;
   readonly log: Log;
-  /** For the log. */
+  /** The worker's name in the log. */
   readonly name: string;
   /** Runs one pass. @returns whether all work is done; if not, the pass is retried after a delay */
   readonly work: (signal: AbortSignal) => Promise<boolean>;

@@ -116,7 +116,7 @@ export class LossReport {
     const found = await withRetries(clock, signal, (deadlineMs) =>
       history.version({ bucket, path, deadlineMs }, blockOf(value).id, { withContent: true, signal }),
     );
-    // It has been replaced since it was listed.
+    // The file has been replaced since it was listed.
     if (found?.value.content.kind !== "manifest") return 0;
     const owner = { bucket: bucket.id, path };
     const { size } = found.value;

@@ -61,7 +61,7 @@ interface Replica extends ComparedReplica {
    * started.
    */
   extraMs: number;
-  /** The next extra comparison is not earlier than this. */
+  /** The earliest time of the next extra comparison. */
   extraFromMs: number;
   failures: number;
 }

@@ -5,8 +5,8 @@
  * disk silently lost.
  *
  * The count scans records in key order while writes continue. A write behind its position updates the counted digests.
- * A write ahead of it is left to the count, which reads not yet durable files from memory. The new digests therefore
- * always match the records up to the position.
+ * A write ahead of it is left to the count, which reads from memory any files that are not durable yet. The new digests
+ * therefore always match the records up to the position.
  *
  * The same count computes the bucket totals (`bucket-totals.ts`), which are not persisted.
  *
@@ -67,7 +67,7 @@ export interface DigestsOptions {
   readonly log: Log;
   /** Whether the node is currently busy with clients. */
   readonly isBusy: () => boolean;
-  /** How many partitions the layout has; undefined: there is none yet, and no records either. */
+  /** How many partitions the layout has; undefined if there is no layout yet, and so no records either. */
   readonly partitions: () => number | undefined;
   /** Records counted per step. */
   readonly stepRecords?: number;

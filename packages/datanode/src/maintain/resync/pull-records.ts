@@ -30,10 +30,10 @@ export type PulledRecord =
       readonly bucket: BucketId;
       readonly path: string;
       readonly accepted: Ballot;
-      /** Known to be chosen; zero if nothing is. */
+      /** The highest ballot that is known to be chosen; zero if there is none. */
       readonly committed: Ballot;
       readonly isTombstone: boolean;
-      /** Bytes of the file. */
+      /** The file's size in bytes. */
       readonly size: number;
     }
   /** The record is damaged, so the replica abstains. */

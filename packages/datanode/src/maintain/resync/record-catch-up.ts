@@ -31,7 +31,10 @@ import { type FileOwner, ownerOfRecord } from "../../store/chunks/chunk-key.js";
 import type { LackingRecord } from "./lacking-records.js";
 import type { TransferPace } from "./transfer-pace.js";
 
-/** Enough to hide a round trip and a commit. Each is one read vote, and the peer handles thousands. */
+/**
+ * Enough concurrent fetches to hide a round trip and a commit. Each fetch is one read vote, and the peer handles
+ * thousands.
+ */
 const tasksMax = 64;
 
 /** Limits the data queued ahead of votes on the lane to a few milliseconds' worth. */
@@ -46,8 +49,8 @@ const settleTimeoutMs = 10_000;
 const noRequestId = new Uint8Array(0);
 
 /**
- * `held`: this node has it durably. `unneeded`: no replica has it any more, or the bucket is gone. `full`: there is no
- * room here.
+ * `held`: this node has the record durably. `unneeded`: no replica has it any more, or the bucket is gone. `full`:
+ * there is no room here.
  */
 export const fetchOutcomes = ["held", "unneeded", "full", "failed"] as const;
 export type FetchOutcome = (typeof fetchOutcomes)[number];

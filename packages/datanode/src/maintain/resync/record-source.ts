@@ -31,7 +31,7 @@ import { BackgroundThrottle } from "../background-throttle.js";
 import type { PartitionGate } from "./partition-gate.js";
 import type { RecentRecords } from "./recent-records.js";
 
-/** Concurrent scans. Each takes a few per cent of a core, and most callers want the same records. */
+/** The limit on concurrent scans. Each takes a few per cent of a core, and most callers want the same records. */
 const walksMax = 2;
 
 /** Enough for every node of a large cluster. */

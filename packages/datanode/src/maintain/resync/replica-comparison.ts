@@ -51,7 +51,9 @@ export interface ReplicaComparisonOptions {
 /** The state of the comparison with another replica. */
 export interface ComparedReplica {
   readonly node: NodeId;
-  /** `unknown`: not compared since startup, or since it was down. `level`: it has nothing that this node lacks. */
+  /**
+   * `unknown`: not compared since startup, or since it was down. `level`: the peer has nothing that this node lacks.
+   */
   state: "unknown" | "lacking" | "level";
   /** Pull differences without confirming them in a second comparison. */
   atOnce: boolean;

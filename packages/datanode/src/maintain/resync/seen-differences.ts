@@ -4,7 +4,7 @@ import type { DigestDifference } from "./compare-digests.js";
 
 const digestBytes = subRangeDigestsBytes / subRangeCount;
 
-/** About 8 MiB per peer. Beyond that, sub-ranges are occasionally pulled again. */
+/** About 8 MiB per peer. Beyond this limit, sub-ranges are occasionally pulled again. */
 const fruitlessMax = 65_536;
 
 /** Remembers earlier comparisons with one peer, to avoid useless pulls. */

@@ -28,7 +28,7 @@ export class ChunkRepair {
     if (found === "damaged") {
       await fetch.restore(key, { into: (content, ended) => store.replace(key, content, ended), signal });
     }
-    // It can be intact without a fetch if a repeated upload has rewritten it.
+    // The chunk can be intact without a fetch if a repeated upload has rewritten it.
     const left = found === "damaged" ? await store.verify(key) : found;
     return left === "gone" ? "gone" : left === "intact" ? "repaired" : "failed";
   }

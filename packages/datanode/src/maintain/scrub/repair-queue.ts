@@ -67,7 +67,7 @@ interface Entry<Item> {
 export class RepairQueue<Item> {
   readonly #options: RepairQueueOptions<Item>;
   readonly #entriesMax: number;
-  /** By key; in the order in which they are to be tried. */
+  /** The entries by key, in the order in which they are to be tried. */
   readonly #entries = new Map<string, Entry<Item>>();
   readonly #stop = new AbortController();
   readonly #underWay = new Set<Promise<void>>();
@@ -169,7 +169,7 @@ export class RepairQueue<Item> {
     const name = nameOf(entry.key);
     this.#entries.delete(name);
     if (outcome === "failed") {
-      // Move it to the end, so that unrepairable items do not block the others.
+      // Move the item to the end, so that unrepairable items do not block the others.
       entry.failures += 1;
       entry.dueMs = this.#options.clock.nowMs() + this.#delayMs(entry.failures);
       this.#entries.set(name, entry);

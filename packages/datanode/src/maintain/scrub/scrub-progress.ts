@@ -11,9 +11,9 @@ export interface ScrubProgress {
   readonly isUnderWay: boolean;
   /** Wall-clock time from which the next pass is scheduled: the start of the last pass, or the store's creation. */
   readonly sinceMs: number;
-  /** Wall clock; 0: never. */
+  /** When the last pass started, by the wall clock; 0 if none ever has. */
   readonly startedAtMs: number;
-  /** When the last complete pass ended, by the wall clock; 0: never. */
+  /** When the last complete pass ended, by the wall clock; 0 if none ever has. */
   readonly endedAtMs: number;
   /** The requested rate; 0 spreads a pass over the period. */
   readonly bytesPerSecond: number;

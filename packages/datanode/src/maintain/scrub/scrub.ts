@@ -14,7 +14,10 @@ import { IntegrityRow } from "./integrity-row.js";
 /** Default interval between passes. */
 export const scrubPeriodMsDefault = 14 * 86_400_000;
 
-/** A small store finishes its pass within minutes, instead of being read a byte at a time for two weeks. */
+/**
+ * With this minimum rate, a small store finishes its pass within minutes, instead of being read a byte at a time for
+ * two weeks.
+ */
 export const bytesPerSecondFloor = 1024 * 1024;
 
 /** At a lower rate, one chunk would take more than an hour. */

@@ -45,7 +45,7 @@ export class AuditBlocks {
     this.#full.push({ text: new Uint8Array(0), entries: 0 });
   }
 
-  /** The oldest block; it stays until it is {@link done}. */
+  /** The oldest block. It stays queued until {@link done} is called. */
   next(): AuditBlock | undefined {
     if (this.#full.length === 0 && this.#entries > 0) this.#finishBlock();
     return this.#full[0];

@@ -36,7 +36,7 @@ export interface AuditSegment {
 export interface FoundAudit {
   readonly log: string;
   readonly point: AuditPoint;
-  /** Whether the node had time to close it. */
+  /** Whether the node had time to close the log. */
   readonly isClosed: boolean;
   readonly segments: AuditSegment[];
 }
@@ -102,7 +102,7 @@ async function endOf(files: AuditFiles, segment: AuditSegment): Promise<SegmentE
 }
 
 interface SegmentEnd {
-  /** Undefined: nothing in the file is sealed. */
+  /** Undefined if nothing in the file is sealed. */
   readonly seal: AuditSeal | undefined;
   readonly bytes: number;
 }
@@ -131,7 +131,7 @@ export function expiredEntries(
 ): number {
   let bytes = segments.reduce((sum, segment) => sum + segment.bytes, 0);
   for (const [index, segment] of segments.entries()) {
-    // A file ends when the next one begins; the last one is still written.
+    // A file ends when the next one begins; the last one is still being written.
     const next = segments[index + 1];
     if (!next || (next.atMs >= nowMs - keepMs && bytes <= bytesMax)) return segment.entries;
     bytes -= segment.bytes;

@@ -52,12 +52,12 @@ export class OperationTracer {
     this.#steps?.add(TraceKind.TRACE_KIND_ADMITTED, { tookMs: this.#clock.nowMs() - this.#arrivedAtMs });
   }
 
-  /** The operation is queued behind earlier changes to the file. */
+  /** Records that the operation is queued behind earlier changes to the file. */
   queued(): void {
     this.#queuedAtMs = this.#clock.nowMs();
   }
 
-  /** The operation has left the queue, or never had to wait. */
+  /** Records that the operation has left the queue, or never had to wait. */
   dequeued(): void {
     if (this.#queuedAtMs === undefined) return;
     const tookMs = this.#clock.nowMs() - this.#queuedAtMs;
@@ -110,7 +110,7 @@ export class OperationTracer {
     this.span?.event(isNack ? "nack" : "failure", { "quorumfs.node": node, "quorumfs.reason": detail });
   }
 
-  /** More replicas are asked because the first ones are slow. */
+  /** Records that more replicas are being asked because the first ones are slow. */
   hedged(): void {
     const detail = "the first replicas are slow; asking the others too";
     this.#steps?.add(TraceKind.TRACE_KIND_HEDGED, { detail });
@@ -122,7 +122,7 @@ export class OperationTracer {
     this.span?.event("waited", { "quorumfs.waited_ms": tookMs, "quorumfs.reason": detail });
   }
 
-  /** The vote restarts under the newer layout that the replicas follow. */
+  /** Records that the vote restarts under the newer layout that the replicas follow. */
   restarted(tookMs: number, layout: number): void {
     this.waited(tookMs, `for layout ${layout}, which the replicas follow; starting over`);
     this.#round = 0;

@@ -38,8 +38,9 @@ interface KindState {
   refused: number;
 }
 
-// Four times an operation's latency on a loaded machine, yet too short to notice. It takes a few dozen concurrent
-// operations to fill frames and commits. Listing pages take longer, and cost a thousand times as much.
+// The target for file operations is four times their latency on a loaded machine, yet too short to notice. It allows
+// the few dozen concurrent operations that are needed to fill frames and commits. Listing pages take longer, and cost a
+// thousand times as much.
 const fileTargetMs = 25;
 const listTargetMs = 250;
 // With this few operations in flight, there is no queueing.
@@ -76,7 +77,8 @@ export class Admission {
     this.#classes = {
       read: classOf(fileTargetMs, 512, 16),
       write: classOf(fileTargetMs, 256, 16),
-      // A high minimum: listings that wait for an unreachable node cost only time, and must not block all others.
+      // The minimum is high, because listings that wait for an unreachable node cost only time, and must not block all
+      // others.
       list: classOf(listTargetMs, 32, 16),
     };
   }
@@ -138,7 +140,7 @@ export class Admission {
     return undefined;
   }
 
-  /** @returns how long it took, in ms */
+  /** @returns how long the operation took, in ms */
   leave({ kind, contentBytes, caller, atMs, alone = false }: AdmittedOperation): number {
     const own = this.#classes[kind];
     caller.inFlight[kind] -= 1;

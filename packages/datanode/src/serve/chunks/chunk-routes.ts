@@ -84,7 +84,7 @@ export interface ChunkRoutesOptions {
   readonly fetch: Pick<ChunkFetch, "copy">;
   readonly assembler: Pick<ChunkAssembler, "read" | "codedAs">;
   readonly pieces: Pick<PiecePeers, "findHere">;
-  /** Another node has asked this one to check whether it has work to do on these chunks. */
+  /** Called when another node asks this one to check whether it has work to do on these chunks. */
   readonly onReview: (chunks: readonly ChunkKey[]) => void;
   readonly log: Log;
 }
@@ -102,7 +102,8 @@ export function chunkRoutes(options: ChunkRoutesOptions): ChunkRoutes {
   const exchange = new ChunkExchange({ service, clock, log });
   const routes = [
     duplexRoute(ChunkServiceService.writeChunk, (stream, call) => service.writeChunk(stream, call)),
-    // One request, many responses. It is a duplex on the wire, and serving it as one costs far less per message.
+    // This call has one request and many responses. On the wire it is a duplex stream, and serving it as one costs far
+    // less per message.
     duplexRoute(ChunkServiceService.readChunk, (stream, call) => service.readChunk(stream, call)),
     unaryRoute(ChunkServiceService.copyChunk, (request, call) => service.copyChunk(request, call)),
     unaryRoute(ChunkServiceService.statChunks, (request, call) => service.statChunks(request, call)),

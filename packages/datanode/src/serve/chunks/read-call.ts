@@ -32,7 +32,7 @@ export interface ReadCallOptions {
 export interface ReadSource {
   /** Limits concurrent reads. */
   readonly reads: Semaphore;
-  /** As `ChunkStore.read`. */
+  /** Works like `ChunkStore.read`. */
   readonly read: (pieceBytes: number) => AsyncIterable<StoredPiece>;
 }
 

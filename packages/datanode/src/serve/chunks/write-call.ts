@@ -34,7 +34,7 @@ export interface WriteCallOptions {
   readonly clock: Clock;
   /** Traffic counters for this kind of caller. */
   readonly counts: TrafficCounts;
-  /** As `ChunkStore.begin`. */
+  /** Works like `ChunkStore.begin`. */
   readonly begin: (key: ChunkKey, content: ChunkContent) => Promise<"held" | ChunkWrite>;
   /** Decodes and validates the chunk's key. @throws QuorumError */
   readonly keyOf: (header: ChunkHeader) => ChunkKey;

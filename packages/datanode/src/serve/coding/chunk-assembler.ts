@@ -49,7 +49,7 @@ export interface ChunkAssemblerOptions {
   readonly clock: Clock;
 }
 
-/** A length of 0 reaches to the end of the chunk. */
+/** A range of a chunk. A length of 0 extends to the end of the chunk. */
 interface Range {
   readonly offset: number;
   readonly length: number;
@@ -88,7 +88,7 @@ export class ChunkAssembler {
     return this.#options.store.view.buckets.get(owner.bucket)?.store !== undefined;
   }
 
-  /** As `ChunkStore.read`. @throws QuorumError as {@link searchPieces} */
+  /** Works like `ChunkStore.read`. @throws QuorumError as {@link searchPieces} */
   async *read(
     chunk: ChunkKey,
     range: Range,
@@ -128,7 +128,7 @@ export class ChunkAssembler {
     return { bytes: data, checksum: checksumOfBlocks(digest), blocks: digest.blocks };
   }
 
-  /** Any referenced shard of the chunk on a holder that is up. */
+  /** Finds any referenced shard of the chunk on a holder that is up. */
   async codedAs(chunk: ChunkKey, signal: CancelSignal): Promise<ReportedPiece | undefined> {
     const { pieces, store } = this.#options;
     const holders = new Set(shardPlacesOf(store.view, chunk).map(({ node }) => node));

@@ -15,7 +15,7 @@ import type { ChunkKey } from "../../store/chunks/chunk-key.js";
 
 export interface ChunkTargets {
   readonly copies: readonly PiecePlace<NodeId>[];
-  /** N. */
+  /** The replica count, N. */
   readonly replicas: number;
   /** Undefined if the chunk should be copies. */
   readonly shards: readonly PiecePlace<NodeId>[] | undefined;

@@ -167,7 +167,7 @@ export interface BuiltPiece {
 
 interface PieceTarget {
   readonly offset: number;
-  /** At least one byte. */
+  /** The buffer to fill; at least one byte long. */
   readonly target: Uint8Array;
 }
 

@@ -21,7 +21,7 @@ import { PieceCensus, type Protection } from "./piece-census.js";
 const batchChunks = 8192;
 
 export interface HeldChunks {
-  /** Copies and shards. */
+  /** How many copies and shards the node should have. */
   readonly wanted: number;
   readonly held: number;
   readonly shardsWanted: number;

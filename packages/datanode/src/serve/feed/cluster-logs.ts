@@ -13,7 +13,8 @@ export interface ClusterLogsOptions {
   readonly isLocal: (node: NodeId) => boolean;
 }
 
-// A node reported as down is still queried, since the SuperNode may be wrong or offline, but must not stall the feed.
+// A node that is reported as down is still queried, since the SuperNode may be wrong or offline. Its timeout is short,
+// so that it cannot stall the feed.
 const pageTimeoutMs = { up: 3000, suspect: 1000, down: 250 } as const;
 
 export class ClusterLogs {

@@ -13,7 +13,8 @@ export async function currentChange(
 ): Promise<FileChange | undefined> {
   const read = { ...file, withContent: false, withTombstone: true, consistency: "linearizable" } as const;
   let value = await valueOf((done) => coordinator.read(read, done));
-  // The cursor is about to pass a vote that could still become part of a quorum. Decide it now, one way or the other.
+  // The cursor is about to pass a vote that could still become part of a quorum. Settle it now, so that it is either
+  // chosen or can never be.
   if (entries.some((entry) => isUndecided(entry, value))) {
     value = await valueOf((done) => coordinator.settle({ ...file, orTombstone: true }, done));
   }

@@ -22,7 +22,9 @@ export class FileChanges {
     this.#options = options;
   }
 
-  /** As {@link Coordinator.mutate}; a put may be refused as `resource_exhausted` for lack of space on this node. */
+  /**
+   * Works like {@link Coordinator.mutate}; a put may be refused as `resource_exhausted` for lack of space on this node.
+   */
   change(request: ChangeRequest, done: Done<Mutated>): CancelOperation {
     const { mutate, largePuts, chunks } = this.#options;
     const { intent, manifest } = request;

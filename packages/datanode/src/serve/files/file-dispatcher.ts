@@ -62,7 +62,7 @@ export class FileDispatcher {
     this.#calls = new AdmittedCalls(options);
   }
 
-  /** Undefined: this node has not completed a write yet. */
+  /** Undefined if this node has not completed a write yet. */
   get lastWriteAgoMs(): number | undefined {
     const atMs = this.#calls.lastWriteAtMs;
     return atMs === undefined ? undefined : Math.max(0, this.#options.clock.nowMs() - atMs);

@@ -295,7 +295,7 @@ const floorUpdateEveryMs = 250;
 interface KnownFloors {
   /** By partition; partitions without a floor are omitted. */
   readonly all: ReadonlyMap<number, number>;
-  /** Incremented when they change. */
+  /** Incremented whenever the floors change. */
   readonly revision: number;
 }
 

@@ -4,7 +4,7 @@ import type { BucketView, ClusterView } from "../../cluster/cluster-view.js";
 
 /** Identifies a chunk. These fields alone determine its placement. */
 export interface ChunkName {
-  /** 16 bytes. */
+  /** The 16-byte upload id. */
   readonly upload: Uint8Array;
   readonly index: number;
 }

@@ -13,9 +13,9 @@ import type { ManifestPages } from "./manifest-pages.js";
 
 /** The chosen version of a file and its chunks. */
 export interface CurrentFile {
-  /** Live or a tombstone. */
+  /** The chosen value, which may be a tombstone. */
   readonly value: Value;
-  /** In the order of the file's bytes; none if it has no chunks. */
+  /** The extents in the order of the file's bytes; empty if the file has no chunks. */
   readonly extents: readonly Extent[];
   /** All chunks that must be kept for this version, including manifest pages. */
   readonly ranges: readonly ChunkRange[];
@@ -34,7 +34,7 @@ export class CurrentFiles {
   /**
    * A linearizable read.
    *
-   * @returns undefined: there is no such file now
+   * @returns undefined if there is no such file now
    * @throws QuorumError `unavailable`, `quorum_unavailable`; `cancelled` by `signal`
    */
   async read(file: FileRequest, signal: CancelSignal): Promise<CurrentFile | undefined> {
@@ -75,7 +75,7 @@ export function finished<Result>(
     function giveUp(): void {
       cancel();
     }
-    // If it ended synchronously, a listener added now would never be removed.
+    // If the operation ended synchronously, a listener added now would never be removed.
     if (ended) return;
     if (signal.aborted) cancel();
     else signal.addEventListener("abort", giveUp, { once: true });

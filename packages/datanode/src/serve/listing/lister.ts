@@ -36,7 +36,7 @@ export interface ListRequest {
   readonly query: ListQuery;
   /** Also lists tombstones with a version block, such as delete markers. */
   readonly withMarkers?: boolean;
-  /** On the monotonic clock. */
+  /** The deadline, on the monotonic clock. */
   readonly deadlineMs: number;
 }
 

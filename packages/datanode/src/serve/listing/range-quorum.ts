@@ -36,11 +36,11 @@ export interface RangeQuery {
   readonly bucket: BucketView;
   readonly prefix: string;
   readonly after: string;
-  /** As `RangeRequest.delimiter`; empty: none. */
+  /** See `RangeRequest.delimiter`; empty for none. */
   readonly delimiter: string;
   /** Maximum number of records per node. */
   readonly limit: number;
-  /** On the monotonic clock. */
+  /** The deadline, on the monotonic clock. */
   readonly deadlineMs: number;
   /** Cancels the request. */
   readonly signal: AbortSignal;

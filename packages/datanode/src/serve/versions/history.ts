@@ -109,7 +109,7 @@ export class VersionHistory {
     }
   }
 
-  /** @returns also the listed files whose heads have a pending change */
+  /** @returns a page of versions, and the listed files whose heads have a pending change */
   async list(
     {
       bucket,

@@ -98,7 +98,7 @@ export class VersionedChanges {
     this.#options = options;
   }
 
-  /** As {@link Coordinator.mutate}: a put makes a new version, and a delete a delete marker. */
+  /** Works like {@link Coordinator.mutate}. A put creates a new version, and a delete creates a delete marker. */
   mutate(request: MutateRequest, done: Done<Mutated>): CancelOperation {
     const { intent, bucket, lock } = request;
     const noRoom = this.#options.coordinator.lackOfRoom(request);

@@ -11,7 +11,10 @@ import { type ChunkRow, type LeaseRow, openChunkRow, openLeaseRow, retiredKey } 
 import { IndexChange, type IndexChangeOptions } from "./index-change.js";
 import { type KeyRange, pageOf, rangeAfter, type RowEntry, wholeTable } from "./row-range.js";
 
-/** More than writes, notices and queries can have in progress together; only a stuck disk reaches it. */
+/**
+ * Writes, notices and queries together never have this many changes in progress, so only a stuck disk reaches the
+ * limit.
+ */
 const waitingMax = 65_536;
 
 /** Maximum changes per commit. Their rows are a few hundred bytes each, and running them takes a few milliseconds. */
@@ -33,7 +36,7 @@ export interface ChunkTables {
 export interface ChunkTotals {
   chunks: number;
   bytes: number;
-  /** The shards among them. */
+  /** How many of the chunks are shards. */
   shards: number;
   shardBytes: number;
   retiredBytes: number;

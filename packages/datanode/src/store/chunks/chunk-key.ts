@@ -21,7 +21,7 @@ export interface FileOwner {
 
 export interface ChunkKey {
   readonly owner: FileOwner;
-  /** 16 bytes. */
+  /** The 16-byte upload id. */
   readonly upload: Uint8Array;
   readonly index: number;
   /** Undefined for a copy of the whole chunk. */

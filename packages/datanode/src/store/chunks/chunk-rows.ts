@@ -29,13 +29,13 @@ import { isShardKey } from "./chunk-key.js";
 
 /** The metadata of a stored chunk. */
 export interface ChunkRow extends ChunkContent {
-  /** Wall clock, ms; 0 if the chunk is not retired. */
+  /** When the chunk was retired, by the wall clock; 0 if it is not retired. */
   readonly retiredAtMs: number;
   readonly place: string;
 }
 
 export interface LeaseRow {
-  /** Wall clock, ms. */
+  /** When the lease ends, by the wall clock. */
   readonly untilMs: number;
   /** Total size of the upload's chunks that are not retired. */
   readonly bytes: number;

@@ -58,7 +58,7 @@ export interface ChunkStoreOptions {
   readonly log: Log;
   /** Whether this node is among the replicas of a chunk. */
   readonly belongsHere: (upload: Uint8Array, index: number) => boolean;
-  /** Whether the bucket may have shards. Default: none has. */
+  /** Whether the bucket may have shards. By default, no bucket does. */
   readonly hasStore?: (bucket: BucketId) => boolean;
   /** How long an upload is kept while no version references it. */
   readonly leaseMs: number;
@@ -272,7 +272,7 @@ export class ChunkStore {
       select().flatMap((key) => change.drop(chunkKeyBytes(key), nowMs) ?? []),
     );
     for (const place of places) this.#reader.forget(place);
-    // Files left by a crash here are removed after the next start.
+    // If the process crashes here, the files are removed after the next start.
     await files.remove(places);
     this.#room.freed();
   }
@@ -288,7 +288,10 @@ export class ChunkStore {
     await this.#keeper.release(owner);
   }
 
-  /** Whether this node knows of a chosen version of the file. It remembers that while it has any of its chunks. */
+  /**
+   * Whether this node knows of a chosen version of the file. The node remembers that as long as it has any of the
+   * file's chunks.
+   */
   wasNamed(owner: FileOwner): boolean {
     return this.namedVersion(owner) > 0;
   }
@@ -398,8 +401,8 @@ export class ChunkStore {
   }
 
   /**
-   * Refuses new chunks, drops those that are not complete, and waits for the others. Closes neither disk nor files.
-   * Idempotent.
+   * Refuses new chunks, drops those that are not complete, and waits for the others. Does not close the disk or the
+   * content files. Idempotent.
    */
   close(): Promise<void> {
     this.#closing ??= this.#close();

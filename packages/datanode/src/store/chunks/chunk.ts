@@ -19,11 +19,13 @@ export interface ChunkDigest {
 /** A copy or a shard on this node. */
 export interface LocalPiece {
   readonly key: ChunkKey;
-  /** Undefined if it is known to be damaged. */
+  /** Undefined if the piece is known to be damaged. */
   readonly content: ChunkContent | undefined;
-  /** A chosen version references its upload, and it is not retired. */
+  /** Whether a chosen version references the piece's upload, and the piece is not retired. */
   readonly isKept: boolean;
-  /** When this node first heard of that version: wall clock, ms. 0 if its bucket was not erasure-coded then. */
+  /**
+   * When this node first heard of that version, by the wall clock; 0 if the bucket was not erasure-coded at the time.
+   */
   readonly keptAtMs: number;
 }
 
@@ -84,7 +86,7 @@ export interface ChunkUsage {
 }
 
 export interface KeepOptions {
-  /** The file has other versions, whose chunks are not listed: nothing is retired. */
+  /** Set if the file has other versions, whose chunks are not listed. Nothing is retired then. */
   readonly adds?: boolean | undefined;
   /**
    * Set if an identity round has just found this version, so that no older one can still be chosen. Uploads that it

@@ -23,7 +23,7 @@ const noBytes = Buffer.alloc(0);
 
 interface Upload {
   readonly standing: UploadStanding;
-  /** Total size of its chunks that are not retired; only tracked while it is leased. */
+  /** The total size of the upload's chunks that are not retired. It is tracked only while the upload is leased. */
   readonly bytes: number;
 }
 
@@ -31,7 +31,7 @@ export interface IndexChangeOptions {
   readonly tables: ChunkTables;
   /** See `ChunkIndex.newUploads`. */
   readonly newUploads: Set<string>;
-  /** When a lease that begins now will end; wall clock, ms. */
+  /** When a lease that begins now will end, by the wall clock. */
   readonly leaseFromNow: () => number;
   /** The timestamp to store when a version first references an upload; undefined if its bucket needs none. */
   readonly keptStamp: (uploadKey: Buffer) => number | undefined;
@@ -110,7 +110,8 @@ export class IndexChange {
   }
 
   /**
-   * Undefined: the upload is unknown. If its row is damaged, it gets a new lease, so that nothing is deleted too early.
+   * Returns undefined if the upload is unknown. If its row is damaged, it gets a new lease, so that nothing is deleted
+   * too early.
    */
   upload(uploadKey: Buffer): UploadStanding | undefined {
     return this.#upload(uploadKey)?.standing;

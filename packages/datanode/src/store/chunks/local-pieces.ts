@@ -11,7 +11,7 @@ export interface LocalPiecesOptions {
   readonly index: ChunkIndex;
   readonly damage: ChunkDamage;
   readonly hasStore: (bucket: BucketId) => boolean;
-  /** Deletes what `select` returns when it is called within a change of the index. */
+  /** Deletes the pieces that `select` returns. `select` is called within a change of the index. */
   readonly drop: (select: () => readonly ChunkKey[]) => Promise<void>;
 }
 
@@ -58,7 +58,7 @@ export class LocalPieces {
     return this.#options.drop(() => (isAllowed() ? keys : []));
   }
 
-  /** Each chunk of the bucket that has a piece here, once. */
+  /** Yields each chunk of the bucket that has a piece here, once per chunk. */
   async *chunksOf(bucket: BucketId): AsyncGenerator<ChunkKey, void, undefined> {
     const { index } = this.#options;
     let last: Buffer | undefined;

@@ -6,7 +6,7 @@ import { changeRange, decodeChange, encodeChange, type FeedId, feedOfKey, positi
 
 export interface ChangeLogTrimmerOptions {
   readonly changeLog: ChangeLog;
-  /** Undefined: the feed was turned off, or its bucket was deleted. */
+  /** Returns undefined if the feed was turned off, or its bucket was deleted. */
   readonly keepMsOf: (feed: FeedId) => number | undefined;
   /** Limit for all logs together; beyond it, the oldest entries are trimmed early. */
   readonly entriesMax?: number;

@@ -32,9 +32,9 @@ export interface ChangeLogOptions {
 
 export interface LogRange {
   readonly prefix: string;
-  /** Exclusive. */
+  /** The page starts after this position. */
   readonly after: number;
-  /** Inclusive: a {@link ChangeLog.head} that is durable by now. */
+  /** The last position to include. It must be a {@link ChangeLog.head} that is durable by now. */
   readonly head: number;
 }
 
@@ -53,7 +53,7 @@ export class ChangeLog {
   readonly table: Table;
   readonly #records: Table;
   readonly #options: ChangeLogOptions;
-  /** By bucket. */
+  /** The tail of each bucket's log, by bucket id. */
   readonly #tails = new Map<number, Tail>();
 
   constructor(options: ChangeLogOptions) {

@@ -83,7 +83,7 @@ function highestIn(disk: Disk): number | undefined {
   return highest;
 }
 
-/** f64 counter, u32 CRC-32 of it. */
+/** A row is the counter (f64), followed by its CRC-32 (u32). */
 function encode(counter: number): Buffer {
   const row = Buffer.allocUnsafe(rowBytes);
   row.writeDoubleLE(counter, 0);

@@ -1,6 +1,6 @@
 import { hash } from "node:crypto";
 
-/** SHA-256, 32 bytes. */
+/** The 32-byte SHA-256 of the content. */
 export function etagOf(content: Uint8Array): Uint8Array {
   return hash("sha256", content, "buffer");
 }

@@ -119,7 +119,9 @@ export class FileTable {
     return promised ? { ...file.record.register, promised } : file.record.register;
   }
 
-  /** As {@link registerOf}, but never with a value: a caller that is about to replace the value need not decode it. */
+  /**
+   * Like {@link registerOf}, but never with a value: a caller that is about to replace the value need not decode it.
+   */
   ballotsOf(file: FileState): Register | undefined {
     if (file.promise === "unread") this.#readPromise(file);
     if (file.forgotten) return undefined;
@@ -217,7 +219,7 @@ export class FileTable {
     return writes;
   }
 
-  /** As {@link dropRecord}, for a row of `promises`. */
+  /** Like {@link dropRecord}, for a row of `promises`. */
   dropPromiseOf(key: Buffer): readonly TableWrite[] {
     this.#promiseCount -= 1;
     return [{ table: this.promises, key, value: undefined }];

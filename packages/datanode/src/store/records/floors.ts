@@ -14,7 +14,7 @@ export class Floors {
   readonly #table: Table;
   readonly #durable = new Map<number, number>();
   #revision = 0;
-  /** Including those that are not durable yet. */
+  /** The floors, including those that are not durable yet. */
   readonly #written = new Map<number, number>();
   /** Partitions whose floor is unreadable. The replica abstains for their files. */
   readonly #damaged = new Set<number>();
@@ -35,7 +35,7 @@ export class Floors {
     return this.#revision;
   }
 
-  /** By partition; only those that are above 0. */
+  /** The floor of each partition, omitting those that are 0. */
   get all(): ReadonlyMap<number, number> {
     return this.#durable;
   }
@@ -45,7 +45,7 @@ export class Floors {
     return this.#damaged;
   }
 
-  /** Undefined if any floor is damaged. */
+  /** The highest floor; undefined if any floor is damaged. */
   get highest(): number | undefined {
     return this.#damaged.size > 0 ? undefined : Math.max(0, ...this.#durable.values());
   }
@@ -118,7 +118,7 @@ function keyOf(partition: number): Buffer {
   return key;
 }
 
-/** f64 floor, u32 CRC-32 started from the partition's number. */
+/** A row is the floor (f64), followed by a CRC-32 (u32) that is seeded with the partition's number. */
 function encode(partition: number, floor: number): Buffer {
   const row = Buffer.allocUnsafe(rowBytes);
   row.writeDoubleLE(floor, 0);

@@ -23,7 +23,7 @@ export interface RangeRequest {
   readonly limit: number;
 }
 
-/** More would not fit into one message with the longest paths. */
+/** With the longest paths, more records would not fit into one message. */
 export const rangeLimitMax = 10_000;
 
 /** A page of this node's own store, whose `entries` are decoded from its rows when they are first needed. */
@@ -51,7 +51,7 @@ export type SurveyedRecord =
       readonly bucket: BucketId;
       readonly path: string;
       readonly accepted: Ballot;
-      /** Known to be chosen; zero if nothing is. */
+      /** The highest ballot that is known to be chosen; zero if there is none. */
       readonly committed: Ballot;
       readonly isTombstone: boolean;
       /** The value has a version block, so it must not be collected even if it is a tombstone. */
@@ -68,9 +68,12 @@ export type InspectedCopy =
       readonly kind: "readable";
       /** What the replica would answer to a read. */
       readonly state: ReplicaState;
-      /** Zero if there is none. */
+      /** The replica's highest promise; zero if there is none. */
       readonly promised: Ballot;
       readonly isContentDamaged: boolean;
     }
-  /** The replica abstains: if `forgotten`, until a vote above anything it may have promised; else until a repair. */
+  /**
+   * The replica abstains. If `forgotten`, it does so until a vote above anything that it may have promised; if
+   * `damaged`, until a repair.
+   */
   | { readonly kind: "forgotten" | "damaged" };

@@ -9,10 +9,10 @@ import { behindKey, keySeed, pathOfKey, prefixRange, type RecordKey } from "./re
 
 export interface MisplacedRow {
   readonly table: Table;
-  /** Where the row is stored. */
+  /** The key under which the row is stored. */
   readonly key: Buffer;
   readonly value: Buffer;
-  /** Where it belongs. */
+  /** The key under which the row belongs. */
   readonly home: RecordKey & { readonly bucket: BucketId; readonly path: string };
 }
 

@@ -54,7 +54,7 @@ export interface RangeReaderOptions {
   readonly onDamage: (file: DamagedFile) => void;
   /** Resolves when everything that was written before is durable. */
   readonly settled: () => Promise<void>;
-  /** The highest floor on the disk; undefined: one of them is damaged. */
+  /** The highest floor on the disk; undefined if any floor is damaged. */
   readonly highestFloor: () => number | undefined;
 }
 

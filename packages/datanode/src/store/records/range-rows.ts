@@ -61,7 +61,7 @@ export class RangeRows {
     return this.count === 0 ? "" : pathIn(this.#bytes, this.#startOf(this.count - 1));
   }
 
-  /** @param record undefined: it is damaged */
+  /** @param record undefined if the record is damaged */
   add(key: Buffer, record: StoredRecord | undefined, isRestSkipped: boolean): void {
     const start = this.#startOf(this.count);
     const pathBytes = key.length - bucketBytes;
@@ -168,7 +168,7 @@ export class RangeRows {
   }
 }
 
-/** Decodes and looks up its ballots lazily, since they are needed only if the replicas disagree. */
+/** An entry that decodes and looks up its ballots lazily, since they are needed only if the replicas disagree. */
 class RowEntry {
   readonly kind = "record";
   readonly path: string;

@@ -43,7 +43,7 @@ const format = 1;
 const tombstoneFlag = 1;
 const manifestFlag = 2;
 const contentInTableFlag = 4;
-/** Its attributes include a version block. */
+/** Set if the record's attributes include a version block. */
 const versionedFlag = 8;
 
 const at = {
@@ -100,8 +100,8 @@ export class StoredRecord {
   }
 
   /**
-   * As {@link register}, but the record does not keep it. A record that is about to be replaced is usually in V8's old
-   * generation, where it would keep the decoded ring alive until a full collection.
+   * Like {@link register}, but the result is not cached in the record. A record that is about to be replaced is usually
+   * in V8's old generation, where it would keep the decoded ring alive until a full collection.
    */
   decode(): ValuedRegister {
     const { bytes, promised, accepted } = this;
@@ -137,7 +137,7 @@ export class StoredRecord {
     return this.bytes.readDoubleLE(at.size);
   }
 
-  /** By the wall clock of the coordinator that wrote the value. */
+  /** When the value was written, by the wall clock of its coordinator. */
   get modifiedAtMs(): number {
     return this.bytes.readDoubleLE(at.modifiedAt);
   }
@@ -190,7 +190,7 @@ export class StoredRecord {
     return this.bytes.readUInt16LE(at.attributes);
   }
 
-  /** As core's `attributesMessageBytes`, without decoding them. */
+  /** Like core's `attributesMessageBytes`, but without decoding the attributes. */
   get attributesMessageBytes(): number {
     return this.headerBytes - attributesStart(this.bytes) + this.attributeCount * attributeTagBytes;
   }

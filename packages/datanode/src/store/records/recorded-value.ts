@@ -11,7 +11,7 @@ export class RecordedValue implements Value {
   readonly record: StoredRecord;
   readonly content: Content;
 
-  /** @param content what the record's checksum was made from */
+  /** @param content the content from which the record's checksum was computed */
   constructor(record: StoredRecord, content: Content) {
     this.record = record;
     this.content = content;

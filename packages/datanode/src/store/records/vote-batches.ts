@@ -45,7 +45,7 @@ export class VoteBatches {
   readonly #options: VoteBatchesOptions;
   #open: VoteBatch | undefined;
   /**
-   * An array, not a Set, whose discarded hash tables would keep batches and their operations alive until a full
+   * An array, because the discarded hash tables of a Set would keep batches and their operations alive until a full
    * collection.
    */
   readonly #inFlight: VoteBatch[] = [];

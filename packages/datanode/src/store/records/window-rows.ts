@@ -30,7 +30,7 @@ export class WindowRows {
     return this.#pathsEnd + this.#count * rowBytes;
   }
 
-  /** @param row `path`: from `pathStart` of `key` on, in UTF-8 */
+  /** @param row the path is the UTF-8 in `key` from `pathStart` on */
   add(row: {
     readonly key: Buffer;
     readonly pathStart: number;

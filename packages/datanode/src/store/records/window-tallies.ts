@@ -41,7 +41,7 @@ export class WindowTallies {
     this.#bytes[partition] = (this.#bytes[partition] ?? 0) + bytes;
   }
 
-  /** As `ScanWindowResponse.tallies`. */
+  /** The tallies in the format of `ScanWindowResponse.tallies`. */
   encoded(): Buffer {
     const encoded = Buffer.alloc(this.#touched * tallyBytes);
     let at = 0;

@@ -8,7 +8,7 @@ export interface WindowRequest {
   readonly prefix: string;
   /** Only paths after this one; empty to start at the first. */
   readonly after: string;
-  /** Up to and including this path; empty: to the last. */
+  /** Up to and including this path; empty to continue to the last one. */
   readonly until: string;
   /** Maximum number of records to scan. */
   readonly limit: number;
@@ -21,7 +21,7 @@ export interface WindowRequest {
 export interface Window {
   /** The last path covered, if there may be more; undefined if the window is complete. */
   readonly lastPath: string | undefined;
-  /** As `ScanWindowResponse.tallies`. */
+  /** In the format of `ScanWindowResponse.tallies`. */
   readonly tallies: Buffer;
   readonly rows: FileColumns;
   readonly copies: readonly RangeEntry[];

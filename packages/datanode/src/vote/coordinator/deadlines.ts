@@ -2,7 +2,7 @@ import type { CancelTimer, Clock } from "@quorumfs/core";
 
 /** An operation with a deadline. */
 export interface Expiring {
-  /** On the monotonic clock. */
+  /** The deadline, on the monotonic clock. */
   readonly deadlineMs: number;
   /** Called at the deadline or up to {@link sweepMs} later, and on every sweep until its slot is released. */
   expire(): void;

@@ -34,7 +34,7 @@ export type OperationEnd<Outcome> =
   | { readonly error?: undefined; readonly outcome: Outcome; readonly place: FilePlace; readonly layoutNumber: number };
 
 export interface FileOperationOptions<Outcome> {
-  /** The kind under which it is metered. */
+  /** The kind of operation that it counts as in the metrics. */
   readonly operation: VotedOperation;
   readonly bucket: BucketView;
   readonly path: string;

@@ -12,7 +12,7 @@ interface Slot {
   node: Ballot["node"];
   incarnation: number;
   chosenCounter: number;
-  /** 0: the promise has been handed out. */
+  /** 0 once the promise has been handed out. */
   nextCounter: number;
 }
 

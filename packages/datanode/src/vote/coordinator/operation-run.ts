@@ -23,7 +23,7 @@ import type { VoteCounts } from "./vote-meter.js";
 export interface RunOptions<Outcome> {
   readonly machine: RegisterOperation<Outcome>;
   readonly target: ReplicaTarget;
-  /** For the replicas' logs; may be empty. */
+  /** The request id, for the replicas' logs; may be empty. */
   readonly requestId: Uint8Array;
   readonly links: VoteLinks;
   readonly clock: Clock;

@@ -23,7 +23,7 @@ export type CancelOperation = () => void;
 export interface FileRequest {
   readonly bucket: BucketView;
   readonly path: string;
-  /** On the monotonic clock. */
+  /** The deadline, on the monotonic clock. */
   readonly deadlineMs: number;
   /** Traces the operation. Default: none. */
   readonly tracer?: OperationTracer | undefined;
@@ -56,7 +56,7 @@ export interface Mutated {
   readonly value: Value;
   /** Counter of the version that the mutation made. */
   readonly version: number;
-  /** What it replaced, without content; undefined if there was nothing, or if it is not known. */
+  /** The value that the mutation replaced, without content; undefined if there was nothing, or if it is not known. */
   readonly replaced: Value | undefined;
   readonly acknowledged: readonly NodeId[];
   readonly place: FilePlace;

@@ -1,6 +1,7 @@
 import type { Random } from "@quorumfs/core";
 
-// Timers are inexact below the minimum. Above the maximum, waiting costs more than the round that it may save.
+// Bounds on the wait for stragglers. Timers are inexact below the minimum. Above the maximum, waiting costs more than
+// the round that it may save.
 const patienceMinMs = 5;
 const patienceMaxMs = 50;
 // The shortest hedge delay. With less, timer jitter would cause needless requests.
@@ -41,13 +42,13 @@ export class Pauses {
   /**
    * The delay before asking another replica: the time within which nearly all answers arrive.
    *
-   * @param p95Ms of the fastest candidate
+   * @param p95Ms the 95th percentile of the fastest candidate's latency
    */
   hedgeMs(p95Ms: number): number {
     return Math.min(hedgeMaxMs, Math.max(hedgeMinMs, p95Ms));
   }
 
-  /** @param attempt from 1 */
+  /** @param attempt the number of the attempt, starting at 1 */
   backOffMs(attempt: number): number {
     const longestMs = Math.min(backOffMaxMs, Math.max(backOffFirstMs, this.#meanMs) * 2 ** attempt);
     return 1 + this.#random.fraction() * longestMs;

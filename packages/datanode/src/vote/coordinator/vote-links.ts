@@ -23,7 +23,7 @@ import type { Peer, Peers } from "../../cluster/peers.js";
 export interface Vote {
   readonly target: ReplicaTarget;
   readonly request: ReplicaRequest;
-  /** For the replicas' logs; may be empty. */
+  /** The request id, for the replicas' logs; may be empty. */
   readonly requestId: Uint8Array;
   /** For a read, the local replica's state. A reply with the same state omits its value. */
   have?: ReplicaState | undefined;

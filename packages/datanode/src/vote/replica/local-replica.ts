@@ -177,7 +177,7 @@ export class LocalReplica {
     return this.#state.fileOf(bucket, path).record?.decode();
   }
 
-  /** As {@link registerHint}, but with the content; undefined also if that is damaged. */
+  /** Like {@link registerHint}, but with the content. Also undefined if the content is damaged. */
   valueHint(bucket: BucketId, path: string): Value | undefined {
     const value = this.registerHint(bucket, path)?.value;
     if (value?.kind !== "live") return value;

@@ -5,12 +5,12 @@ export interface ReplicaBucket {
   readonly name: string;
   /** The bucket is being deleted, and accepts no more writes. */
   readonly deleting: boolean;
-  /** It has reached its quota. */
+  /** The bucket has reached its quota. */
   readonly full?: boolean | undefined;
   readonly versioning?: BucketVersioning | undefined;
   /** Undefined if its chunks have only ever been N copies. */
   readonly store?: BucketStore | undefined;
-  /** `memory`: votes count before the disk has them. */
+  /** With `memory`, votes count before they are on disk. */
   readonly durability: "fsync" | "memory";
 }
 

@@ -32,7 +32,7 @@ import {
   optionalBallot,
 } from "./wire-check.js";
 
-/** One vote as it goes to another DataNode. `id` 0: no reply is wanted. */
+/** One vote as it goes to another DataNode. An `id` of 0 means that no reply is wanted. */
 export interface VoteEnvelope {
   readonly id: number;
   readonly target: ReplicaTarget;

@@ -11,7 +11,7 @@ test("the least protected chunks come first, and fully protected ones last", () 
   expect([next(backlog), next(backlog), next(backlog), next(backlog)]).toEqual([[2, 4], [1], [3], [0]]);
 });
 
-test("low disk space skips the minimum age for coding, but not a retry's back-off", () => {
+test("with little disk space, chunks are coded before their minimum age, but retries still back off", () => {
   const backlog = new Backlog();
   backlog.put(taskOf(0, { dueAtMs: 100, isYoung: true }), 0);
   backlog.put(taskOf(1, { dueAtMs: 100 }), 0);

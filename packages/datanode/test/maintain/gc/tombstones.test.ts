@@ -49,7 +49,7 @@ describe("a tombstone (N=3 R=2 W=2)", () => {
     await expect(cluster.files(2).get("file-3")).rejects.toMatchObject({ code: "not_found" });
   });
 
-  test("does not let a recreated file reuse its version after it is erased", async () => {
+  test("is erased without letting a recreated file reuse its version", async () => {
     await start();
     for (let version = 0; version < 5; version += 1) await cluster.files(0).put("a", "x");
     const deleted = await cluster.files(1).delete("a");
@@ -61,7 +61,7 @@ describe("a tombstone (N=3 R=2 W=2)", () => {
     }
   });
 
-  test("makes a retried earlier put report an unknown outcome after it is erased, without applying the put", async () => {
+  test("once erased, makes the retry of an earlier put report an unknown outcome instead of being applied", async () => {
     await start();
     await cluster.files(0).put("a", "x", { requestId: requestId(1) });
     await cluster.files(0).delete("a", { requestId: requestId(2) });
@@ -72,7 +72,7 @@ describe("a tombstone (N=3 R=2 W=2)", () => {
     await expect(cluster.files(0).get("a")).rejects.toMatchObject({ code: "not_found" });
   });
 
-  test("is not needed, once erased, for a node that missed the delete to drop the file's chunks", async () => {
+  test("is not needed for a node that missed the delete to drop the file's chunks", async () => {
     cluster = await SmallCluster.start({ config: { tombstoneGraceMs: graceMs, retireAfterMs: 1000 } });
     const client = new LargeClient(cluster);
     // Wait for the chunk checks that nodes run at startup.

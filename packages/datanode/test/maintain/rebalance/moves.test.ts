@@ -113,7 +113,7 @@ describe("a partition that moves", () => {
     expect(await contentOf(cluster, 2, "file")).toBe(found);
   });
 
-  test("keeps an acknowledged write that survives on one node only, with no commit hint", async () => {
+  test("keeps an acknowledged write that survives on only one node and has no commit hint", async () => {
     const { cluster, move } = await start({ nodes: 5 });
     await cluster.files(0).put("file", "first");
     const third = cluster.nodes[2]?.address;
@@ -144,7 +144,7 @@ describe("a partition that moves", () => {
     expect(move.status(4)).toMatchObject({ joiningPartitions: partitionCount });
   });
 
-  test("reaches the new group in full with W = N and one old node permanently lost", async () => {
+  test("is copied in full to the new group even if W = N and one old node is permanently lost", async () => {
     const { cluster, move } = await start({ buckets: [filesBucket, strict] });
     await cluster.files(0).put("file", "content", { bucket: "strict" });
     await move.kill(2);
@@ -177,7 +177,7 @@ describe("a partition that moves", () => {
     await expectFilled(cluster, 3);
   });
 
-  test("starts empty on a node that rejoins it, so a file whose tombstone was erased stays deleted", async () => {
+  test("starts empty on a node that rejoins it, so a file stays deleted after its tombstone was erased", async () => {
     const { cluster, move } = await start({ config: { tombstoneGraceMs: 1000 } });
     await cluster.files(0).put("kept", "kept");
     await cluster.files(0).put("deleted", "old");
@@ -197,7 +197,7 @@ describe("a partition that moves", () => {
     expect(await contentOf(cluster, 0, "kept")).toBe("kept");
   });
 
-  test("restarts its move if another move from the same old group supersedes it", async () => {
+  test("starts its move again if another move from the same old group supersedes the first", async () => {
     const { cluster, move } = await start({ nodes: 5 });
     await fill(cluster);
     await move.join(3, 4, 5);
@@ -210,7 +210,7 @@ describe("a partition that moves", () => {
     await expectFilled(cluster, 3);
   });
 
-  test("takes its chunks along: the leaving node hands over late ones, and keeps none", async () => {
+  test("takes its chunks along: the leaving node hands over those that arrive late, and keeps none", async () => {
     const { cluster, move } = await start();
     const client = new LargeClient(cluster);
     const bytes = noise(300_000, 7);

@@ -93,7 +93,7 @@ describe("a node that was away (N=3 R=2 W=2)", () => {
     cluster.network.release();
   });
 
-  test("compares on its return even if it was only considered down", async () => {
+  test("compares its records when it returns, even if it was only considered down", async () => {
     await start();
     const third = cluster.nodes[2]?.address;
     cluster.network.gate = ({ to, path }) => to !== third || !path.endsWith("/Exchange");
@@ -172,7 +172,7 @@ describe("a connection that broke for a moment (N=3 R=2 W=2)", () => {
     expect(await recordsOf(cluster, 1)).toEqual(await recordsOf(cluster, 0));
   });
 
-  test("repeated breaks every second cause only one comparison every ten seconds", async () => {
+  test("a break every second causes only one comparison every ten seconds", async () => {
     await startAndSettle();
     const comparisons = countComparisons({ by: 1, with: 0 });
     for (let second = 0; second < 25; second += 1) {

@@ -209,7 +209,7 @@ test("a full disk skips content but still applies deletes", async () => {
   expect(subject.asked).toEqual(["b"]);
 });
 
-test("fetches run concurrently within the rate limit, with less concurrency for large contents", async () => {
+test("fetches run concurrently within the rate limit, and fewer run at once if they are large", async () => {
   const subject = new Subject({ recordsPerSecond: 1000, bytesPerSecond: 1e9 });
   const small = Array.from({ length: 500 }, (_, index) => subject.has(`small-${index}`, ballot(1), valueOf(1)));
   const startedAtMs = subject.clock.nowMs();

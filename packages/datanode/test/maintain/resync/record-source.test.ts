@@ -256,7 +256,7 @@ describe("layouts", () => {
     await expect(subject.all([{ partition: 1024, layout: 1 }])).rejects.toMatchObject({ code: "invalid_argument" });
   });
 
-  test("a layout change during the listing fails it, so it is not mistaken for complete", async () => {
+  test("a listing fails if the layout changes meanwhile, so it is not mistaken for a complete one", async () => {
     const subject = await started();
     const { replica } = subject;
     await ask(replica, "a", accept(1));

@@ -7,7 +7,7 @@ import { ChunkWalk } from "../../../src/maintain/scrub/chunk-walk.js";
 const mebibyte = 1024 * 1024;
 const owner = { bucket: bucketId(1), path: "a" };
 
-/** A store with chunks of these sizes; undefined: the row is damaged. */
+/** A store with chunks of these sizes; undefined stands for a damaged row. */
 function subject(sizes: readonly (number | undefined)[]) {
   const verified: number[] = [];
   let onVerify: () => void = () => undefined;

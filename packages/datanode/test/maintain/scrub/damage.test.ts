@@ -247,7 +247,7 @@ describe("damaged copies", () => {
     expect(await scrub(1)).toEqual(oneChunk);
   });
 
-  test("a chunk damaged everywhere is neither served nor reported repaired; the others stay readable", async () => {
+  test("a chunk that is damaged on every node is neither served nor reported as repaired, and other chunks stay readable", async () => {
     for (const index of [0, 1, 2]) spoil(index);
     for (const index of [0, 1, 2]) expect(await scrub(index)).toEqual({ ...none, chunksDamaged: 1 });
     await cluster.clock.pass(retryMs);

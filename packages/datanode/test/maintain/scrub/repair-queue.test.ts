@@ -197,7 +197,7 @@ describe("repair queue", () => {
     expect([...ledger.pending("chunk", 1)]).toEqual([]);
   });
 
-  test("a full queue drops new damage until it is found again", async () => {
+  test("a full queue drops newly found damage without counting it", async () => {
     outcomeOf = () => "failed";
     const queue = open();
     for (let index = 0; index < 450; index += 1) queue.add(`item ${index}`);

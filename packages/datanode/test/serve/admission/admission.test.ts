@@ -83,7 +83,7 @@ describe("admission: overload", () => {
     expect(hints).toEqual([]);
   });
 
-  it("raises the retry hint while more are refused than served", async () => {
+  it("raises the retry hint while more operations are refused than served", async () => {
     const { hints } = await run({ perMs: 4, offeredPerMs: 20, forMs: 2000 });
     expect(hints[0]).toBe(25);
     expect(hints.at(-1)).toBeGreaterThan(400);
@@ -131,7 +131,7 @@ describe("admission: overload", () => {
 });
 
 describe("admission: several callers", () => {
-  it("gives a new caller its share even if another has filled the limit", () => {
+  it("gives a new caller its share even if another caller has used up the limit", () => {
     const { admission, clock, enter } = door(roomy);
     while (!enter().refusal);
     const other = at(admission, clock);

@@ -133,7 +133,7 @@ test.each([{}, { ...member, "quorumfs-node": "9" }, { ...member, "quorumfs-clust
   },
 );
 
-test("a node that stops ends its lanes", async () => {
+test("a node closes its lanes when it stops", async () => {
   const { served, channel } = await start();
   const stream = channel.duplex(ChunkServiceService.exchangeCalls, options);
   const ended = new Promise<Error | undefined>((resolve) => stream.onEnd(resolve));

@@ -142,7 +142,7 @@ describe("listing (N=3 R=2 W=2)", () => {
     expect(page.files[1]).toMatchObject({ size: 6 });
   });
 
-  it("stops asking a third node after a few pages if all peers are slow", async () => {
+  it("stops hedging with a third node after a few pages if all peers are slow", async () => {
     cluster = await SmallCluster.start();
     await fill(paths);
     const askedByPage: number[] = [];

@@ -238,7 +238,7 @@ describe("damaged rows", () => {
     expect(node.store.usage()).toMatchObject({ reclaimableBytes: 2 * size });
   });
 
-  test("a damaged row of a kept upload causes no deletion before a full lease has passed", async () => {
+  test("a damaged row of a kept upload does not cause a deletion until a full lease has passed", async () => {
     const node = await start();
     await node.put(key, bytes);
     await node.store.keep(owner, { counter: 1, node: 1, incarnation: 1 }, [range(1, 0, 1)]);
@@ -346,7 +346,7 @@ describe("the page cache and the disk differ", () => {
     expect(await node.store.verify(key)).toBe("damaged");
   });
 
-  test("a good copy on the disk does not dismiss damage that a reader found in the cache", async () => {
+  test("a good copy on the disk does not hide damage that a reader found in the cache", async () => {
     const node = await startWithFlipIn("cache");
     await expect(node.bytes(key)).rejects.toMatchObject({ code: "corrupt" });
     expect(await node.store.verify(key)).toBe("damaged");

@@ -76,7 +76,7 @@ describe("a nearly full disk", () => {
     expect(node.store.isFull).toBe(false);
   });
 
-  test("ENOSPC in mid-chunk fails the write, leaves nothing behind, and the node keeps running", async () => {
+  test("ENOSPC in the middle of a chunk fails the write and leaves nothing behind, and the node keeps running", async () => {
     const files = new MemoryContentFiles({ totalBytes: 10 * mib });
     const node = await start({ files, fullBelow: 0 });
     const intake = await begin(node, 0, 4 * mib);

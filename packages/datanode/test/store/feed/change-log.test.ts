@@ -56,7 +56,7 @@ test("nothing is logged without a feed, or for another vote on the same version"
   expect(changeLog.append({ bucket, path: "a", record: recordOf("a", ballot(2)) }, recordOf("a"))).toBeUndefined();
 });
 
-test("trimming leaves a gap only for readers that had not reached that point", async () => {
+test("trimming leaves a gap only for readers that had not yet read the trimmed entries", async () => {
   const [first, second] = [await vote("a"), await vote("b")];
   clock.ms += 2000;
   await vote("c");

@@ -55,7 +55,7 @@ describe("coordinator (N=3 R=2 W=2)", () => {
     await expectation;
   });
 
-  it("refuses the retry of a refused delete for the original reason: the file was absent", async () => {
+  it("refuses the retry of a delete for the same reason as the first attempt: the file was absent", async () => {
     cluster = await SmallCluster.start();
     const request = { requestId: new Uint8Array(16).fill(7), mayHaveRun: true };
     await expect(cluster.files(0).delete("a", request)).rejects.toMatchObject({ code: "not_found" });

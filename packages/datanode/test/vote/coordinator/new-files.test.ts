@@ -6,7 +6,7 @@ import { settle } from "../../support/step-clock.js";
 let cluster: SmallCluster;
 beforeEach(async () => {
   cluster = await SmallCluster.start();
-  // Until the nodes have compared their records.
+  // Wait until the nodes have compared their records.
   await cluster.clock.pass(10_000);
 });
 afterEach(() => cluster.close());
@@ -86,7 +86,7 @@ describe("a new file (N=3 R=2 W=2)", () => {
     await expect(cluster.files(0).put("b", "1")).rejects.toMatchObject({ code: "quorum_unavailable" });
   });
 
-  test("has a definite outcome if a restarted coordinator missed a frequently written file of that name", async () => {
+  test("has a definite outcome even if the restarted coordinator has missed many writes to a file of that name", async () => {
     await cluster.nodes[0]?.close();
     await settle();
     for (let write = 0; write < 12; write += 1) await cluster.files(1).put("a", "1");

@@ -2,7 +2,7 @@ import { expect, test } from "@jest/globals";
 import { MemoryDisk } from "../../support/memory-disk.js";
 import { accept, ask, openReplica, read, tombstoneOf, valueOf } from "./fixture.js";
 
-test("a record stays in memory once it has been read or overwritten, not after its first write", async () => {
+test("a record is cached once it has been read or overwritten, but not after its first write", async () => {
   const disk = new MemoryDisk();
   const { replica } = openReplica(disk);
   for (const path of ["written", "read", "overwritten"]) await ask(replica, path, accept(1));

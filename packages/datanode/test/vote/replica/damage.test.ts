@@ -25,7 +25,7 @@ async function withFlippedBit(options: {
   readonly prepare: (subject: Subject) => Promise<unknown>;
   readonly table: string;
   readonly path: string;
-  /** Negative: from the end. */
+  /** A negative offset counts from the end. */
   readonly byte: number;
 }): Promise<{ subject: Subject; disk: Disk }> {
   const subject = openReplica(await store.reopen());
@@ -83,7 +83,7 @@ describe("a flipped bit in a record", () => {
     expect(disk.table("contents").get(recordKey(files, "a").bytes)).toBeUndefined();
   });
 
-  test("a promise of another file raises the ceiling, in the same commit", async () => {
+  test("a promise for another file raises the ceiling in the same commit", async () => {
     const { subject } = await withFlippedBit({
       prepare: async ({ replica }) => {
         await ask(replica, "a", accept(3));
@@ -250,7 +250,7 @@ test("a damaged partition floor is permanently replaced by the ceiling", async (
   expect(await ask(openReplica(disk).replica, "a", read)).toMatchObject({ floor: ceilingStride });
 });
 
-test("a flipped bit in the key of a floor: its partition gets the ceiling, not a floor of 0", async () => {
+test("a flipped bit in the key of a floor gives its partition the ceiling as its floor, rather than 0", async () => {
   const { replica } = openReplica(await store.reopen());
   await ask(replica, "a", accept(3, tombstoneOf(3)));
   await ask(replica, "a", { kind: "erase", ballot: ballot(3) });

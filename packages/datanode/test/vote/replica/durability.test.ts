@@ -84,7 +84,7 @@ describe("nothing that a crash could undo is exposed", () => {
     await clock.settle();
   });
 
-  test("a prepare waits, and a crash before its commit leaves the ballot free", async () => {
+  test("a prepare waits for its commit, and its ballot can be promised again after a crash before that", async () => {
     const { disk, clock, ballots } = start();
     disk.hold();
     ballots.send("prepare", "a", prepare(5));
@@ -114,7 +114,7 @@ describe("nothing that a crash could undo is exposed", () => {
     expect(await ask(replica, "a", accept(2))).toEqual({ kind: "nack", promised: ballot(3), floor: 0 });
   });
 
-  test("an erasure's floor is not shown to the partition's other files before it is durable", async () => {
+  test("the floor raised by an erasure does not apply to the partition's other files until it is durable", async () => {
     const { disk, clock, ballots, subject } = start();
     ballots.send("tombstone", "a", accept(9, tombstoneOf(9)));
     clock.endTurns();
@@ -131,7 +131,7 @@ describe("nothing that a crash could undo is exposed", () => {
     expect(await ask(subject.replica, neighbour, read)).toMatchObject({ floor: 9 });
   });
 
-  test("a crash between or after two pending erasures leaves the higher floor", async () => {
+  test("two erasures in one commit leave the higher floor, even after a crash", async () => {
     const { disk, clock, ballots } = start();
     const neighbour = sibling("a");
     ballots.send("tombstone", "a", accept(9, tombstoneOf(9)));

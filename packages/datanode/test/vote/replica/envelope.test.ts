@@ -55,14 +55,14 @@ test.each(votes.slice(1))("%s with a non-member's ballot is refused", async (_na
   expect(await ask(replica, "a", strange)).toMatchObject({ kind: "refused", code: "permission_denied" });
 });
 
-test("accept with a non-member's next ballot is refused", async () => {
+test("an ACCEPT whose next ballot belongs to a non-member is refused", async () => {
   const replica = replicaWith();
   const reply = await ask(replica, "a", accept(1, valueOf(1), ballot(2, 9)));
   expect(reply).toMatchObject({ kind: "refused", code: "permission_denied" });
   expect(await ask(replica, "a", read)).toMatchObject({ accepted: { counter: 0 } });
 });
 
-test("a bucket that the node does not know yet: reads are answered, votes are not", async () => {
+test("for a bucket that the node does not know yet, reads are answered but votes are not", async () => {
   const replica = replicaWith();
   const bucket = bucketId(99);
   expect(await ask(replica, "a", read, { bucket })).toMatchObject({ kind: "state" });
@@ -70,7 +70,7 @@ test("a bucket that the node does not know yet: reads are answered, votes are no
   expect(await ask(replica, "a", accept(1), { bucket })).toMatchObject({ kind: "refused", code: "unavailable" });
 });
 
-test("a bucket that is being deleted: reads are answered, votes are not", async () => {
+test("for a bucket that is being deleted, reads are answered but votes are not", async () => {
   const replica = replicaWith();
   expect(await ask(replica, "a", read, { bucket: doomed })).toMatchObject({ kind: "state" });
   expect(await ask(replica, "a", prepare(1), { bucket: doomed })).toMatchObject({ kind: "refused", code: "not_found" });

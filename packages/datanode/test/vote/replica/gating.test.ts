@@ -224,7 +224,7 @@ describe("dropping partitions", () => {
     expect(replica.counterHint(files, path)).toBe(0);
   });
 
-  test("a floor copied from others blocks lower votes on files without a record, also after a restart", async () => {
+  test("a floor copied from other replicas blocks lower ballots for files without a record, even after a restart", async () => {
     await replica.partitions.raiseFloors(
       new Map([
         [partition, 7],

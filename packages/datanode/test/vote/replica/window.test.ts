@@ -140,7 +140,7 @@ describe("scanning a window of records for a state query", () => {
     expect(seen).toEqual(all);
   });
 
-  test("returns version, SHA-256 and partition for rows, no rows for counts, and tombstones for copies", async () => {
+  test("rows carry version, SHA-256 and partition; counts come without rows; copies include tombstones", async () => {
     const { replica } = openReplica(await store.reopen());
     await put(replica, "a", 4, "four");
     await ask(replica, "b", accept(2, tombstoneOf(2)));

@@ -26,7 +26,7 @@ export class BulkClient {
   readonly #options: ConnectOptions;
   readonly #contexts: TlsContexts | undefined;
   readonly #all = new Set<BulkConnection>();
-  /** The most recently used one is last. */
+  /** The idle connections, with the most recently used one last. */
   readonly #idle: BulkConnection[] = [];
   #isOffered = false;
   #fallbackUntilMs = -Infinity;
@@ -98,14 +98,14 @@ interface BulkConnectionOptions {
   readonly socket: Socket;
   readonly readyEvent: "connect" | "secureConnect";
   readonly onIdle: () => void;
-  /** Called once. @param wasRefused it failed before the server had sent a frame */
+  /** Called once. @param wasRefused whether the connection failed before the server had sent a frame */
   readonly onClose: (wasRefused: boolean) => void;
 }
 
 class BulkConnection implements FrameHandler {
   readonly #options: BulkConnectionOptions;
   readonly #frames: FramedSocket;
-  /** The connect timeout at first, and the idle timeout afterwards. */
+  /** Enforces the connect timeout at first, and the idle timeout afterwards. */
   #timer: NodeJS.Timeout;
   #call: Pick<ClientCall<unknown, unknown>, "receive" | "finish"> | undefined;
   #isConnected = false;

@@ -24,11 +24,12 @@ const idleMs = 6 * bulkIdleMs;
 
 /**
  * A client starts a call only after it has read the previous answer, whose write callback may still be pending here. So
- * one unsent answer is normal. More mean that the client is not reading them, and they would pile up in memory.
+ * one unsent answer is normal. More than one means that the client is not reading its answers, which would pile up in
+ * memory.
  */
 const unsentAnswersMax = 1;
 
-// Shared, because a stack trace for each call would be expensive.
+// One error object serves all calls, because a stack trace for each would be expensive.
 const disconnected = new QuorumError({ code: "unavailable", message: "the caller has disconnected" });
 const callEnded = new QuorumError({ code: "cancelled", message: "the call has ended" });
 
@@ -144,9 +145,9 @@ class ServedConnection implements FrameHandler {
 }
 
 interface CallEvents {
-  /** The server has ended the call. */
+  /** Called when the server has ended the call. */
   readonly onEnded: () => void;
-  /** The call's last frame has been written to the kernel. */
+  /** Called when the call's last frame has been written to the kernel. */
   readonly onSent: () => void;
 }
 

@@ -16,7 +16,9 @@ export type FrameKind = (typeof frameKinds)[keyof typeof frameKinds];
 const at = { kind: 0, length: 1, contentOffset: 5 } as const;
 const headBytes = 7;
 
-/** Frame headers and small frames arrive here and are copied out at once, so all connections can share this buffer. */
+/**
+ * Frame headers and small frames are read into this buffer and are copied out at once, so all connections can share it.
+ */
 const staging = Buffer.allocUnsafeSlow(4096);
 
 /** Up to this size, copying a piece is cheaper than writing it separately. */

@@ -24,8 +24,8 @@ export interface HttpLimits {
 
 /** Sized for a few scrapers and people with curl. */
 export const httpLimitsDefault: HttpLimits = {
-  // Two Prometheus servers and some tools need a dozen. The limit bounds memory: a client that never reads pins a 100
-  // KB response.
+  // Two Prometheus servers and some tools need a dozen. The limit bounds memory use: a client that never reads pins a
+  // 100 KB response.
   connectionsMax: 64,
   headerBytesMax: 16 * 1024,
   // A file path is at most 1 KiB, or three times that when percent-encoded.

@@ -25,17 +25,17 @@ export interface Child {
   readonly running: boolean;
   /** The URL of a SuperNode's console. Set by the time the child is ready. */
   readonly consoleUrl: string | undefined;
-  /** Whether its service stopped by itself, for example because the node was removed from its cluster. */
+  /** Whether the child's service stopped by itself, for example because the node was removed from its cluster. */
   readonly hasEnded: boolean;
   kill(signal: "SIGTERM" | "SIGKILL" | "SIGSTOP" | "SIGCONT"): void;
-  /** Asks it to stop, and kills it if that takes longer than `graceMs`. Resolves when it has exited. */
+  /** Asks the child to stop, and kills it if that takes longer than `graceMs`. Resolves when it has exited. */
   stop(graceMs: number): Promise<void>;
 }
 
 export interface ChildOptions {
   /** Settings that must not appear on its command line. */
   readonly environment?: Readonly<Record<string, string>>;
-  /** Gets each line that it writes to stderr. */
+  /** Called with each line that the child writes to stderr. */
   readonly onLine?: (line: string) => void;
 }
 

@@ -19,7 +19,7 @@ export interface Running {
 }
 
 export interface Binary<S extends Settings, Config> extends ParseOptions<S> {
-  /** Validates the settings once; what it returns is what `--print-config` prints. May throw a QuorumError. */
+  /** Validates the settings once; `--print-config` prints the result. May throw a QuorumError. */
   readonly configOf: (values: InferredOptionTypes<S>) => Config;
   readonly start: (config: Config) => Promise<Running>;
 }

@@ -56,14 +56,14 @@ export interface CertificateRequest {
   readonly name: CertificateName;
   /** DNS names and IP addresses for clients that check them, such as browsers. */
   readonly hosts: readonly string[];
-  /** In DER: SubjectPublicKeyInfo. */
+  /** The public key, as SubjectPublicKeyInfo in DER. */
   readonly publicKey: Uint8Array;
   readonly days: number;
   readonly wallMs: number;
 }
 
 /**
- * @param authority its own certificate first
+ * @param authority a chain that begins with the authority's own certificate
  * @returns the chain: the new certificate, then that of the authority
  */
 export async function issueCertificate(authority: OwnCertificate, request: CertificateRequest): Promise<string> {
@@ -78,7 +78,8 @@ export async function issueCertificate(authority: OwnCertificate, request: Certi
   );
   const spki = createPublicKey({ key: Buffer.from(publicKey), type: "spki", format: "der" });
   const subjectKey = new PublicKey(spki.export({ type: "spki", format: "der" }));
-  // Verifiers compare it with the issuer's own identifier, which a company's authority may have computed in any way.
+  // Copy the issuer's own key identifier: verifiers compare the two, and a company's authority may compute it in any
+  // way.
   const issuerKeyId = issuer.getExtension(SubjectKeyIdentifierExtension)?.keyId;
   const names = [formatCertificateName(name), ...hosts];
   const extensions: Extension[] = [
@@ -111,7 +112,7 @@ function kindOf(name: string): "url" | "ip" | "dns" {
   return isIP(name) === 0 ? "dns" : "ip";
 }
 
-/** Positive and unique. */
+/** A serial number must be positive and unique. */
 function newSerialNumber(): string {
   const bytes = webcrypto.getRandomValues(new Uint8Array(16));
   bytes[0] = ((bytes[0] ?? 0) & 0x7f) | 0x40;

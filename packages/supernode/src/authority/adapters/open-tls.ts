@@ -40,10 +40,13 @@ export function demandedTls(open: OpenTls | undefined): DemandedTls | undefined 
 export async function openTls(options: {
   readonly settings: TlsSettings;
   readonly host: string;
-  /** The HOST:PORT under which others reach this SuperNode; empty: the address that it listens on. */
+  /** The HOST:PORT under which others reach this SuperNode. If empty, the address that it listens on is used. */
   readonly advertise?: string | undefined;
   readonly isNewCluster: boolean;
-  /** Whether it joins or has joined other SuperNodes. It must then use their authority, and cannot create one. */
+  /**
+   * Whether this SuperNode joins or has joined other SuperNodes. It must then use their authority, and cannot create
+   * one.
+   */
   readonly hasPeers?: boolean;
   readonly clock: Clock;
   readonly random: Random;

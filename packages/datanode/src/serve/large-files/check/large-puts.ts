@@ -28,7 +28,10 @@ export interface LargePutRequest extends MutateRequest {
 }
 
 export interface LargePut extends Mutated {
-  /** All chunks that the request references; undefined if the check was skipped as an earlier attempt had applied. */
+  /**
+   * All chunks that the request references; undefined if the check was skipped because an earlier attempt had been
+   * applied.
+   */
   readonly ranges: readonly ChunkRange[] | undefined;
 }
 

@@ -71,7 +71,7 @@ export class ChunkFetch {
       }
     }
     if (failure) throw failure;
-    // A node that did not answer may have it.
+    // A node that did not answer may have the chunk.
     if (firstFailure.reason !== undefined) throw unreachable(key, firstFailure.reason);
     throw new QuorumError({ code: "not_found", message: `no other DataNode has ${nameOf(key)}` });
   }

@@ -15,7 +15,7 @@ import type { VersionHistory } from "../../versions/history.js";
 import { type CurrentFiles, finished } from "../current-file.js";
 
 export interface FileChunks {
-  /** Its version number determines the order of the file's KEEP notices. */
+  /** The value, whose version number determines the order of the file's KEEP notices. */
   readonly value: Pick<Value, "version">;
   readonly ranges: readonly ChunkRange[];
 }

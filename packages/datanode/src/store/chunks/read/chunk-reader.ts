@@ -49,7 +49,7 @@ export class ChunkReader {
         const piece: StoredPiece = await next;
         start += piece.data.length;
         next = start < end ? this.#piece(chunk, { start, end, mode }) : undefined;
-        // Avoid an unhandled rejection if it fails before it is awaited.
+        // Avoid an unhandled rejection if the read fails before it is awaited.
         next?.catch(() => undefined);
         yield piece;
       }

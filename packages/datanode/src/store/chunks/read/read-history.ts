@@ -15,7 +15,7 @@ export class ReadHistory {
   #seen: Uint8Array | undefined;
   #files = 0;
 
-  /** Notes a read. @returns whether it is the first of this file */
+  /** Records a read. @returns whether it is the first read of this file */
   isFirstRead(place: string): boolean {
     if (this.#files === filesMax) this.#files = 0;
     if (this.#files === 0 || !this.#seen) this.#seen = new Uint8Array(bits / 8);

@@ -79,7 +79,7 @@ interface Notice {
 /** A notice that is being applied. */
 interface Job extends Notice {
   readonly ownerKey: Buffer;
-  /** `ownerKey` as the key of a map. */
+  /** `ownerKey` as a string, for use as a map key. */
   readonly name: string;
   readonly hasStore: boolean;
   /** Reported once the current change is durable. */
@@ -220,7 +220,7 @@ export class ChunkKeeper {
     if (!job.adds) yield* this.#retireOthers(change, job);
   }
 
-  /** The newest version that this node has heard of; undefined: none. */
+  /** The newest version that this node has heard of; undefined if there is none. */
   #knownVersion(change: IndexChange, job: Job): Ballot | "unknown" | undefined {
     const known = change.owner(job.ownerKey);
     if (known !== undefined && known !== "damaged") return known;

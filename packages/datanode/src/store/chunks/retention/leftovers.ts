@@ -97,7 +97,7 @@ export class Leftovers {
     return chunkKey !== undefined && this.#isHeldBy(chunkKey, place);
   }
 
-  /** Whether the chunk's row points to this file. A damaged row counts, since it may have. */
+  /** Whether the chunk's row points to this file. A damaged row counts too, since it may have pointed here. */
   #isHeldBy(chunkKey: Uint8Array, place: string): boolean {
     const row = this.#options.index.chunk(chunkKey);
     return row === "damaged" || row?.place === place;

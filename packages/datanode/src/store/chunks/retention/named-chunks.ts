@@ -7,13 +7,13 @@ const chunksMax = 8 * 1024 * 1024;
 
 interface Span {
   readonly first: number;
-  /** Exclusive. */
+  /** The end of the span, exclusive. */
   readonly end: number;
 }
 
 /** The set of a file's chunks that a list of ranges covers. */
 export class NamedChunks {
-  /** By upload, in hex; in order of index, without overlaps. */
+  /** The spans of each upload, keyed by its id in hexadecimal. They are sorted by index and do not overlap. */
   readonly #spans = new Map<string, readonly Span[]>();
   readonly uploads: readonly Uint8Array[];
 

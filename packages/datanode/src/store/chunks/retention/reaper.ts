@@ -94,7 +94,7 @@ export class Reaper {
     const { index, reader, files, log } = this.#options;
     const places = await index.change((change) => forget(change, due));
     for (const place of places) reader.forget(place);
-    // Files left by a crash here are removed after the next start.
+    // If the process crashes here, the files are removed after the next start.
     await files.remove(places);
     log.debug("chunk.reaped", { chunks: places.length });
   }

@@ -73,7 +73,7 @@ export class UnfinishedUploads {
       if (!step) return { freedBytes, keptBytes: Math.max(0, index.lease(uploadKey)?.bytes ?? 0) };
       freedBytes += step.bytes;
       for (const place of step.places) reader.forget(place);
-      // Files left by a crash here are removed after the next start.
+      // If the process crashes here, the files are removed after the next start.
       await files.remove(step.places);
     }
   }

@@ -67,7 +67,9 @@ export class UploadLeases {
     }
   }
 
-  /** Another DataNode relies on the copies of this upload here, so an abort no longer deletes them. */
+  /**
+   * Records that another DataNode relies on the local copies of this upload, so that an abort no longer deletes them.
+   */
   protect(change: IndexChange, uploadKey: Buffer): void {
     change.updateUpload(uploadKey, (upload) => (upload && isAbortable(upload) ? reliedOn(upload) : undefined));
   }

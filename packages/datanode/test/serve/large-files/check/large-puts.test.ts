@@ -83,7 +83,7 @@ class Subject {
 }
 
 describe("a large put", () => {
-  test("is timestamped before the chunk check, so that a pause in between is detected", async () => {
+  test("gets its timestamp before the chunk check, so that a pause between check and vote is detected", async () => {
     const subject = new Subject();
     const startedAtMs = subject.clock.wallMs();
     const { outcome } = subject.put();

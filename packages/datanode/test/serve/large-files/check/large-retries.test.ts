@@ -54,7 +54,7 @@ describe("a large put that may have run", () => {
     await expect(again).rejects.toMatchObject({ code: "unknown_outcome" });
   });
 
-  test("is not applied twice if resent as a first attempt after its request id is forgotten", async () => {
+  test("is not applied twice if it is resent as a first attempt after its request id was forgotten", async () => {
     await start();
     const extent = await client.upload("a", 1, bytes);
     await client.put("a", 1, { extents: [extent] }, { bytes });
@@ -78,7 +78,7 @@ describe("a large put that may have run", () => {
     await expect(again).rejects.toMatchObject({ code: "precondition_failed" });
   });
 
-  test("is unavailable if it has not run and lacks chunks, and succeeds once they arrive", async () => {
+  test("fails as unavailable if it has not run and its chunks are missing, and succeeds once they arrive", async () => {
     await start();
     const extent = await client.upload("a", 1, bytes, { to: () => [0] });
     const retry = () => client.put("a", 1, { extents: [extent] }, { bytes, mayHaveRun: true });
@@ -88,7 +88,7 @@ describe("a large put that may have run", () => {
     expect((await client.read("a")).equals(bytes)).toBe(true);
   });
 
-  test("returns its own version for an append that was followed by others", async () => {
+  test("returns its own version if it was an append and other appends followed", async () => {
     await start();
     const base = await client.upload("a", 1, bytes);
     const { file } = await client.put("a", 1, { extents: [base] }, { bytes });
@@ -103,7 +103,7 @@ describe("a large put that may have run", () => {
     expect((await append({ mayHaveRun: true })).file).toMatchObject({ version: first.file?.version });
   });
 
-  test("returns the retry's version for a delayed first attempt, even after a delete", async () => {
+  test("reports the retry's version to a first attempt that was delayed, even after a delete", async () => {
     await start();
     const base = await client.upload("a", 1, bytes);
     const { file } = await client.put("a", 1, { extents: [base] }, { bytes });
@@ -115,7 +115,7 @@ describe("a large put that may have run", () => {
     expect((await append()).file).toMatchObject({ version: first.file?.version });
   });
 
-  test("permanently refuses an unapplied append to a deleted file", async () => {
+  test("is refused permanently if it is an append that has not run and the file was deleted", async () => {
     await start();
     const base = await client.upload("a", 1, bytes);
     const { file } = await client.put("a", 1, { extents: [base] }, { bytes });

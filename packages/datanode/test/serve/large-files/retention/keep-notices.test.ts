@@ -116,7 +116,7 @@ describe("KEEP notices", () => {
     await settle();
   });
 
-  test("are dropped, except for the first, when they have too many ranges", async () => {
+  test("are dropped once the queue holds too many ranges", async () => {
     subject = new Subject();
     subject.held = true;
     const many = Array.from({ length: 40_000 }, () => ({ upload: upload(1), first: 0, count: 1 }));

@@ -262,7 +262,7 @@ describe("the walk that notifies other nodes of large files", () => {
   });
 });
 
-test("a sweep of a file whose tombstone has been collected writes a new one, and tells all nodes", async () => {
+test("sweeping a file whose tombstone has been collected writes a new tombstone, and notifies all nodes", async () => {
   const subject = new Subject();
   subject.owners = [file("a")];
   subject.found = undefined;

@@ -10,7 +10,7 @@ function firstReadsAmong(history: ReadHistory, from: number, count: number): num
   return first;
 }
 
-test("remembers all of 100,000 files when they are read again", () => {
+test("recognizes the second read of each of 100,000 files", () => {
   const history = new ReadHistory();
   expect(firstReadsAmong(history, 0, 100_000)).toBeGreaterThan(90_000);
   expect(firstReadsAmong(history, 0, 100_000)).toBe(0);

@@ -117,7 +117,7 @@ describe("an abort", () => {
   });
 });
 
-test("unfinished uploads are listed in pages, and only below the prefix whatever the cursor", async () => {
+test("unfinished uploads are listed in pages, and never outside the prefix, wherever the cursor points", async () => {
   const inFolder = (path: string) => ({ bucket: bucketId(1), path });
   const paths = Array.from({ length: 1001 }, (_, index) => `b/${String(index).padStart(4, "0")}`);
   await Promise.all(["a", ...paths, "c"].map((path) => fromClient(keyOf(1, 0, inFolder(path)))));

@@ -88,7 +88,7 @@ describe("KEEP", () => {
     expect(node.missing).toEqual([]);
   });
 
-  test("the next version retires a chunk that arrived after its own version was replaced", async () => {
+  test("a chunk that arrives after its version was replaced is retired by the next version", async () => {
     const node = await start();
     await putAll(node, 1, 1);
     await node.store.keep(owner, version(1), [range(1, 0, 2)]);
@@ -153,7 +153,7 @@ describe("KEEP", () => {
     expect(node.store.usage()).toMatchObject({ chunks: 2, reclaimableBytes: 0 });
   });
 
-  test("writes no rows for a file whose chunks neither are nor belong on this node", async () => {
+  test("writes no rows for a file whose chunks are not on this node and do not belong there", async () => {
     const node = await start({ belongsHere: () => false });
     await node.store.keep(owner, version(1), [range(1, 0, 6)]);
     await node.store.keep(owner, version(2), []);
@@ -219,7 +219,7 @@ describe("KEEP", () => {
     expect(turns).toBeGreaterThan(10);
   });
 
-  test("release frees referenced chunks, but uploads in progress wait for their lease", async () => {
+  test("release frees the referenced chunks, but keeps uploads in progress until their lease expires", async () => {
     const leaseMs = 60_000;
     const node = await start({ leaseMs });
     await putAll(node, 1, 2);
