@@ -103,7 +103,7 @@ export class QuorumError extends Error {
   }
 }
 
-/** The exit code of a command that failed with this error. 130, for SIGINT, is not among them. */
+/** The exit code of a command that failed with this error. `cancelled` gives 130, as SIGINT does. */
 export function exitCodeOf(code: ErrorCode): number {
   switch (code) {
     case "invalid_argument":

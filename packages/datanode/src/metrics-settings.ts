@@ -5,7 +5,7 @@ import { isLoopback, parsePortOrOff } from "@quorumfs/service/http";
 export interface MetricsSettings {
   readonly host: string;
   readonly port: number;
-  /** The port was not set explicitly, so any other one may be used. */
+  /** Whether another port may be used if this one is taken, which is so unless the port was set explicitly. */
   readonly anyPortDoes: boolean;
 }
 

@@ -45,7 +45,7 @@ function manualClock(): Clock & { readonly pass: () => void; readonly isWaiting:
   };
 }
 
-async function lookedAgain(clock: ReturnType<typeof manualClock>): Promise<void> {
+async function pollOnce(clock: ReturnType<typeof manualClock>): Promise<void> {
   clock.pass();
   while (!clock.isWaiting()) await new Promise((resolve) => setImmediate(resolve));
 }
@@ -57,13 +57,13 @@ describe("certificate from files", () => {
     const source = await certificateFromFiles({ certificateFile, keyFile, clock, log: silentLog });
     let changes = 0;
     source.onChange(() => (changes += 1));
-    await lookedAgain(clock);
+    await pollOnce(clock);
     expect([changes, source.own]).toEqual([0, first]);
     await writeFile(certificateFile, second.chain);
-    await lookedAgain(clock);
+    await pollOnce(clock);
     expect([changes, source.own]).toEqual([0, first]);
     await write(second);
-    await lookedAgain(clock);
+    await pollOnce(clock);
     expect([changes, source.own]).toEqual([1, second]);
     source.close();
     expect(clock.isWaiting()).toBe(false);

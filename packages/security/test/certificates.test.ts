@@ -46,11 +46,14 @@ describe("a join token", () => {
     expect(errorIn(() => checkJoinToken(authority, later, 0))).toContain("permission_denied");
   });
 
-  test.each(["", "qfs1-abc@s1:7000", `${token}`, `${token}@s1`])("%j is rejected without leaking it", (text) => {
-    const error = errorIn(() => parseJoin(text));
-    expect(error).toContain("invalid_argument");
-    expect(error).not.toContain(token.slice(5));
-  });
+  test.each(["", "qfs1-abc@s1:7000", `${token}`, `${token}@s1`])(
+    "is not leaked by the error for the invalid setting %j",
+    (text) => {
+      const error = errorIn(() => parseJoin(text));
+      expect(error).toContain("invalid_argument");
+      expect(error).not.toContain(token.slice(5));
+    },
+  );
 
   test("is parsed together with the SuperNode's address", () => {
     expect(parseJoin(`${token}@s1:7000,s2:7000`).address).toBe("s1:7000,s2:7000");

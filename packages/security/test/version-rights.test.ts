@@ -39,6 +39,6 @@ test.each([
   expect(allowed("key", rule)).toEqual(names);
 });
 
-test("a caller without a key cannot use versions, whatever is public", () => {
+test("a caller without a key cannot use versions, even in a public bucket", () => {
   expect(allowed("anonymous", "all:docs")).toEqual([]);
 });

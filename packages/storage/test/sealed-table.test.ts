@@ -47,16 +47,16 @@ describe("a sealed table", () => {
     const table = disk.table("node");
     const row = Buffer.from(table.get(key) ?? []);
     for (let bit = 0; bit < key.length * 8; bit += 1) {
-      const strange = flipped(key, bit);
+      const damagedKey = flipped(key, bit);
       await disk.commit([
         { table, key, value: undefined },
-        { table, key: strange, value: row },
+        { table, key: damagedKey, value: row },
       ]);
       expect([bit, plain(sealed.get(key))]).toEqual([bit, "1234567"]);
       const entries = sealed.entries().map((entry) => [plain(entry.key), plain(entry.value)]);
       expect(entries).toContainEqual(["incarnation", "1234567"]);
       expect(entries).toHaveLength(2);
-      await disk.commit([{ table, key: strange, value: undefined }]);
+      await disk.commit([{ table, key: damagedKey, value: undefined }]);
     }
   });
 

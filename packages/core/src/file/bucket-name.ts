@@ -12,8 +12,8 @@ const ipv4Address = /^\d+\.\d+\.\d+\.\d+$/;
 const internalMark = ".";
 
 /**
- * @throws QuorumError `invalid_argument` unless the name has 3 to 63 of a-z, 0-9, `-` and `.`, with a letter or digit
- *   at both ends and on both sides of each dot, and is not an IPv4 address. A leading dot is allowed.
+ * @throws QuorumError `invalid_argument` unless the name has 3 to 63 characters from a-z, 0-9, `-` and `.`, with a
+ *   letter or digit at both ends and on both sides of each dot, and is not an IPv4 address. A leading dot is allowed.
  */
 export function checkBucketName(name: string): string {
   if (plainName.test(name)) return name;

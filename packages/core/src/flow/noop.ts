@@ -1,2 +1,2 @@
-/** Does nothing: the handler of a result or a rejection that is dealt with elsewhere, or a callback's default. */
+/** Does nothing. Use it as a default callback, or for a result or rejection that is handled elsewhere. */
 export function noop(): void {}

@@ -15,7 +15,7 @@ export interface Rates {
 export class RateLimiter {
   readonly #clock: Clock;
   /** When the work done so far would have finished, had it run at exactly the allowed rates. */
-  #paidMs = 0;
+  #caughtUpAtMs = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -25,7 +25,7 @@ export class RateLimiter {
   async spend(bytes: number, { recordsPerSecond, bytesPerSecond }: Rates, signal: CancelSignal): Promise<void> {
     const nowMs = this.#clock.nowMs();
     const costMs = 1000 * Math.max(1 / recordsPerSecond, bytes / bytesPerSecond);
-    this.#paidMs = Math.max(this.#paidMs, nowMs) + costMs;
-    if (this.#paidMs - nowMs >= waitMinMs) await pause(this.#clock, this.#paidMs - nowMs, signal);
+    this.#caughtUpAtMs = Math.max(this.#caughtUpAtMs, nowMs) + costMs;
+    if (this.#caughtUpAtMs - nowMs >= waitMinMs) await pause(this.#clock, this.#caughtUpAtMs - nowMs, signal);
   }
 }

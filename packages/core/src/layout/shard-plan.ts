@@ -34,7 +34,7 @@ export function planShardTable(options: ShardPlanOptions): ShardTable<NodeId> & 
 }
 
 /** A failure domain, and how many shards of each partition it holds. */
-interface Tally {
+interface DomainCount {
   readonly min: number;
   readonly max: number;
   /**
@@ -47,7 +47,7 @@ interface Tally {
 interface Holder {
   readonly id: NodeId;
   /** The failure domains that contain the node, from the node itself up to the cluster. */
-  readonly path: readonly Tally[];
+  readonly path: readonly DomainCount[];
   readonly ideal: number;
   readonly mayGain: boolean;
   readonly slots: Set<number>;
@@ -62,7 +62,7 @@ class Draft {
 
   constructor(root: Domain, { scheme, partitions, current = [], noMore, replacements }: ShardPlanOptions) {
     const shares = shardShares(root);
-    const holdersIn = ({ min, max, node, children }: Domain, above: readonly Tally[]): Holder[] => {
+    const holdersIn = ({ min, max, node, children }: Domain, above: readonly DomainCount[]): Holder[] => {
       const path = [{ min, max, claimed: new Uint8Array(partitions) }, ...above];
       path[0]?.claimed.fill(children.reduce((sum, child) => sum + child.min, 0));
       if (!node) return children.flatMap((child) => holdersIn(child, path));
@@ -131,7 +131,8 @@ class Draft {
     for (const holder of this.#holders) {
       if (!fits(holder, partition)) continue;
       const { ideal, slots, mayGain } = holder;
-      const score = Math.ceil(ideal - slots.size) + draw(partition, holder) - (mayGain ? 0 : 2 * this.#slots.length);
+      const score =
+        Math.ceil(ideal - slots.size) + tieBreaker(partition, holder) - (mayGain ? 0 : 2 * this.#slots.length);
       if (score > bestScore) [best, bestScore] = [holder, score];
     }
     assert(best !== undefined, "the bounds leave no node for a slot");
@@ -150,7 +151,7 @@ class Draft {
     for (const slot of from.slots) {
       const partition = this.#partitionOf(slot);
       const before = this.#before[slot];
-      const rank = (before === from.id ? 0 : 1) + (before === to.id ? 1 : 0) + draw(slot, to);
+      const rank = (before === from.id ? 0 : 1) + (before === to.id ? 1 : 0) + tieBreaker(slot, to);
       if (rank <= bestRank || busy.has(partition)) continue;
       claim(from, partition, -1);
       if (fits(to, partition)) [best, bestRank] = [slot, rank];
@@ -198,7 +199,7 @@ function claim({ path }: Holder, partition: number, change: 1 | -1): void {
 }
 
 /** A pseudo-random number in [0, 1), which is the same for the same arguments in every plan. */
-function draw(place: number, { id }: Holder): number {
+function tieBreaker(place: number, { id }: Holder): number {
   return mix32(mix32(place + 1) ^ id) / 2 ** 32;
 }
 

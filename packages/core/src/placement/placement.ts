@@ -24,7 +24,7 @@ export function filePartition(table: Maybe<PartitionTable<unknown>>, bucket: Buc
   return partitionOf(bucket, path, table?.partitions.length);
 }
 
-/** The partition of a chunk. @param upload 16 bytes */
+/** The partition of a chunk. @param upload the 16-byte upload id */
 export function chunkPartition(table: Maybe<PartitionTable<unknown>>, upload: Uint8Array, index: number): PartitionId {
   return partitionOfChunk(upload, index, table?.partitions.length);
 }

@@ -49,8 +49,8 @@ export type Intent =
       /** If nothing was ever chosen, or all of it was erased, choose a tombstone. */
       readonly orTombstone?: boolean;
       /**
-       * A transfer round, with the voters of {@link transferVoters}: W votes of the new group complete it. That proves
-       * nothing to operations that need both groups, so it sends no commit hint and keeps no promise.
+       * A transfer round, with the voters of {@link transferVoters}: W votes of the new group complete it. Operations
+       * that need both groups cannot rely on those votes, so the round sends no commit hint and keeps no promise.
        */
       readonly transfer?: boolean;
     };
@@ -132,8 +132,8 @@ export type MutationOutcome =
   | CommonOutcome;
 
 /**
- * Allows six ballots in all. A coordinator that loses all six reports contention, and the clients' retries spread the
- * load.
+ * Five retries make six ballots in all. A coordinator that loses all six reports contention, and the clients' retries
+ * spread the load.
  */
 const retriesMax = 5;
 

@@ -62,6 +62,7 @@ export function takeoverOf({ self, from, answers }: TakeoverQuestion): Takeover 
   if (got < from.read) return { kind: "short", needed: from.read, got };
   if (isZeroBallot(highest)) return { kind: "nothing" };
   const holders: NodeId[] = [];
+  // Whether any member has a commit hint for the highest ballot.
   let isTold = false;
   for (const node of from.members) {
     const held = answers.get(node);

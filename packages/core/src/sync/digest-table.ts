@@ -24,13 +24,13 @@ export class DigestTable {
   /** Each digest as two numbers: its low half, then its high half. */
   readonly #halves: Uint32Array;
   /** The digest of each whole partition, in the same form. It is kept because most comparisons find no difference. */
-  readonly #wholes: Uint32Array;
+  readonly #partitionDigests: Uint32Array;
   readonly partitions: number;
 
   constructor(partitions: number) {
     this.partitions = partitions;
     this.#halves = new Uint32Array(partitions * subRangeCount * 2);
-    this.#wholes = new Uint32Array(partitions * 2);
+    this.#partitionDigests = new Uint32Array(partitions * 2);
   }
 
   /** Adds a record, or removes it if it is present. */
@@ -44,23 +44,23 @@ export class DigestTable {
     const at = (partition * subRangeCount + subRange) * 2;
     xor(this.#halves, at, low);
     xor(this.#halves, at + 1, high);
-    xor(this.#wholes, partition * 2, low);
-    xor(this.#wholes, partition * 2 + 1, high);
+    xor(this.#partitionDigests, partition * 2, low);
+    xor(this.#partitionDigests, partition * 2 + 1, high);
   }
 
   /** Resets all digests of a partition. */
   clear(partition: number): void {
     const start = partition * subRangeCount * 2;
     this.#halves.fill(0, start, start + subRangeCount * 2);
-    this.#wholes.fill(0, partition * 2, partition * 2 + 2);
+    this.#partitionDigests.fill(0, partition * 2, partition * 2 + 2);
   }
 
   /** Digest of the partition: 8 bytes, low byte first. */
   digestOf(partition: number): Uint8Array {
     const bytes = new Uint8Array(bytesPerDigest);
     const view = new DataView(bytes.buffer);
-    view.setUint32(0, this.#wholes[partition * 2] ?? 0, true);
-    view.setUint32(4, this.#wholes[partition * 2 + 1] ?? 0, true);
+    view.setUint32(0, this.#partitionDigests[partition * 2] ?? 0, true);
+    view.setUint32(4, this.#partitionDigests[partition * 2 + 1] ?? 0, true);
     return bytes;
   }
 

@@ -27,7 +27,7 @@ describe("a lifecycle policy", () => {
     expect(policyOf({ ...filter, expireDays: 1 }).current(file, 0) !== undefined).toBe(expires);
   });
 
-  test("expires a lone delete marker at once or by age, but never through a size filter", () => {
+  test("expires a lone delete marker at once or by age, unless the rule filters by size", () => {
     expect(policyOf({ expireMarkers: true }).current(marker, dayMs).atMs).toBe(0);
     expect(policyOf({ expireMarkers: true }).current(file, 0)).toBeUndefined();
     expect(policyOf({ expireDays: 1 }).current(marker, 0).atMs).toBe(dayMs);

@@ -139,7 +139,7 @@ describe("the predicted outcome of a read (N=3 R=2 W=2)", () => {
 });
 
 /** Replicas that hold one file, and coordinators whose messages get lost. */
-class Field {
+class LossyReplicas {
   readonly #registers = new Map<NodeId, Register>();
   readonly #committed = new Map<NodeId, Ballot>();
   readonly voters: Electorate;
@@ -199,8 +199,8 @@ class Field {
     );
   }
 
-  copy(): Field {
-    const other = new Field(this.voters);
+  copy(): LossyReplicas {
+    const other = new LossyReplicas(this.voters);
     for (const [node, register] of this.#registers) other.#registers.set(node, register);
     for (const [node, committed] of this.#committed) other.#committed.set(node, committed);
     return other;
@@ -235,9 +235,9 @@ function run<Outcome>(
   return outcome;
 }
 
-function readingOf(field: Field): Reading {
+function readingOf(lossy: LossyReplicas): Reading {
   return new Reading({
-    voters: field.voters,
+    voters: lossy.voters,
     self: { node: n1, incarnation: 9 },
     withContent: false,
     counterHint: 0,
@@ -271,17 +271,17 @@ test("the verdict matches a real read, whichever earlier messages were lost", ()
       fc.uniqueArray(fc.integer({ min: 0, max: 4 }), { maxLength: 3 }),
       fc.infiniteStream(fc.nat()),
       (voters, puts, downs, draws) => {
-        const field = new Field(voters);
+        const lossy = new LossyReplicas(voters);
         for (const [by, request, lucky] of puts) {
           const next = () => lucky.next().value === true;
-          field.put(nodeId(by + 1), request, () => next() || next());
+          lossy.put(nodeId(by + 1), request, () => next() || next());
         }
         const down = new Set(downs.flatMap((index) => voters.members[index] ?? []));
-        const testimonies = field.testimonies(down);
+        const testimonies = lossy.testimonies(down);
         const { verdict, finding, without } = judge(voters, testimonies);
         seen.add(verdict);
 
-        const world = field.copy();
+        const world = lossy.copy();
         const changes: ReplicaRequest["kind"][] = [];
         const shuffled = (nodes: readonly NodeId[]) =>
           nodes
@@ -289,7 +289,7 @@ test("the verdict matches a real read, whichever earlier messages were lost", ()
             .sort((a, b) => a.rank - b.rank)
             .map(({ node }) => node);
         const outcome: ReadingOutcome | undefined = run(
-          readingOf(field),
+          readingOf(lossy),
           (node, request) => {
             if (request.kind === "accept" || request.kind === "prepare") changes.push(request.kind);
             return down.has(node) ? undefined : world.handle(node, request);
@@ -320,7 +320,7 @@ test("the verdict matches a real read, whichever earlier messages were lost", ()
             break;
         }
         // Computing the verdict has changed nothing.
-        expect(field.testimonies(down)).toEqual(testimonies);
+        expect(lossy.testimonies(down)).toEqual(testimonies);
       },
     ),
     { numRuns: 500 },

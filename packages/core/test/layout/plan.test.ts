@@ -273,7 +273,7 @@ describe("machines with several nodes", () => {
     expectSpread(planLayout({ current: first(nodes(6)), nodes: on("aabbcc"), replicas: 3 }), on("aabbcc"), 3);
   });
 
-  test("a machine with three nodes replaces one with two: it is filled evenly, and nothing else moves", () => {
+  test("a three-node machine that replaces a two-node machine is filled evenly, and nothing else moves", () => {
     const current = first(on("aabbccdd"));
     const among = on("aabbccddeee").slice(2);
     const replacements = new Map([1, 2].map((id) => [nodeId(id), nodeId(id + 8)]));

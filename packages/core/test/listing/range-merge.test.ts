@@ -82,11 +82,11 @@ describe("range merge (N=3 R=2 W=2)", () => {
   });
 
   it("a file needs a read if one of the nodes may have erased a newer version", () => {
-    const told = record("a", 4, { committed: 4 });
-    expect(summary(pages(page([told]), page([], Infinity, 3)))).toEqual(["a:live"]);
-    expect(summary(pages(page([told]), page([], Infinity, 4)))).toEqual(["a:unknown"]);
-    expect(summary(pages(page([told]), page([], Infinity, 4), page([])))).toEqual(["a:live"]);
-    expect(summary(pages(page([told]), page([record("a", 3)], Infinity, 4)))).toEqual(["a:live"]);
+    const hinted = record("a", 4, { committed: 4 });
+    expect(summary(pages(page([hinted]), page([], Infinity, 3)))).toEqual(["a:live"]);
+    expect(summary(pages(page([hinted]), page([], Infinity, 4)))).toEqual(["a:unknown"]);
+    expect(summary(pages(page([hinted]), page([], Infinity, 4), page([])))).toEqual(["a:live"]);
+    expect(summary(pages(page([hinted]), page([record("a", 3)], Infinity, 4)))).toEqual(["a:live"]);
   });
 
   it("a moving partition needs two votes in each group, or the file has to be read", () => {
@@ -179,16 +179,16 @@ describe("range merge compared with single reads", () => {
   ) {
     const { held, floors, quorum } = cluster;
     const replies = new Map<NodeId, ReplicaState>();
-    let somebodySaysSomething = false;
+    let anyPageHasEntry = false;
     for (const [node, entries] of held) {
       const entry = entries.find((candidate) => candidate.path === path);
-      somebodySaysSomething ||= entry !== undefined;
+      anyPageHasEntry ||= entry !== undefined;
       if (entry?.kind === "corrupt") continue;
       const zero = { counter: 0, node: 0, incarnation: 0 };
       const { accepted, value, committed } = entry ?? { accepted: zero, value: undefined, committed: zero };
       replies.set(node, { kind: "state", accepted, value, committed, floor: floors[node - 1] ?? 0 });
     }
-    if (!somebodySaysSomething) return "absent";
+    if (!anyPageHasEntry) return "absent";
     if (!hasQuorum(quorum, "read", (node) => replies.has(node))) return "unknown";
     const finding = highestAccepted(replies);
     if (!isNewest(finding, replies, quorum) || !isKnown(finding, replies, quorum)) return "unknown";

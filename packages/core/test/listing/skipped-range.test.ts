@@ -26,13 +26,13 @@ describe("range merge of pages that skip the rest of a common prefix (N=3 R=2 W=
   const deleted = { kind: "tombstone" } as const;
 
   it("a live file settles its common prefix", () => {
-    const told = [record("a/1", 1, skipping), record("b", 1)];
-    expect(merge(told, told)).toEqual(["a/1:live", "b:live"]);
+    const reported = [record("a/1", 1, skipping), record("b", 1)];
+    expect(merge(reported, reported)).toEqual(["a/1:live", "b:live"]);
   });
 
   it("a replica that skipped a path does not confirm that it is absent", () => {
-    const told = record("a/2", 1, { ...skipping, committed: 1 });
-    expect(merge([record("a/1", 1, skipping)], [record("a/1", 2, deleted), told])).toEqual([
+    const reported = record("a/2", 1, { ...skipping, committed: 1 });
+    expect(merge([record("a/1", 1, skipping)], [record("a/1", 2, deleted), reported])).toEqual([
       "a/1:unknown",
       "a/2:unknown",
       "a/1:skipped",

@@ -88,8 +88,8 @@ describe("tally", () => {
           if (counts) (aye ? ayes : noes).add(node);
 
           const won = quorumByHand(voters, kind, ayes);
-          const hope = new Set(voters.members.filter((member) => !noes.has(member)));
-          expect(tally.result).toBe(won ? "won" : quorumByHand(voters, kind, hope) ? "pending" : "lost");
+          const possibleAyes = new Set(voters.members.filter((member) => !noes.has(member)));
+          expect(tally.result).toBe(won ? "won" : quorumByHand(voters, kind, possibleAyes) ? "pending" : "lost");
           expect(tally.allAnswered).toBe(ayes.size + noes.size === voters.members.length);
           expect(new Set(tally.ayes)).toEqual(ayes);
           expect(tally.failures).toEqual([...noes].map((failed) => ({ node: failed, reason: "busy" })));

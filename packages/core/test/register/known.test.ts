@@ -35,7 +35,7 @@ describe("evaluating replies", () => {
     ["one vote and a commit hint for a higher ballot", [fresh, { ...old, committed: ballot(6) }], false],
     ["a tombstone and a floor that another file may have raised", [deleted, state({ floor: 9 })], false],
   ];
-  test.each(rows)("whether the value is known to be chosen, given %s", (_, states, expected) => {
+  test.each(rows)("decides whether the value is known to be chosen, given %s", (_, states, expected) => {
     const heard = replies(...states);
     expect(isKnown(highestAccepted(heard), heard, voters)).toBe(expected);
   });

@@ -13,8 +13,8 @@ function holds(counter: number, committed = 0): HeldState {
 }
 
 function decide(states: readonly (HeldState | undefined)[], from = majorities) {
-  const told = states.flatMap((held, index) => (held ? [[nodeId(index + 1), held] as const] : []));
-  return takeoverOf({ self: n4, from, answers: new Map(told) });
+  const entries = states.flatMap((held, index) => (held ? [[nodeId(index + 1), held] as const] : []));
+  return takeoverOf({ self: n4, from, answers: new Map(entries) });
 }
 
 describe("taking a file over", () => {

@@ -196,9 +196,9 @@ export class LocalPartitions implements ViewCompanion {
 
   #roleIn(view: ClusterView | undefined, partition: PartitionId): "holds" | "joins" | "none" {
     const role = roleAt(view?.layout, partition, this.#options.self.member?.nodeId);
-    const isHeir = role === "holds" && assignmentAt(view?.layout, partition)?.survivors === true;
+    const isAssignedByRecovery = role === "holds" && assignmentAt(view?.layout, partition)?.survivors === true;
     // If a recovery assigns this node a partition that it does not hold, it starts empty, like a joining node.
-    return isHeir && this.#written.get(partition)?.state !== "held" ? "joins" : role;
+    return isAssignedByRecovery && this.#written.get(partition)?.state !== "held" ? "joins" : role;
   }
 
   #lacksNone(): boolean {

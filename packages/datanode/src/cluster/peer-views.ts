@@ -36,16 +36,16 @@ export class PeerViews {
   async follow(): Promise<void> {
     const { refresh, clock } = this.#options;
     const refreshing = refresh();
-    const answer = await new Promise<"there" | "none">((resolve) => {
-      const cancel = clock.after(superNodeWaitMs, () => resolve("none"));
+    const answer = await new Promise<"answered" | "silent">((resolve) => {
+      const cancel = clock.after(superNodeWaitMs, () => resolve("silent"));
       refreshing
         .then(
-          () => resolve("there"),
-          () => resolve("none"),
+          () => resolve("answered"),
+          () => resolve("silent"),
         )
         .finally(cancel);
     });
-    if (answer === "there") return;
+    if (answer === "answered") return;
     // Concurrent callers share one request.
     this.#following ??= this.#askPeers().finally(() => (this.#following = undefined));
     if (await this.#following) {

@@ -4,7 +4,7 @@ import { readKey } from "@quorumfs/platform";
 import { hasDataKeys, isEncrypted, KeyRing } from "@quorumfs/storage";
 
 export interface EncryptionSettings {
-  /** Where the operator's key comes from: a file or a command. Empty: the node does not encrypt. */
+  /** Where the operator's key comes from: a file or a command. If empty, the node does not encrypt. */
   readonly encryptWith: string;
   /** Where the previous key comes from; empty if there is none. */
   readonly oldKey: string;

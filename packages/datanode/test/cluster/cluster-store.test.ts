@@ -52,14 +52,14 @@ describe("cluster store", () => {
     const disk = new MemoryDisk();
     const store = open(disk);
     disk.hold();
-    const told: string[] = [];
-    void store.install(cluster(4)).then(() => told.push("first"));
-    void store.install(cluster(4)).then(() => told.push("again"));
+    const seen: string[] = [];
+    void store.install(cluster(4)).then(() => seen.push("first"));
+    void store.install(cluster(4)).then(() => seen.push("again"));
     await settle();
-    expect({ revision: store.view.revision, told }).toEqual({ revision: 0, told: [] });
+    expect({ revision: store.view.revision, seen }).toEqual({ revision: 0, seen: [] });
     disk.release();
     await settle();
-    expect({ revision: store.view.revision, told }).toEqual({ revision: 4, told: ["first", "again"] });
+    expect({ revision: store.view.revision, seen }).toEqual({ revision: 4, seen: ["first", "again"] });
   });
 
   it("refuses the view of another cluster", async () => {

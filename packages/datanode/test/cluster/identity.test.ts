@@ -20,10 +20,10 @@ describe("identity", () => {
   it("is returned only once it is durable", async () => {
     const disk = new MemoryDisk();
     disk.hold();
-    let told = false;
-    const opening = openIdentity({ disk, random }).then(() => (told = true));
+    let hasResolved = false;
+    const opening = openIdentity({ disk, random }).then(() => (hasResolved = true));
     await settle();
-    expect(told).toBe(false);
+    expect(hasResolved).toBe(false);
     disk.release();
     await opening;
   });

@@ -24,16 +24,16 @@ function clusterOf(revision: number, clusterId = "test-cluster") {
   return { ...new FakeSuperNode({ replicas: 3 }).cluster, revision, clusterId, nodes };
 }
 
-type Told = ReturnType<typeof clusterOf> | undefined;
+type PeerView = ReturnType<typeof clusterOf> | undefined;
 
 /** Node 1 at revision 4. Its peers 2 and 3 return the given views, or do not answer. */
-async function subject(refresh: () => Promise<void>, ...told: readonly Told[]) {
+async function subject(refresh: () => Promise<void>, ...peerViews: readonly PeerView[]) {
   const clock = new StepClock();
   const store = new ClusterStore({ disk: new MemoryDisk(), log: silentLog });
   await store.install(clusterOf(4));
   const channelTo = (node: number) => ({
     unary: async () => {
-      const cluster = told[node - 2];
+      const cluster = peerViews[node - 2];
       if (!cluster) throw away;
       return { clusterId: cluster.clusterId, nodeId: node, storeId: new Uint8Array(16), incarnation: 1, cluster };
     },

@@ -24,7 +24,7 @@ beforeEach(() => {
 });
 
 /** The events since the last call. */
-function told(): readonly string[] {
+function newEvents(): readonly string[] {
   const due = events.due();
   events.delivered(due.at(-1)?.sequence ?? 0);
   return due.map(({ kind, message }) => `${kind}: ${message}`);
@@ -41,9 +41,9 @@ describe("overload events", () => {
       refuse(1000);
       await clock.pass(1000);
     }
-    expect(told()).toEqual(["overload.refusing: overloaded: 1000 requests refused in the last second"]);
+    expect(newEvents()).toEqual(["overload.refusing: overloaded: 1000 requests refused in the last second"]);
     await clock.pass(60_000);
-    expect(told()).toEqual(["overload.over: no longer overloaded; 60000 requests were refused in 60.0 s"]);
+    expect(newEvents()).toEqual(["overload.over: no longer overloaded; 60000 requests were refused in 60.0 s"]);
   });
 
   test("overload with pauses of a few seconds counts as one episode", async () => {
@@ -51,7 +51,7 @@ describe("overload events", () => {
       refuse(100);
       await clock.pass(10_000);
     }
-    expect(told()).toHaveLength(1);
+    expect(newEvents()).toHaveLength(1);
   });
 
   test("occasional refusals emit no event", async () => {
@@ -59,7 +59,7 @@ describe("overload events", () => {
       refuse(3);
       await clock.pass(1000);
     }
-    expect(told()).toEqual([]);
+    expect(newEvents()).toEqual([]);
   });
 });
 
@@ -67,14 +67,14 @@ describe("disk space events", () => {
   test("a full disk is reported at once, and free space only after it has lasted a while", async () => {
     isFull = true;
     await clock.pass(1000);
-    expect(told()).toEqual(["node.full: the disk is nearly full; accepting no new content"]);
+    expect(newEvents()).toEqual(["node.full: the disk is nearly full; accepting no new content"]);
     for (let round = 0; round < 10; round += 1) {
       isFull = round % 2 === 0;
       await clock.pass(5000);
     }
-    expect(told()).toEqual([]);
+    expect(newEvents()).toEqual([]);
     await clock.pass(15_000);
-    expect(told()).toEqual(["node.has-room: the disk has space again; accepting new content"]);
+    expect(newEvents()).toEqual(["node.has-room: the disk has space again; accepting new content"]);
   });
 });
 
@@ -82,22 +82,22 @@ describe("damage events", () => {
   test("the first damage is reported within a second, and a burst that follows is reported as one total", async () => {
     watch.found("record", "a/b of bucket number 1");
     await clock.pass(1000);
-    expect(told()).toEqual(["damage.found: a record was found damaged: a/b of bucket number 1"]);
+    expect(newEvents()).toEqual(["damage.found: a record was found damaged: a/b of bucket number 1"]);
     for (let index = 0; index < 4000; index += 1) {
       watch.found("record", `file-${index}`);
       watch.repaired("record", `file-${index}`);
     }
     await clock.pass(1000);
-    expect(told()).toEqual(["damage.repaired: 4000 records were repaired: file-0, and others"]);
+    expect(newEvents()).toEqual(["damage.repaired: 4000 records were repaired: file-0, and others"]);
     await clock.pass(60_000);
-    expect(told()).toEqual(["damage.found: 4000 records were found damaged: file-0, and others"]);
+    expect(newEvents()).toEqual(["damage.found: 4000 records were found damaged: file-0, and others"]);
   });
 
   test("records and chunks are reported separately", async () => {
     watch.found("record", "a");
     watch.found("chunk", "chunk 3 of a");
     await clock.pass(1000);
-    expect(told()).toHaveLength(2);
+    expect(newEvents()).toHaveLength(2);
   });
 });
 
@@ -109,7 +109,7 @@ describe("catch-up events", () => {
     watch.fetched(500);
     sync = SyncStatus.fromPartial({ state: SyncState.SYNC_STATE_IN_SYNC });
     await clock.pass(1000);
-    expect(told()).toEqual([
+    expect(newEvents()).toEqual([
       "repair.started: catching up: 500 records to fetch from other replicas",
       "repair.completed: back in sync; fetched 500 records in 4.0 s",
     ]);
@@ -119,7 +119,7 @@ describe("catch-up events", () => {
     watch.fetching();
     watch.fetched(3);
     await clock.pass(1000);
-    expect(told().map((text) => text.split(":")[0])).toEqual(["repair.started", "repair.completed"]);
+    expect(newEvents().map((text) => text.split(":")[0])).toEqual(["repair.started", "repair.completed"]);
   });
 
   test("fetching from several replicas in turn counts as one repair", async () => {
@@ -133,7 +133,7 @@ describe("catch-up events", () => {
     }
     sync = SyncStatus.fromPartial({ state: SyncState.SYNC_STATE_IN_SYNC });
     await clock.pass(1000);
-    const messages = told();
+    const messages = newEvents();
     expect(messages).toHaveLength(2);
     expect(messages[1]).toContain("fetched 30 records");
   });
@@ -141,7 +141,7 @@ describe("catch-up events", () => {
   test("fetching only chunks also counts as a repair", async () => {
     sync = SyncStatus.fromPartial({ state: SyncState.SYNC_STATE_CATCHING_UP, behindChunks: 7 });
     await clock.pass(1000);
-    expect(told()).toEqual(["repair.started: catching up: 0 records and 7 chunks to fetch from other replicas"]);
+    expect(newEvents()).toEqual(["repair.started: catching up: 0 records and 7 chunks to fetch from other replicas"]);
   });
 });
 
@@ -149,5 +149,5 @@ test("nothing is checked after close", async () => {
   watch.close();
   isFull = true;
   await clock.pass(10_000);
-  expect(told()).toEqual([]);
+  expect(newEvents()).toEqual([]);
 });

@@ -49,16 +49,16 @@ describe("event outbox", () => {
   test("allDelivered resolves on delivery or after the timeout", async () => {
     await events.allDelivered(500);
     notice(2);
-    const story: string[] = [];
-    const first = events.allDelivered(500).then(() => story.push("delivered"));
+    const outcomes: string[] = [];
+    const first = events.allDelivered(500).then(() => outcomes.push("delivered"));
     await clock.pass(100);
-    expect(story).toEqual([]);
+    expect(outcomes).toEqual([]);
     events.delivered(2);
     await first;
     notice(1);
-    const second = events.allDelivered(500).then(() => story.push("waited"));
+    const second = events.allDelivered(500).then(() => outcomes.push("waited"));
     await clock.pass(500);
     await second;
-    expect(story).toEqual(["delivered", "waited"]);
+    expect(outcomes).toEqual(["delivered", "waited"]);
   });
 });

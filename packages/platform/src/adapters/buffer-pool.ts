@@ -17,7 +17,7 @@ const trimEveryMs = 5000;
  */
 export class BufferPool {
   readonly #allocate: (bytes: number) => ArrayBufferLike;
-  readonly #sizeClasses = capacities.map((capacity) => ({ capacity, idle: [] as ArrayBufferLike[], unused: 0 }));
+  readonly #sizeClasses = capacities.map((capacity) => ({ capacity, idle: [] as ArrayBufferLike[], idleSinceTrim: 0 }));
   readonly #lent = new WeakSet<ArrayBufferLike>();
   #idleBytes = 0;
   #trimTimer: NodeJS.Timeout | undefined;
@@ -32,7 +32,7 @@ export class BufferPool {
     if (!sizeClass) return Buffer.allocUnsafeSlow(bytes);
     const idle = sizeClass.idle.pop();
     if (idle) this.#idleBytes -= sizeClass.capacity;
-    sizeClass.unused = Math.min(sizeClass.unused, sizeClass.idle.length);
+    sizeClass.idleSinceTrim = Math.min(sizeClass.idleSinceTrim, sizeClass.idle.length);
     const memory = idle ?? this.#allocate(sizeClass.capacity);
     this.#lent.add(memory);
     return Buffer.from(memory, 0, bytes);
@@ -48,18 +48,18 @@ export class BufferPool {
 
   #trim(): void {
     for (const sizeClass of this.#sizeClasses) {
-      this.#idleBytes -= sizeClass.idle.splice(0, sizeClass.unused).length * sizeClass.capacity;
-      sizeClass.unused = sizeClass.idle.length;
+      this.#idleBytes -= sizeClass.idle.splice(0, sizeClass.idleSinceTrim).length * sizeClass.capacity;
+      sizeClass.idleSinceTrim = sizeClass.idle.length;
     }
     if (this.#idleBytes > 0) this.#trimTimer?.refresh();
     else this.#trimTimer = undefined;
   }
 }
 
-/** For bytes that may be handed to a user's program. */
+/** The pool for bytes that may be handed to a user's program. */
 export const plainBuffers = new BufferPool((bytes) => Buffer.allocUnsafeSlow(bytes).buffer);
 
-/** For direct I/O. */
+/** The pool of page-aligned buffers, for direct I/O. */
 export const alignedBuffers = new BufferPool((bytes) => alignedBuffer(bytes).buffer);
 
 /** Uses a resizable buffer, for which V8 maps whole pages. Other buffers come from malloc, at any address. */

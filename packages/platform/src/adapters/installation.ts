@@ -36,8 +36,8 @@ export function commandScript(command: CommandName): string {
 }
 
 /**
- * Node.js options and environment variables for servers. A running script cannot change them. The first lines of each
- * server's script in `bin/` repeat them. A variable that the user has set takes precedence.
+ * Node.js options and environment variables for servers. A running process cannot change them, so each server's script
+ * in `bin/` repeats them in its first lines. A variable that the user has set takes precedence.
  */
 export const serverRuntime = {
   // V8 counts I/O buffers as heap growth, and would run a full collection of a 20 MiB heap for every 15 MiB received.

@@ -5,7 +5,7 @@
 import { closeSync, createReadStream, openSync, readSync } from "node:fs";
 import { formatBytes, invalidArgument } from "@quorumfs/core";
 
-/** Several times the largest such file, a bundle of all public certificate authorities. */
+/** This is several times the size of the largest such file, which is a bundle of all public certificate authorities. */
 export const smallFileBytesMax = 1024 * 1024;
 
 /** @throws QuorumError `invalid_argument` if it is larger than `bytesMax`; what Node.js throws if it cannot be read */

@@ -54,7 +54,7 @@ export const queuedMaxDefault = 4096;
 // Far below the receive limit of 4 MiB, so that an inexact `bytesOf` does no harm. Larger frames would save nothing
 // more, and the peer cannot start on a frame until all of it has arrived.
 export const batchBytesMaxDefault = 256 * 1024;
-// A peer that has not answered a new stream's first, empty frame by then counts as unreachable.
+// A peer that has not answered a new stream's first, empty frame within this time counts as unreachable.
 const openTimeoutMs = 3000;
 // A peer that stays silent with calls outstanding is probed, since it may only be slow. If it does not answer the probe
 // either, it is hung or cut off. The cluster also takes three seconds to mark a node down.

@@ -62,8 +62,8 @@ export interface ServedLane {
   drain(): Promise<void>;
 }
 
-// Longer than any pause of a healthy peer (such as for garbage collection), and short enough that its pending
-// replies, at most inFlightMax, do not stay in memory forever.
+// This is longer than any pause of a healthy peer, such as for garbage collection. A peer that has stalled ties up the
+// memory of its unsent replies for no longer than this.
 export const stallTimeoutMsDefault = 15_000;
 
 // Larger frames are refused. Our own lanes never send that many, and a hundred thousand requests would block the

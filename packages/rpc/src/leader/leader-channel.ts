@@ -22,7 +22,7 @@ import { type FoundLeader, searchLeader } from "./leader-search.js";
 
 /** About as long as the SuperNodes take to detect that their leader has failed. */
 const checkEveryMs = 600;
-/** Each redirect means that the leader changed during the call. */
+/** A few redirects are enough, since each one means that the leader changed during the call. */
 const redirectsMax = 5;
 const learnedMax = 20;
 

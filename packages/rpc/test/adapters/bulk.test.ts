@@ -115,12 +115,12 @@ function upload(channel: Channel, messages: number) {
   return { tally: pump(stream, messages, make, () => stream.end()), ended };
 }
 
-test("our client gets every byte of a server stream that is served as a duplex stream", async () => {
+test("our client gets every byte when a duplex route serves a server-streaming call", async () => {
   const address = await serve(sending());
   expect(await download(connect(address), 40).received).toBe(40);
 });
 
-test("a grpc-js client gets every byte of a server stream that is served as a duplex stream", async () => {
+test("a grpc-js client gets every byte when a duplex route serves a server-streaming call", async () => {
   const address = await serve(sending());
   const client = new Client(address, credentials.createInsecure());
   closers.push(() => client.close());

@@ -17,6 +17,9 @@ test.each([undefined, "", "m", "5", "5x", "-5m", "123456789m", "1m; drop"])("ign
   expect(timeoutFromHeader(text)).toBeUndefined();
 });
 
-test.each([0.2, 1, 50, 99_999_999, 100_000_000])("%d ms round-trips, rounded up to at least 1", (timeoutMs) => {
-  expect(timeoutFromHeader(timeoutToHeader(timeoutMs))).toBe(Math.max(1, Math.ceil(timeoutMs)));
-});
+test.each([0.2, 1, 50, 99_999_999, 100_000_000])(
+  "a timeout of %d ms survives a round trip, rounded up to a whole millisecond",
+  (timeoutMs) => {
+    expect(timeoutFromHeader(timeoutToHeader(timeoutMs))).toBe(Math.max(1, Math.ceil(timeoutMs)));
+  },
+);

@@ -13,7 +13,7 @@ type Reply = (response: Message) => void;
 type Options = Partial<ServeLaneOptions<Message, Message, Message[], Message[]>>;
 
 /** A served lane whose peer is the test. */
-class Bench {
+class Harness {
   readonly clock = new FakeClock();
   readonly log = recordingLog();
   readonly stream = new FakeDuplex<Message[], Message[]>();
@@ -57,160 +57,160 @@ class Bench {
 describe("replies", () => {
   test("from one event loop turn share a frame, whose size is reported", () => {
     const sizes: number[] = [];
-    const bench = new Bench({ onFrame: (responses) => sizes.push(responses) });
-    bench.receive(1, 2, 3);
-    bench.replyAll();
-    expect(bench.frames).toEqual([["1:ok", "2:ok", "3:ok"]]);
+    const harness = new Harness({ onFrame: (responses) => sizes.push(responses) });
+    harness.receive(1, 2, 3);
+    harness.replyAll();
+    expect(harness.frames).toEqual([["1:ok", "2:ok", "3:ok"]]);
     expect(sizes).toEqual([3]);
   });
 
   test("are batched under backpressure, and split at batchBytesMax", () => {
-    const bench = new Bench({ batchBytesMax: 5 });
-    bench.stream.free = false;
-    bench.receive(1, 2, 3, 4);
-    bench.replyAll("xx");
-    expect(bench.frames).toEqual([["1:xx", "2:xx"]]);
-    bench.stream.drain();
-    expect(bench.frames).toEqual([
+    const harness = new Harness({ batchBytesMax: 5 });
+    harness.stream.free = false;
+    harness.receive(1, 2, 3, 4);
+    harness.replyAll("xx");
+    expect(harness.frames).toEqual([["1:xx", "2:xx"]]);
+    harness.stream.drain();
+    expect(harness.frames).toEqual([
       ["1:xx", "2:xx"],
       ["3:xx", "4:xx"],
     ]);
   });
 
   test("an empty frame gets an empty reply, but only one while the peer is not reading", () => {
-    const bench = new Bench();
-    bench.stream.receive([]);
-    expect(bench.frames).toEqual([[]]);
-    bench.stream.free = false;
-    for (let probe = 0; probe < 1000; probe += 1) bench.stream.receive([]);
-    expect(bench.frames).toHaveLength(2);
-    bench.stream.drain();
-    expect(bench.frames).toHaveLength(3);
+    const harness = new Harness();
+    harness.stream.receive([]);
+    expect(harness.frames).toEqual([[]]);
+    harness.stream.free = false;
+    for (let probe = 0; probe < 1000; probe += 1) harness.stream.receive([]);
+    expect(harness.frames).toHaveLength(2);
+    harness.stream.drain();
+    expect(harness.frames).toHaveLength(3);
   });
 
   test("a handler that throws gets an error reply, and is logged if it is a bug", () => {
-    const bench = new Bench({
+    const harness = new Harness({
       dispatch: ({ id }) => {
         if (id === 1) throw new QuorumError({ code: "invalid_argument", message: "no" });
         throw new TypeError("bug");
       },
     });
-    bench.receive(1, 2, 0);
-    expect(bench.frames).toEqual([["1:invalid_argument", "2:internal"]]);
-    expect(bench.log.events).toEqual(["lane.handler-failed", "lane.handler-failed"]);
+    harness.receive(1, 2, 0);
+    expect(harness.frames).toEqual([["1:invalid_argument", "2:internal"]]);
+    expect(harness.log.events).toEqual(["lane.handler-failed", "lane.handler-failed"]);
   });
 });
 
 describe("bounds", () => {
   test("reading stops at inFlightMax and resumes at half of it", () => {
-    const bench = new Bench({ inFlightMax: 4 });
-    bench.receive(1, 2, 3);
-    expect(bench.stream.paused).toBe(false);
-    bench.receive(4);
-    expect(bench.stream.paused).toBe(true);
-    const [first, ...others] = bench.running.splice(0);
+    const harness = new Harness({ inFlightMax: 4 });
+    harness.receive(1, 2, 3);
+    expect(harness.stream.paused).toBe(false);
+    harness.receive(4);
+    expect(harness.stream.paused).toBe(true);
+    const [first, ...others] = harness.running.splice(0);
     first?.reply({ id: 1, text: "ok" });
-    bench.clock.endTurn();
-    expect(bench.stream.paused).toBe(true);
+    harness.clock.endTurn();
+    expect(harness.stream.paused).toBe(true);
     for (const { request, reply } of others) reply({ id: request.id, text: "ok" });
-    bench.clock.endTurn();
-    expect(bench.stream.paused).toBe(false);
+    harness.clock.endTurn();
+    expect(harness.stream.paused).toBe(false);
   });
 
   test("reading stops while large replies wait, however few they are", () => {
-    const bench = new Bench();
-    bench.stream.free = false;
-    bench.receive(1);
-    bench.replyAll();
-    bench.receive(2, 3, 4);
-    expect(bench.stream.paused).toBe(false);
-    bench.replyAll("x".repeat(4 * 1024 * 1024));
-    expect(bench.stream.paused).toBe(true);
-    bench.stream.drain();
-    expect(bench.stream.paused).toBe(false);
+    const harness = new Harness();
+    harness.stream.free = false;
+    harness.receive(1);
+    harness.replyAll();
+    harness.receive(2, 3, 4);
+    expect(harness.stream.paused).toBe(false);
+    harness.replyAll("x".repeat(4 * 1024 * 1024));
+    expect(harness.stream.paused).toBe(true);
+    harness.stream.drain();
+    expect(harness.stream.paused).toBe(false);
   });
 
   test("a peer that sends tens of thousands of requests in one frame is cut off", () => {
-    const bench = new Bench();
-    bench.receive(...Array.from({ length: 20_000 }, (_, index) => index + 1));
-    expect(bench.stream.cancelled).toBe(true);
-    expect(bench.running).toEqual([]);
+    const harness = new Harness();
+    harness.receive(...Array.from({ length: 20_000 }, (_, index) => index + 1));
+    expect(harness.stream.cancelled).toBe(true);
+    expect(harness.running).toEqual([]);
   });
 
   test("stops reading from a peer that never reads, and eventually cuts it off", () => {
-    const bench = new Bench({ inFlightMax: 4, stallTimeoutMs: 1000 });
-    bench.stream.free = false;
-    bench.receive(1, 2, 3, 4);
-    bench.replyAll();
-    bench.receive(5, 6, 7, 8);
-    bench.replyAll();
-    expect(bench.frames).toHaveLength(1);
-    expect(bench.stream.paused).toBe(true);
-    bench.clock.advance(1000);
-    expect(bench.stream.cancelled).toBe(true);
-    expect(bench.log.events).toEqual(["lane.stalled"]);
+    const harness = new Harness({ inFlightMax: 4, stallTimeoutMs: 1000 });
+    harness.stream.free = false;
+    harness.receive(1, 2, 3, 4);
+    harness.replyAll();
+    harness.receive(5, 6, 7, 8);
+    harness.replyAll();
+    expect(harness.frames).toHaveLength(1);
+    expect(harness.stream.paused).toBe(true);
+    harness.clock.advance(1000);
+    expect(harness.stream.cancelled).toBe(true);
+    expect(harness.log.events).toEqual(["lane.stalled"]);
   });
 
   test("one-way messages do not count towards inFlightMax", () => {
-    const bench = new Bench({ inFlightMax: 2 });
-    bench.receive(0, 0, 0, 0);
-    expect(bench.stream.paused).toBe(false);
-    expect(bench.running).toHaveLength(4);
+    const harness = new Harness({ inFlightMax: 2 });
+    harness.receive(0, 0, 0, 0);
+    expect(harness.stream.paused).toBe(false);
+    expect(harness.running).toHaveLength(4);
   });
 });
 
 describe("the peer cancels or disconnects", () => {
   test("running requests are cancelled, and their replies are dropped", () => {
-    const bench = new Bench();
-    bench.receive(1, 2);
-    const signal = bench.signalOf(0);
+    const harness = new Harness();
+    harness.receive(1, 2);
+    const signal = harness.signalOf(0);
     let heard = 0;
     signal.addEventListener("abort", () => {
       heard += 1;
     });
-    bench.stream.finish(new Error("gone"));
+    harness.stream.finish(new Error("gone"));
     expect(signal.aborted).toBe(true);
     expect(heard).toBe(1);
-    expect(bench.signalOf(1).aborted).toBe(true);
-    bench.replyAll();
-    expect(bench.frames).toEqual([]);
+    expect(harness.signalOf(1).aborted).toBe(true);
+    harness.replyAll();
+    expect(harness.frames).toEqual([]);
   });
 
   test("cancelling one request aborts only its own signal", () => {
-    const bench = new Bench({
+    const harness = new Harness({
       cancelledId: ({ text }) => (text.startsWith("cancel ") ? Number(text.slice(7)) : undefined),
     });
-    bench.receive(1, 2);
-    const [first, second] = [bench.signalOf(0), bench.signalOf(1)];
-    bench.stream.receive([{ id: 0, text: "cancel 1" }]);
+    harness.receive(1, 2);
+    const [first, second] = [harness.signalOf(0), harness.signalOf(1)];
+    harness.stream.receive([{ id: 0, text: "cancel 1" }]);
     expect([first.aborted, second.aborted]).toEqual([true, false]);
-    bench.replyAll();
-    expect(bench.frames).toEqual([["1:ok", "2:ok"]]);
+    harness.replyAll();
+    expect(harness.frames).toEqual([["1:ok", "2:ok"]]);
   });
 
   test("after the peer half-closes, running requests are still answered, and then the stream ends", () => {
-    const bench = new Bench();
-    bench.receive(1);
-    bench.stream.finish();
-    expect(bench.stream.halfClosed).toBe(false);
-    bench.replyAll();
-    expect(bench.frames).toEqual([["1:ok"]]);
-    expect(bench.stream.halfClosed).toBe(true);
+    const harness = new Harness();
+    harness.receive(1);
+    harness.stream.finish();
+    expect(harness.stream.halfClosed).toBe(false);
+    harness.replyAll();
+    expect(harness.frames).toEqual([["1:ok"]]);
+    expect(harness.stream.halfClosed).toBe(true);
   });
 });
 
 describe("drain", () => {
   test("refuses new requests, answers running ones, then ends the stream", async () => {
-    const bench = new Bench();
-    bench.receive(1);
-    const drained = bench.served.drain();
-    bench.receive(2);
-    expect(bench.running).toHaveLength(1);
-    expect(bench.stream.halfClosed).toBe(false);
-    bench.replyAll();
+    const harness = new Harness();
+    harness.receive(1);
+    const drained = harness.served.drain();
+    harness.receive(2);
+    expect(harness.running).toHaveLength(1);
+    expect(harness.stream.halfClosed).toBe(false);
+    harness.replyAll();
     await drained;
-    expect(bench.stream.halfClosed).toBe(true);
-    expect(bench.frames).toEqual([["1:ok"]]);
-    await bench.served.drain();
+    expect(harness.stream.halfClosed).toBe(true);
+    expect(harness.frames).toEqual([["1:ok"]]);
+    await harness.served.drain();
   });
 });

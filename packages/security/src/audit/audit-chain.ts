@@ -2,7 +2,7 @@
  * The text of an audit log: JSON lines, sealed in blocks.
  *
  * ```
- * {"log":"8c…","entries":0,"hash":"000…","at":1766480000000}        each file begins with where it stands in the chain
+ * {"log":"8c…","entries":0,"hash":"000…","at":1766480000000}        each file begins with its position in the chain
  * {"at":1766480000123,"key":"ci","op":"put","bucket":"builds",…}
  * {"sealed":1,"at":1766480000323,"hash":"5d…"}                      after each block: entries so far, and the hash
  * ```

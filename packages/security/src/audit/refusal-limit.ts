@@ -7,7 +7,7 @@ import type { CancelTimer, Clock } from "@quorumfs/core";
 import type { OmittedRefusals } from "@quorumfs/proto";
 
 const windowMs = 60_000;
-/** At about 200 bytes per entry, 17 MB a day. */
+/** At about 200 bytes per entry, this allows 17 MB a day for each key. */
 const entriesPerWindow = 60;
 /** Keeps the entries of unauthenticated callers small. */
 const anonymousPathCharsMax = 256;

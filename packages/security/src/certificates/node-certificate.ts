@@ -39,7 +39,7 @@ export async function nodeCertificate(options: NodeCertificateOptions): Promise<
   const known = await files.read();
   const isUsable = known !== undefined && clock.wallMs() < validityOf(known.chain).toMs;
   let certificate = known;
-  if (join !== undefined && !(isUsable && isFor(join, known))) {
+  if (join !== undefined && !(isUsable && isForSameCluster(join, known))) {
     certificate = { ...(await enrol({ ...options, join })), hosts };
     await files.write(certificate);
   } else if (known && !isUsable) {
@@ -72,6 +72,6 @@ export async function nodeCertificate(options: NodeCertificateOptions): Promise<
   return keeper;
 }
 
-function isFor(join: string, { authority }: StoredCertificate): boolean {
+function isForSameCluster(join: string, { authority }: StoredCertificate): boolean {
   return fingerprintOf(authority).equals(readJoinToken(parseJoin(join).token).fingerprint);
 }

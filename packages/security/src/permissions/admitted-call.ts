@@ -16,7 +16,7 @@ export class AdmittedCall implements CallContext {
   readonly #allow: (principal: Principal) => void;
   readonly #onCut: (error: QuorumError) => void;
   #principal: Principal;
-  #ending: CancelSource | undefined;
+  #cancelSource: CancelSource | undefined;
   #refusal: QuorumError | undefined;
 
   constructor(
@@ -52,14 +52,14 @@ export class AdmittedCall implements CallContext {
   }
 
   get signal(): CancelSignal {
-    if (this.#ending) return this.#ending;
-    const ending = (this.#ending = new CancelSource());
+    if (this.#cancelSource) return this.#cancelSource;
+    const source = (this.#cancelSource = new CancelSource());
     const { signal } = this.#context;
-    const end = (): void => ending.abort(signal.reason);
-    if (this.#refusal) ending.abort(this.#refusal);
+    const end = (): void => source.abort(signal.reason);
+    if (this.#refusal) source.abort(this.#refusal);
     else if (signal.aborted) end();
     else signal.addEventListener("abort", end, { once: true });
-    return ending;
+    return source;
   }
 
   /** Cuts the call off if its caller is no longer allowed to make it. @returns whether the call may continue */
@@ -70,7 +70,7 @@ export class AdmittedCall implements CallContext {
       this.#allow(this.#principal);
     } catch (thrown) {
       this.#refusal = QuorumError.from(thrown);
-      this.#ending?.abort(this.#refusal);
+      this.#cancelSource?.abort(this.#refusal);
       this.#onCut(this.#refusal);
     }
     return !this.#refusal;

@@ -18,7 +18,9 @@ export function metricsRoute(registries: () => readonly Metrics[]): HttpHandler 
   };
 }
 
-/** For `/healthz`: 200 while `status` says `serving`, else 503; the status as JSON. */
+/**
+ * The handler for `/healthz`. It sends the status as JSON, with code 200 while that is `serving`, and 503 otherwise.
+ */
 export function healthRoute(status: () => "starting" | "serving" | "closing"): HttpHandler {
   return (_request, response) => {
     const now = status();

@@ -6,9 +6,9 @@ export type Labels<Name extends string = string> = Readonly<Record<Name, string>
 export type LabelArguments<Name extends string> = [Name] extends [never] ? [] : [Labels<Name>];
 
 /**
- * The maximum number of series per metric; enough for a few hundred buckets times kinds times outcomes. Each series
- * costs the scraper memory for as long as it keeps history. More series indicate an unbounded label, so the excess is
- * counted as one series.
+ * The maximum number of series per metric; enough for every kind and outcome of operation in a few hundred buckets.
+ * Each series costs the scraper memory for as long as it keeps history. More series indicate an unbounded label, so the
+ * excess is counted as one series.
  */
 export const seriesMax = 2000;
 

@@ -29,7 +29,7 @@ class Source {
   #set: AccessKeySet | undefined;
   readonly #waiting = new Set<() => void>();
 
-  tell(set: AccessKeySet | undefined): void {
+  publish(set: AccessKeySet | undefined): void {
     this.#set = set;
     for (const wake of this.#waiting) wake();
     this.#waiting.clear();
@@ -86,15 +86,15 @@ async function until(what: string, condition: () => boolean | Promise<boolean>):
     if (await condition()) return;
     await settle();
   }
-  throw new Error(`waited in vain for: ${what}\n${logged.join("\n")}`);
+  throw new Error(`timed out waiting for: ${what}\n${logged.join("\n")}`);
 }
 
 const stored = async (text: string): Promise<boolean> => (await readFile(path, "utf8").catch(() => "")).includes(text);
 
 /** Simulates an earlier run of the service that cached these keys. */
-async function after(set: AccessKeySet): Promise<void> {
+async function cacheFromEarlierRun(set: AccessKeySet): Promise<void> {
   const source = new Source();
-  source.tell(set);
+  source.publish(set);
   const keys = await open(source);
   await keys.ready;
   await until("the keys are stored", () => stored(`"revision":${set.revision}`));
@@ -103,12 +103,12 @@ async function after(set: AccessKeySet): Promise<void> {
 
 test("tracks key changes, and starts from its cache file while no SuperNode answers", async () => {
   const source = new Source();
-  source.tell(setOf(1, ["A"]));
+  source.publish(setOf(1, ["A"]));
   const first = await open(source);
   await first.ready;
   expect(first.find("A")?.rules).toEqual([parseAccessRule("read,list:builds/ci/")]);
   expect(first.find("B")).toBeUndefined();
-  source.tell(setOf(2, ["B", "OLD"]));
+  source.publish(setOf(2, ["B", "OLD"]));
   await until("the new keys are there", () => first.find("B") !== undefined);
   expect(first.find("A")).toBeUndefined();
   await until("the new keys are stored", () => stored('"revision":2'));
@@ -131,9 +131,9 @@ test("without a cache file, becomes ready on the SuperNode's first answer", asyn
   const keys = await open(source);
   let isReady = false;
   void keys.ready.then(() => (isReady = true));
-  await until("it was tried in vain", () => logged.length > 0);
+  await until("an attempt has failed", () => logged.length > 0);
   expect(isReady).toBe(false);
-  source.tell(setOf(1, ["A"]));
+  source.publish(setOf(1, ["A"]));
   await clock.advance(10_000);
   await keys.ready;
   expect(keys.find("A")).toBeDefined();
@@ -143,9 +143,9 @@ test("without a cache file, becomes ready on the SuperNode's first answer", asyn
 test("reconnects at once on hurry(), however long the SuperNode was down", async () => {
   const source = new Source();
   const keys = await open(source);
-  await until("it was tried in vain", () => logged.length > 0);
+  await until("an attempt has failed", () => logged.length > 0);
   await clock.advance(60_000);
-  source.tell(setOf(1, ["A"]));
+  source.publish(setOf(1, ["A"]));
   await settle();
   expect(keys.find("A")).toBeUndefined();
   keys.hurry();
@@ -153,65 +153,65 @@ test("reconnects at once on hurry(), however long the SuperNode was down", async
 });
 
 test("reports how long changes may have been missed", async () => {
-  await after(setOf(1, ["A"]));
+  await cacheFromEarlierRun(setOf(1, ["A"]));
   const source = new Source();
   const keys = await open(source);
   await keys.ready;
-  await until("it was tried in vain", () => logged.some((line) => line.startsWith("access.not-followed")));
+  await until("an attempt has failed", () => logged.some((line) => line.startsWith("access.not-followed")));
   await clock.advance(60_000);
   expect(keys.unconfirmedMs).toBe(60_000);
-  source.tell(setOf(1, ["A"]));
+  source.publish(setOf(1, ["A"]));
   await clock.advance(10_000);
   await until("it follows again", () => logged.at(-1)?.startsWith("access.followed") === true);
   await clock.advance(60_000);
   expect(keys.unconfirmedMs).toBe(0);
-  source.tell(undefined);
+  source.publish(undefined);
   await until("the SuperNode is gone", () => logged.at(-1)?.startsWith("access.not-followed") === true);
   await clock.advance(5_000);
   expect(keys.unconfirmedMs).toBe(5_000);
 });
 
 test("ignores and rewrites a damaged cache file", async () => {
-  await after(setOf(1, ["A"]));
+  await cacheFromEarlierRun(setOf(1, ["A"]));
   await writeFile(path, (await readFile(path, "utf8")).replace("builds/ci", "builds/cj"));
   const source = new Source();
   const keys = await open(source);
-  await until("it was tried in vain", () => logged.some((line) => line.startsWith("access.not-followed")));
+  await until("an attempt has failed", () => logged.some((line) => line.startsWith("access.not-followed")));
   expect(logged.some((line) => line.startsWith("access.cache-damaged"))).toBe(true);
   expect(keys.find("A")).toBeUndefined();
-  source.tell(setOf(1, ["A"]));
+  source.publish(setOf(1, ["A"]));
   await clock.advance(10_000);
   await until("the file is right again", () => stored("builds/ci"));
   expect(keys.find("A")).toBeDefined();
 });
 
 test("keys of another cluster are refused", async () => {
-  await after(setOf(1, ["A"]));
+  await cacheFromEarlierRun(setOf(1, ["A"]));
   const source = new Source();
-  source.tell(setOf(5, ["B"], { clusterId: "c2" }));
+  source.publish(setOf(5, ["B"], { clusterId: "c2" }));
   const keys = await open(source);
-  await until("it is told", () => logged.some((line) => line.startsWith("access.foreign-cluster")));
+  await until("the problem is logged", () => logged.some((line) => line.startsWith("access.foreign-cluster")));
   expect(logged.at(-1)).toContain(`delete ${path}`);
   expect(keys.find("B")).toBeUndefined();
   expect(keys.find("A")).toBeDefined();
   expect(await stored("c1")).toBe(true);
 });
 
-test("keeps its keys if the SuperNode never had any, but drops keys that were deleted", async () => {
-  await after(setOf(9, ["A"]));
+test("keeps the cached keys if the SuperNode has never had a key, but drops keys that it has deleted", async () => {
+  await cacheFromEarlierRun(setOf(9, ["A"]));
   const source = new Source();
-  source.tell(setOf(0, [], { anonymousRules: [] }));
+  source.publish(setOf(0, [], { anonymousRules: [] }));
   const keys = await open(source);
-  await until("it is told", () => logged.some((line) => line.startsWith("access.keys-kept")));
+  await until("the problem is logged", () => logged.some((line) => line.startsWith("access.keys-kept")));
   expect(keys.find("A")).toBeDefined();
-  source.tell(setOf(10, []));
+  source.publish(setOf(10, []));
   await until("the key is gone", () => keys.find("A") === undefined);
 });
 
 test("the cache file stays private even if a world-readable draft was left behind", async () => {
-  await after(setOf(1, ["A"]));
+  await cacheFromEarlierRun(setOf(1, ["A"]));
   await writeFile(`${path}.${process.pid}.new`, "left");
   await chmod(`${path}.${process.pid}.new`, 0o644);
-  await after(setOf(2, ["B"]));
+  await cacheFromEarlierRun(setOf(2, ["B"]));
   expect((await stat(path)).mode & 0o777).toBe(0o600);
 });

@@ -42,7 +42,7 @@ async function raw(port: number, text: string): Promise<string> {
 }
 
 /** Connects a client that sends a request but never reads the response. */
-async function deaf(port: number, text: string): Promise<Socket> {
+async function connectWithoutReading(port: number, text: string): Promise<Socket> {
   const socket = connect(port, "127.0.0.1");
   socket.on("error", () => undefined);
   socket.pause();
@@ -137,15 +137,15 @@ describe("serve http", () => {
     }));
 
   test("disconnects a scraper that never reads, and keeps serving others", () => {
-    let tellCutOff: () => void = () => undefined;
-    const cutOff = new Promise<void>((resolve) => (tellCutOff = resolve));
+    let onCutOff: () => void = () => undefined;
+    const cutOff = new Promise<void>((resolve) => (onCutOff = resolve));
     const page = "x".repeat(64 * 1024 * 1024);
     const handler: HttpHandler = (_request, response) => {
-      response.on("close", tellCutOff);
+      response.on("close", onCutOff);
       response.end(page);
     };
     return served({ ...scraped(), handler, limits: { idleTimeoutMs: 200 } }, async ({ url, port }) => {
-      const socket = await deaf(port, "GET /page HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n");
+      const socket = await connectWithoutReading(port, "GET /page HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n");
       const gone = once(socket, "close");
       await cutOff;
       // Drain what the client's kernel has buffered.
@@ -164,7 +164,7 @@ describe("serve http", () => {
 
   test("closes connections beyond the limit, and keeps the existing ones", () =>
     served({ ...scraped(), limits: { connectionsMax: 2 } }, async ({ port }) => {
-      const first = [await deaf(port, "GET"), await deaf(port, "GET")];
+      const first = [await connectWithoutReading(port, "GET"), await connectWithoutReading(port, "GET")];
       expect(await raw(port, "GET /metrics HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n")).toBe("");
       expect(first.every((socket) => !socket.destroyed)).toBe(true);
       first.forEach((socket) => socket.destroy());
@@ -193,15 +193,15 @@ describe("serve http", () => {
 
   test("close lets a running scrape finish, cuts off a hanging one, and is idempotent", async () => {
     let finish: () => void = () => undefined;
-    let tellBegun: () => void = () => undefined;
-    const begun = new Promise<void>((resolve) => (tellBegun = resolve));
+    let onBegun: () => void = () => undefined;
+    const begun = new Promise<void>((resolve) => (onBegun = resolve));
     const serving = await serveHttp({
       host: "127.0.0.1",
       port: 0,
       log: silent,
       routes: {
         "/slow": async (_request, response) => {
-          tellBegun();
+          onBegun();
           await new Promise<void>((resolve) => (finish = resolve));
           response.end("done");
         },

@@ -2,8 +2,8 @@
 const meanMaxMs = 2;
 // Weight of a new write in the moving average: one 64 ms stall exceeds the limit, as do ten writes to a hard disk.
 const gain = 1 / 32;
-// Writes faster than this get more weight. They show that the disk is fast and that the slow writes were waiting for a
-// CPU core, which the thread pool would only make worse.
+// Writes faster than this get more weight. They show that the disk is fast, so any slow writes must have waited for a
+// CPU core. The thread pool would only make that worse.
 const quickMs = 1;
 const quickGain = 1 / 4;
 // A blocking write is tried again after this multiple of the last stall, so stalls take 1 % of the time.

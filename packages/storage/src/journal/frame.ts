@@ -65,7 +65,7 @@ export function frameBytes(writes: readonly TableWrite[]): number {
 }
 
 /**
- * @param frame the memory to write to, of {@link frameBytes}; it need not be initialized
+ * @param frame the memory to write to, whose size is given by {@link frameBytes}; it need not be initialized
  * @returns the frame with its padding; values are to be read with {@link framedWrites}
  */
 export function encodeFrame(

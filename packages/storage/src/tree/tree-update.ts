@@ -3,8 +3,8 @@ import { splitNode, mergeSiblings, type LeafChanges, mergedLeaf, type TreeChange
 import type { Branch, Leaf, OutsideValue, TreeNode } from "./tree-node.js";
 
 /**
- * Fills two 4 KiB LMDB pages, including the encryption overhead and LMDB's header. Smaller nodes would encrypt faster;
- * larger ones would waste less space.
+ * A node of this size fills two 4 KiB LMDB pages, including the encryption overhead and LMDB's header. Smaller nodes
+ * would encrypt faster; larger ones would waste less space.
  */
 const nodeBytesMax = 8100;
 
@@ -55,17 +55,17 @@ export class TreeUpdate {
         ? this.#store({ key: "", id: this.#newRow() }, mergedLeaf(emptyLeaf, changes, this.#leafChanges))
         : this.#update({ key: "", id: root }, changes);
     while (top.length > 1) top = this.#store({ key: "", id: this.#newRow() }, branchOf(top));
-    return this.#lowestRoot(top[0]?.id ?? 0);
+    return this.#collapseRoot(top[0]?.id ?? 0);
   }
 
   /** Replaces a root that has a single child with that child. */
-  #lowestRoot(root: number): number {
+  #collapseRoot(root: number): number {
     if (root === 0) return 0;
     const node = this.#node(root);
     const [child, ...others] = node.kind === "branch" ? node.children : [];
     if (child === undefined || others.length > 0) return root;
     this.nodes.set(root, undefined);
-    return this.#lowestRoot(child);
+    return this.#collapseRoot(child);
   }
 
   /**

@@ -23,7 +23,7 @@ const isIntact = (key: Buffer, row: Buffer): boolean =>
 
 export const rowChecks = { records: isIntact };
 
-/** `contents` has the same keys as `records`, in leaves with the same ranges. */
+/** Writes two tables, `records` and `contents`, which have the same keys and leaves with the same ranges. */
 export async function writeStore(directory: string): Promise<void> {
   const disk = openLmdbDisk({ directory });
   await disk.commit(

@@ -19,9 +19,9 @@ const secrets = ["secret-path", "secret-content"];
 function differences(found: readonly string[], expected: readonly string[]): readonly string[] {
   const [all, wanted] = [new Set(found), new Set(expected)];
   const missing = expected.filter((row) => !all.has(row)).map((row) => `lacks ${row}`);
-  const strange = found.filter((row) => !wanted.has(row)).map((row) => `has ${row}`);
-  if (missing.length + strange.length === 0 && found.some((row, index) => row !== expected[index])) return ["order"];
-  return [...missing.slice(0, 3), ...strange.slice(0, 3)].map((row) => row.slice(0, 100));
+  const unexpected = found.filter((row) => !wanted.has(row)).map((row) => `has ${row}`);
+  if (missing.length + unexpected.length === 0 && found.some((row, index) => row !== expected[index])) return ["order"];
+  return [...missing.slice(0, 3), ...unexpected.slice(0, 3)].map((row) => row.slice(0, 100));
 }
 
 async function rewriteAll(store: Rewritable): Promise<void> {

@@ -45,7 +45,7 @@ import { withSettings } from "./published-settings.js";
 import { firstStore, planStore, previewStore, storeText } from "./store.js";
 import { prepareUpgradeCheck, type UpgradeGateOptions } from "./upgrade-gate.js";
 
-/** Bounded because every watcher and every DataNode receives all buckets. */
+/** The number of buckets is limited because every watcher and every DataNode receives all buckets. */
 const bucketsMax = 1000;
 
 /** The names that DataNodes of release 0.1.0 accept: no dots. */
@@ -182,7 +182,7 @@ export class Buckets {
     const auditMode = checkAuditMode(audit);
     const layout = requireLayout(state, initialNodes);
     if (auditMode !== AuditMode.AUDIT_MODE_OFF) requireSupport(state, "audit log");
-    if (!legacyNamePattern.test(name)) requireUpgraded(state, name);
+    if (!legacyNamePattern.test(name)) requireDottedNameSupport(state, name);
     if (state.bucket(name)) {
       throw new QuorumError({ code: "precondition_failed", message: `bucket ${name} already exists` });
     }
@@ -275,7 +275,7 @@ function requireSupport(state: ClusterState, feature: "audit log" | "change log"
 }
 
 /** Requires that all DataNodes accept dots in bucket names. @throws QuorumError `invalid_argument` */
-function requireUpgraded(state: ClusterState, name: string): void {
+function requireDottedNameSupport(state: ClusterState, name: string): void {
   const earlier = earlierNodes(state.members);
   if (earlier.length === 0) return;
   throw invalidArgument(

@@ -38,7 +38,7 @@ type Roster = Pick<ClusterState, "members" | "healthOf">;
 export function conditionOf(
   state: ClusterState,
   initialNodes: number,
-  mayName: (bucket: string) => boolean = () => true,
+  maySee: (bucket: string) => boolean = () => true,
 ): ClusterCondition {
   const forming = formingMessage(state, initialNodes);
   if (forming !== undefined) return { ready: false, text: forming };
@@ -62,7 +62,7 @@ export function conditionOf(
   const short = lost === 0 ? shardsShortage(state) : undefined;
   if (short !== undefined) return { ready: false, text: `${short}: ${missing}${notes}` };
   if (lost === 0) return { ready: true, text: `${missing === "" ? "ready" : `ready, but ${missing}`}${notes}` };
-  const which = isInternalBucket(bucket) ? "an internal bucket" : mayName(bucket) ? `bucket ${bucket}` : "a bucket";
+  const which = isInternalBucket(bucket) ? "an internal bucket" : maySee(bucket) ? `bucket ${bucket}` : "a bucket";
   return { ready: false, text: `${lost} of ${total} partitions of ${which} have no quorum: ${missing}${notes}` };
 }
 
@@ -102,10 +102,10 @@ function changeNote({ change, layout, targets }: ClusterState): readonly string[
 function crowdedNote(state: ClusterState, holders: ReadonlySet<NodeId>): readonly string[] {
   const { layout, targets, change, members } = state;
   if (!layout) return [];
-  const able = members.filter(
+  const eligible = members.filter(
     ({ id, role }) => role === "active" && (holders.has(id) || state.healthOf(id) !== "down"),
   );
-  const count = crowdedPartitions((change?.state === "moving" ? targets : undefined) ?? destinations(layout), able);
+  const count = crowdedPartitions((change?.state === "moving" ? targets : undefined) ?? destinations(layout), eligible);
   if (count === 0) return [];
   return [`${count} partitions have two replicas on one machine: to separate them, run quorumfs layout apply`];
 }

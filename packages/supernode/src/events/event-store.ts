@@ -4,7 +4,7 @@ import { Event } from "@quorumfs/proto";
 import { SealedTable } from "@quorumfs/storage";
 import { StoredRow } from "../cluster/stored-row.js";
 
-/** What the log remembers about one DataNode. */
+/** A DataNode's trail: how far its events have been received, and its last reported health. */
 export interface NodeTrail {
   readonly node: number;
   /** The node's incarnation, and the last sequence number received from it. */

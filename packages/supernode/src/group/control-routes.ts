@@ -36,7 +36,7 @@ export function controlRoutes({ voter, participant, gate, tlsMode, clock }: Cont
     callers.identify({ peer, proved, signal, identity: new Map() })();
   return [
     unaryRoute(ControlServiceService.findLeader, async (_request, call): Promise<FindLeaderResponse> => {
-      // Open to callers that have yet to log in or join, but not to plaintext where TLS is required.
+      // Callers that have yet to log in or join may make this call, but not in plaintext if TLS is required.
       if (!call.proved || call.proved.fault !== undefined) identify(call);
       const { group } = voter.state;
       return {

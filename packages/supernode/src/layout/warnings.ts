@@ -19,20 +19,20 @@ export function warningsOf(
   holders: readonly Member[],
 ): readonly string[] {
   return [
-    ...quorums(view, plan),
-    ...machines(view, plan, holders),
-    ...spares(plan, holders),
-    ...zones(plan, holders),
-    ...absent(view, plan, holders),
-    ...strictBuckets(view, plan),
-    ...space(view, plan),
+    ...quorumWarnings(view, plan),
+    ...machineWarnings(view, plan, holders),
+    ...spareWarnings(plan, holders),
+    ...zoneWarnings(plan, holders),
+    ...downNodeWarnings(view, plan, holders),
+    ...strictBucketWarnings(view, plan),
+    ...spaceWarnings(view, plan),
     ...shardWarnings(view, plan),
-    ...lost(plan),
+    ...lostNodeWarnings(plan),
   ];
 }
 
 /** What a change of N means for the buckets; those with the same quorums share a line. */
-function quorums({ layout, quorumsAt }: PlanView, { replicas }: Omit<Plan, "warnings">): readonly string[] {
+function quorumWarnings({ layout, quorumsAt }: PlanView, { replicas }: Omit<Plan, "warnings">): readonly string[] {
   if (replicas === layout.replicas) return [];
   const before = quorumsAt(layout.replicas);
   const names = new Map<string, string[]>();
@@ -49,7 +49,11 @@ function quorums({ layout, quorumsAt }: PlanView, { replicas }: Omit<Plan, "warn
   ];
 }
 
-function machines({ layout }: PlanView, plan: Omit<Plan, "warnings">, holders: readonly Member[]): readonly string[] {
+function machineWarnings(
+  { layout }: PlanView,
+  plan: Omit<Plan, "warnings">,
+  holders: readonly Member[],
+): readonly string[] {
   const hosts = hostsOf(holders);
   const before = crowdedPartitions(destinations(layout), holders);
   const after = crowdedPartitions(plan.targets, holders);
@@ -68,7 +72,7 @@ function machines({ layout }: PlanView, plan: Omit<Plan, "warnings">, holders: r
   return warnings;
 }
 
-function spares({ replicas }: Pick<Plan, "replicas">, holders: readonly Member[]): readonly string[] {
+function spareWarnings({ replicas }: Pick<Plan, "replicas">, holders: readonly Member[]): readonly string[] {
   // A single copy cannot be replaced, however many machines there are.
   if (replicas === 1) return [];
   if (byMachine(holders).length > replicas && hostsOf(holders).length !== replicas) return [];
@@ -76,13 +80,17 @@ function spares({ replicas }: Pick<Plan, "replicas">, holders: readonly Member[]
   return [`every file will be on all ${replicas} ${unit}: if one fails, it cannot be replaced until another one joins`];
 }
 
-function zones({ replicas }: Pick<Plan, "replicas">, holders: readonly Member[]): readonly string[] {
+function zoneWarnings({ replicas }: Pick<Plan, "replicas">, holders: readonly Member[]): readonly string[] {
   const count = new Set(holders.map(({ zone }) => zone)).size;
   if (count === 1 || count >= replicas) return [];
   return [`${replicas} replicas in ${count} zones: losing one zone can lose most replicas of a file`];
 }
 
-function absent(view: PlanView, { moves }: Omit<Plan, "warnings">, holders: readonly Member[]): readonly string[] {
+function downNodeWarnings(
+  view: PlanView,
+  { moves }: Omit<Plan, "warnings">,
+  holders: readonly Member[],
+): readonly string[] {
   const isDown = (id: number): boolean => view.members.some((member) => member.id === id && isAway(view, member.id));
   const down = holders.filter(({ id }) => isDown(id)).map(({ id }) => id);
   const stuck = moves.filter(({ from }) => from.filter((id) => !isDown(id)).length <= from.length / 2).length;
@@ -96,7 +104,7 @@ function isAway(view: PlanView, id: NodeId): boolean {
   return view.healthOf(id) === "down";
 }
 
-function strictBuckets({ quorumsAt }: PlanView, { moves, replicas }: Omit<Plan, "warnings">): readonly string[] {
+function strictBucketWarnings({ quorumsAt }: PlanView, { moves, replicas }: Omit<Plan, "warnings">): readonly string[] {
   if (moves.length === 0 || replicas === 1) return [];
   return quorumsAt(replicas).flatMap(({ name, read, write }) => {
     const what = [...(read === replicas ? ["read"] : []), ...(write === replicas ? ["written"] : [])].join(" or ");
@@ -108,7 +116,7 @@ function strictBuckets({ quorumsAt }: PlanView, { moves, replicas }: Omit<Plan, 
   });
 }
 
-function space(view: PlanView, { transfers }: Omit<Plan, "warnings">): readonly string[] {
+function spaceWarnings(view: PlanView, { transfers }: Omit<Plan, "warnings">): readonly string[] {
   return transfers.flatMap(({ node, bytesIn }) => {
     const member = view.members.find(({ id }) => id === node);
     const load = member && view.loadOf(member.id);
@@ -118,7 +126,7 @@ function space(view: PlanView, { transfers }: Omit<Plan, "warnings">): readonly 
   });
 }
 
-function lost({ members }: Omit<Plan, "warnings">): readonly string[] {
+function lostNodeWarnings({ members }: Omit<Plan, "warnings">): readonly string[] {
   return members
     .filter(({ role }) => role === "lost")
     .map(({ id }) => `DataNode ${id} can never join again; data that only it has is lost`);

@@ -34,11 +34,11 @@ export async function wholeBucket(
   const { bucket, query, dataNodes, signal, layout, unreachable, turn } = options;
   if (query.prefix !== "" || query.sizeMin > 0 || query.sizeMax !== Infinity) return undefined;
   const canAsk: WindowsOptions["canAsk"] = (node) => options.canAsk(node) && !unreachable.has(node);
-  const now = layout();
+  const layoutAtStart = layout();
   const windows: ComparedWindow[] = [];
   let left: ReadonlySet<number> | undefined;
   for (let attempt = 0; attempt < attemptsMax && left?.size !== 0; attempt += 1) {
-    const plan = windowPlan({ layout: now, canAsk, query, turn, only: left });
+    const plan = windowPlan({ layout: layoutAtStart, canAsk, query, turn, only: left });
     const answers = await Promise.all(
       [...plan.parts].map(async ([node, parts]) => {
         return { node, response: await dataNodes.window(node, requestFor(bucket.id, parts), signal) };
@@ -53,7 +53,7 @@ export async function wholeBucket(
     windows.push({ plan, differing, reports, found: [], isLast: true });
     left = differing;
   }
-  return layout() === now ? { windows, left: left ?? new Set() } : undefined;
+  return layout() === layoutAtStart ? { windows, left: left ?? new Set() } : undefined;
 }
 
 /**

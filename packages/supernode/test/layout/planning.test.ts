@@ -51,7 +51,7 @@ function view({ members = [1, 2, 3, 4].map((id) => member(id)), holders = [1, 2,
   };
 }
 
-function plan(given: Given = {}, wish: Partial<PlanRequest> = {}): Plan {
+function plan(given: Given = {}, overrides: Partial<PlanRequest> = {}): Plan {
   const complete = {
     changes: [],
     without: [],
@@ -60,7 +60,7 @@ function plan(given: Given = {}, wish: Partial<PlanRequest> = {}): Plan {
     rebalance: true,
     holdersOnly: false,
   };
-  return makePlan(view(given), { ...complete, ...wish });
+  return makePlan(view(given), { ...complete, ...overrides });
 }
 
 function after({ transfers }: Plan): string {
@@ -83,9 +83,9 @@ describe("the shares of the nodes", () => {
   });
 
   test("uses only nodes that already hold partitions, as long as there are enough", () => {
-    const wish = { holdersOnly: true, without: [nodeId(1)], rebalance: false };
-    expect(after(plan({ members: spare, holders: [1, 2, 3, 4] }, wish))).toBe("1:0 2:1024 3:1024 4:1024");
-    expect(after(plan({ holders: [1, 2, 3] }, wish))).toBe("1:0 2:1024 3:1024 4:1024");
+    const overrides = { holdersOnly: true, without: [nodeId(1)], rebalance: false };
+    expect(after(plan({ members: spare, holders: [1, 2, 3, 4] }, overrides))).toBe("1:0 2:1024 3:1024 4:1024");
+    expect(after(plan({ holders: [1, 2, 3] }, overrides))).toBe("1:0 2:1024 3:1024 4:1024");
   });
 
   test("sharesOf() reports the current and the ideal share of each node", () => {
@@ -165,8 +165,8 @@ describe("warnings", () => {
       { changes: [{ node: nodeId(2), role: "lost", replacedBy: undefined }] },
       "can never join again",
     ],
-  ])("%s", (_what, given, wish, warning) => {
-    expect(plan(given, wish).warnings).toContainEqual(expect.stringContaining(warning));
+  ])("%s", (_what, given, overrides, warning) => {
+    expect(plan(given, overrides).warnings).toContainEqual(expect.stringContaining(warning));
   });
 
   test("a safe plan has no warnings", () => {

@@ -53,13 +53,13 @@ const enable = (name: string, enabled: boolean) =>
 const list = async () => (await fixture.channel.unary(AccessServiceService.listAccessKeys, {}, {})).keys;
 
 /** The keys that a gateway would receive now. */
-async function told(): Promise<WatchAccessKeysResponse> {
+async function watchedKeys(): Promise<WatchAccessKeysResponse> {
   for await (const keys of fixture.channel.serverStream(AccessServiceService.watchAccessKeys, {}, {})) return keys;
   throw new Error("the watch ended");
 }
 
 async function secrets(): Promise<Readonly<Record<string, string>>> {
-  return Object.fromEntries((await told()).keys.flatMap((one) => [...one.secrets]));
+  return Object.fromEntries((await watchedKeys()).keys.flatMap((one) => [...one.secrets]));
 }
 
 test("a key can be created, listed, disabled, enabled and deleted", async () => {
@@ -69,7 +69,7 @@ test("a key can be created, listed, disabled, enabled and deleted", async () => 
   expect(await secrets()).toEqual({ [accessKey]: secretKey });
   await enable("ci", false);
   expect(await list()).toMatchObject([{ name: "ci", enabled: false }]);
-  expect((await told()).keys).toMatchObject([{ key: { enabled: false } }]);
+  expect((await watchedKeys()).keys).toMatchObject([{ key: { enabled: false } }]);
   await enable("ci", true);
   expect(await list()).toMatchObject([{ name: "ci", enabled: true }]);
   await remove("ci");
@@ -138,12 +138,12 @@ test("a restart of the SuperNode keeps keys and revision", async () => {
   const { accessKey, secretKey } = await create("ci");
   await create("gone");
   await remove("gone");
-  const before = await told();
+  const before = await watchedKeys();
   await fixture.restart();
-  expect(await told()).toEqual(before);
+  expect(await watchedKeys()).toEqual(before);
   expect(await secrets()).toEqual({ [accessKey]: secretKey });
   await remove("ci");
-  expect((await told()).revision).toBeGreaterThan(before.revision);
+  expect((await watchedKeys()).revision).toBeGreaterThan(before.revision);
 });
 
 test("a watch sends the keys at once, and again after each change", async () => {
@@ -182,7 +182,7 @@ test("an existing pair can be imported, but into only one key", async () => {
 
 test("the anonymous key has rules but no key pair", async () => {
   expect(await create("anonymous", ["read:site"])).toMatchObject({ accessKey: "", secretKey: "" });
-  expect((await told()).keys).toMatchObject([{ key: { name: "anonymous", pairs: [] }, secrets: new Map() }]);
+  expect((await watchedKeys()).keys).toMatchObject([{ key: { name: "anonymous", pairs: [] }, secrets: new Map() }]);
   await expect(rotate("anonymous", 0)).rejects.toMatchObject({ code: "invalid_argument" });
 });
 
@@ -248,9 +248,9 @@ test("changes are recorded as events, and no event, log line or listing contains
   ]);
   const cluster = await fixture.channel.unary(AdminServiceService.getStatus, {}, {});
   const keys = await list();
-  const said = JSON.stringify([events.map(({ fields, ...event }) => [event, [...fields]]), cluster, keys, logged]);
-  expect(said).toContain("key.rotated");
-  for (const { secretKey } of made) expect(said).not.toContain(secretKey);
+  const allOutput = JSON.stringify([events.map(({ fields, ...event }) => [event, [...fields]]), cluster, keys, logged]);
+  expect(allOutput).toContain("key.rotated");
+  for (const { secretKey } of made) expect(allOutput).not.toContain(secretKey);
 });
 
 describe("export and import", () => {
@@ -265,7 +265,7 @@ describe("export and import", () => {
     await remove("ci");
     await imported(before[0]);
     expect(before[0]?.secrets.get(first.accessKey)).toBe(first.secretKey);
-    expect((await told()).keys).toEqual(before);
+    expect((await watchedKeys()).keys).toEqual(before);
     expect(logged.join()).toContain("key.exported");
     expect(logged.join()).not.toContain(first.secretKey);
   });

@@ -23,7 +23,7 @@ async function events({ limit = 1000, beforeId = 0, ...given }: Query = {}) {
 }
 
 /** The events, oldest first, in the form `node.joined 2`. */
-async function story(query: Query = {}): Promise<readonly string[]> {
+async function eventLines(query: Query = {}): Promise<readonly string[]> {
   const { events: found } = await events(query);
   return found.map(({ kind, node }) => (node === 0 ? kind : `${kind} ${node}`)).reverse();
 }
@@ -33,22 +33,22 @@ function watch(given: Partial<EventFilter> & { readonly afterId?: number } = {})
   const { afterId = 0, ...rest } = given;
   const request = { filter: EventFilter.fromPartial(rest), afterId };
   const over = new AbortController();
-  const told: string[] = [];
+  const received: string[] = [];
   const ids: number[] = [];
   const done = (async () => {
     const stream = fixture.channel.serverStream(AdminServiceService.watchEvents, request, { signal: over.signal });
     for await (const message of stream) {
-      told.push(`(${message.events.length})`, ...message.events.map(({ kind }) => kind));
+      received.push(`(${message.events.length})`, ...message.events.map(({ kind }) => kind));
       ids.push(...message.events.map(({ id }) => id));
     }
   })().catch(() => undefined);
-  return { told, ids, end: () => (over.abort(), done) };
+  return { received, ids, end: () => (over.abort(), done) };
 }
 
 describe("node events", () => {
   test("each change of a node's state is recorded once", async () => {
     await fixture.startNodes(3);
-    expect(await story()).toEqual([
+    expect(await eventLines()).toEqual([
       "supernode.started",
       "node.joined 1",
       "node.joined 2",
@@ -57,10 +57,10 @@ describe("node events", () => {
     ]);
     await fixture.node(2).kill();
     await fixture.clock.advance(10_000);
-    expect(await story({ node: 2 })).toEqual(["node.joined 2", "node.suspected 2", "node.down 2"]);
+    expect(await eventLines({ node: 2 })).toEqual(["node.joined 2", "node.suspected 2", "node.down 2"]);
     await fixture.node(2).start();
     await fixture.clock.advance(1000);
-    expect(await story({ node: 2 })).toEqual(["node.joined 2", "node.suspected 2", "node.down 2", "node.back 2"]);
+    expect(await eventLines({ node: 2 })).toEqual(["node.joined 2", "node.suspected 2", "node.down 2", "node.back 2"]);
     const [back] = (await events({ node: 2 })).events;
     expect(back?.message).toBe(`DataNode 2 (${fixture.node(2).address}) has restarted`);
   });
@@ -71,7 +71,7 @@ describe("node events", () => {
     await fixture.clock.advance(2000);
     fixture.node(1).beat();
     await fixture.clock.advance(100);
-    expect(await story({ node: 1 })).toEqual(["node.joined 1", "node.suspected 1", "node.back 1"]);
+    expect(await eventLines({ node: 1 })).toEqual(["node.joined 1", "node.suspected 1", "node.back 1"]);
     const [back] = (await events({ node: 1 })).events;
     expect(Number(back?.fields.get("away_ms"))).toBeGreaterThan(500);
   });
@@ -84,7 +84,7 @@ describe("node events", () => {
     await fixture.restart();
     await fixture.reconnect([1, 2]);
     await fixture.clock.advance(10_000);
-    expect((await story()).slice(5)).toEqual(["node.suspected 3", "node.down 3", "supernode.started"]);
+    expect((await eventLines()).slice(5)).toEqual(["node.suspected 3", "node.down 3", "supernode.started"]);
     const [started] = (await events({ limit: 1 })).events;
     expect(started?.message).toContain("after being down for about");
   });
@@ -99,7 +99,7 @@ describe("node events", () => {
     await fixture.reconnect([2]);
     await fixture.node(3).start();
     await fixture.clock.advance(10_000);
-    expect((await story({ kinds: ["node"] })).slice(5)).toEqual(["node.back 3", "node.down 1"]);
+    expect((await eventLines({ kinds: ["node"] })).slice(5)).toEqual(["node.back 3", "node.down 1"]);
   });
 
   test("a refused store is reported with the reason", async () => {
@@ -122,7 +122,7 @@ describe("node events", () => {
     await fixture.node(4).kill();
     await fixture.clock.advance(1000);
     expect(fixture.backUp().rows.get("event-trails")?.size).toBe(0);
-    expect((await story({ kinds: ["layout", "node.left"] })).slice(-4)).toEqual([
+    expect((await eventLines({ kinds: ["layout", "node.left"] })).slice(-4)).toEqual([
       "layout.completed",
       "layout.started",
       "node.left 4",
@@ -172,7 +172,7 @@ describe("an event from a DataNode", () => {
     await node.start();
     node.notice("scrub.completed", "3 records");
     await fixture.clock.advance(2000);
-    expect(await story({ kinds: ["damage", "scrub"] })).toEqual([
+    expect(await eventLines({ kinds: ["damage", "scrub"] })).toEqual([
       "damage.found 1",
       "damage.repaired 1",
       "scrub.completed 1",
@@ -211,14 +211,14 @@ describe("querying events", () => {
     await fixture.startNodes(3);
     await fixture.node(2).kill();
     await fixture.clock.advance(5000);
-    expect(await story({ severity: Severity.SEVERITY_WARNING })).toEqual(["node.suspected 2", "node.down 2"]);
-    expect(await story({ kinds: ["cluster", "node.down"] })).toEqual(["cluster.formed", "node.down 2"]);
-    expect(await story({ kinds: ["nod"] })).toEqual([]);
+    expect(await eventLines({ severity: Severity.SEVERITY_WARNING })).toEqual(["node.suspected 2", "node.down 2"]);
+    expect(await eventLines({ kinds: ["cluster", "node.down"] })).toEqual(["cluster.formed", "node.down 2"]);
+    expect(await eventLines({ kinds: ["nod"] })).toEqual([]);
     const first = await events({ limit: 2 });
     expect(first.more).toBe(true);
     const second = await events({ limit: 100, beforeId: first.events.at(-1)?.id ?? 0 });
     expect(second.more).toBe(false);
-    expect(first.events.length + second.events.length).toBe((await story()).length);
+    expect(first.events.length + second.events.length).toBe((await eventLines()).length);
   });
 
   test("a filter of too many kinds is refused", async () => {
@@ -230,12 +230,12 @@ describe("querying events", () => {
     await fixture.startNodes(3);
     const watching = watch({ kinds: ["bucket"] });
     await settle();
-    expect(watching.told).toEqual(["(0)"]);
+    expect(watching.received).toEqual(["(0)"]);
     await fixture.createBucket("photos");
     await settle();
     await fixture.node(1).kill();
     await fixture.clock.advance(5000);
-    expect(watching.told).toEqual(["(0)", "(1)", "bucket.created"]);
+    expect(watching.received).toEqual(["(0)", "(1)", "bucket.created"]);
     await watching.end();
   });
 
@@ -267,6 +267,6 @@ describe("querying events", () => {
     await settle();
     await fixture.superNode.close();
     await watching.end();
-    expect(watching.told).toEqual(["(0)"]);
+    expect(watching.received).toEqual(["(0)"]);
   });
 });

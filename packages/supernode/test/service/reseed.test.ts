@@ -107,7 +107,7 @@ describe("an old copy of the SuperNode's store", () => {
     await fixture.reconnect();
   });
 
-  test("a store that is up to date is left unchanged by reseeding", async () => {
+  test("is left unchanged by reseeding if it is still up to date", async () => {
     const { layout } = await fixture.cluster();
     await fixture.restart({ reseedFrom: addresses() });
     expect((await fixture.cluster()).layout).toEqual(layout);

@@ -6,7 +6,7 @@ import { entryOf } from "../support/fake-data-node.js";
 describe("state of one file", () => {
   const [one, two, three] = [nodeId(1), nodeId(2), nodeId(3)];
 
-  test("the highest accepted ballot decides the version, and a node that has this version at any ballot holds it", () => {
+  test("the highest ballot decides the version, and nodes with that version at a lower ballot count as holders", () => {
     const newest = entryOf({ bucket: 1, path: "p", counter: 7, size: 70 });
     const settledAgain = { ...newest, accepted: { counter: 9, node: 2, incarnation: 1 } };
     const older = entryOf({ bucket: 1, path: "p", counter: 5, size: 50 });
@@ -19,18 +19,18 @@ describe("state of one file", () => {
   });
 
   test("a file is deleted only if its newest version is a tombstone", () => {
-    const grave = entryOf({ bucket: 1, path: "p", counter: 8, tombstone: true });
+    const deleted = entryOf({ bucket: 1, path: "p", counter: 8, tombstone: true });
     const before = entryOf({ bucket: 1, path: "p", counter: 7 });
     const after = entryOf({ bucket: 1, path: "p", counter: 9 });
     expect(
       fileOf("p", [
-        { node: one, entry: grave },
+        { node: one, entry: deleted },
         { node: two, entry: before },
       ]),
     ).toBeUndefined();
     expect(
       fileOf("p", [
-        { node: one, entry: grave },
+        { node: one, entry: deleted },
         { node: two, entry: after },
       ]),
     ).toMatchObject({

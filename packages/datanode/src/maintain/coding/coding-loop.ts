@@ -61,7 +61,7 @@ export class CodingLoop {
   #hasSettledSinceScan = false;
   #cancelTick: CancelTimer | undefined;
   #doneBytes = 0;
-  #lately: { readonly atMs: number; readonly doneBytes: number }[] = [];
+  #rateSamples: { readonly atMs: number; readonly doneBytes: number }[] = [];
 
   constructor(options: CodingLoopOptions) {
     const { store, chunks, large, clock, log } = options;
@@ -245,9 +245,9 @@ export class CodingLoop {
   #rate(): number {
     const now = { atMs: this.#options.clock.nowMs(), doneBytes: this.#doneBytes };
     // Keep one idle sample, so that a run that has just begun is not averaged with the pause before it.
-    const recent = this.#lately.filter(({ atMs }) => atMs > now.atMs - rateMs);
-    this.#lately = [...recent.filter(({ doneBytes }, at) => doneBytes !== recent[at + 1]?.doneBytes), now];
-    const [first = now] = this.#lately;
+    const recent = this.#rateSamples.filter(({ atMs }) => atMs > now.atMs - rateMs);
+    this.#rateSamples = [...recent.filter(({ doneBytes }, at) => doneBytes !== recent[at + 1]?.doneBytes), now];
+    const [first = now] = this.#rateSamples;
     return now.atMs > first.atMs ? ((now.doneBytes - first.doneBytes) * 1000) / (now.atMs - first.atMs) : 0;
   }
 }

@@ -44,7 +44,7 @@ class Pass {
   readonly listedBy = new Map<PartitionId, NodeId[]>();
   readonly failures = new Map<NodeId, string>();
   readonly missing = new Map<string, MissingChunk>();
-  /** More chunks are missing than fit in `noted`. */
+  /** More chunks are missing than fit in `missing`. */
   isTruncated = false;
 
   constructor(partitions: readonly PartitionVersion[]) {

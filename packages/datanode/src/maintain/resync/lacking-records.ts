@@ -28,7 +28,7 @@ export interface LackingRecord {
 
 export interface Lack {
   readonly records: readonly LackingRecord[];
-  /** Includes the records that did not fit in `records`. */
+  /** How many records this node lacks, including those that did not fit in `records`. */
   readonly count: number;
   readonly bytes: number;
   /** Locally damaged records, which are repaired separately. */
@@ -65,7 +65,7 @@ export async function findLacking(options: {
   const isEnough = () => (isPartial = recentOnly);
   const floors = await replica.floorsOf(layouts.keys());
 
-  const look = (record: PulledRecord) => {
+  const noteIfLacking = (record: PulledRecord) => {
     const { bucket, path } = record;
     const partition = filePartition(store.view.layout, bucket, path);
     const layout = layouts.get(partition);
@@ -83,7 +83,7 @@ export async function findLacking(options: {
   };
 
   for await (const page of pullRecords({ channel, partitions: differences, isEnough, clock, signal })) {
-    if (page.kind === "records") for (const record of page.records) look(record);
+    if (page.kind === "records") for (const record of page.records) noteIfLacking(record);
   }
   return { records, count, bytes, damaged, isPartial };
 }

@@ -30,11 +30,11 @@ export class SeenDifferences {
     let pending = false;
     for (const difference of differences) {
       const { partition } = difference;
-      const news = [...difference.subRanges].filter((subRange) => !this.#isFruitless(difference, subRange));
-      if (news.length > 0) this.#suspects.set(partition, SubRangeSet.of(news));
-      const seen = news.filter((subRange) => options.atOnce || suspects.get(partition)?.has(subRange) === true);
+      const worthPulling = [...difference.subRanges].filter((subRange) => !this.#isFruitless(difference, subRange));
+      if (worthPulling.length > 0) this.#suspects.set(partition, SubRangeSet.of(worthPulling));
+      const seen = worthPulling.filter((subRange) => options.atOnce || suspects.get(partition)?.has(subRange) === true);
       if (seen.length > 0) confirmed.push({ ...difference, subRanges: SubRangeSet.of(seen) });
-      if (seen.length < news.length) pending = true;
+      if (seen.length < worthPulling.length) pending = true;
     }
     return { confirmed, pending };
   }

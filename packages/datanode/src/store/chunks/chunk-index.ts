@@ -159,8 +159,8 @@ export class ChunkIndex {
           const result = decide(change);
           return () => resolve(result);
         } catch (error) {
-          const told = error instanceof Error ? error : QuorumError.from(error);
-          return () => reject(told);
+          const rejection = error instanceof Error ? error : QuorumError.from(error);
+          return () => reject(rejection);
         }
       };
       this.#waiting.push({ run, reject });

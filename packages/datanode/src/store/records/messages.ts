@@ -40,7 +40,7 @@ export interface ScannedEntry {
 export interface SurveyRequest {
   /** Resumes after this bucket and path. */
   readonly after?: { readonly bucket: BucketId; readonly path: string };
-  /** @param row `key`: bucket and path as in the record table */
+  /** Whether to include a row. Its `key` is the bucket and path as encoded in the record table. */
   readonly wants: (row: { readonly bucket: BucketId; readonly path: string; readonly key: Uint8Array }) => boolean;
 }
 

@@ -25,7 +25,7 @@ export function misplacedRows(table: Table, at: DamagedFile, matches: MatchesKey
   // Decoding replaced the invalid UTF-8 in the name, so only the part before the first replacement matches the stored
   // key.
   let range = prefixRange(at.bucket, at.path.split("\ufffd", 1)[0] ?? "");
-  for (let looked = 0; looked < lookedAtMax; looked += 1) {
+  for (let scanned = 0; scanned < scannedKeysMax; scanned += 1) {
     const [found] = table.range(range);
     if (!found) break;
     const key = Buffer.from(found.key);
@@ -41,7 +41,7 @@ export function misplacedRows(table: Table, at: DamagedFile, matches: MatchesKey
 }
 
 // Limit on keys scanned for an invalid name. It sorts early, unless the damage is more than a flipped bit.
-const lookedAtMax = 4096;
+const scannedKeysMax = 4096;
 
 function homeOf(key: Buffer, row: Buffer, matches: MatchesKey): MisplacedRow["home"] | undefined {
   if (matches({ bytes: key, seed: keySeed(key) }, row)) return undefined;

@@ -129,14 +129,14 @@ export class RangeReader {
   async *#walk<T>(whole: KeyRange, pick: (row: Row) => T | undefined): AsyncGenerator<readonly T[]> {
     for (let range = whole; ;) {
       const found: T[] = [];
-      let looked = 0;
+      let scanned = 0;
       let lastKey: Buffer | undefined;
       for (const row of this.#options.records.range(range)) {
         const key = asBuffer(row.key);
         const picked = pick({ bucket: bucketOfKey(key), path: pathOfKey(key), key, value: asBuffer(row.value) });
         if (picked) found.push(picked);
-        looked += 1;
-        if (looked === stepRecordsMax) {
+        scanned += 1;
+        if (scanned === stepRecordsMax) {
           lastKey = Buffer.from(key);
           break;
         }

@@ -16,12 +16,12 @@ export class FullNodes {
     this.#clock = clock;
   }
 
-  refused(node: number): void {
+  markFull(node: number): void {
     this.#until.set(node, this.#clock.nowMs() + fullForMs);
   }
 
   noteLoads(loads: readonly NodeLoad[]): void {
-    for (const { node, load } of loads) if (load?.full === true) this.refused(node);
+    for (const { node, load } of loads) if (load?.full === true) this.markFull(node);
   }
 
   get isEmpty(): boolean {

@@ -121,7 +121,7 @@ export class VoteLinks {
       if (error && contentBytes > 0) message.vote = undefined;
       if (timedSince !== undefined) this.#recordLatency(peer, timedSince, error);
       const reply = response && replyFromWire(response, vote.have);
-      if (reply && isForLackOfRoom(reply, vote.request)) this.full.refused(peer.id);
+      if (reply && isForLackOfRoom(reply, vote.request)) this.full.markFull(peer.id);
       if (reply) onAnswer(reply, "");
       else onAnswer(undefined, error?.message ?? "no answer");
     });

@@ -91,8 +91,8 @@ export class LocalReplica {
   }
 
   /**
-   * Accepted ballot of this node's record of a file, which may be ahead of the disk; zero if there is none. Undefined: the
-   * record is damaged.
+   * Accepted ballot of this node's record of a file, which may be ahead of the disk; zero if there is none. Undefined
+   * if the record is damaged.
    */
   acceptedOf(bucket: BucketId, path: string): Ballot | undefined {
     const file = this.#state.fileOf(bucket, path);

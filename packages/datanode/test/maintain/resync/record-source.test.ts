@@ -189,10 +189,10 @@ describe("a listing", () => {
     disk.hold();
     const voted = ask(replica, "a", accept(1));
     const pulled = all();
-    let isTold = false;
-    void pulled.then(() => (isTold = true));
+    let isListed = false;
+    void pulled.then(() => (isListed = true));
     for (let turn = 0; turn < 50; turn += 1) await new Promise<void>((resolve) => setImmediate(resolve));
-    expect(isTold).toBe(false);
+    expect(isListed).toBe(false);
     disk.release();
     await voted;
     expect(paths(await pulled)).toEqual(["a"]);
@@ -211,13 +211,13 @@ describe("a listing", () => {
       // Erase everything while the first pages are being read.
       if (names.length > 0) await Promise.all(names.splice(0, 1500).map(erase));
     }
-    const told = new Set(records.map(({ path }) => path));
-    expect(told.size).toBeGreaterThan(0);
-    expect(told.size).toBeLessThan(3000);
+    const listedPaths = new Set(records.map(({ path }) => path));
+    expect(listedPaths.size).toBeGreaterThan(0);
+    expect(listedPaths.size).toBeLessThan(3000);
     for (let index = 0; index < 3000; index += 1) {
       const name = `file-${index}`;
       const isBelowFloor = (floors.get(partitionWith(name)) ?? 0) >= 5;
-      expect({ name, known: told.has(name) || isBelowFloor }).toEqual({ name, known: true });
+      expect({ name, known: listedPaths.has(name) || isBelowFloor }).toEqual({ name, known: true });
     }
   });
 

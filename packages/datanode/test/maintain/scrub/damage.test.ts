@@ -217,14 +217,14 @@ describe.each(recordDamages)("%s", (_what, damage) => {
 });
 
 /** Flips a bit in node `index`'s file of chunk 1. */
-const spoil = (index: number) => flip(new Disks(index).bytes(1), 70_000);
+const damageChunk = (index: number) => flip(new Disks(index).bytes(1), 70_000);
 /** Longer than a repair's maximum back-off. */
 const retryMs = 5 * 60_000;
 
 describe("damaged copies", () => {
   test("two damaged copies are both repaired from the third", async () => {
-    spoil(0);
-    spoil(1);
+    damageChunk(0);
+    damageChunk(1);
     expect(await scrub(0)).toEqual(oneChunk);
     expect(await scrub(1)).toEqual(oneChunk);
     expect(await Promise.all([0, 1, 2].map((index) => chunkState(index, 1)))).toEqual(["right", "right", "right"]);
@@ -232,8 +232,8 @@ describe("damaged copies", () => {
 
   test("while the only good copy is down, the repair stays pending until it is back", async () => {
     await cluster.nodes[2]?.close();
-    spoil(0);
-    spoil(1);
+    damageChunk(0);
+    damageChunk(1);
     const damaged = { ...none, chunksDamaged: 1 };
     expect(await scrub(0)).toEqual(damaged);
     expect(await scrub(1)).toEqual(damaged);
@@ -248,7 +248,7 @@ describe("damaged copies", () => {
   });
 
   test("a chunk that is damaged on every node is neither served nor reported as repaired, and other chunks stay readable", async () => {
-    for (const index of [0, 1, 2]) spoil(index);
+    for (const index of [0, 1, 2]) damageChunk(index);
     for (const index of [0, 1, 2]) expect(await scrub(index)).toEqual({ ...none, chunksDamaged: 1 });
     await cluster.clock.pass(retryMs);
     for (const index of [0, 1, 2]) {
@@ -259,7 +259,7 @@ describe("damaged copies", () => {
   test("a pending repair resumes after a restart, without another scrub", async () => {
     await cluster.nodes[2]?.close();
     await cluster.nodes[0]?.close();
-    spoil(1);
+    damageChunk(1);
     expect(await chunkState(1, 1)).toBe("corrupt");
     await settle();
     await restartWith(1, () => undefined);
@@ -272,8 +272,8 @@ describe("damaged copies", () => {
 
   test("a pending chunk repair is dropped if the file is deleted", async () => {
     await cluster.nodes[2]?.close();
-    spoil(0);
-    spoil(1);
+    damageChunk(0);
+    damageChunk(1);
     expect(await scrub(1)).toMatchObject({ chunksDamaged: 1, chunksRepaired: 0 });
     await cluster.files(0).delete("large");
     await cluster.clock.pass(20 * 60_000);
@@ -311,7 +311,7 @@ test("a node closes promptly during a repair that cannot succeed", async () => {
 });
 
 test("heartbeats report stored data and damage counts", async () => {
-  spoil(1);
+  damageChunk(1);
   await scrub(1);
   await cluster.clock.pass(1000);
   const { load } = cluster.superNode.beats.findLast(({ nodeId }) => nodeId === cluster.nodes[1]?.nodeId) ?? {};

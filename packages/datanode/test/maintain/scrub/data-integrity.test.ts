@@ -59,7 +59,7 @@ let triedRecords: DamagedFile[];
 let triedChunks: ChunkKey[];
 let outcome: RepairOutcome;
 /** The reported events. */
-let told: string[];
+let reported: string[];
 
 beforeEach(async () => {
   clock = new StepClock();
@@ -70,7 +70,7 @@ beforeEach(async () => {
   triedRecords = [];
   triedChunks = [];
   outcome = "repaired";
-  told = [];
+  reported = [];
   await open();
 });
 afterEach(() => integrity.close());
@@ -98,10 +98,10 @@ async function open(): Promise<void> {
     scrubPeriodMs: 86_400_000,
     isBusy: () => false,
     conditions: {
-      found: (kind, what) => void told.push(`found ${kind}: ${what}`),
-      repaired: (kind, what) => void told.push(`repaired ${kind}: ${what}`),
+      found: (kind, what) => void reported.push(`found ${kind}: ${what}`),
+      repaired: (kind, what) => void reported.push(`repaired ${kind}: ${what}`),
     },
-    events: { notice: (kind) => void told.push(kind) },
+    events: { notice: (kind) => void reported.push(kind) },
     onScrubbed: () => (scrubbed += 1),
   });
   const network = new MemoryNetwork();
@@ -135,7 +135,7 @@ describe("MaintenanceService", () => {
     expect(status?.passEndedAtMs).toBeGreaterThan(status?.passStartedAtMs ?? Infinity);
     expect(chunks.verified).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
     expect(scrubbed).toBe(1);
-    expect(told).toEqual(["scrub.started", "scrub.completed"]);
+    expect(reported).toEqual(["scrub.started", "scrub.completed"]);
   });
 
   test("pause and start can be repeated", async () => {
@@ -207,8 +207,8 @@ describe("repairs", () => {
     expect(triedChunks).toHaveLength(1);
     expect(triedRecords).toEqual([{ bucket: 1, path: "a/ü" }]);
     expect(integrity.damage).toEqual({ recordsDamaged: 1, recordsRepaired: 1, chunksDamaged: 1, chunksRepaired: 1 });
-    expect(told.filter((text) => text.startsWith("found"))).toHaveLength(2);
-    expect(told).toContain("repaired record: #1/a/ü");
+    expect(reported.filter((text) => text.startsWith("found"))).toHaveLength(2);
+    expect(reported).toContain("repaired record: #1/a/ü");
   });
 
   test("pending repairs and their names survive a restart", async () => {

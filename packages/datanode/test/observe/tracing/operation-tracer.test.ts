@@ -52,12 +52,12 @@ describe("operation trace", () => {
     cluster = await SmallCluster.start();
     const { trace, result } = await ask(0, { operation: put("a", "1"), operationId: noId, trace: true });
     expect(result?.$case).toBe("put");
-    const told = kinds(trace);
-    expect(told[0]).toBe("admitted");
-    expect(told.at(-1)).toBe("decided");
-    const rounds = told.filter((step) => step.startsWith("round"));
+    const stepKinds = kinds(trace);
+    expect(stepKinds[0]).toBe("admitted");
+    expect(stepKinds.at(-1)).toBe("decided");
+    const rounds = stepKinds.filter((step) => step.startsWith("round"));
     expect(rounds).toEqual(["round prepare", "round accept"]);
-    expect(told.filter((step) => step.startsWith("asked"))).toHaveLength(6);
+    expect(stepKinds.filter((step) => step.startsWith("asked"))).toHaveLength(6);
     expect(trace?.leftOut).toBe(0);
     // The first write's votes carried a promise, so the next write skips the first round.
     await settle();
@@ -109,8 +109,8 @@ describe("trace steps", () => {
   it("are recorded up to a limit, with a count of those omitted", () => {
     const steps = new TraceSteps(new StepClock());
     for (let index = 0; index < 300; index += 1) steps.add(TraceKind.TRACE_KIND_ASKED, { node: index });
-    const { steps: told, leftOut } = steps.toMessage();
-    expect([told.length, leftOut]).toEqual([256, 44]);
+    const { steps: recorded, leftOut } = steps.toMessage();
+    expect([recorded.length, leftOut]).toEqual([256, 44]);
   });
 });
 

@@ -2,7 +2,7 @@ import { describe, expect, it } from "@jest/globals";
 import { Admission, Caller, type OperationKind } from "../../../src/serve/admission/admission.js";
 import { StepClock } from "../../support/step-clock.js";
 
-const roomy = { operationsMax: 4096, contentBytesMax: 1_000_000 };
+const highLimits = { operationsMax: 4096, contentBytesMax: 1_000_000 };
 
 /** A caller that requests admission. */
 function at(admission: Admission, clock: StepClock, caller = new Caller()) {
@@ -14,7 +14,7 @@ function at(admission: Admission, clock: StepClock, caller = new Caller()) {
   };
 }
 
-function door(limits: { operationsMax: number; contentBytesMax: number }) {
+function admissionWith(limits: { operationsMax: number; contentBytesMax: number }) {
   const clock = new StepClock();
   const admission = new Admission(limits, clock);
   return { admission, clock, ...at(admission, clock) };
@@ -22,7 +22,7 @@ function door(limits: { operationsMax: number; contentBytesMax: number }) {
 
 describe("admission: fixed bounds", () => {
   it("refuses at the operation limit, and admits again when one finishes", () => {
-    const { admission, enter } = door({ operationsMax: 2, contentBytesMax: 1000 });
+    const { admission, enter } = admissionWith({ operationsMax: 2, contentBytesMax: 1000 });
     const { refusal, leave } = enter();
     expect(refusal).toBeUndefined();
     expect(enter().refusal).toBeUndefined();
@@ -36,21 +36,21 @@ describe("admission: fixed bounds", () => {
   });
 
   it("refuses an operation that would exceed the byte limit", () => {
-    const { enter } = door({ operationsMax: 10, contentBytesMax: 1000 });
+    const { enter } = admissionWith({ operationsMax: 10, contentBytesMax: 1000 });
     expect(enter(600).refusal).toBeUndefined();
     expect(enter(600).refusal).toMatchObject({ code: "resource_exhausted" });
     expect(enter(400).refusal).toBeUndefined();
   });
 
   it("admits a single operation of any size", () => {
-    expect(door({ operationsMax: 10, contentBytesMax: 10 }).enter(1000).refusal).toBeUndefined();
+    expect(admissionWith({ operationsMax: 10, contentBytesMax: 10 }).enter(1000).refusal).toBeUndefined();
   });
 });
 
 /** Simulates a node that finishes `perMs` operations per millisecond, in order, while `offeredPerMs` arrive. */
 async function run(options: { perMs: number; offeredPerMs: number; forMs: number }) {
   const { perMs, offeredPerMs, forMs } = options;
-  const subject = door(roomy);
+  const subject = admissionWith(highLimits);
   const { admission, clock, enter } = subject;
   const waiting: { readonly leave: () => void; readonly atMs: number }[] = [];
   const tookMs: number[] = [];
@@ -90,7 +90,7 @@ describe("admission: overload", () => {
   });
 
   it("does not lower the limit for one slow file among fast ones", async () => {
-    const { admission, clock, enter } = door(roomy);
+    const { admission, clock, enter } = admissionWith(highLimits);
     const before = admission.limitOf("write");
     const slow = Array.from({ length: 100 }, () => enter());
     for (let ms = 0; ms < 1000; ms += 1) {
@@ -103,7 +103,7 @@ describe("admission: overload", () => {
   });
 
   it("after an overload, a light load brings the limit back to where it started", async () => {
-    const { admission, clock, enter } = door(roomy);
+    const { admission, clock, enter } = admissionWith(highLimits);
     const before = admission.limitOf("write");
     const load = async ({ rounds, writes, tookMs }: { rounds: number; writes: number; tookMs: number }) => {
       for (let round = 0; round < rounds; round += 1) {
@@ -119,7 +119,7 @@ describe("admission: overload", () => {
   });
 
   it("does not lower the read limit when writes wait for the disk", async () => {
-    const { admission, clock, enter } = door(roomy);
+    const { admission, clock, enter } = admissionWith(highLimits);
     for (let round = 0; round < 20; round += 1) {
       const writes = Array.from({ length: 300 }, () => enter());
       await clock.pass(200);
@@ -132,7 +132,7 @@ describe("admission: overload", () => {
 
 describe("admission: several callers", () => {
   it("gives a new caller its share even if another caller has used up the limit", () => {
-    const { admission, clock, enter } = door(roomy);
+    const { admission, clock, enter } = admissionWith(highLimits);
     while (!enter().refusal);
     const other = at(admission, clock);
     const limit = admission.limitOf("write");

@@ -17,8 +17,8 @@ describe("explain (N=3 R=2 W=2)", () => {
     const { file } = await cluster.files(0).put("a", "one");
     await settle();
     for (const index of [0, 1, 2]) {
-      const told = await explain("a", index);
-      expect(told).toMatchObject({
+      const explanation = await explain("a", index);
+      expect(explanation).toMatchObject({
         verdict: Verdict.VERDICT_FOUND,
         coordinator: index + 1,
         replicas: 3,
@@ -29,8 +29,8 @@ describe("explain (N=3 R=2 W=2)", () => {
         version: { version: file?.version, size: 3, deleted: false, chunks: 0 },
         chunkHolders: [],
       });
-      expect(told.votes.map(({ node }) => node).sort()).toEqual([1, 2, 3]);
-      for (const vote of told.votes) {
+      expect(explanation.votes.map(({ node }) => node).sort()).toEqual([1, 2, 3]);
+      for (const vote of explanation.votes) {
         expect(vote).toMatchObject({
           counted: true,
           current: true,
@@ -70,12 +70,12 @@ describe("explain (N=3 R=2 W=2)", () => {
     await cluster.files(0).put("a", "one");
     await cluster.nodes[2]?.close();
     await settle();
-    const told = await explain("a");
-    expect(told.verdict).toBe(Verdict.VERDICT_FOUND);
-    const vote = told.votes.find(({ node }) => node === 3);
+    const explanation = await explain("a");
+    expect(explanation.verdict).toBe(Verdict.VERDICT_FOUND);
+    const vote = explanation.votes.find(({ node }) => node === 3);
     expect(vote).toMatchObject({ counted: false, copy: undefined });
     expect(vote?.failure).not.toBe("");
-    expect(told.readNeeds).toContain("all of them are needed");
+    expect(explanation.readNeeds).toContain("all of them are needed");
   });
 
   it("returns a no-quorum verdict, not an error, with two nodes down", async () => {
@@ -84,9 +84,9 @@ describe("explain (N=3 R=2 W=2)", () => {
     await cluster.nodes[1]?.close();
     await cluster.nodes[2]?.close();
     await settle();
-    const told = await explain("a");
-    expect(told).toMatchObject({ verdict: Verdict.VERDICT_NO_QUORUM, version: undefined });
-    expect(told.reasons.at(-1)).toBe("So a read fails: it needs 2 answers but gets only 1.");
+    const explanation = await explain("a");
+    expect(explanation).toMatchObject({ verdict: Verdict.VERDICT_NO_QUORUM, version: undefined });
+    expect(explanation.reasons.at(-1)).toBe("So a read fails: it needs 2 answers but gets only 1.");
   });
 
   it("reports a half-finished write as unsettled, and does not settle it", async () => {
@@ -98,9 +98,9 @@ describe("explain (N=3 R=2 W=2)", () => {
     const lost = expect(cluster.files(0).put("a", "two")).rejects.toMatchObject({ code: "unknown_outcome" });
     await settle();
     for (let asked = 0; asked < 2; asked += 1) {
-      const told = await explain("a", 1);
-      expect(told.verdict).toBe(Verdict.VERDICT_UNSETTLED);
-      expect(told.votes.filter(({ copy }) => copy?.version === told.version?.version)).toHaveLength(1);
+      const explanation = await explain("a", 1);
+      expect(explanation.verdict).toBe(Verdict.VERDICT_UNSETTLED);
+      expect(explanation.votes.filter(({ copy }) => copy?.version === explanation.version?.version)).toHaveLength(1);
     }
     await cluster.clock.pass(15_000);
     await lost;

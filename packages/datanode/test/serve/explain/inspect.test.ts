@@ -38,10 +38,10 @@ describe("inspecting a file on a replica", () => {
     await ask(replica, "a", accept(3));
     await ask(replica, "a", { kind: "commit", ballot: ballot(3) });
     await ask(replica, "a", prepare(8));
-    const told = await ask(replica, "a", read);
+    const readReply = await ask(replica, "a", read);
     const copy = await replica.inspect(target);
     expect(copy).toMatchObject({ kind: "readable", promised: ballot(8), isContentDamaged: false });
-    if (copy.kind === "readable") expect(plain(copy.state)).toEqual(plain(told));
+    if (copy.kind === "readable") expect(plain(copy.state)).toEqual(plain(readReply));
   });
 
   test("changes nothing: a lower ballot is still accepted, and no row is written", async () => {

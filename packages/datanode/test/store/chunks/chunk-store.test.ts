@@ -101,8 +101,8 @@ describe("store and read", () => {
     const node = await start();
     const bytes = bytesOf(1, 300_000);
     const both = await Promise.all([1, 2].map(() => node.store.begin(keyOf(1, 0), contentOf(bytes), never)));
-    for (const intake of both) if (intake !== "held") await intake.write(bytes);
-    await Promise.all(both.map(async (intake) => intake !== "held" && (await intake.commit())));
+    for (const write of both) if (write !== "held") await write.write(bytes);
+    await Promise.all(both.map(async (write) => write !== "held" && (await write.commit())));
     expect(node.files.places).toHaveLength(1);
     expect((await node.bytes(keyOf(1, 0))).equals(bytes)).toBe(true);
     expect(node.store.usage()).toMatchObject({ chunks: 1, bytes: 300_000, uploadingBytes: 300_000 });
@@ -115,11 +115,11 @@ describe("store and read", () => {
   ])("refuses a chunk, and leaves nothing behind, given %s", async (_, size, change, sent, code) => {
     const node = await start();
     const content = { ...contentOf(bytesOf(1, size)), ...change };
-    const intake = await node.store.begin(keyOf(1, 0), content, never);
-    if (intake === "held") throw new Error("held");
-    const attempt = intake.write(bytesOf(1, sent)).then(() => intake.commit());
+    const write = await node.store.begin(keyOf(1, 0), content, never);
+    if (write === "held") throw new Error("held");
+    const attempt = write.write(bytesOf(1, sent)).then(() => write.commit());
     await expect(attempt).rejects.toMatchObject({ code });
-    await intake.discard();
+    await write.discard();
     expect(await node.isHere(keyOf(1, 0))).toBe(false);
     expect(node.files.places).toEqual([]);
     expect(node.store.incomingBytes).toBe(0);
@@ -141,12 +141,12 @@ describe("store and read", () => {
 describe("durability", () => {
   test("a write waits for both file and row; a file orphaned by a crash is removed", async () => {
     const node = await start();
-    const intake = await node.store.begin(keyOf(1, 0), contentOf(bytesOf(1, 1000)), never);
-    if (intake === "held") throw new Error("held");
-    await intake.write(bytesOf(1, 1000));
+    const write = await node.store.begin(keyOf(1, 0), contentOf(bytesOf(1, 1000)), never);
+    if (write === "held") throw new Error("held");
+    await write.write(bytesOf(1, 1000));
     node.disk.hold();
     let stored = false;
-    const committed = intake.commit().then(() => (stored = true));
+    const committed = write.commit().then(() => (stored = true));
     await settle();
     expect(stored).toBe(false);
     expect(node.files.places).toHaveLength(1);
@@ -162,11 +162,11 @@ describe("durability", () => {
 
   test("does not report a chunk before its row is durable", async () => {
     const node = await start();
-    const intake = await node.store.begin(keyOf(1, 0), contentOf(bytesOf(1, 1000)), never);
-    if (intake === "held") throw new Error("held");
-    await intake.write(bytesOf(1, 1000));
+    const write = await node.store.begin(keyOf(1, 0), contentOf(bytesOf(1, 1000)), never);
+    if (write === "held") throw new Error("held");
+    await write.write(bytesOf(1, 1000));
     node.disk.hold();
-    const committed = intake.commit();
+    const committed = write.commit();
     await settle();
     const answers: unknown[] = [];
     const asked = [
@@ -207,11 +207,11 @@ describe("durability", () => {
 
   test("does not remove a chunk that is published during the leftover scan", async () => {
     const node = await start();
-    const intake = await node.store.begin(keyOf(1, 0), contentOf(bytesOf(1, 1000)), never);
-    if (intake === "held") throw new Error("held");
-    await intake.write(bytesOf(1, 1000));
+    const write = await node.store.begin(keyOf(1, 0), contentOf(bytesOf(1, 1000)), never);
+    if (write === "held") throw new Error("held");
+    await write.write(bytesOf(1, 1000));
     node.disk.hold();
-    const committed = intake.commit();
+    const committed = write.commit();
     await node.clock.pass(11_000);
     node.disk.release();
     await committed;

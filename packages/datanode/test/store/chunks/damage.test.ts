@@ -28,9 +28,9 @@ async function startWithChunk(): Promise<{ readonly node: TestStore; readonly pl
 }
 
 async function repair(node: TestStore): Promise<void> {
-  const intake = await node.store.replace(key, contentOf(bytes), never);
-  await intake.write(bytes);
-  await intake.commit();
+  const write = await node.store.replace(key, contentOf(bytes), never);
+  await write.write(bytes);
+  await write.commit();
 }
 
 describe("damaged files", () => {
@@ -132,35 +132,35 @@ describe("damaged files", () => {
     const { node, place } = await startWithChunk();
     node.files.replace(place, new Uint8Array(0));
     expect(await node.store.verify(key)).toBe("damaged");
-    const intake = await node.store.replace(key, contentOf(bytes), never);
-    await intake.write(bytes);
+    const write = await node.store.replace(key, contentOf(bytes), never);
+    await write.write(bytes);
     const readAsWritten = node.files.read.bind(node.files);
     node.files.read = async (from, offset, target) => {
       const length = await readAsWritten(from, offset, target);
       target[0] = (target[0] ?? 0) ^ 1;
       return length;
     };
-    await expect(intake.commit()).rejects.toMatchObject({ code: "corrupt" });
+    await expect(write.commit()).rejects.toMatchObject({ code: "corrupt" });
     node.files.read = readAsWritten;
     expect(await node.isHere(key)).toBe(false);
     await repair(node);
     expect(await node.store.verify(key)).toBe("intact");
   });
 
-  test.each(["replaced by a better copy", "let go"])(
+  test.each(["replaced by a better copy", "deleted"])(
     "no damage is reported if the file is %s during a read",
     async (what) => {
       const { node, place } = await startWithChunk();
       const readAsIs = node.files.read.bind(node.files);
-      let letGo: () => void = () => undefined;
-      const held = new Promise<void>((resolve) => (letGo = resolve));
+      let resume: () => void = () => undefined;
+      const held = new Promise<void>((resolve) => (resume = resolve));
       node.files.read = async (from, offset, target) => {
         if (from === place) await held;
         return readAsIs(from, offset, target);
       };
       const reading = node.bytes(key);
       const verifying = node.store.verify(key);
-      if (what === "let go") {
+      if (what === "deleted") {
         await node.store.keep(owner, { counter: 1, node: 1, incarnation: 1 }, [range(1, 0, 1)]);
         await node.store.keep(owner, { counter: 2, node: 1, incarnation: 1 }, []);
         await node.clock.pass(1_300_000);
@@ -168,10 +168,10 @@ describe("damaged files", () => {
         await repair(node);
       }
       expect(node.files.places).not.toContain(place);
-      letGo();
-      if (what === "let go") await expect(reading).rejects.toMatchObject({ code: "not_found" });
+      resume();
+      if (what === "deleted") await expect(reading).rejects.toMatchObject({ code: "not_found" });
       else expect((await reading).equals(bytes)).toBe(true);
-      expect(await verifying).toBe(what === "let go" ? "gone" : "intact");
+      expect(await verifying).toBe(what === "deleted" ? "gone" : "intact");
       expect(node.damaged).toEqual([]);
     },
   );

@@ -38,7 +38,7 @@ export function contentOf(bytes: Uint8Array): ChunkContent {
   return { size: bytes.length, checksum: crc32c(bytes) };
 }
 
-class OrderlyRandom implements Random {
+class DeterministicRandom implements Random {
   #count = 0;
 
   fraction(): number {
@@ -93,7 +93,7 @@ export class TestStore {
     const files = given.files ?? new MemoryContentFiles();
     const failures: Error[] = [];
     const store = await ChunkStore.open({
-      random: new OrderlyRandom(),
+      random: new DeterministicRandom(),
       log: silentLog,
       belongsHere: () => true,
       leaseMs,
@@ -116,10 +116,10 @@ export class TestStore {
 
   /** Stores a chunk, in writes of `step` bytes. */
   async put(key: ChunkKey, bytes: Uint8Array, step = 256 * 1024): Promise<"held" | "stored"> {
-    const intake = await this.store.begin(key, contentOf(bytes), never);
-    if (intake === "held") return "held";
-    for (let at = 0; at < bytes.length; at += step) await intake.write(bytes.subarray(at, at + step));
-    await intake.commit();
+    const write = await this.store.begin(key, contentOf(bytes), never);
+    if (write === "held") return "held";
+    for (let at = 0; at < bytes.length; at += step) await write.write(bytes.subarray(at, at + step));
+    await write.commit();
     return "stored";
   }
 

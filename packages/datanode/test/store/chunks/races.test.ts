@@ -97,9 +97,9 @@ test("concurrent operations serve no wrong byte, report no false damage, and kee
           running.push(unlessGone(node.bytes(key).then((found) => expect(found.equals(bytes)).toBe(true))));
         } else {
           const replacing = async (): Promise<void> => {
-            const intake = await node.store.replace(key, contentOf(bytes), never);
-            await intake.write(bytes);
-            await intake.commit();
+            const replacement = await node.store.replace(key, contentOf(bytes), never);
+            await replacement.write(bytes);
+            await replacement.commit();
           };
           running.push(replacing());
         }

@@ -57,10 +57,10 @@ function filesOnDisk(): readonly string[] {
 }
 
 async function put(store: ChunkStore, upload: number, index: number, bytes: Uint8Array): Promise<void> {
-  const intake = await store.begin(keyOf(upload, index), contentOf(bytes), never);
-  if (intake === "held") return;
-  for (let at = 0; at < bytes.length; at += 50_000) await intake.write(bytes.subarray(at, at + 50_000));
-  await intake.commit();
+  const write = await store.begin(keyOf(upload, index), contentOf(bytes), never);
+  if (write === "held") return;
+  for (let at = 0; at < bytes.length; at += 50_000) await write.write(bytes.subarray(at, at + 50_000));
+  await write.commit();
 }
 
 /** Waits for timer-driven work on a real disk. */

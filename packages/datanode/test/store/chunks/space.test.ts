@@ -24,9 +24,9 @@ function zeros(length: number): Uint8Array {
 const version = (counter: number) => ({ counter, node: 1, incarnation: 1 });
 
 async function begin(node: TestStore, index: number, size: number): Promise<ChunkWrite> {
-  const intake = await node.store.begin(keyOf(1, index), contentOf(zeros(size)), never);
-  if (intake === "held") throw new Error("held");
-  return intake;
+  const write = await node.store.begin(keyOf(1, index), contentOf(zeros(size)), never);
+  if (write === "held") throw new Error("held");
+  return write;
 }
 
 describe("a nearly full disk", () => {
@@ -79,12 +79,12 @@ describe("a nearly full disk", () => {
   test("ENOSPC in the middle of a chunk fails the write and leaves nothing behind, and the node keeps running", async () => {
     const files = new MemoryContentFiles({ totalBytes: 10 * mib });
     const node = await start({ files, fullBelow: 0 });
-    const intake = await begin(node, 0, 4 * mib);
-    await intake.write(zeros(mib));
+    const write = await begin(node, 0, 4 * mib);
+    await write.write(zeros(mib));
     const stranger = files.create("f");
     await stranger.write(zeros(8.5 * mib));
-    await expect(intake.write(zeros(mib))).rejects.toMatchObject({ code: "resource_exhausted" });
-    await intake.discard();
+    await expect(write.write(zeros(mib))).rejects.toMatchObject({ code: "resource_exhausted" });
+    await write.discard();
     await stranger.discard();
     expect(node.failures).toEqual([]);
     expect(node.store.incomingBytes).toBe(0);
@@ -99,9 +99,9 @@ describe("a nearly full disk", () => {
     await files.create("f").write(zeros(9.8 * mib));
     await node.clock.pass(200);
     expect(await node.store.verify(keyOf(1, 0))).toBe("damaged");
-    const intake = await node.store.replace(keyOf(1, 0), contentOf(bytesOf(0, 1000)), never);
-    await intake.write(bytesOf(0, 1000));
-    await intake.commit();
+    const write = await node.store.replace(keyOf(1, 0), contentOf(bytesOf(0, 1000)), never);
+    await write.write(bytesOf(0, 1000));
+    await write.commit();
     expect(await node.store.verify(keyOf(1, 0))).toBe("intact");
   });
 });
@@ -109,25 +109,25 @@ describe("a nearly full disk", () => {
 describe("buffer space", () => {
   test("at most 32 MiB are incoming at once; other writers wait until a chunk has arrived", async () => {
     const node = await start();
-    const intakes = await Promise.all(Array.from({ length: 8 }, (_, index) => begin(node, index, 4 * mib)));
+    const writes = await Promise.all(Array.from({ length: 8 }, (_, index) => begin(node, index, 4 * mib)));
     expect(node.store.incomingBytes).toBe(32 * mib);
     let ninth: ChunkWrite | undefined;
-    const waiting = begin(node, 8, 1000).then((intake) => (ninth = intake));
+    const waiting = begin(node, 8, 1000).then((write) => (ninth = write));
     await settle();
     expect(ninth).toBeUndefined();
     expect(node.store.waitingWrites).toBe(1);
-    const [first] = intakes;
+    const [first] = writes;
     await first?.write(zeros(4 * mib));
     await first?.commit();
     await (await waiting).discard();
-    for (const intake of intakes.slice(1)) await intake.discard();
+    for (const write of writes.slice(1)) await write.discard();
     expect([node.store.incomingBytes, node.store.waitingWrites]).toEqual([0, 0]);
   });
 
   test("a short chunk counts as at least one block", async () => {
     const node = await start();
-    const intakes = await Promise.all(Array.from({ length: 512 }, (_, index) => begin(node, index, 1)));
+    const writes = await Promise.all(Array.from({ length: 512 }, (_, index) => begin(node, index, 1)));
     expect(node.store.incomingBytes).toBe(32 * mib);
-    for (const intake of intakes) await intake.discard();
+    for (const write of writes) await write.discard();
   });
 });

@@ -291,14 +291,14 @@ describe("a flipped bit in a row's key", () => {
   ): Promise<{ bucket: BucketId; path: string }> {
     const table = disk.table(at.table);
     const key = recordKey(files, path).bytes;
-    const strange = Buffer.from(key);
-    strange[at.byte] = (strange[at.byte] ?? 0) ^ at.mask;
+    const wrongKey = Buffer.from(key);
+    wrongKey[at.byte] = (wrongKey[at.byte] ?? 0) ^ at.mask;
     const value = table.get(key);
     await disk.commit([
       { table, key, value: undefined },
-      { table, key: strange, value },
+      { table, key: wrongKey, value },
     ]);
-    return { bucket: bucketOfKey(strange), path: pathOfKey(strange) };
+    return { bucket: bucketOfKey(wrongKey), path: pathOfKey(wrongKey) };
   }
 
   test.each([

@@ -51,8 +51,8 @@ test("a node without a layout refuses votes", async () => {
 
 test.each(votes.slice(1))("%s with a non-member's ballot is refused", async (_name, request) => {
   const replica = replicaWith();
-  const strange = { ...request, ballot: ballot(1, 9) };
-  expect(await ask(replica, "a", strange)).toMatchObject({ kind: "refused", code: "permission_denied" });
+  const fromNonMember = { ...request, ballot: ballot(1, 9) };
+  expect(await ask(replica, "a", fromNonMember)).toMatchObject({ kind: "refused", code: "permission_denied" });
 });
 
 test("an ACCEPT whose next ballot belongs to a non-member is refused", async () => {

@@ -217,10 +217,10 @@ describe("dropping partitions", () => {
 
   test("hides their data even before it is deleted", async () => {
     cluster.notHeld.add(partition);
-    const told: string[] = [];
-    for await (const page of replica.scans.scan()) told.push(...page.map(({ entry }) => entry.path));
-    expect(told).not.toContain(path);
-    expect(told).toContain(other);
+    const notified: string[] = [];
+    for await (const page of replica.scans.scan()) notified.push(...page.map(({ entry }) => entry.path));
+    expect(notified).not.toContain(path);
+    expect(notified).toContain(other);
     expect(replica.counterHint(files, path)).toBe(0);
   });
 

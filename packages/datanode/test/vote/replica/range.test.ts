@@ -125,8 +125,10 @@ describe("range read", () => {
     for (const path of ["a/c/03", "a/c/04", "a/c0", "a/d/1", "b/1", "b/2"]) await ask(replica, path, accept(1));
     const list = async (request: { prefix?: string; after?: string; delimiter?: string; limit?: number }) => {
       const { entries, truncated } = await page(replica, { delimiter: "/", ...request });
-      const told = entries.map((entry) => `${entry.path}${entry.kind === "record" && entry.isRestSkipped ? " …" : ""}`);
-      return truncated ? [...told, "more"] : told;
+      const listed = entries.map(
+        (entry) => `${entry.path}${entry.kind === "record" && entry.isRestSkipped ? " …" : ""}`,
+      );
+      return truncated ? [...listed, "more"] : listed;
     };
     const inA = ["a/b/00 …", "a/c/00", "a/c/01", "a/c/02", "a/c/03 …", "a/c0", "a/d/1 …"];
     expect(await list({ prefix: "a/" })).toEqual(inA);

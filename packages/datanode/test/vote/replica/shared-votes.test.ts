@@ -10,7 +10,7 @@ import { accept, ask, decoded, files, openReplica, plain, tombstoneOf, valueOf }
 const partitions = 1024;
 const all = { partitions, holds: () => true };
 
-/** @param counters by path; 0: no record, 3: a tombstone */
+/** @param counters each path's ballot counter; 0 stands for no record, and 3 for a tombstone */
 async function pageOf(counters: readonly (readonly [string, number])[], delimiter = "") {
   const { replica } = openReplica(new MemoryDisk());
   for (const [path, counter] of counters) {

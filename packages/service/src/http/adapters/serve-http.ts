@@ -103,14 +103,14 @@ export async function serveHttp(options: ServeHttpOptions): Promise<HttpServing>
   server.timeout = limits.idleTimeoutMs;
   const port = await listenSomewhere(server, options);
   // This runs in the same event loop turn in which listening began, so no connection has arrived yet.
-  const sorted = options.tls && sortConnections(server, options.tls, log);
+  const tlsDispatch = options.tls && sortConnections(server, options.tls, log);
   // From here on, errors come from accepting a connection (too many open files, say), and the next may succeed.
   server.on("error", (error) => log.warn("http.not-accepted", { error: QuorumError.from(error) }));
   let closing: Promise<void> | undefined;
-  const close = () => (closing ??= closeServer(server, sorted));
+  const close = () => (closing ??= closeServer(server, tlsDispatch));
   const address = `${bracketed(host)}:${port}`;
-  const near = reachable(host);
-  const url = `${sorted && !isLoopback(near) ? "https" : "http"}://${near}:${port}`;
+  const reachableHost = reachable(host);
+  const url = `${tlsDispatch && !isLoopback(reachableHost) ? "https" : "http"}://${reachableHost}:${port}`;
   return { url, address, port, close, [Symbol.asyncDispose]: close };
 }
 
@@ -201,15 +201,15 @@ function listen(server: Server, where: { readonly host: string; readonly port: n
   });
 }
 
-function closeServer(server: Server, sorted: SortedConnections | undefined): Promise<void> {
+function closeServer(server: Server, tlsDispatch: SortedConnections | undefined): Promise<void> {
   return new Promise((resolve) => {
     const grace = setTimeout(() => {
       server.closeAllConnections();
-      sorted?.destroyAll();
+      tlsDispatch?.destroyAll();
     }, closeGraceMs);
     server.close(() => {
       clearTimeout(grace);
-      sorted?.close();
+      tlsDispatch?.close();
       resolve();
     });
     server.closeIdleConnections();

@@ -67,7 +67,7 @@ function processorAndMemory(metrics: Metrics): void {
   });
 }
 
-/** Known on Linux only. */
+/** These metrics have values only on Linux. */
 function openFiles(metrics: Metrics): void {
   metrics.gauge({
     name: "process_open_fds",

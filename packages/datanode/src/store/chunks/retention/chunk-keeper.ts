@@ -1,10 +1,10 @@
 /**
  * KEEP: applies a chosen version of a file to the chunks that are here (PROTOCOL.md, "When a chunk may go").
  *
- * The notice of an ordinary file is one change of the index, so notices that arrive together share a commit. A file may
- * have a million chunks, though, so the work is a generator that yields after every 1,024 and continues in a later
- * change. The order makes a crash between two changes harmless: first protect the chunks that the version references,
- * then record the version, so that older ones are refused, and only then retire the other chunks.
+ * A notice for an ordinary file takes one change of the index, so notices that arrive together share a commit. A file
+ * may have a million chunks, though, so the work is a generator that yields after every 1,024 chunks and continues in a
+ * later change. The order makes a crash between two changes harmless: first protect the chunks that the version
+ * references, then record the version, so that older ones are refused, and only then retire the other chunks.
  */
 import { Buffer } from "node:buffer";
 import {
@@ -45,7 +45,10 @@ const keepsMax = 1024;
 
 const retryAfterMs = 200;
 
-/** Limits the `#applied` cache to a few MiB. Files with more uploads are scanned in full for every notice. */
+/**
+ * These two limits keep the `#applied` cache to a few MiB. A file with more than `appliedUploadsMax` uploads is not
+ * cached, and is scanned in full for every notice.
+ */
 const appliedMax = 1024;
 const appliedUploadsMax = 64;
 

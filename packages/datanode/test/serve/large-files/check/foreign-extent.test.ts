@@ -21,7 +21,7 @@ describe("an extent reused from the base version", () => {
     expect(foreignExtentIn([part], { own, current })).toBeUndefined();
   });
 
-  const strange: readonly (readonly [string, Extent])[] = [
+  const foreignExtents: readonly (readonly [string, Extent])[] = [
     ["from an upload that the base version does not use", extent(3)],
     ["chunks before the extent", { ...base, first: 9, lastBytes: whole, checksums: [99, 100] }],
     ["chunks after the extent", { ...base, checksums: [100, 101, 102, 103, 104, 105] }],
@@ -31,7 +31,7 @@ describe("an extent reused from the base version", () => {
     ["a full chunk declared as short", { ...base, lastBytes: 70_000, checksums: [100, 101] }],
     ["chunks of another size", { ...base, chunkBytes: whole - 1 }],
   ];
-  test.each(strange)("must not be %s", (_name, part) => {
+  test.each(foreignExtents)("must not be %s", (_name, part) => {
     expect(foreignExtentIn([base, part], { own, current })).toBe(part);
   });
 });

@@ -25,7 +25,7 @@ class Subject {
   readonly clock = new StepClock();
   readonly kept: unknown[] = [];
   readonly released: string[] = [];
-  readonly told: string[] = [];
+  readonly notified: string[] = [];
   readonly asked: string[] = [];
   owners: readonly FileOwner[] = [];
   lapsed: readonly FileOwner[] = [];
@@ -63,8 +63,8 @@ class Subject {
         settle: (file) => this.#answer(nameOf(file), this.settled),
       },
       notices: {
-        tell: (node, { owner: { path } }) => void this.told.push(`${node}: ${path}`),
-        tellAll: ({ owner: { path } }) => void this.told.push(`all: ${path}`),
+        tell: (node, { owner: { path } }) => void this.notified.push(`${node}: ${path}`),
+        tellAll: ({ owner: { path } }) => void this.notified.push(`all: ${path}`),
       },
       store: { view: clusterOf(3, down).view },
       isLocal: (node) => node === local,
@@ -217,28 +217,28 @@ describe("the walk that notifies other nodes of large files", () => {
   const large = inlineBytesMax + 1;
   const paths = ["a", "b", "c", "d", "e", "f"];
 
-  async function toldBy(local: number, down: readonly number[]): Promise<readonly string[]> {
+  async function noticesFrom(local: number, down: readonly number[]): Promise<readonly string[]> {
     const subject = new Subject({ local, down });
     subject.entries = paths.map((path) => record(path, large));
     await subject.walk("holders");
-    return subject.told;
+    return subject.notified;
   }
 
   test("exactly one node notifies a returning node of each large file", async () => {
-    const told = [await toldBy(1, []), await toldBy(2, []), await toldBy(3, [])].flat();
-    expect([...told].sort()).toEqual(paths.map((path) => `3: ${path}`));
+    const notified = [await noticesFrom(1, []), await noticesFrom(2, []), await noticesFrom(3, [])].flat();
+    expect([...notified].sort()).toEqual(paths.map((path) => `3: ${path}`));
   });
 
   test("the next holder takes over if the first is down", async () => {
-    const told = [await toldBy(2, [1]), await toldBy(3, [1])].flat();
-    expect([...told].sort()).toEqual(paths.map((path) => `3: ${path}`));
+    const notified = [await noticesFrom(2, [1]), await noticesFrom(3, [1])].flat();
+    expect([...notified].sort()).toEqual(paths.map((path) => `3: ${path}`));
   });
 
   test("skips small files, deleted files and damaged records", async () => {
     const subject = new Subject();
     subject.entries = [record("a", 10), record("b", 0, "tombstone"), { kind: "corrupt", path: "c" }];
     expect(await subject.walk("holders")).toEqual({ checked: 0, failed: 0 });
-    expect(subject.told).toEqual([]);
+    expect(subject.notified).toEqual([]);
   });
 
   test("pauses its scan while the node is busy, but not forever", async () => {
@@ -258,7 +258,7 @@ describe("the walk that notifies other nodes of large files", () => {
     subject.entries = paths.map((path) => record(path, large));
     subject.found = { ...live, ranges: [] };
     await subject.walk("holders");
-    expect(subject.told).toEqual([]);
+    expect(subject.notified).toEqual([]);
   });
 });
 
@@ -268,5 +268,5 @@ test("sweeping a file whose tombstone has been collected writes a new tombstone,
   subject.found = undefined;
   await subject.walk("sweep");
   expect(subject.asked).toEqual(["read a", "settle a or make a tombstone"]);
-  expect(subject.told).toEqual(["all: a"]);
+  expect(subject.notified).toEqual(["all: a"]);
 });

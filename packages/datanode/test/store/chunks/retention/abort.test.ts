@@ -12,10 +12,10 @@ beforeEach(async () => void (node = await TestStore.open()));
 afterEach(() => node.store.close());
 
 async function fromClient(key: ChunkKey): Promise<void> {
-  const intake = await node.store.begin(key, contentOf(bytes), new AbortController().signal, { fromClient: true });
-  if (intake === "held") return;
-  await intake.write(bytes);
-  await intake.commit();
+  const write = await node.store.begin(key, contentOf(bytes), new AbortController().signal, { fromClient: true });
+  if (write === "held") return;
+  await write.write(bytes);
+  await write.commit();
 }
 
 const abort = () => node.store.abortUpload(owner, uploadId(1));

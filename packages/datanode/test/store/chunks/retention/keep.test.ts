@@ -181,7 +181,7 @@ describe("KEEP", () => {
     expect(await node.store.verify(keyOf(1, 1))).toBe("intact");
   });
 
-  test("a crash while a notice is applied loses none of its chunks, and older notices do no harm", async () => {
+  test("a crash in the middle of a notice loses no chunk that the notice lists, even if older notices follow", async () => {
     for (let commits = 0; commits < 6; commits += 1) {
       const node = await start();
       await putAll(node, 1, 2);
