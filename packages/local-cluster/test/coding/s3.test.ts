@@ -1,14 +1,11 @@
-/** What users do with files, on an encrypted cluster that stores them as shards. The tests build on each other. */
-import { randomBytes } from "node:crypto";
-import { writeFile } from "node:fs/promises";
-import { join } from "node:path";
+/** What users do with files, on a cluster that stores them as shards. The tests build on each other. */
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { S3Client } from "@aws-sdk/client-s3";
 import { AccessKeys, silentLog } from "@quorumfs/core";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { s3GatewayConfig, startS3Gateway } from "@quorumfs/s3-gateway";
 import { isSoak } from "../../../../scripts/test-suite.mjs";
-import { startCluster, temporaryDirectory } from "../../src/index.js";
+import { startCluster } from "../../src/index.js";
 import { mebibyte, same, sample } from "../large/sample.js";
 import { send } from "../s3/sdk-model.js";
 
@@ -23,7 +20,7 @@ const patienceMs = 120_000;
 const film = sample(4 * mebibyte + 300_001, 1);
 const [oldDraft, newDraft] = [sample(400_000, 2), sample(500_000, 3)];
 const parts = [sample(5 * mebibyte, 4), sample(300_000, 5)];
-let keys, cluster, fs, gateway, client, oldVersion;
+let cluster, fs, gateway, client, oldVersion;
 
 const s3 = (operation, input) => send(client, operation, { Bucket, ...input });
 const getObject = async (input) => (await s3("GetObject", input)).Body.transformToByteArray();
@@ -47,14 +44,10 @@ function untilCoded(chunks) {
 }
 
 beforeAll(async () => {
-  keys = await temporaryDirectory("quorumfs-test-");
-  const encryptWith = join(keys.path, "key");
-  await writeFile(encryptWith, randomBytes(32).toString("hex"), { mode: 0o600 });
   cluster = await startCluster({
     nodes: width,
     replicas,
     superNode: { partitions: 16 },
-    dataNode: { encryption: { encryptWith } },
     timeoutMs: patienceMs,
   });
   fs = await cluster.client();
@@ -84,7 +77,6 @@ afterAll(async () => {
   client?.destroy();
   await gateway?.close();
   await cluster?.close();
-  await keys.remove();
 });
 
 test(

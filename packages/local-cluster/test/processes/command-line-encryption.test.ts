@@ -136,4 +136,26 @@ describe("encryption at rest", () => {
     await last.close();
     expect(await plaintextParts(cluster)).toEqual([]);
   }, 180_000);
+
+  test("each node encrypts its shards, and a missing one is decoded from the others", async () => {
+    await using cluster = await startProcessCluster({
+      nodes: 3,
+      replicas: 3,
+      host,
+      port: await freePorts({ host, count: 4, random: systemRandom() }),
+      dataDir: join(directory.path, "coded"),
+      dataNodeArgs: ["--encrypt-with", keyFile(0)],
+    });
+    await using client = await connect({ endpoints: cluster.endpoints });
+    await client.buckets.create("coded", { store: { scheme: "2+1", afterMs: 0 } });
+    const content = `${secret} `.repeat(20_000);
+    const names = Array.from({ length: 6 }, (_, index) => `coded/${index}`);
+    for (const name of names) await client.put(name, content);
+    const condition = async () =>
+      (await client.nodes()).every(({ load }) => load?.chunks === names.length && load.coding?.shards === names.length);
+    await waitUntil({ what: "only shards are left", condition, timeoutMs: 120_000, clock: systemClock() });
+    await cluster.dataNodes[0]?.kill();
+    expect(await plaintextParts(cluster)).toEqual([]);
+    for (const name of names) expect(Buffer.from((await client.get(name)).content).toString() === content).toBe(true);
+  }, 180_000);
 });
