@@ -34,7 +34,7 @@ type Scheme = (typeof schemes)[number];
 /** Shards that are not whole disk blocks; a last chunk that is too small to be coded; and whole chunks. */
 const spaceSizes = [mebibyte + 1, 1_500_000, chunkBytes + 60_000, 4 * chunkBytes];
 const filesAtOnce = 4;
-const rounds = 3;
+const rounds = 5;
 const pollMs = 100;
 /** Longer than the DataNodes take to report, and to delete what they have dropped. */
 const quietMs = 1_500;
@@ -141,6 +141,8 @@ async function measureSpeed(setting: Setting, bytes: number): Promise<Record<str
 
   const upload = await rateOf(namesIn("files"), fileBytes, (name) => client.put(name, content(fileBytes)));
   const uploadAndCode = await storeCoded(setting, namesIn("coded"), fileBytes);
+  // Not measured: V8 compiles the code of both kinds of reads.
+  for (const bucket of ["files", "coded"]) await download(bucket);
   // The buckets take turns, since the machine's speed drifts.
   const pairs = [];
   for (let round = 0; round < rounds; round += 1) {
