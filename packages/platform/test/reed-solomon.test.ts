@@ -53,6 +53,23 @@ test.each(["3x", "2+1", "4+2", "3+5", "8+3", "16+2"])("%s survives any losses up
   expect(losses.filter((lost) => !rebuilds(scheme, shards, lost))).toEqual([]);
 });
 
+test("an output may overwrite an input", () => {
+  const scheme = parseScheme("2+2");
+  const [a, b, p, q] = encode(scheme, [noise(100_000, 0), noise(100_000, 1)]);
+  computeShards(
+    scheme,
+    new Map([
+      [2, p],
+      [3, q],
+    ]),
+    new Map([
+      [0, p],
+      [1, q],
+    ]),
+  );
+  expect([isEqual(p, a), isEqual(q, b)]).toEqual([true, true]);
+});
+
 test("the widest scheme survives the loss of any eight consecutive shards", () => {
   const scheme = parseScheme("16+8");
   const shards = encode(

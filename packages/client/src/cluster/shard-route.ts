@@ -10,6 +10,9 @@ const unalignedBytesMin = 256 * 1024;
 
 /** The nodes to ask for the part of a chunk that one data shard holds. */
 export interface ShardRoute {
+  readonly scheme: Scheme;
+  /** By shard number. */
+  readonly holders: readonly number[];
   /** Where that part ends in the chunk: at the end of a block, or of the chunk. */
   readonly end: number;
   /** The nodes that can send it straight from their disks. */
@@ -27,12 +30,14 @@ export function shardRoute(
   holders: readonly number[],
   { chunkBytes, offset }: { readonly chunkBytes: number; readonly offset: number },
 ): ShardRoute {
-  if (scheme.data === 1) return { end: chunkBytes, direct: holders, assembling: [] };
+  if (scheme.data === 1) return { scheme, holders, end: chunkBytes, direct: holders, assembling: [] };
   const bytes = shardBytes(scheme, chunkBytes);
   // Blocks are verified whole. One that spans several shards goes to the holder of its first byte.
   const number = Math.floor((offset - (offset % blockBytes)) / bytes);
   const isWorthAsking = bytes % blockBytes === 0 || bytes >= unalignedBytesMin;
   return {
+    scheme,
+    holders,
     end: isWorthAsking ? Math.min(chunkBytes, Math.ceil(((number + 1) * bytes) / blockBytes) * blockBytes) : chunkBytes,
     direct: holders.slice(number, number + 1),
     assembling: [holders.slice(scheme.data), holders.slice(0, scheme.data)],

@@ -6,6 +6,7 @@ import { blockBytes, type ChunkPiece, chunksOf, type Extent, noop } from "@quoru
 import type { ShardRoute } from "../cluster/shard-route.js";
 import type { ChunkSpan } from "./block-check.js";
 import { CachedSpanRead } from "./chunk-cache.js";
+import { DecodingRead, type ShardSources, sourcesToDecode } from "./decoding-read.js";
 import type { Lifetime } from "./lifetime.js";
 import type { ReadAhead } from "./read-ahead.js";
 import { SpanRead } from "./span-read.js";
@@ -38,7 +39,7 @@ export class Download {
   /** The part of the current chunk that has not been requested yet. */
   #rest: Rest | undefined;
   /** In file order; the first is being read. */
-  readonly #spans: (SpanRead | CachedSpanRead)[] = [];
+  readonly #spans: (SpanRead | CachedSpanRead | DecodingRead)[] = [];
   /** The bytes of the read-ahead budget that this download holds. */
   #held = 0;
   #isFlowing = false;
@@ -90,7 +91,8 @@ export class Download {
       if (!rest) return;
       this.#rest = rest;
       const route = this.#routeOf(rest);
-      const wantedEnd = Math.min(rest.end, route?.end ?? rest.end);
+      const sources = route && this.#sourcesToDecode(rest, route);
+      const wantedEnd = route && !sources ? Math.min(rest.end, route.end) : rest.end;
       const granted = this.#readAhead.take(wantedEnd - rest.offset, {
         held: this.#held,
         isIdle: this.#spans.length === 0,
@@ -102,7 +104,7 @@ export class Download {
       const end = cut === wantedEnd ? cut : cut - (cut % blockBytes);
       this.#readAhead.free(cut - end);
       this.#held -= cut - end;
-      this.#ask(rest.piece, { offset: rest.offset, end }, route);
+      this.#ask(rest.piece, { offset: rest.offset, end }, route, end === rest.end ? sources : undefined);
       if (end === rest.end) this.#rest = undefined;
       else rest.offset = end;
     }
@@ -117,6 +119,12 @@ export class Download {
     return view().shardRoute({ bucket: owner.bucket, ageMs }, piece, offset);
   }
 
+  /** Decoding needs the whole chunk, so it does not suit a part of one, or a cache that may hold a part. */
+  #sourcesToDecode({ piece, offset, end }: Rest, route: ShardRoute): ShardSources | undefined {
+    const isWhole = offset === 0 && end === piece.bytes && !this.#context.chunkCache;
+    return isWhole ? sourcesToDecode(this.#context, route) : undefined;
+  }
+
   #nextRest(): Rest | undefined {
     const next = this.#pieces.next();
     if (next.done === true) return undefined;
@@ -129,7 +137,7 @@ export class Download {
     };
   }
 
-  #ask(piece: ChunkPiece, span: ChunkSpan, route: ShardRoute | undefined): void {
+  #ask(piece: ChunkPiece, span: ChunkSpan, route: ShardRoute | undefined, sources: ShardSources | undefined): void {
     const { name, owner, timeoutMs } = this.#options;
     const { chunkCache } = this.#context;
     const options = {
@@ -143,9 +151,10 @@ export class Download {
         if (this.#spans[0] === read) this.#wake();
       },
     };
-    const read = chunkCache
-      ? new CachedSpanRead(this.#context, chunkCache, options)
-      : new SpanRead(this.#context, options);
+    let read: SpanRead | CachedSpanRead | DecodingRead;
+    if (chunkCache) read = new CachedSpanRead(this.#context, chunkCache, options);
+    else if (route && sources) read = new DecodingRead(this.#context, { ...options, route, sources });
+    else read = new SpanRead(this.#context, options);
     this.#spans.push(read);
     read.start();
   }

@@ -16,7 +16,7 @@ const missingRoundsMax = 3;
 // After this long without bytes, another replica is asked as well, and the first to answer wins. No request is
 // cancelled for stalling, since our own link may be slow; for the same reason the delay doubles for each further
 // replica.
-const stallMs = 2_000;
+export const stallMs = 2_000;
 // Rebuilding a range from other shards costs several reads, so a shard's holder is skipped only if it is much slower
 // than this.
 const assemblyMs = 25;

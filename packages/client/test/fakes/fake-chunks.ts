@@ -1,4 +1,4 @@
-import { blockBytes, QuorumError } from "@quorumfs/core";
+import { blockBytes, QuorumError, type ShardId, shardBytes } from "@quorumfs/core";
 import {
   type ChunkHeader,
   ChunkServiceService,
@@ -8,7 +8,7 @@ import {
   type WriteChunkRequest,
   type WriteChunkResponse,
 } from "@quorumfs/proto";
-import { crc32c } from "@quorumfs/platform";
+import { computeShards, crc32c } from "@quorumfs/platform";
 import type { ServerEnd } from "./fake-network.js";
 
 /**
@@ -164,8 +164,9 @@ export class FakeChunks {
     const reaction = this.onRead(request);
     if (reaction instanceof QuorumError) return this.#break(end, reaction);
     if (reaction === "mute") return;
-    const bytes = this.stored.get(keyOf(request.upload, request.index));
-    if (!bytes) return this.#break(end, new QuorumError({ code: "not_found", message: "no such chunk" }));
+    const chunk = this.stored.get(keyOf(request.upload, request.index));
+    if (!chunk) return this.#break(end, new QuorumError({ code: "not_found", message: "no such chunk" }));
+    const bytes = request.shard ? shardOf(chunk, request.shard) : chunk;
     const stop = request.length === 0 ? bytes.length : request.offset + request.length;
     const last = Math.min(bytes.length, Math.ceil(stop / blockBytes) * blockBytes);
     let offset = Math.floor(request.offset / blockBytes) * blockBytes;
@@ -180,6 +181,14 @@ export class FakeChunks {
     }
     this.#finish(end);
   }
+}
+
+function shardOf(chunk: Uint8Array, shard: ShardId): Uint8Array {
+  const bytes = shardBytes(shard, chunk.length);
+  const data = Array.from({ length: shard.data }, (_, number) => chunk.subarray(number * bytes, (number + 1) * bytes));
+  const parity = new Uint8Array(bytes);
+  computeShards(shard, new Map(data.entries()), new Map([[shard.number, parity]]));
+  return data[shard.number] ?? parity;
 }
 
 function withFlippedBit(bytes: Uint8Array): Uint8Array {

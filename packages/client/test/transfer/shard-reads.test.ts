@@ -39,9 +39,18 @@ async function requestsFor({ offset = 0, length = content.length - offset } = {}
   for (const id of nodes) bench.chunks(id).reads.length = 0;
   const got = await bench.settle(bench.fs.get("files/x", { offset, length }));
   expect(Buffer.compare(got.content, content.subarray(offset, offset + length))).toBe(0);
-  return nodes.flatMap((id) =>
-    bench.chunks(id).reads.map((read) => `${id}: ${read.offset / kibibyte}-${(read.offset + read.length) / kibibyte}`),
-  );
+  const describeRead = ({ shard, offset, length }) =>
+    shard ? `shard ${shard.number}` : `${offset / kibibyte}-${(offset + length) / kibibyte}`;
+  return nodes.flatMap((id) => bench.chunks(id).reads.map((read) => `${id}: ${describeRead(read)}`));
+}
+
+/** Takes nodes down. The reads in between show the client that all other holders are fast. */
+async function takeDown(down: number[]): Promise<void> {
+  await requestsFor();
+  for (const id of down) {
+    bench.cluster.setState(id, NodeState.NODE_STATE_DOWN);
+    for (let round = 0; round < 8; round += 1) await requestsFor({ offset: 1 });
+  }
 }
 
 describe("a read of a coded chunk", () => {
@@ -103,5 +112,26 @@ describe("a read of a coded chunk", () => {
     for (const id of nodes.slice(1)) bench.chunks(id).onRead = () => "mute";
     const reading = bench.settle(bench.fs.get("files/x", { timeoutMs: 1000 }));
     await expect(reading).rejects.toMatchObject({ code: "unavailable" });
+  });
+});
+
+describe("a read of a whole chunk while the holder of a data shard is down", () => {
+  it.each([
+    ["2+1", 4096 * kibibyte, [1], ["2: shard 1", "3: shard 2"]],
+    ["2+1", 1100 * kibibyte + 1, [2], ["1: shard 0", "3: shard 2"]],
+    ["2+1", 1100 * kibibyte + 1, [1], ["2: shard 1", "3: shard 2"]],
+    ["4+2", 4095 * kibibyte, [2, 4], ["1: shard 0", "3: shard 2", "5: shard 4", "6: shard 5"]],
+  ])("decodes %s of %i bytes without the nodes %j in the client", async (scheme, size, down, requests) => {
+    await storeCoded(scheme, { size });
+    await takeDown(down);
+    expect(await requestsFor()).toEqual(requests);
+  });
+
+  it.each(["mute", "stall", "die", "lie"] as const)("lets a node assemble it if a shard's read is %s", async (kind) => {
+    await storeCoded("2+1");
+    await takeDown([1]);
+    bench.chunks(2).onRead = ({ shard }) => (shard ? kind : "serve");
+    expect(await requestsFor()).toEqual(["2: shard 1", "3: shard 2", "3: 0-4096"]);
+    expect(nodes.filter((id) => bench.chunks(id).open > 0)).toEqual([]);
   });
 });

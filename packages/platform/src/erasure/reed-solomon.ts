@@ -19,7 +19,8 @@ let workspace: Workspace | undefined;
 /**
  * Encodes or decodes: fills each buffer in `want`, which is keyed by shard number, with the start of that shard.
  *
- * Each byte depends only on the bytes at the same offset, so the buffers may also be the same range of every shard.
+ * Each byte depends only on the bytes at the same offset, so the buffers may also be the same range of every shard,
+ * and an output may overwrite an input.
  *
  * @param have at least `scheme.data` shards, keyed by number; the lowest numbers are used. An input that is shorter
  *   than an output counts as padded with zeros.

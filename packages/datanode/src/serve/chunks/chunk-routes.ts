@@ -181,17 +181,15 @@ class ChunkService {
     const { store, assembler, context } = this.#options;
     const key = chunkKeyFromWire(request);
     this.#require(call, key.owner, ["read"]);
-    if (request.stored || key.shard) {
-      requireNode(call, context);
-      return { reads: this.#pieceReads, read: (pieceBytes) => store.read(key, request, pieceBytes) };
-    }
-    if (context.bucket(key.owner.bucket)?.store) {
-      return {
-        reads: this.#reads,
-        read: (pieceBytes) => assembler.read(key, request, { pieceBytes, signal: call.signal }),
-      };
-    }
-    return { reads: this.#reads, read: (pieceBytes) => store.read(key, request, pieceBytes) };
+    if (request.stored) requireNode(call, context);
+    const mayAssemble = !request.stored && !key.shard && context.bucket(key.owner.bucket)?.store !== undefined;
+    return {
+      reads: request.stored ? this.#pieceReads : this.#reads,
+      read: (pieceBytes) =>
+        mayAssemble
+          ? assembler.read(key, request, { pieceBytes, signal: call.signal })
+          : store.read(key, request, pieceBytes),
+    };
   }
 
   async findPieces({ chunks, withBlocks, review }: FindPiecesRequest, call: CallContext): Promise<FindPiecesResponse> {

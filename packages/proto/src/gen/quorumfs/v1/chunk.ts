@@ -107,8 +107,11 @@ export interface ReadChunkRequest {
   largePieces?:
     | boolean
     | undefined;
-  /** Serve only what is stored on this node: `shard` if that is set, and otherwise a copy. For DataNodes only. */
-  stored?: boolean | undefined;
+  /** Serve only what is stored on this node, and assemble nothing. For DataNodes only. */
+  stored?:
+    | boolean
+    | undefined;
+  /** Read this shard instead of the chunk. Offsets and checksums are then those of the shard. */
   shard?: Shard | undefined;
 }
 
