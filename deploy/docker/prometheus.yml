@@ -1,5 +1,5 @@
-# The same as deploy/prometheus/prometheus-tls.yml, for compose.yaml. It does not verify the server, whose authority is
-# created only at the first start. Both are on a network of their own.
+# The same as deploy/prometheus/prometheus-tls.yml, for compose.yaml. It does not verify the server's certificate, because the
+# authority is created only at the first start. The two containers are on a private network.
 global:
   scrape_interval: 5s
   evaluation_interval: 5s

@@ -4,7 +4,7 @@ rule_files:
   - alerts.yml
 evaluation_interval: 12h
 tests:
-  - name: no pass of the scrub for four weeks; a node that is new has none either
+  - name: ScrubOverdue fires after four weeks without a complete scrub, but not for a new node
     interval: 12h
     input_series:
       - series: quorumfs_datanode_scrub_completed_timestamp_seconds{process="datanode", node="1", instance="n1:7101"}
@@ -28,7 +28,7 @@ tests:
           - labels: '{node="2"}'
             value: 1
 
-  - name: two versions for a day; that of the load does not count
+  - name: VersionsDiffer fires for mixed versions, and ignores the workload generator's version
     interval: 12h
     input_series:
       - series: quorumfs_build_info{process="datanode", instance="n1:7101", version="0.1.0"}

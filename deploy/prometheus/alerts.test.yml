@@ -3,7 +3,7 @@ rule_files:
   - alerts.yml
 evaluation_interval: 15s
 tests:
-  - name: who does not answer is told of after a while, and not before
+  - name: an unreachable process raises its alert only after the delay
     interval: 5s
     input_series:
       - series: up{job="quorumfs", process="supernode", instance="s:7080"}
@@ -38,7 +38,7 @@ tests:
               description: Prometheus gets no metrics from a SuperNode.
               runbook_url: docs/ALERTS.md#quorumfssupernodeabsent
 
-  - name: S3 gateways that do not answer, one and then all
+  - name: one unreachable gateway raises S3GatewayDown, and all of them raise S3Absent
     interval: 15s
     input_series:
       - series: up{job="quorumfs-s3", process="s3-gateway", instance="a:7180"}
@@ -60,7 +60,7 @@ tests:
           - labels: ALERTS{alertname="QuorumFSS3Absent", alertstate="firing", severity="critical"}
             value: 1
 
-  - name: a cluster without S3 gateways, and one whose gateways were never asked for anything
+  - name: no S3 alert fires without gateways, or with idle ones
     interval: 15s
     input_series:
       - series: up{job="quorumfs", process="supernode", instance="s:7080"}
@@ -72,7 +72,7 @@ tests:
         eval_time: 20m
         exp_samples: []
 
-  - name: S3 requests that fail because of the cluster, and such as fail because of the client
+  - name: S3ErrorsMany counts server errors, but not client errors
     interval: 15s
     input_series:
       - series: quorumfs_s3_requests_total{operation="GetObject", status="2xx", instance="a:7180", worker="1"}
@@ -95,7 +95,7 @@ tests:
           - labels: ALERTS{alertname="QuorumFSS3ErrorsMany", alertstate="firing", severity="critical"}
             value: 1
 
-  - name: slow S3 reads, and uploads that take as long as they take
+  - name: S3LatencyHigh fires for slow reads, but not for long uploads
     interval: 15s
     input_series:
       - series: quorumfs_s3_first_byte_seconds_bucket{operation="GetObject", instance="a:7180", le="1.024"}
@@ -115,7 +115,7 @@ tests:
           - labels: ALERTS{alertname="QuorumFSS3LatencyHigh", alertstate="firing", operation="GetObject", severity="warning"}
             value: 1
 
-  - name: a gateway that has not heard of access keys for a quarter of an hour
+  - name: S3KeysOutdated fires when a gateway's access keys are 15 minutes old
     interval: 1m
     input_series:
       - series: quorumfs_s3_access_keys_age_seconds{instance="a:7180", worker="1"}
@@ -134,7 +134,7 @@ tests:
               description: The SuperNode last confirmed them 16m 0s ago.
               runbook_url: docs/ALERTS.md#quorumfss3keysoutdated
 
-  - name: no SuperNode was ever there
+  - name: SuperNodeAbsent fires even if no SuperNode was ever scraped
     interval: 15s
     input_series:
       - series: up{job="quorumfs", process="datanode", node="1"}
@@ -145,7 +145,7 @@ tests:
         exp_samples:
           - value: 1
 
-  - name: partitions without their quorum, and such as only lack a replica
+  - name: a lost quorum and a missing replica raise different alerts
     interval: 15s
     input_series:
       - series: quorumfs_supernode_partitions_unwritable{process="supernode"}
@@ -174,7 +174,7 @@ tests:
               description: One of their DataNodes is down or lost, and no other one has taken over.
               runbook_url: docs/ALERTS.md#quorumfsunderreplicated
 
-  - name: chunks lose shards, and then become unreadable
+  - name: missing shards raise ShardsMissing, and unreadable chunks raise ShardsLost
     interval: 1m
     input_series:
       - series: quorumfs_supernode_degraded_chunks{spare="1"}
@@ -195,7 +195,7 @@ tests:
         exp_samples:
           - value: 3
 
-  - name: one operation in fifty fails, and one in a thousand
+  - name: ErrorsMany fires when one operation in fifty fails, but not one in a thousand
     interval: 15s
     input_series:
       - series: quorumfs_datanode_operations_total{kind="put", bucket="files", outcome="answered", node="1"}
@@ -212,7 +212,7 @@ tests:
         exp_samples:
           - value: 1
 
-  - name: slow reads, and a slow disk
+  - name: slow reads raise LatencyHigh, and a slow disk raises FsyncSlow
     interval: 15s
     input_series:
       - series: quorumfs_datanode_operation_seconds_bucket{kind="get", node="1", le="0.4096"}
@@ -244,7 +244,7 @@ tests:
           - labels: ALERTS{alertname="QuorumFSFsyncSlow", alertstate="firing", node="2", instance="n2:7101", severity="warning"}
             value: 1
 
-  - name: damage is told of at once, and again where it cannot be repaired
+  - name: DamageFound fires at once, and DamageRemains if the damage is not repaired
     interval: 1m
     input_series:
       - series: quorumfs_datanode_damage_found_total{node="1", what="chunk"}
@@ -267,7 +267,7 @@ tests:
           - labels: ALERTS{alertname="QuorumFSDamageRemains", alertstate="firing", node="1", what="chunk", severity="critical"}
             value: 1
 
-  - name: a disk fills up
+  - name: a disk that fills up raises DiskFilling, and then NodeFull
     interval: 1m
     input_series:
       - series: quorumfs_datanode_volume_size_bytes{node="1"}
@@ -290,7 +290,7 @@ tests:
         exp_samples:
           - value: 1
 
-  - name: full only between two scrapes
+  - name: NodeFull fires for a disk that was full only between two scrapes
     interval: 15s
     input_series:
       - series: quorumfs_datanode_full{node="1"}
@@ -307,7 +307,7 @@ tests:
         exp_samples:
           - value: 0
 
-  - name: refusals by the second, behind for long, stuck, late
+  - name: overload, a lagging node, a blocked layout change and a late event loop each raise an alert
     interval: 15s
     input_series:
       - series: quorumfs_datanode_admission_refused_total{kind="read", node="1"}

@@ -1,5 +1,5 @@
 # For a cluster with TLS. Copy this file, alerts.yml and the certificate of the cluster's authority to /etc/prometheus/.
-# It is no secret, and is on the machine of the SuperNode:
+# The certificate is not secret, and is on the machine of the SuperNode:
 #   install -m 644 DATA-DIR/authority/certificate.pem /etc/prometheus/quorumfs-authority.pem
 global:
   scrape_interval: 5s

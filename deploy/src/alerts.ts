@@ -250,7 +250,7 @@ export const alerts: readonly Alert[] = [
     summary: "No S3 gateway answers",
     description: "Prometheus can reach none of the gateways that it is configured to watch.",
     meaning: "S3 clients cannot read or write. Programs that use the SDK or the `quorumfs` command are not affected.",
-    todo: "Start the service `quorumfs-s3`; its journal says why it stopped. If it is running, check that Prometheus can reach its `metrics-port`.",
+    todo: "Start the service `quorumfs-server` or `quorumfs-s3`; its journal says why it stopped. If it is running, check that Prometheus can reach its `metrics-port`.",
   },
   {
     name: "S3GatewayDown",
@@ -260,7 +260,7 @@ export const alerts: readonly Alert[] = [
     summary: "The S3 gateway at {{ $labels.instance }} does not answer",
     description: "Prometheus has not been able to reach it for five minutes.",
     meaning: "The other gateways serve the same files. Clients that only know the address of this one get no answer.",
-    todo: "Start the service `quorumfs-s3` on its machine. If the gateway was removed, remove it from `prometheus.yml` too.",
+    todo: "Start the service `quorumfs-server` or `quorumfs-s3` on its machine. If the gateway was removed, remove it from `prometheus.yml` too.",
   },
   {
     name: "S3ErrorsMany",

@@ -30,7 +30,7 @@ export function grafanaJson({ id, title, variables, rows }: Dashboard): unknown 
     ],
     templating: { list: variables.map(variableJson) },
     annotations: { list: [alertAnnotations] },
-    panels: placed(rows),
+    panels: layOut(rows),
   };
 }
 
@@ -65,7 +65,7 @@ function variableJson({ name, series }: Variable): unknown {
 }
 
 /** Lays panels out from left to right, and wraps when a line is full. */
-function placed(rows: readonly Row[]): readonly unknown[] {
+function layOut(rows: readonly Row[]): readonly unknown[] {
   const all: unknown[] = [];
   let y = 0;
   for (const { title, panels } of rows) {

@@ -45,7 +45,7 @@ export function settingsOf(binary: Binary): readonly Setting[] {
   return parseHelp(run(binary, ["--help"]));
 }
 
-/** As {@link settingsOf}, but for the server without those that it passes on, so that each is described once. */
+/** Like {@link settingsOf}, but leaves out the flags that the server passes on, so that each is described once. */
 export function ownSettingsOf(binary: Binary): readonly Setting[] {
   const others = binary === "quorumfs-server" ? binaries.filter((other) => other !== binary).flatMap(settingsOf) : [];
   const isPassedOn = (setting: Setting) =>

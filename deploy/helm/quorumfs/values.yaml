@@ -15,7 +15,7 @@ imagePullSecrets: []
 fullnameOverride: ""
 clusterDomain: cluster.local
 
-# The secret that the pods share. Whoever has it is the cluster's administrator.
+# The secret that the pods share. It gives the rights of the cluster's administrator.
 secret:
   # A Secret of your own, with the output of `quorumfs secret`. Default: the chart generates one, and keeps it.
   existingSecret: ""

@@ -4,18 +4,18 @@ import { processRow } from "./process-row.js";
 const chosen = 'node=~"$node"';
 const at = `{${chosen}}`;
 const metric = (name: string): string => `quorumfs_datanode_${name}`;
-const rated = (name: string, by: string): string => `sum by (${by}) (${rate(metric(name) + at)})`;
+const rateBy = (name: string, by: string): string => `sum by (${by}) (${rate(metric(name) + at)})`;
 
-/** A query for a gauge, by node. @param labels the gauge's own labels */
-function plain(title: string, name: string, unit: Unit, labels: readonly string[] = []): Panel {
+/** A panel for a gauge, by node. @param labels the gauge's own labels */
+function gauge(title: string, name: string, unit: Unit, labels: readonly string[] = []): Panel {
   const legend = ["node {{node}}", ...labels.map((label) => `{{${label}}}`)].join(" ");
   return { title, kind: "lines", unit, queries: [{ expr: metric(name) + at, legend }] };
 }
 
-/** A query for the rate of a counter, by node. */
-function growth(title: string, name: string, unit: Unit, labels: readonly string[] = []): Panel {
+/** A panel for the rate of a counter, by node. */
+function counter(title: string, name: string, unit: Unit, labels: readonly string[] = []): Panel {
   const legend = ["node {{node}}", ...labels.map((label) => `{{${label}}}`)].join(" ");
-  return { title, kind: "lines", unit, queries: [{ expr: rated(name, ["node", ...labels].join(", ")), legend }] };
+  return { title, kind: "lines", unit, queries: [{ expr: rateBy(name, ["node", ...labels].join(", ")), legend }] };
 }
 
 /** What a DataNode does and where its time goes, from clients down to the disk. */
@@ -27,7 +27,7 @@ export const datanode: Dashboard = {
     {
       title: "Clients",
       panels: [
-        growth("Operations", "operations_total", "ops", ["kind", "outcome"]),
+        counter("Operations", "operations_total", "ops", ["kind", "outcome"]),
         {
           title: "Latency",
           kind: "lines",
@@ -54,7 +54,7 @@ export const datanode: Dashboard = {
             { expr: metric("admission_limit") + at, legend: "node {{node}} {{kind}}, limit" },
           ],
         },
-        growth("Refused", "admission_refused_total", "ops", ["kind"]),
+        counter("Refused", "admission_refused_total", "ops", ["kind"]),
         {
           title: "Content in progress, and whether background work is slowed down",
           kind: "lines",
@@ -64,9 +64,9 @@ export const datanode: Dashboard = {
             { expr: metric("busy") + at, legend: "node {{node}} busy (1)" },
           ],
         },
-        growth("Content of small files", "content_bytes_total", "Bps", ["direction"]),
-        growth("Chunks moved", "chunks_moved_total", "ops", ["by", "direction"]),
-        growth("Bytes of chunks moved", "chunk_bytes_moved_total", "Bps", ["by", "direction"]),
+        counter("Content of small files", "content_bytes_total", "Bps", ["direction"]),
+        counter("Chunks moved", "chunks_moved_total", "ops", ["by", "direction"]),
+        counter("Bytes of chunks moved", "chunk_bytes_moved_total", "Bps", ["by", "direction"]),
       ],
     },
     {
@@ -103,30 +103,30 @@ export const datanode: Dashboard = {
           title: "Votes requested",
           kind: "stacked",
           unit: "ops",
-          queries: [{ expr: rated("votes_asked_total", "operation"), legend: "{{operation}}" }],
+          queries: [{ expr: rateBy("votes_asked_total", "operation"), legend: "{{operation}}" }],
         },
         {
           title: "Replica answers",
           kind: "lines",
           unit: "ops",
-          queries: [{ expr: rated("votes_answered_total", "answer"), legend: "{{answer}}" }],
+          queries: [{ expr: rateBy("votes_answered_total", "answer"), legend: "{{answer}}" }],
         },
         {
           title: "Rounds that wrote a value",
-          description: "For reads: they found an unfinished write and completed it.",
+          description: "A read counts here if it found an unfinished write and completed it.",
           kind: "lines",
           unit: "ops",
-          queries: [{ expr: rated("vote_proposals_total", "operation"), legend: "{{operation}}" }],
+          queries: [{ expr: rateBy("vote_proposals_total", "operation"), legend: "{{operation}}" }],
         },
         {
           title: "Delays",
           kind: "lines",
           unit: "ops",
           queries: [
-            { expr: rated("vote_hedges_total", "operation"), legend: "{{operation}}: slow replica" },
-            { expr: rated("vote_backoffs_total", "operation"), legend: "{{operation}}: another coordinator" },
-            { expr: rated("operations_contended_total", "operation"), legend: "{{operation}}: gave up" },
-            { expr: rated("operations_restarted_total", "operation"), legend: "{{operation}}: a newer layout" },
+            { expr: rateBy("vote_hedges_total", "operation"), legend: "{{operation}}: slow replica" },
+            { expr: rateBy("vote_backoffs_total", "operation"), legend: "{{operation}}: another coordinator" },
+            { expr: rateBy("operations_contended_total", "operation"), legend: "{{operation}}: gave up" },
+            { expr: rateBy("operations_restarted_total", "operation"), legend: "{{operation}}: a newer layout" },
           ],
         },
       ],
@@ -145,10 +145,10 @@ export const datanode: Dashboard = {
             },
           ],
         },
-        plain("Connection is up", "peer_up", "short", ["peer"]),
-        plain("Vote latency of other nodes (p95)", "peer_vote_p95_seconds", "s", ["peer"]),
-        plain("Requests in progress", "peer_in_flight", "short", ["peer"]),
-        plain("Messages waiting", "peer_queued", "short", ["peer"]),
+        gauge("Connection is up", "peer_up", "short", ["peer"]),
+        gauge("Vote latency of other nodes (p95)", "peer_vote_p95_seconds", "s", ["peer"]),
+        gauge("Requests in progress", "peer_in_flight", "short", ["peer"]),
+        gauge("Messages waiting", "peer_queued", "short", ["peer"]),
       ],
     },
     {
@@ -169,10 +169,10 @@ export const datanode: Dashboard = {
           unit: "short",
           queries: [{ expr: mean(metric("commit_group_writes"), { by: "node", where: at }), legend: "node {{node}}" }],
         },
-        growth("Journal", "commit_bytes_total", "Bps"),
-        plain("Records", "records", "short"),
-        plain("Chunks", "chunks", "short"),
-        plain("Bytes in chunks", "chunk_bytes", "bytes", ["what"]),
+        counter("Journal", "commit_bytes_total", "Bps"),
+        gauge("Records", "records", "short"),
+        gauge("Chunks", "chunks", "short"),
+        gauge("Bytes in chunks", "chunk_bytes", "bytes", ["what"]),
         {
           title: "Disk space",
           kind: "lines",
@@ -182,8 +182,8 @@ export const datanode: Dashboard = {
             { expr: metric("volume_size_bytes") + at, legend: "node {{node}} total" },
           ],
         },
-        plain("Full", "full", "short"),
-        growth("Refused for lack of space", "full_refusals_total", "ops"),
+        gauge("Full", "full", "short"),
+        counter("Refused for lack of space", "full_refusals_total", "ops"),
         {
           title: "Chunks being received",
           kind: "lines",
@@ -198,9 +198,9 @@ export const datanode: Dashboard = {
     {
       title: "Repair and scrub",
       panels: [
-        plain("Damage found since the store was created", "damage_found_total", "short", ["what"]),
-        plain("Damage repaired", "damage_repaired_total", "short", ["what"]),
-        plain("Waiting for repair", "repairs_waiting", "short", ["what"]),
+        gauge("Damage found since the store was created", "damage_found_total", "short", ["what"]),
+        gauge("Damage repaired", "damage_repaired_total", "short", ["what"]),
+        gauge("Waiting for repair", "repairs_waiting", "short", ["what"]),
         {
           title: "Scrub",
           kind: "lines",
@@ -220,23 +220,23 @@ export const datanode: Dashboard = {
           quiet: true,
           queries: [{ expr: `${metric("scrub_completed_timestamp_seconds")}${at} * 1000`, legend: "node {{node}}" }],
         },
-        growth("Tombstones collected", "tombstones_collected_total", "ops"),
+        counter("Tombstones collected", "tombstones_collected_total", "ops"),
       ],
     },
     {
       title: "Sync and takeover",
       panels: [
-        plain("In sync", "in_sync", "short"),
+        gauge("In sync", "in_sync", "short"),
         {
           title: "Last in sync",
           kind: "number",
           unit: "dateTimeFromNow",
           queries: [{ expr: `${metric("in_sync_timestamp_seconds")}${at} * 1000`, legend: "node {{node}}" }],
         },
-        plain("Records behind", "behind_records", "short"),
-        plain("Bytes behind", "behind_bytes", "bytes"),
-        plain("Chunks behind", "behind_chunks", "short"),
-        growth("Records fetched to catch up", "catch_up_records_total", "ops", ["outcome"]),
+        gauge("Records behind", "behind_records", "short"),
+        gauge("Bytes behind", "behind_bytes", "bytes"),
+        gauge("Chunks behind", "behind_chunks", "short"),
+        counter("Records fetched to catch up", "catch_up_records_total", "ops", ["outcome"]),
         {
           title: "Partitions",
           kind: "lines",
@@ -247,15 +247,15 @@ export const datanode: Dashboard = {
             { expr: metric("leaving_partitions") + at, legend: "node {{node}} still leaving" },
           ],
         },
-        growth("Records taken over", "joined_records_total", "ops"),
-        growth("Bytes taken over", "joined_bytes_total", "Bps"),
+        counter("Records taken over", "joined_records_total", "ops"),
+        counter("Bytes taken over", "joined_bytes_total", "Bps"),
       ],
     },
     {
       title: "Audit log and encryption",
       panels: [
-        growth("Audit entries", "audit_entries_total", "ops"),
-        growth("Audit bytes", "audit_bytes_total", "Bps"),
+        counter("Audit entries", "audit_entries_total", "ops"),
+        counter("Audit bytes", "audit_bytes_total", "Bps"),
         {
           title: "Audit log not written",
           kind: "lines",
@@ -284,7 +284,7 @@ export const datanode: Dashboard = {
           width: 16,
           queries: [{ expr: metric("node_info") + at, legend: "" }],
         },
-        plain("Layout", "layout_number", "short"),
+        gauge("Layout", "layout_number", "short"),
         {
           title: "Events",
           kind: "lines",
@@ -294,7 +294,7 @@ export const datanode: Dashboard = {
             { expr: `sum by (kind) (increase(${metric("events_total")}${at}[$__rate_interval]))`, legend: "{{kind}}" },
           ],
         },
-        plain("Events not sent to the SuperNode yet", "events_undelivered", "short"),
+        gauge("Events not sent to the SuperNode yet", "events_undelivered", "short"),
       ],
     },
     processRow(`process="datanode", ${chosen}`, "node {{node}}"),

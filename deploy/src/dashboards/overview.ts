@@ -28,7 +28,7 @@ export const overview: Dashboard = {
         },
         {
           title: "Partitions without quorum",
-          description: "In which files of some bucket cannot be written or read.",
+          description: "In these partitions, files of at least one bucket cannot be written or read.",
           kind: "number",
           unit: "short",
           width: 4,

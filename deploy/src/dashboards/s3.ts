@@ -28,14 +28,14 @@ export const s3: Dashboard = {
         },
         {
           title: "Errors",
-          description: "By S3's codes. SlowDown: refused because of overload; clients retry.",
+          description: "By S3 error code. SlowDown: refused because of overload; clients retry.",
           kind: "lines",
           unit: "ops",
           queries: [{ expr: total("errors_total", "code"), legend: "{{code}}" }],
         },
         {
           title: "Time to the first byte",
-          description: "Of an upload, this includes its body.",
+          description: "For an upload, this includes receiving its body.",
           kind: "lines",
           unit: "s",
           queries: [0.5, 0.99].map((share) => ({
@@ -92,7 +92,7 @@ export const s3: Dashboard = {
         },
         {
           title: "Connections refused",
-          description: "Too many were open.",
+          description: "Refused because too many connections were open.",
           kind: "lines",
           unit: "ops",
           queries: [{ expr: total("connections_refused_total", "instance"), legend: "{{instance}}" }],

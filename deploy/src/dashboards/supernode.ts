@@ -3,7 +3,7 @@ import { processRow } from "./process-row.js";
 
 const metric = (name: string): string => `quorumfs_supernode_${name}`;
 
-function plain(title: string, name: string, unit: Unit, legend: string): Panel {
+function gauge(title: string, name: string, unit: Unit, legend: string): Panel {
   return { title, kind: "lines", unit, queries: [{ expr: metric(name), legend }] };
 }
 
@@ -16,8 +16,8 @@ export const supernode: Dashboard = {
     {
       title: "Members",
       panels: [
-        plain("DataNodes by state", "nodes", "short", "{{state}}"),
-        plain("DataNodes by role", "nodes_by_role", "short", "{{role}}"),
+        gauge("DataNodes by state", "nodes", "short", "{{state}}"),
+        gauge("DataNodes by role", "nodes_by_role", "short", "{{role}}"),
         {
           title: "Heartbeats",
           kind: "lines",
@@ -32,25 +32,25 @@ export const supernode: Dashboard = {
             { expr: `sum by (outcome) (increase(${metric("joins_total")}[$__rate_interval]))`, legend: "{{outcome}}" },
           ],
         },
-        plain("Buckets", "buckets", "short", "buckets"),
-        plain("Leader", "leader", "short", "{{instance}}"),
-        plain("SuperNodes down", "peers_down", "short", "down"),
+        gauge("Buckets", "buckets", "short", "buckets"),
+        gauge("Leader", "leader", "short", "{{instance}}"),
+        gauge("SuperNodes down", "peers_down", "short", "down"),
       ],
     },
     {
       title: "Erasure coding",
       panels: [
-        plain("Shards", "shard_bytes", "bytes", "shards"),
-        plain("Not yet stored as asked", "coding_backlog_bytes", "bytes", "{{state}}"),
-        plain("Chunks that lack shards", "degraded_chunks", "short", "spare: {{spare}}"),
-        plain("Bytes that lack shards", "degraded_bytes", "bytes", "spare: {{spare}}"),
-        plain("Crowded schemes", "schemes_crowded", "short", "schemes"),
+        gauge("Shards", "shard_bytes", "bytes", "shards"),
+        gauge("Not yet stored as asked", "coding_backlog_bytes", "bytes", "{{state}}"),
+        gauge("Chunks that lack shards", "degraded_chunks", "short", "spare: {{spare}}"),
+        gauge("Bytes that lack shards", "degraded_bytes", "bytes", "spare: {{spare}}"),
+        gauge("Crowded schemes", "schemes_crowded", "short", "schemes"),
       ],
     },
     {
       title: "Layout",
       panels: [
-        plain("Partitions", "partitions", "short", "{{state}}"),
+        gauge("Partitions", "partitions", "short", "{{state}}"),
         {
           title: "Partitions missing replicas",
           kind: "lines",
@@ -70,7 +70,7 @@ export const supernode: Dashboard = {
             { expr: metric("layout_obstructed"), legend: "blocked (1)" },
           ],
         },
-        plain("Layout number", "layout_number", "short", "layout"),
+        gauge("Layout number", "layout_number", "short", "layout"),
         {
           title: "Changes",
           kind: "lines",
@@ -120,7 +120,7 @@ export const supernode: Dashboard = {
             { expr: metric("events_left_out_total"), legend: "dropped" },
           ],
         },
-        plain("Open streams of activity and events", "watchers", "short", "streams"),
+        gauge("Open streams of activity and events", "watchers", "short", "streams"),
         {
           title: "State queries",
           kind: "lines",

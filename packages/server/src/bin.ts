@@ -28,7 +28,7 @@ await runBinary({
   start,
 });
 
-/** Returns before the machine is ready, which may take as long as its peers do, so that a signal stops it gracefully. */
+/** Does not wait until the machine is ready, so that a signal stops it gracefully while it still waits for its peers. */
 async function start(config: ServerConfig): Promise<Running> {
   const { self, listen, logDirectory, logLevel, logFormat } = config;
   const directory = await DataDirectory.open(config);

@@ -1,4 +1,4 @@
-/** The server's connection to its cluster, as the administrator that the secret stands for. */
+/** The server's connection to its cluster, with the administrator's key that is derived from the secret. */
 import { connect, logIn, type QuorumFs } from "@quorumfs/client";
 import { type KeyPair, QuorumError } from "@quorumfs/core";
 import { firstAnswer } from "@quorumfs/security";
@@ -19,7 +19,7 @@ export class ClusterAccess {
     this.#options = options;
   }
 
-  /** Connects unless it is connected. The first success ties the machine to that cluster. @throws QuorumError */
+  /** Connects on first use. From then on, this machine refuses any other cluster. @throws QuorumError */
   client(): Promise<QuorumFs> {
     return (this.#client ??= this.#connect().catch((error: unknown) => {
       this.#client = undefined;

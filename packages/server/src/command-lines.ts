@@ -3,26 +3,26 @@ import { join } from "node:path";
 import { addressAt, endpointsOf, portOffsets, type ServerConfig } from "./config.js";
 import type { Role } from "./flags.js";
 
-export interface Circumstances {
+export interface LaunchContext {
   /** This machine founds the cluster now. */
   readonly founds: boolean;
   readonly secretFile: string;
 }
 
-export function commandLine(role: Role, config: ServerConfig, circumstances: Circumstances): readonly string[] {
+export function commandLine(role: Role, config: ServerConfig, context: LaunchContext): readonly string[] {
   const settings = {
     host: config.listen,
     "data-dir": join(config.dataDirectory, role),
     "log-dir": config.logDirectory,
     "log-level": config.logLevel,
     "log-format": config.logFormat,
-    ...ownSettings(role, config, circumstances),
+    ...ownSettings(role, config, context),
   };
   const given = Object.entries(settings).filter(([, value]) => value !== "");
   return [...given.map(([name, value]) => `--${name}=${value}`), ...config.passedOn[role]];
 }
 
-function ownSettings(role: Role, config: ServerConfig, { founds, secretFile }: Circumstances) {
+function ownSettings(role: Role, config: ServerConfig, { founds, secretFile }: LaunchContext) {
   const { self, listen, tlsNames } = config;
   const superNodes = endpointsOf(config).join(",");
   switch (role) {
@@ -33,7 +33,7 @@ function ownSettings(role: Role, config: ServerConfig, { founds, secretFile }: C
         tls: "required",
         "tls-name": tlsNames.join(","),
         "secret-file": secretFile,
-        // Later, the cluster's own number counts: it may have grown.
+        // Only when founding: the number that the cluster has stored may have changed since.
         replicas: founds ? config.replicas : "",
         "initial-nodes": config.peers.length,
         "console-host": listen,

@@ -15,7 +15,7 @@ export interface Peer {
   readonly port: number;
 }
 
-/** Where each service listens, relative to a machine's first port. The DataNodes count up from theirs. */
+/** Where each service listens, relative to a machine's first port. Further DataNodes use the next ports. */
 export const portOffsets = { supernode: 0, datanode: 1, console: 80, server: 90, dataNodeMetrics: 101, s3Metrics: 180 };
 
 export function addressAt({ host, port }: Peer, service: keyof typeof portOffsets = "supernode"): string {
@@ -37,7 +37,7 @@ export interface ServerConfig extends LogConfig {
   readonly listen: string;
   readonly s3Port: number;
   readonly s3Processes: number;
-  /** For a new cluster. */
+  /** The number of copies for a new cluster, and the number that `--rebalance` raises it to. */
   readonly replicas: number;
   readonly rebalances: boolean;
   /** Undefined: the machine is alone, and keeps a secret of its own. */
@@ -49,11 +49,11 @@ export interface ServerConfig extends LogConfig {
   readonly disks: readonly string[];
   /** Whether the SuperNode is to rebuild its store from the DataNodes. */
   readonly reseeds: boolean;
-  /** The arguments that each process gets as they were given. */
+  /** The arguments that are passed unchanged to each process. */
   readonly passedOn: Readonly<Record<Role, readonly string[]>>;
 }
 
-/** How this machine can recognize itself among the peers. */
+/** This machine's host name and addresses, by which it finds itself in `--peers`. */
 export interface Machine {
   readonly name: string;
   readonly addresses: readonly string[];
@@ -123,9 +123,9 @@ function isWildcard(host: string | undefined): boolean {
   return host === "0.0.0.0" || host === "::";
 }
 
-function checkPort(what: string, port: number, above: number): number {
-  if (Number.isInteger(port) && port >= 1 && port + above <= 65_535) return port;
-  throw invalidArgument(`${what} must be a whole number from 1 to ${65_535 - above}, got ${port}`);
+function checkPort(what: string, port: number, offsetMax: number): number {
+  if (Number.isInteger(port) && port >= 1 && port + offsetMax <= 65_535) return port;
+  throw invalidArgument(`${what} must be a whole number from 1 to ${65_535 - offsetMax}, got ${port}`);
 }
 
 function parsePeer(text: string, portDefault: number): Peer {
@@ -159,7 +159,7 @@ function firstKeyOf({ "access-key": accessKey, "secret-key": secretKey }: Values
   return { accessKey, secretKey: new Secret(secretKey) };
 }
 
-/** The arguments for those of these flags that do not have their default value. */
+/** Turns flags back into arguments, and leaves out those that have their default value. */
 function argumentsOf(flags: Settings, values: Values): readonly string[] {
   return Object.entries(flags).flatMap(([name, flag]) => {
     const value = values[name];

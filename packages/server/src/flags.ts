@@ -74,7 +74,7 @@ export const ownFlags = {
   "log-dir": { type: "string", defaultDescription: "logs, in --data-dir", describe: "Directory of log files" },
 } as const;
 
-/** The flags that the server sets itself, or that make no sense for a process that it runs. */
+/** The flags that the server sets itself, or that do not apply to its child processes. */
 const managed: ReadonlySet<string> = new Set([
   ...Object.keys(ownFlags),
   ...["advertise", "join", "supernode", "endpoint", "metrics-host", "metrics-port", "node-id", "initial-nodes"],
@@ -86,7 +86,7 @@ function unmanaged(all: Settings, ...further: readonly string[]): Settings {
   return Object.fromEntries(Object.entries(all).filter(([name]) => !managed.has(name) && !further.includes(name)));
 }
 
-/** The flags that each process gets as they were given. */
+/** The flags that are passed unchanged to each process. */
 export const passedFlags = {
   supernode: unmanaged({ ...superNodeFlags, ...consoleFlags }),
   datanode: unmanaged(dataNodeFlags),

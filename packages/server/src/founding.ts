@@ -7,14 +7,14 @@
  * since a new cluster waits for all its machines anyway. Every other machine joins, and so needs only a SuperNode.
  */
 
-/** What a machine says about itself. */
+/** What a machine reports about itself in the handshake. */
 export interface PeerState {
   /** HOST:PORT, as in `peers`. */
   readonly address: string;
   readonly peers: readonly string[];
   /** It has never been part of a cluster. */
   readonly isEmpty: boolean;
-  /** Empty if it has not been in touch with one. */
+  /** Empty if it has never contacted a cluster. */
   readonly clusterId: string;
 }
 

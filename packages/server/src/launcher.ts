@@ -1,4 +1,4 @@
-/** Decides how each process starts: whether it founds the cluster, joins with a token, or continues on its store. */
+/** Decides how each process starts: whether it founds the cluster, joins with a token, or reopens its store. */
 import { type Clock, noop, pause } from "@quorumfs/core";
 import type { DataDirectory } from "./adapters/data-directory.js";
 import type { Launch } from "./adapters/role-process.js";
@@ -15,8 +15,8 @@ export interface LaunchOptions {
 }
 
 const retryMs = 500;
-/** A process that has joined before needs a token only for a new disk or an expired certificate, so it waits only this long. */
-const spareTokenWaitMs = 10_000;
+/** An enrolled process needs a token only for a new disk or an expired certificate, so it starts without one after this. */
+const optionalTokenWaitMs = 10_000;
 
 /** Waits for a join token if the process cannot start without one. @throws if the signal is aborted meanwhile */
 export async function prepareLaunch(role: Role, options: LaunchOptions, signal: AbortSignal): Promise<Launch> {
@@ -25,7 +25,7 @@ export async function prepareLaunch(role: Role, options: LaunchOptions, signal: 
   const args = commandLine(role, config, { founds: false, secretFile });
   if (role !== "supernode") return { args, join: await joinWithToken(role, options, signal) };
   if (!directory.isSuperNodeJoining && (directory.isFounding || config.reseeds || directory.has(role, "control"))) {
-    // A crash may have interrupted the founding. The authority is the last thing that it stores.
+    // A crash may have interrupted the founding. The founding is complete once the authority is stored.
     const founds = !config.reseeds && !directory.has(role, "authority", "cluster-id");
     return { args: commandLine(role, config, { founds, secretFile }), join: "" };
   }
@@ -46,13 +46,13 @@ async function joinWithToken(role: Role, options: LaunchOptions, stopping: Abort
   };
   const keepAsking = async (): Promise<string> => {
     for (; !signal.aborted; await pause(clock, retryMs, signal)) {
-      // The server's check of readiness meets the same failure, and reports it.
+      // The readiness check gets the same error, and logs it.
       const join = await ask().catch(noop);
       if (join) return join;
     }
     return "";
   };
-  const timeout = directory.isEnrolled(role) ? [pause(clock, spareTokenWaitMs, signal).then(() => "")] : [];
+  const timeout = directory.isEnrolled(role) ? [pause(clock, optionalTokenWaitMs, signal).then(() => "")] : [];
   const join = await Promise.race([keepAsking(), ...timeout]);
   done.abort();
   stopping.throwIfAborted();

@@ -1,13 +1,13 @@
-/** Whether this machine carries its part again, so that the next one may be restarted. */
+/** Decides whether this machine has caught up, so that the next one may be restarted. */
 import type { ClusterStatus, NodeInfo, QuorumFs } from "@quorumfs/client";
 import { goneNodes, obstacleOf } from "@quorumfs/diagnostics";
 import { addressAt, type Peer, portOffsets } from "./config.js";
 
 /** Long enough for a busy SuperNode, and short enough to notice a new leader quickly. */
-export const quickly = { timeoutMs: 5000 };
+export const shortTimeout = { timeoutMs: 5000 };
 
 /**
- * Judges by what the leader knows. Other machines that are down do not count.
+ * Uses the leader's view of the cluster. Other machines that are down do not make this one unready.
  *
  * @param runs which processes this machine has
  * @returns what the machine waits for; undefined if it is ready
@@ -18,12 +18,12 @@ export async function readinessObstacle(
   { self, ...runs }: { readonly self: Peer; readonly superNode: boolean; readonly dataNode: boolean },
 ): Promise<string | undefined> {
   if (runs.superNode) {
-    const own = (await cluster.superNodes.list(quickly)).filter(({ address }) => address === addressAt(self));
+    const own = (await cluster.superNodes.list(shortTimeout)).filter(({ address }) => address === addressAt(self));
     if (own.length === 0 || own.some(({ state }) => state !== "up")) return "its SuperNode to follow the leader";
   }
   if (!runs.dataNode) return undefined;
   if (!status.nodes.some((node) => isOn(self, node))) return "its DataNodes to join";
-  const gone = await goneNodes(cluster, status, quickly);
+  const gone = await goneNodes(cluster, status, shortTimeout);
   const counted = status.nodes.filter((node) => !gone.includes(node));
   const obstacles = counted.filter((node) => isOn(self, node)).flatMap((node) => obstacleOf(node)?.what ?? []);
   if (obstacles.length > 0) return `its DataNodes: ${obstacles.join("; ")}`;
@@ -41,13 +41,14 @@ function shardObstacle({ coding, nodes }: ClusterStatus): string | undefined {
   return isKnown ? undefined : "the DataNodes to check their shards";
 }
 
+/** Whether the DataNode runs on that machine. */
 export function isOn(peer: Peer, { address }: NodeInfo): boolean {
   const offset = Number(address.slice(address.lastIndexOf(":") + 1)) - peer.port;
   const isDataNodePort = offset >= portOffsets.datanode && offset < portOffsets.console;
   return isDataNodePort && address === addressAt({ ...peer, port: peer.port + offset });
 }
 
-/** A node loses its address to the empty store that joins there. */
+/** When an empty store joins at a node's address, the SuperNode gives the old node a placeholder address. */
 function isDisplaced({ address }: NodeInfo): boolean {
   return address.endsWith(".invalid:1");
 }

@@ -12,12 +12,12 @@ import { askPeer } from "./adapters/handshake.js";
 import { spawnRole } from "./adapters/role-process.js";
 import { ClusterAccess } from "./cluster-access.js";
 import { addressAt, endpointsOf, type ServerConfig } from "./config.js";
-import { prepareFirstUse } from "./first-use.js";
+import { createKeyAndBuckets } from "./bootstrap.js";
 import type { Role } from "./flags.js";
 import { foundingObstacle, type PeerAnswer, type PeerState } from "./founding.js";
 import { prepareLaunch } from "./launcher.js";
-import { quickly, readinessObstacle } from "./readiness.js";
-import { claimShare } from "./share.js";
+import { shortTimeout, readinessObstacle } from "./readiness.js";
+import { rebalanceIfNew } from "./rebalance.js";
 
 export interface ServerOptions {
   readonly config: ServerConfig;
@@ -33,7 +33,7 @@ export interface ServerOptions {
 const names = { supernode: "SuperNode", datanode: "DataNode", s3: "S3 gateway" } as const;
 
 const retryMs = 500;
-/** A restarted DataNode still shows its old state until its next heartbeat, half a second later. */
+/** Readiness is checked twice: a restarted DataNode shows its old state until its next heartbeat, half a second later. */
 const confirmAfterMs = 1000;
 const remindEveryMs = 30_000;
 
@@ -46,9 +46,9 @@ export class Server {
   /** In the order in which they were started. */
   readonly #supervisors: Supervisor<Supervised>[] = [];
   readonly #states = new Map<Role, ProcessState>();
-  #isPrepared = false;
+  #isBootstrapped = false;
   #waitingFor: string | undefined = "its start";
-  #toldAtMs = 0;
+  #loggedAtMs = 0;
 
   constructor(options: ServerOptions) {
     const { config, secret, directory } = options;
@@ -73,15 +73,15 @@ export class Server {
     const { signal } = this.#closing;
     if (directory.isEmpty) await this.#findCluster();
     if (signal.aborted) return;
-    // A SuperNode that has dropped off the list may still have a vote, so it runs until it is removed.
+    // A SuperNode that is no longer among the first peers may still be a voter, so it runs until it is removed.
     if (config.superNodes.includes(config.self) || directory.has("supernode", "control")) this.#start("supernode");
     this.#start("datanode");
     this.#start("s3");
     await this.#becomeReady();
     if (signal.aborted) return;
     onReady();
-    void this.#reportStrangers();
-    void claimShare(await this.#access.client(), { ...this.#options, signal });
+    void this.#reportForeignPeers();
+    void rebalanceIfNew(await this.#access.client(), { ...this.#options, signal });
     while (!signal.aborted) {
       if (this.#waitingFor !== undefined) await this.#becomeReady();
       await pause(clock, retryMs, signal);
@@ -100,7 +100,7 @@ export class Server {
     return Promise.all(config.peers.filter((peer) => peer !== config.self).map((peer) => askPeer(peer, secret)));
   }
 
-  /** Resolves when a SuperNode has let this machine in, or when it is this machine's turn to found the cluster. */
+  /** Resolves when this machine has logged in to a running cluster, or has decided to found one. */
   async #findCluster(): Promise<void> {
     const { directory, clock, log } = this.#options;
     const { signal } = this.#closing;
@@ -147,14 +147,14 @@ export class Server {
     if (role === "supernode") this.#options.directory.setSuperNodeJoining(false).catch(noop);
   }
 
-  /** The process was removed from the cluster. If the settings still ask for it, it joins anew at the next start. */
+  /** The process was removed from the cluster. If the settings still ask for it, it joins again at the next start. */
   #onLeft(role: Role): void {
     const { directory, log } = this.#options;
     this.#states.set(role, "left");
     log.info("server.process-left", { process: role });
     if (role !== "supernode") return;
-    // A DataNode sets its old store aside by itself.
-    directory.setSuperNodeAside().catch((thrown: unknown) => {
+    // Only the SuperNode needs this: a DataNode moves its old store away by itself.
+    directory.archiveSuperNode().catch((thrown: unknown) => {
       log.error("server.store-not-set-aside", { reason: errorOf(thrown).message });
     });
   }
@@ -194,13 +194,13 @@ export class Server {
     const runs = (role: Role) => (this.#states.get(role) ?? "left") !== "left";
     try {
       const cluster = await this.#access.client();
-      const status = await cluster.status(quickly);
+      const status = await cluster.status(shortTimeout);
       if (status.layout === undefined) return `the first DataNodes: ${status.condition}`;
       const own = { self: config.self, superNode: runs("supernode"), dataNode: runs("datanode") };
       const obstacle = this.#processObstacle() ?? (await readinessObstacle(cluster, status, own));
       if (obstacle !== undefined) return obstacle;
-      if (!this.#isPrepared) await prepareFirstUse(cluster, config, log);
-      this.#isPrepared = true;
+      if (!this.#isBootstrapped) await createKeyAndBuckets(cluster, config, log);
+      this.#isBootstrapped = true;
       // A process may have failed in the meantime.
       return this.#processObstacle();
     } catch (thrown) {
@@ -210,8 +210,8 @@ export class Server {
     }
   }
 
-  /** Machines that were first started without `--peers` have each founded a cluster. */
-  async #reportStrangers(): Promise<void> {
+  /** Logs peers that belong to another cluster. That happens if several were first started without `--peers`. */
+  async #reportForeignPeers(): Promise<void> {
     const { directory, log } = this.#options;
     for (const answer of await this.#askPeers()) {
       if (!("clusterId" in answer) || [directory.clusterId, ""].includes(answer.clusterId)) continue;
@@ -222,9 +222,9 @@ export class Server {
 
   #waitFor(what: string): void {
     const { clock, log } = this.#options;
-    if (what === this.#waitingFor && clock.nowMs() - this.#toldAtMs < remindEveryMs) return;
+    if (what === this.#waitingFor && clock.nowMs() - this.#loggedAtMs < remindEveryMs) return;
     this.#waitingFor = what;
-    this.#toldAtMs = clock.nowMs();
+    this.#loggedAtMs = clock.nowMs();
     log.info("server.waiting", { for: what });
   }
 }

@@ -57,7 +57,7 @@ test("each process gets the settings that are meant for it, and no secret is pri
   expect(JSON.stringify(config)).not.toContain("not-to-be-printed");
 });
 
-test("only a founder sets the number of copies, so a cluster that has grown starts with any list of peers", async () => {
+test("passes --replicas to the SuperNode only when founding, since the number may change later", async () => {
   const config = await configOf("--peers n1,n2,n3,n4 --secret-file s");
   expect(commandLine("supernode", config, { founds: true, secretFile: "s" })).toContain("--replicas=3");
   expect(commandLine("supernode", config, { founds: false, secretFile: "s" }).join(" ")).not.toContain("--replicas");

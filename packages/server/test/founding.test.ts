@@ -12,16 +12,16 @@ const [a, b, c] = peers.map((address) => ({ address, peers, isEmpty: true, clust
 const silent = ({ address }) => ({ address, failure: "does not answer" });
 
 describe("founding", () => {
-  test("the first peer founds when all others are empty", () => {
+  test("the first peer founds the cluster when all others are empty", () => {
     expect(foundingObstacle(a, [b, c])).toBeUndefined();
   });
 
-  test("no other machine founds", () => {
+  test("a machine that is not the first peer never founds a cluster", () => {
     expect(foundingObstacle(b, [a, c])).toBe("a:7000 to found the cluster");
     expect(foundingObstacle({ ...a, address: "d:7000" }, [a, b, c])).toContain("is not one of --peers");
   });
 
-  test("a majority of empty machines is not enough, because the silent one may have all the data", () => {
+  test("a majority of empty machines is not enough, because one that does not answer may have all the data", () => {
     expect(foundingObstacle(a, [b, silent(c)])).toContain("c:7000 does not answer");
   });
 
@@ -29,7 +29,7 @@ describe("founding", () => {
     expect(foundingObstacle(a, [b, { ...c, isEmpty: false }])).toContain("that c:7000 belongs to");
   });
 
-  test("two machines that each list themselves first do not found", () => {
+  test("two machines that each list themselves first do not found a cluster", () => {
     const other = { ...b, peers: ["b:7000", "a:7000", "c:7000"] };
     expect(foundingObstacle(a, [other, c])).toContain("b:7000 has other --peers");
     expect(foundingObstacle(other, [a, c])).toContain("a:7000 has other --peers");
@@ -57,12 +57,12 @@ describe("the handshake", () => {
     expect(await answerOf((state) => handshakeRoute(secret, state))).toMatchObject({ isEmpty: true, peers });
   });
 
-  test("does not believe a peer with another secret", async () => {
+  test("rejects a peer with another secret", async () => {
     const other = new ClusterSecret(randomUUID(), "test");
     expect(await answerOf((state) => handshakeRoute(other, state))).toMatchObject({ failure: "has another secret" });
   });
 
-  test("does not believe an answer to another challenge", async () => {
+  test("rejects a replayed answer", async () => {
     const earlier = new URL("http://peer/?challenge=earlier");
     const replay = (state) => (request, response) => handshakeRoute(secret, state)(request, response, earlier);
     expect(await answerOf(replay)).toHaveProperty("failure");
@@ -73,7 +73,7 @@ describe("the handshake", () => {
   });
 });
 
-test("the key that a secret stands for never changes, whatever the line ending", () => {
+test("a secret always derives the same key, whatever its line ending", () => {
   const key = { accessKey: "QFS79D5BBE0C0E38D8E6", secretKey: "ace6e701bd706a5155ea08b1e77eecfaba7a20ee" };
   for (const ending of ["", "\n", "\r\n"]) expect(new ClusterSecret("x".repeat(32) + ending, "test").key).toEqual(key);
   expect(() => new ClusterSecret("password", "the file")).toThrow("at least 32 characters");

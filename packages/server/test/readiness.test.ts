@@ -20,7 +20,7 @@ function obstacleIn(status, superNodeState = "up") {
 test.each([
   ["a peer is down", { nodes: [up(1), up(2), down(3)] }],
   ["the shards of a peer that is down are missing", { nodes: [up(1), down(2)], coding: degraded(0) }],
-  ["its lost predecessor holds nothing any more", { nodes: [up(1), down(9, "node-9.invalid:1")] }],
+  ["the DataNode that it replaced is down and holds no files", { nodes: [up(1), down(9, "node-9.invalid:1")] }],
   ["some chunks are beyond repair", { nodes: [up(1)], coding: degraded(-1) }],
 ])("a machine is ready although %s", async (_title, status) => {
   expect(await obstacleIn(status)).toBeUndefined();

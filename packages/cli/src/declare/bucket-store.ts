@@ -21,13 +21,13 @@ function readScheme(entry: Entry): string {
   return entry.word() === "default" ? "default" : entry.check(() => schemeName(parseScheme(entry.word())));
 }
 
-/** Undefined if the bucket already matches. Declared classes replace all that it has. */
+/** Undefined if the bucket already matches. Declared classes replace all of the bucket's classes. */
 export function storeChange(
   declared: DeclaredStore,
-  had: DeclaredStore = { scheme: "default", classes: {} },
+  current: DeclaredStore = { scheme: "default", classes: {} },
 ): BucketStoreChange | undefined {
-  if (isDeepStrictEqual({ ...had, ...declared }, had)) return undefined;
-  const removed = Object.fromEntries(Object.keys(had.classes ?? {}).map((name) => [name, null]));
+  if (isDeepStrictEqual({ ...current, ...declared }, current)) return undefined;
+  const removed = Object.fromEntries(Object.keys(current.classes ?? {}).map((name) => [name, null]));
   return { ...declared, ...(declared.classes && { classes: { ...removed, ...declared.classes } }) };
 }
 
@@ -36,7 +36,7 @@ export function declaredStore({ scheme, afterMs, classes }: BucketStoreInfo): ob
   return { scheme, after: exactDuration(afterMs), ...(Object.keys(classes).length > 0 && { classes }) };
 }
 
-/** In the largest unit that divides it. */
+/** Formats a duration without rounding, in the largest unit that divides it. */
 export function exactDuration(ms: number): string {
   const unit = ["d", "h", "m", "s"].find((one) => ms % parseDuration(`1${one}`) === 0) ?? "ms";
   return `${ms / parseDuration(`1${unit}`)}${unit}`;

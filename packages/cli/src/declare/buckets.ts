@@ -144,7 +144,7 @@ export async function planBucket(
   return [{ action: bucket ? "change" : "create", kind: "bucket", name, fields: all, entry, run }];
 }
 
-/** A new bucket gets these at once, so that no file is written to it without them. */
+/** The settings that a bucket is created with, so that no file is written to it without them. */
 function protectionIn({ versioning, objectLock, quotaBytes }: BucketSettingsChange): CreateBucketOptions {
   return { ...(versioning && { versioning }), ...(objectLock && { objectLock }), ...(quotaBytes && { quotaBytes }) };
 }
@@ -160,7 +160,7 @@ function settingsChange(
   );
   const wanted = { ...before, ...removed, ...settings };
   if (access !== undefined) {
-    // The same as `bucket set --public`, except for what the file says itself.
+    // Acts like `bucket set --public`, but an `acl` or `publicAccessBlock` in the file takes precedence.
     const opened = { bucket: name, actions: publicActions[access], prefixes: [""] };
     wanted.policy = withPublicAccess(wanted.policy ?? undefined, opened) ?? null;
     wanted.acl = settings.acl ?? null;
@@ -168,12 +168,12 @@ function settingsChange(
       wanted.publicAccessBlock = { ...(wanted.publicAccessBlock ?? publicAccessBlock(false)), ignorePublicAcls: true };
     }
   }
-  const had = new Map<string, unknown>(Object.entries(before));
-  const meaning = (kind: string, value: unknown): unknown =>
+  const current = new Map<string, unknown>(Object.entries(before));
+  const normalized = (kind: string, value: unknown): unknown =>
     kind === "policy" && typeof value === "string" ? JSON.parse(value) : (value ?? null);
   return Object.fromEntries(
     Object.entries(wanted).filter(
-      ([kind, value]) => !isDeepStrictEqual(meaning(kind, value), meaning(kind, had.get(kind))),
+      ([kind, value]) => !isDeepStrictEqual(normalized(kind, value), normalized(kind, current.get(kind))),
     ),
   );
 }

@@ -6,7 +6,7 @@ import { checkTargetName, isInternalBucket } from "@quorumfs/core";
 import { stringify } from "yaml";
 import { declaredBucket, type DeclaredBucket, planBucket, readBucket } from "./buckets.js";
 import { Entry } from "./entry.js";
-import { declaredKey, type DeclaredKey, isClustersOwn, mayPrune, planKey, readKey, type Sources } from "./keys.js";
+import { declaredKey, type DeclaredKey, isInternalKey, mayPrune, planKey, readKey, type Sources } from "./keys.js";
 import type { Planning, Step } from "./step.js";
 
 interface Named {
@@ -57,7 +57,7 @@ async function readSection<Item extends Named>(
 /** The steps that make the cluster match, in the order in which they must run. Changes nothing. */
 export async function plan({ targets, buckets, keys }: Declaration, planning: Planning): Promise<Step[]> {
   const { fs, options, prune } = planning;
-  const had = {
+  const current = {
     targets: targets ? (await fs.notificationTargets.list(options)).map((name) => ({ name })) : [],
     buckets: buckets ? await fs.buckets.list({ ...options, internal: true }) : [],
     keys: keys ? await fs.keys.list(options) : [],
@@ -68,26 +68,26 @@ export async function plan({ targets, buckets, keys }: Declaration, planning: Pl
       ? []
       : [{ action: "create", kind: target, name, entry, run: () => fs.notificationTargets.add(name, options) }];
   const steps = [
-    ...(await planSection(targets, had.targets, planTarget)),
-    ...(await planSection(buckets, had.buckets, (one, bucket) => planBucket(one, bucket, planning))),
-    ...(await planSection(keys, had.keys, (one, key) => planKey(one, key, planning))),
+    ...(await planSection(targets, current.targets, planTarget)),
+    ...(await planSection(buckets, current.buckets, (one, bucket) => planBucket(one, bucket, planning))),
+    ...(await planSection(keys, current.keys, (one, key) => planKey(one, key, planning))),
   ];
   if (!prune) return steps;
-  const userBuckets = had.buckets.filter(({ name }) => !isInternalBucket(name));
+  const userBuckets = current.buckets.filter(({ name }) => !isInternalBucket(name));
   return [
     ...steps,
-    ...deletions("key", keys, had.keys.filter(mayPrune), (name) => fs.keys.delete(name, options)),
+    ...deletions("key", keys, current.keys.filter(mayPrune), (name) => fs.keys.delete(name, options)),
     ...deletions("bucket", buckets, userBuckets, (name) => fs.buckets.delete(name, options)),
-    ...deletions(target, targets, had.targets, (name) => fs.notificationTargets.remove(name, options)),
+    ...deletions(target, targets, current.targets, (name) => fs.notificationTargets.remove(name, options)),
   ];
 }
 
 async function planSection<Item extends Named, Existing extends { readonly name: string }>(
   section: Section<Item> | undefined,
-  had: readonly Existing[],
+  current: readonly Existing[],
   planOne: (item: Item, existing: Existing | undefined) => Step[] | Promise<Step[]>,
 ): Promise<Step[]> {
-  const existing = new Map(had.map((one) => [one.name, one]));
+  const existing = new Map(current.map((one) => [one.name, one]));
   const steps: Step[] = [];
   for (const item of section?.items ?? []) {
     try {
@@ -102,11 +102,11 @@ async function planSection<Item extends Named, Existing extends { readonly name:
 function deletions(
   kind: Step["kind"],
   section: Section<Named> | undefined,
-  had: readonly { readonly name: string }[],
+  current: readonly { readonly name: string }[],
   remove: (name: string) => Promise<void>,
 ): Step[] {
   if (!section) return [];
-  return had
+  return current
     .filter(({ name }) => !section.items.some((item) => item.name === name))
     .map(({ name }) => ({ action: "delete", kind, name, entry: section.entry, run: () => remove(name) }));
 }
@@ -125,7 +125,7 @@ export async function describe(
   const value = {
     ...(notificationTargets.length > 0 && { notificationTargets }),
     buckets,
-    ...(keys && { keys: keys.filter((key) => !isClustersOwn(key)).map(declaredKey) }),
+    ...(keys && { keys: keys.filter((key) => !isInternalKey(key)).map(declaredKey) }),
   };
   // With the quotes that YAML 1.1 needs, so that the result can be pasted into Helm's values.
   return { value, yaml: stringify(value, { compat: "yaml-1.1", aliasDuplicateObjects: false }).trimEnd() };

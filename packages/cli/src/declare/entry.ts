@@ -7,12 +7,12 @@ type Path = readonly (string | number)[];
 export class Entry {
   readonly value: unknown;
   readonly #path: Path;
-  readonly #placeOf: (path: Path) => string;
+  readonly #locationOf: (path: Path) => string;
 
-  private constructor(value: unknown, path: Path, placeOf: (path: Path) => string) {
+  private constructor(value: unknown, path: Path, locationOf: (path: Path) => string) {
     this.value = value;
     this.#path = path;
-    this.#placeOf = placeOf;
+    this.#locationOf = locationOf;
   }
 
   /** @throws QuorumError `invalid_argument` */
@@ -20,11 +20,11 @@ export class Entry {
     const lineCounter = new LineCounter();
     // Pretty errors would quote the text, in which somebody may have put a secret.
     const document = parseDocument(text, { lineCounter, merge: true, prettyErrors: false });
-    const placeAt = (offset: number) => `${file}:${Math.max(1, lineCounter.linePos(offset).line)}`;
+    const locationAt = (offset: number) => `${file}:${Math.max(1, lineCounter.linePos(offset).line)}`;
     const [error] = [...document.errors, ...document.warnings];
-    if (error) throw invalidArgument(`${placeAt(error.pos[0])}: ${error.message}`);
+    if (error) throw invalidArgument(`${locationAt(error.pos[0])}: ${error.message}`);
     try {
-      return new Entry(document.toJS(), [], (path) => placeAt(offsetOf(document.contents, path) ?? 0));
+      return new Entry(document.toJS(), [], (path) => locationAt(offsetOf(document.contents, path) ?? 0));
     } catch (thrown) {
       throw invalidArgument(`${file}: ${QuorumError.from(thrown).message}`);
     }
@@ -42,7 +42,7 @@ export class Entry {
   }
 
   entries(): (readonly [string, Entry])[] {
-    if (!this.isMap) throw this.#needs("a map of names and values");
+    if (!this.isMap) throw this.#mustBe("a map of names and values");
     return Object.entries(this.value ?? {}).map(([key, value]) => [key, this.#child(key, value)]);
   }
 
@@ -51,36 +51,36 @@ export class Entry {
   }
 
   items(): Entry[] {
-    if (!Array.isArray(this.value)) throw this.#needs("a list");
+    if (!Array.isArray(this.value)) throw this.#mustBe("a list");
     return this.value.map((item, index) => this.#child(index, item));
   }
 
   text(): string {
     if (typeof this.value === "string") return this.value;
-    throw this.#needs("text; put quotes around numbers");
+    throw this.#mustBe("text; put quotes around numbers");
   }
 
   /** A word or a number, as a flag would take it. Helm, which reads YAML 1.1, turns `on` and `off` into booleans. */
   word(): string {
     if (typeof this.value === "boolean") return this.value ? "on" : "off";
     if (typeof this.value === "string" || typeof this.value === "number") return String(this.value);
-    throw this.#needs("a single value");
+    throw this.#mustBe("a single value");
   }
 
   oneOf<Word extends string>(words: readonly Word[]): Word {
     const word = words.find((known) => known === this.word());
-    if (word === undefined) throw this.#needs(`one of ${words.join(", ")}`);
+    if (word === undefined) throw this.#mustBe(`one of ${words.join(", ")}`);
     return word;
   }
 
   count(): number {
     if (typeof this.value === "number" && Number.isInteger(this.value) && this.value > 0) return this.value;
-    throw this.#needs("a whole number from 1");
+    throw this.#mustBe("a whole number from 1");
   }
 
   flag(): boolean {
     if (typeof this.value === "boolean") return this.value;
-    throw this.#needs("true or false");
+    throw this.#mustBe("true or false");
   }
 
   /** Runs a check, and adds this entry's line to what it throws. */
@@ -94,29 +94,29 @@ export class Entry {
 
   /** Adds this entry's line to an error. */
   blame(thrown: unknown): QuorumError {
-    if (thrown instanceof PlacedError) return thrown;
+    if (thrown instanceof LocatedError) return thrown;
     const { code, message, details } = QuorumError.from(thrown);
-    return new PlacedError({ code, message: `${this.#placeOf(this.#path)}: ${message}`, details, cause: thrown });
+    return new LocatedError({ code, message: `${this.#locationOf(this.#path)}: ${message}`, details, cause: thrown });
   }
 
   error(message: string, code: QuorumError["code"] = "invalid_argument"): QuorumError {
     return this.blame(new QuorumError({ code, message }));
   }
 
-  #needs(what: string): QuorumError {
+  #mustBe(what: string): QuorumError {
     const last = this.#path.at(-1) ?? "the file";
     return this.error(`${typeof last === "number" ? `each item of ${this.#path.at(-2)}` : last} must be ${what}`);
   }
 
   #child(key: string | number, value: unknown): Entry {
-    return new Entry(value, [...this.#path, key], this.#placeOf);
+    return new Entry(value, [...this.#path, key], this.#locationOf);
   }
 }
 
-/** Its message already names a line. */
-class PlacedError extends QuorumError {}
+/** An error whose message already names a line. */
+class LocatedError extends QuorumError {}
 
-/** Where the path ends, or where it enters an alias. */
+/** The offset in the text of the value at this path, or of the alias that the path goes through. */
 function offsetOf(node: unknown, [step, ...rest]: Path): number | undefined {
   const start = (of: unknown) => (isNode(of) ? of.range?.[0] : undefined);
   if (step === undefined) return undefined;

@@ -25,7 +25,7 @@ export interface DeclaredKey extends Pick<SetAccessKeyOptions, "expiresAt"> {
   readonly enabled: boolean | undefined;
 }
 
-/** Where secrets come from. Their files are relative to `file`. */
+/** Where secrets are read from. Paths of secret files are relative to `file`, the declaration. */
 export type Sources = Pick<Context, "environment" | "terminal" | "clock"> & { readonly file: string };
 
 /** @throws QuorumError `invalid_argument`, and what reading a local file throws */
@@ -39,8 +39,8 @@ export async function readKey(entry: Entry, sources: Sources): Promise<DeclaredK
     const parsed = rule.check(() => parseAccessRule(rule.text()));
     if (name === anonymousName) rule.check(() => checkAnonymousRules([parsed]));
   }
-  const needless = name === anonymousName && (accessKey ?? secretKey ?? expires);
-  if (needless) throw needless.error(`${name} is for requests without a key, so it has no secret and no expiry`);
+  const unexpected = name === anonymousName && (accessKey ?? secretKey ?? expires);
+  if (unexpected) throw unexpected.error(`${name} is for requests without a key, so it has no secret and no expiry`);
   if (accessKey && !secretKey) throw accessKey.error("accessKey needs its secretKey");
   if (secretKey && !secretKey.isMap) {
     throw secretKey.error("keep the secret out of this file: write {env: VARIABLE} or {file: PATH}");
@@ -82,34 +82,34 @@ export async function planKey(
   { fs, options }: Planning,
 ): Promise<Step[]> {
   const wanted = { ...options, allow, expiresAt, ...(pair && { pair }) };
-  const isSwitched = enabled !== undefined && enabled !== (key?.enabled ?? true);
-  const switchIt = async () => isSwitched && fs.keys[enabled ? "enable" : "disable"](name, options);
+  const isToggled = enabled !== undefined && enabled !== (key?.enabled ?? true);
+  const toggle = async () => isToggled && fs.keys[enabled ? "enable" : "disable"](name, options);
   if (!key) {
     const run: Step["run"] = async () => {
       const { accessKey, secretKey } = await fs.keys.create(name, wanted);
-      await switchIt();
+      await toggle();
       return pair || secretKey === "" ? undefined : { accessKey, secretKey };
     };
     return [{ action: "create", kind: "key", name, entry, run }];
   }
   const { changed } = await fs.keys.set(name, { ...wanted, dryRun: true });
-  const fields = [...changed.map((option) => fieldOfOption[option]), ...(isSwitched ? ["enabled"] : [])];
+  const fields = [...changed.map((option) => fieldOfOption[option]), ...(isToggled ? ["enabled"] : [])];
   const run = async (): Promise<void> => {
     await fs.keys.set(name, wanted);
-    await switchIt();
+    await toggle();
   };
   return fields.length === 0 ? [] : [{ action: "change", kind: "key", name, fields, entry, run }];
 }
 
 /** The cluster manages these keys itself. */
-export function isClustersOwn({ name, isGateway }: AccessKeyInfo): boolean {
+export function isInternalKey({ name, isGateway }: AccessKeyInfo): boolean {
   // Keys of gateways that joined with an earlier release are not marked.
   return isGateway === true || /^gateway-[\da-f]{16}$/.test(name) || name === "share-links";
 }
 
 /** Deleting a key that can operate the cluster might lock its administrators out. */
 export function mayPrune(key: AccessKeyInfo): boolean {
-  return !isClustersOwn(key) && !isAllowedInCluster(key.allow.map(parseAccessRule), "operate");
+  return !isInternalKey(key) && !isAllowedInCluster(key.allow.map(parseAccessRule), "operate");
 }
 
 /** The inverse of {@link readKey}, without the secret. */

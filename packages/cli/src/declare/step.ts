@@ -15,7 +15,7 @@ export interface Step {
   readonly name: string;
   /** The fields that change, as the file names them. */
   readonly fields?: readonly string[];
-  /** The part of the file that asks for it. */
+  /** The entry in the file that causes this step. */
   readonly entry: Entry;
   /** @returns a secret that was generated, which cannot be shown again */
   run(): Promise<{ readonly accessKey: string; readonly secretKey: string } | void>;

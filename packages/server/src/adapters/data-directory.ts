@@ -38,7 +38,7 @@ export class DataDirectory {
     return this.#isEmpty;
   }
 
-  /** Empty until the machine has been in touch with its cluster. */
+  /** Empty until the machine has contacted its cluster. */
   get clusterId(): string {
     return this.#clusterId;
   }
@@ -54,7 +54,7 @@ export class DataDirectory {
   /** Whether a process has what it needs to start without a join token. */
   isEnrolled(role: Role): boolean {
     if (role === "supernode") return this.has(role, "authority", "tls-mode");
-    // Each disk has its own certificate, and a disk may hang when it is looked at.
+    // Each disk has its own certificate, but reading a failed disk may hang, so check the roster of disks instead.
     return this.has(role, "tls", "certificate.json") || this.has(role, "disk-roster");
   }
 
@@ -64,12 +64,12 @@ export class DataDirectory {
     this.#hasBegunFounding = true;
   }
 
-  /** It founds only once: if the SuperNode's directory is lost later, the cluster is not. */
+  /** True until the cluster's id is stored, so that a SuperNode that loses its directory later does not found again. */
   get isFounding(): boolean {
     return this.#hasBegunFounding && this.#clusterId === "";
   }
 
-  /** Ties the machine to a cluster for good. */
+  /** Records permanently which cluster this machine belongs to. */
   async setClusterId(clusterId: string): Promise<void> {
     if (clusterId === this.#clusterId) return;
     this.#isEmpty = false;
@@ -87,8 +87,8 @@ export class DataDirectory {
     return isJoining ? privateFile(path).write("") : rm(path, { force: true });
   }
 
-  /** A removed SuperNode refuses to start on its old directory. */
-  async setSuperNodeAside(): Promise<void> {
+  /** Renames the directory of a removed SuperNode, which would refuse to start on it. */
+  async archiveSuperNode(): Promise<void> {
     await rm(this.path("supernode-removed"), { recursive: true, force: true });
     await rename(this.path("supernode"), this.path("supernode-removed"));
   }

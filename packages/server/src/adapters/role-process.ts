@@ -1,4 +1,4 @@
-/** One run of a SuperNode, DataNode or gateway: first whatever it needs to join, then its process. */
+/** Starts a SuperNode, DataNode or gateway as a child process, once its arguments and join token are ready. */
 import { noop, QuorumError } from "@quorumfs/core";
 import { commandScript } from "@quorumfs/platform";
 import { type Child, errorOfExit, startChild, type Supervised } from "@quorumfs/service/process";

@@ -1,4 +1,4 @@
-/** Apart from the settings, so that `quorumfs-server` can offer these flags without loading the console. */
+/** Separate from console-settings.ts, so that `quorumfs-server` can offer these flags without loading the console. */
 export const consoleFlags = {
   "console-port": {
     type: "string",

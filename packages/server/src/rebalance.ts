@@ -5,9 +5,9 @@ import { goneNodes } from "@quorumfs/diagnostics";
 import type { ServerConfig } from "./config.js";
 import { isOn } from "./readiness.js";
 
-const lookEveryMs = 2000;
+const pollMs = 2000;
 
-export interface ShareOptions {
+export interface RebalanceOptions {
   readonly config: ServerConfig;
   readonly signal: AbortSignal;
   readonly clock: Clock;
@@ -15,18 +15,18 @@ export interface ShareOptions {
 }
 
 /** With `--rebalance`, gives this machine's DataNodes their share of the files. Without it, logs the command for that. */
-export async function claimShare(cluster: QuorumFs, options: ShareOptions): Promise<void> {
+export async function rebalanceIfNew(cluster: QuorumFs, options: RebalanceOptions): Promise<void> {
   const { config, signal, clock, log } = options;
-  for (let told = ""; !signal.aborted; await pause(clock, lookEveryMs, signal)) {
-    const reason = await tryToClaim(cluster, options).catch((thrown: unknown) => QuorumError.from(thrown).message);
+  for (let lastReason = ""; !signal.aborted; await pause(clock, pollMs, signal)) {
+    const reason = await tryToRebalance(cluster, options).catch((thrown: unknown) => QuorumError.from(thrown).message);
     if (reason === undefined) return;
-    if (config.rebalances && reason !== told && !signal.aborted) log.info("server.rebalance-delayed", { reason });
-    told = reason;
+    if (config.rebalances && reason !== lastReason && !signal.aborted) log.info("server.rebalance-delayed", { reason });
+    lastReason = reason;
   }
 }
 
 /** @returns why it has to be tried again; undefined if there is nothing more to do */
-async function tryToClaim(cluster: QuorumFs, { config, signal, log }: ShareOptions): Promise<string | undefined> {
+async function tryToRebalance(cluster: QuorumFs, { config, signal, log }: RebalanceOptions): Promise<string | undefined> {
   const status = await cluster.status({ signal });
   const { shares } = await cluster.layout.show({ signal });
   const own = status.nodes.filter((node) => isOn(config.self, node) && node.role === "active" && node.state === "up");
