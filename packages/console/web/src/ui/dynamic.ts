@@ -2,7 +2,10 @@
 import { computed, effect, signal } from "alien-signals";
 import { onEnd, type Signal, scope, untracked } from "./scope.js";
 
-/** Renders `build`, and rebuilds it whenever a signal that it read changes. For parts that change rarely. */
+/**
+ * Renders `build`, and rebuilds it whenever a signal that it read changes. For parts that change rarely. The focus
+ * moves to the control at the same position in the new content, so that a keyboard user keeps their place.
+ */
 export function slot(build: () => Element | undefined): DocumentFragment {
   const marker = document.createComment("");
   const fragment = document.createDocumentFragment();
@@ -10,12 +13,18 @@ export function slot(build: () => Element | undefined): DocumentFragment {
   let shown: Element | undefined;
   effect(() => {
     const next = build();
+    const focused = shown?.contains(document.activeElement) ? controlsIn(shown).findIndex(hasFocus) : -1;
     shown?.remove();
     shown = next;
-    if (next) marker.before(next);
+    if (!next) return;
+    marker.before(next);
+    if (focused >= 0) untracked(() => controlsIn(next)[focused]?.focus({ preventScroll: true }));
   });
   return fragment;
 }
+
+const controlsIn = (part: Element) => [...part.querySelectorAll<HTMLElement>("a, button, input, select")];
+const hasFocus = (control: Element): boolean => control === document.activeElement;
 
 /** Like {@link slot}, but rebuilds only when `value` changes, whatever `build` reads. */
 export function keyed<T>(value: () => T, build: (value: T) => Element | undefined): DocumentFragment {

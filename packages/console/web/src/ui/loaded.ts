@@ -9,6 +9,8 @@ export interface Loaded<T> {
   readonly fault: () => string;
   /** If loads overlap, the last one wins. */
   readonly load: () => void;
+  /** Like `load`, and resolves once the request has ended, even if it has failed. */
+  readonly reload: () => Promise<void>;
   set(value: T): void;
 }
 
@@ -22,11 +24,12 @@ export function loaded<T>(ask: (abort: AbortSignal) => Promise<T>): Loaded<T> {
     value: () => value(),
     fault: failure.text,
     set: (next) => value(next),
-    load() {
+    load: () => void result.reload(),
+    reload() {
       current?.abort();
       const mine = new AbortController();
       current = mine;
-      ask(mine.signal).then(
+      return ask(mine.signal).then(
         (answer) => {
           if (mine.signal.aborted) return;
           failure.set(undefined);

@@ -8,7 +8,7 @@ import { toast } from "../../ui/toast.js";
 export interface EditedBucket {
   readonly name: string;
   readonly details: () => BucketDetails;
-  readonly reload: () => void;
+  readonly reload: () => Promise<void>;
 }
 
 export interface SettingDialog {
@@ -24,10 +24,16 @@ export async function changeDialog(
   bucket: EditedBucket,
   { submit, ...dialog }: SettingDialog & { readonly submit: () => Promise<unknown> },
 ): Promise<void> {
-  const isSaved = await formDialog({ action: "Save", ...dialog, submit: () => submit().then(() => true) });
+  const save = async (): Promise<boolean> => {
+    await submit();
+    // The dialog stays open until the page has the new revision. With the old one, the next change would be refused.
+    await bucket.reload();
+    return true;
+  };
+  const isSaved = await formDialog({ action: "Save", ...dialog, submit: save });
   if (isSaved) toast("good", `Saved the settings of ${bucket.name}`);
-  // Also after a failure, which may have come from a change by somebody else.
-  bucket.reload();
+  // The user may have cancelled because somebody else has changed the settings.
+  else await bucket.reload();
 }
 
 /** Like {@link changeDialog}. The change fails instead of overwriting one that somebody else has made meanwhile. */

@@ -55,7 +55,7 @@ export function bucketPage(name: string): HTMLElement {
     outageNote(name),
     keyed(isKnown, () => {
       const first = details.value();
-      return first && panels({ name, details: () => details.value() ?? first, reload: details.load });
+      return first && panels({ name, details: () => details.value() ?? first, reload: details.reload });
     }),
   );
 }

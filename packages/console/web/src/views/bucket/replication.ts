@@ -17,7 +17,7 @@ const lagWarningMs = 60_000;
 export function replicationPanel({ details, reload }: EditedBucket): HTMLElement {
   const none = ["None is running. ", h("code", {}, "quorumfs replicate"), " keeps a copy in another cluster or in S3."];
   every(reportEveryMs, () => {
-    if (details().replications.length > 0) reload();
+    if (details().replications.length > 0) void reload();
   });
   return panel(
     { title: "Replication" },
