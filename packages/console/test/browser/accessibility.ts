@@ -71,6 +71,17 @@ export async function pressByKeyboard(control: Locator, key = "Enter"): Promise<
   throw new Error(`the Tab key does not reach ${await control.innerText()}`);
 }
 
+/** Toggles a checkbox, or picks a radio button with the arrow keys, after reaching it with the Tab key alone. */
+export async function chooseByKeyboard(input: Locator): Promise<void> {
+  if ((await input.getAttribute("type")) !== "radio") return pressByKeyboard(input, "Space");
+  const group = input.page().locator(`[name="${await input.getAttribute("name")}"]`);
+  await pressByKeyboard(group.and(input.page().locator(":checked")), "ArrowRight");
+  for (let left = await group.count(); left > 0 && !(await input.isChecked()); left -= 1) {
+    await input.page().keyboard.press("ArrowRight");
+  }
+  expect(await input.isChecked()).toBe(true);
+}
+
 /** `Node.DOCUMENT_POSITION_FOLLOWING`. Tests are compiled without the types of the DOM. */
 const following = 4;
 

@@ -1,6 +1,7 @@
 /**
- * Runs a cluster from the console: keys, buckets, file history, share links and the audit log. CI plays each feature once,
- * on the small screen. The soak run plays them on both screens by keyboard, and checks each page in both colour schemes.
+ * Runs a cluster from the console: keys, buckets, file history, share links and the audit log. CI tests each feature
+ * once, on the small screen. The soak run tests them on both screens by keyboard, also with limited keys, and checks each
+ * page in both colour schemes.
  */
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -15,7 +16,14 @@ import { binary, buildOnce, buildTimeoutMs } from "../../../local-cluster/test/p
 import { Program } from "../../../local-cluster/test/processes/program.js";
 import { ask } from "../support/ask.js";
 import { type SecureCluster, startSecureCluster } from "../support/secure-cluster.js";
-import { expectAccessible, pressByKeyboard, saveScreenshot, screens, useScreen } from "./accessibility.js";
+import {
+  chooseByKeyboard,
+  expectAccessible,
+  pressByKeyboard,
+  saveScreenshot,
+  screens,
+  useScreen,
+} from "./accessibility.js";
 import { chromiumTimeoutMs, launchChromium } from "./chromium.js";
 import { openPage } from "./watched-page.js";
 
@@ -56,14 +64,15 @@ const press = (name: string, within = page.locator("main")) =>
 const follow = (name: string, within = page.locator("main")) =>
   activate(within.getByRole("link", { name, exact: true }));
 const field = (label: string): Locator => page.getByLabel(label, { exact: true }).last();
-const choose = (name: string) => field(name).press("Space");
+const choose = (name: string) => (isSoak ? chooseByKeyboard(field(name)) : field(name).press("Space"));
+const soakTest = isSoak ? test : test.skip;
 const textOf = (name: string) => dialog().locator(`[aria-label="${name}"] pre`).innerText();
 const until = (what: string, condition) => waitUntil({ what, condition, timeoutMs: 60_000, clock: systemClock() });
 const contentOf = async (name: string) => Buffer.from((await admin.get(name)).content).toString();
 
 async function open(view: string, url = cluster.url): Promise<void> {
   await page.goto(`${url}/#/${view}`);
-  // A test that has failed may have left one open.
+  // A failed test may have left a dialog open.
   await page.evaluate("document.querySelector('dialog')?.close()");
 }
 
@@ -73,9 +82,19 @@ async function submit(name: string): Promise<void> {
   await page.locator(`dialog[aria-label="${title}"]`).waitFor({ state: "detached" });
 }
 
+/** Presses a key on a row of a folder. Tab stops at one row only, and the arrow keys lead to the others. */
+async function pressOnRow(entry: string, key: "Space" | "Enter"): Promise<void> {
+  const link = page.locator(".files").getByRole("link", { name: entry, exact: true });
+  if (!isSoak) return link.press(key);
+  const index = await link.evaluate((element) => element.closest("tr").sectionRowIndex);
+  await pressByKeyboard(page.locator(".files .name a[tabindex='0']"), "Home");
+  for (let above = 0; above < index; above += 1) await page.keyboard.press("ArrowDown");
+  await page.keyboard.press(key);
+}
+
 /** Selects a row of a folder, and presses a button of the selection. */
 async function command(name: string, entry: string): Promise<void> {
-  await field(`Select ${entry}`).press("Space");
+  await pressOnRow(entry, "Space");
   await press(name, page.locator(".selection"));
 }
 
@@ -97,7 +116,7 @@ async function look(name: string): Promise<void> {
   await page.evaluate("document.querySelectorAll('.toast').forEach((toast) => toast.remove())");
   for (const colorScheme of ["dark", "light"] as const) {
     await page.emulateMedia({ colorScheme });
-    // Later tests build on this one, so a finding fails it only at its end.
+    // Later tests build on this one, so findings are collected and reported after the test.
     await expectAccessible(page, `${name}-${colorScheme}`).catch((error) => problems.push(error.message));
   }
 }
@@ -129,6 +148,8 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
     await see("leads", panel("SuperNodes"));
     await see(/^https:/, panel("S3 gateways"));
     await see("2 disks");
+    // Fails if another element covers the headline.
+    if (isSoak) await page.locator(".health-text").hover({ trial: true });
     await look("cluster");
     await follow("Machine rack-1");
     await see(/disk-b$/, panel("Disks"));
@@ -217,7 +238,7 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
     await look("buckets");
   });
 
-  test("shows how far a replication is behind", async () => {
+  test("shows the lag of a replication", async () => {
     await admin.buckets.create(`${bucket}-copy`);
     await using _replication = new Program(
       binary("client"),
@@ -308,6 +329,8 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
     expect(await contentOf(`${bucket}/2026/plan.txt`)).toBe("as agreed");
     await field("As it was on").fill("2020-01-01T00:00");
     await press("Show");
+    await page.waitForURL(/at=15778\d+$/);
+    await see(/^\d+ items?$/);
     await row("notes.txt").waitFor({ state: "detached" });
   });
 
@@ -334,7 +357,7 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
     expect(await keyInfo()).toMatchObject({ allow: [`read,write,list:${bucket}/2026/`], expiresAt: expect.anything() });
   });
 
-  test("a key for one prefix lands there, finds its way back, and is offered only what it may do", async () => {
+  test("a key for one prefix starts in it, can navigate back to it, and is offered only what it may do", async () => {
     await logIn(key);
     await see("plan.txt");
     expect(page.url()).toBe(`${cluster.url}/#/files/${bucket}/2026/`);
@@ -343,15 +366,15 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
     await look("limited-folder");
     await follow(bucket);
     await see("1 item");
-    await follow("2026/");
-    await follow("plan.txt");
+    await pressOnRow("2026/", "Enter");
+    await pressOnRow("plan.txt", "Enter");
     await see("current", panel("History"));
     await look("limited-file");
     for (const [view, text] of [
       ["buckets", "versioned"],
       ["nodes", "leads"],
-      ["keys", "may not see"],
-      ["audit", "may not see"],
+      ["keys", "may not see access keys"],
+      ["audit", "may not see the audit log"],
     ]) {
       await open(view);
       await see(text, page.locator("main"));
@@ -363,7 +386,7 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
       expect([path, await status(path)]).toEqual([path, 403]);
   });
 
-  test("makes links to download and to upload, which end with their key", async () => {
+  test("creates download and upload links that stop working when their key is disabled", async () => {
     await open(`files/${bucket}/2026/`);
     await command("Share", "plan.txt");
     await choose("1 hour");
@@ -392,6 +415,7 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
     await until("the use is known", async () => (await keyInfo())?.lastUsedAt !== undefined);
     await press(`Enable ${keyName}`);
     await see("active", row(keyName));
+    if (isSoak) expect(await page.locator(":focus").getAttribute("aria-label")).toBe(`Disable ${keyName}`);
     await see(/ago$|just now/, row(keyName));
     await press(`Rotate ${keyName}`);
     await submit("Rotate");
@@ -420,7 +444,83 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
     });
   });
 
+  soakTest("an administrator makes a link, too", async () => {
+    await open(`files/${bucket}/notes.txt`);
+    await press("Share");
+    await submit("Create link");
+    expect(await fetchLink(await textOf("Link"))).toBe("200 notes");
+    await submit("Done");
+  });
+
+  soakTest("a key for one prefix creates, tags, renames and restores there", async () => {
+    const folder = `${bucket}/team/`;
+    const { file } = await admin.put(`${folder}todo.txt`, "old");
+    await until("the clock has moved on", () => Date.now() > file.modifiedAt.getTime());
+    await admin.put(`${folder}todo.txt`, "new");
+    await logIn(await cluster.keyFor(`editor-${screen.width}`, `read,write,delete,list:${folder}`));
+    await press("New folder");
+    await field("Name").fill("done");
+    await submit("Create folder");
+    await see("This folder is empty");
+
+    await open(`files/${folder}?at=${file.modifiedAt.getTime()}`);
+    await see(/^changed/, row("todo.txt"));
+    await look("limited-earlier");
+    await command("Restore", "todo.txt");
+    await submit("Restore");
+    expect(await contentOf(`${folder}todo.txt`)).toBe("old");
+
+    await pressOnRow("todo.txt", "Enter");
+    await activate(panel("History").locator("li").nth(1).getByRole("button"));
+    await submit("Restore");
+    await see("new", page.locator(".preview"));
+    await press("Edit metadata and tags");
+    await press("Add tag", dialog());
+    await field("Name").fill("urgent");
+    await submit("Save");
+    await see("urgent", panel("Metadata and tags"));
+
+    await press("Rename");
+    await field(`New path in ${bucket}`).fill("team/done/");
+    await submit("Rename");
+    expect(await contentOf(`${folder}done/todo.txt`)).toBe("new");
+    await follow("done");
+    await follow("team");
+    await follow("Deleted");
+    await see(/^deleted/, row("todo.txt"));
+    await look("limited-deleted");
+    await command("Restore", "todo.txt");
+    await submit("Restore");
+    await row("todo.txt").waitFor({ state: "detached" });
+    expect(await contentOf(`${folder}todo.txt`)).toBe("new");
+  });
+
+  soakTest("a key that reads a bucket sees its page, and only one with the right admin changes it", async () => {
+    const changes = () => page.getByRole("button", { name: /^(Change|Add|Edit|Remove|Public|Delete)/ });
+    const labels = async () => Promise.all((await changes().all()).map((one) => one.getAttribute("aria-label")));
+    await logIn(await cluster.keyFor(`reader-${screen.width}`, `read,list:${bucket}`));
+    if (screen.width < 760) await press("More", page.locator("nav"));
+    await see(`Logged in as reader-${screen.width}`);
+    await follow("Buckets", page.locator("nav"));
+    await follow(bucket);
+    await see("press/", panel("Largest folders"));
+    await see("This bucket is public.");
+    await see("Remove older versions except the newest 1");
+    expect(await labels()).toEqual([]);
+    await look("limited-bucket");
+
+    await logIn(await cluster.keyFor(`owner-${screen.width}`, `list,admin:${bucket}`));
+    await open(`buckets/${bucket}`);
+    await press("Change Quota");
+    await field("Limit").fill("2");
+    await submit("Save");
+    await see("of 2 GiB");
+    expect(await labels()).not.toContain("Change Audit log");
+    expect(await labels()).not.toContain("Add a lifecycle rule");
+  });
+
   test("turns Object Lock on only after a confirmation, and shows the retention of new files", async () => {
+    if (isSoak) await logIn(cluster.adminKey);
     await open(`buckets/${bucket}`);
     await press("Change Object Lock");
     await choose("governance");
@@ -436,27 +536,24 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
   });
 
   // It needs a second cluster. In CI, test/server/services.test.ts covers the same without a browser.
-  (isSoak ? test : test.skip)(
-    "previews and sets erasure coding, and names a SuperNode that is down in the headline",
-    async () => {
-      await using plain = await startCluster({ nodes: 3, superNodes: 3, zones: ["a", "b", "c"], console: {} });
-      const url = plain.consoleUrl ?? "";
-      await open("buckets/files", url);
-      await press("Change Redundancy");
-      await choose("erasure-coded shards");
-      await see("1.5 GiB", row("Disk space"));
-      await look("bucket-redundancy");
-      await submit("Save");
-      await see("Large files become 2 data and 1 parity shards after an hour.");
-      const leader = await plain.leader();
-      await plain.kill(plain.superNodes.find(({ id }) => id !== leader)?.id ?? leader);
-      await open("nodes", url);
-      await see(/The SuperNode at \S+ is down, and the cluster cannot afford to lose another/);
-      await page.locator(".health.tone-warning").waitFor();
-      await see("down", panel("SuperNodes"));
-      await see("Erasure coding", panel("Repair and coding"));
-      await look("cluster-degraded");
-      await page.goto("about:blank");
-    },
-  );
+  soakTest("previews and sets erasure coding, and names a SuperNode that is down in the headline", async () => {
+    await using plain = await startCluster({ nodes: 3, superNodes: 3, zones: ["a", "b", "c"], console: {} });
+    const url = plain.consoleUrl ?? "";
+    await open("buckets/files", url);
+    await press("Change Redundancy");
+    await choose("erasure-coded shards");
+    await see("1.5 GiB", row("Disk space"));
+    await look("bucket-redundancy");
+    await submit("Save");
+    await see("Large files become 2 data and 1 parity shards after an hour.");
+    const leader = await plain.leader();
+    await plain.kill(plain.superNodes.find(({ id }) => id !== leader)?.id ?? leader);
+    await open("nodes", url);
+    await see(/The SuperNode at \S+ is down, and the cluster cannot afford to lose another/);
+    await page.locator(".health.tone-warning").waitFor();
+    await see("down", panel("SuperNodes"));
+    await see("Erasure coding", panel("Repair and coding"));
+    await look("cluster-degraded");
+    await page.goto("about:blank");
+  });
 });
