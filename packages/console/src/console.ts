@@ -11,7 +11,7 @@ import { contentRoutes } from "./routes/content.js";
 import { fileRoutes } from "./routes/files.js";
 import { keyRoutes } from "./routes/keys.js";
 import { maintenanceRoutes } from "./routes/maintenance.js";
-import { metricsAnswers } from "./routes/metrics.js";
+import { metricsHandlers } from "./routes/metrics.js";
 import { selectionRoutes } from "./routes/selection.js";
 import { openRoutes, sessionRoutes } from "./routes/session.js";
 import { streamRoutes } from "./routes/stream.js";
@@ -85,7 +85,7 @@ export async function startConsole(options: ConsoleOptions): Promise<Console> {
   }
   const ownLogin = security && { endpoints, clusterId: security.clusterId, authority: security.authority() };
   const connection = new Connection({ ...options, network, login: ownLogin ?? false });
-  const { metrics, targets } = metricsAnswers({
+  const { metrics, targets } = metricsHandlers({
     registries: options.metrics,
     connection,
   });
@@ -144,17 +144,17 @@ export async function startConsole(options: ConsoleOptions): Promise<Console> {
 
 /** All authorised users share one view of the cluster. */
 function tokenAuthentication(options: ConsoleOptions, token: string | undefined): Authentication {
-  return new TokenAuthentication(token, new Viewer({ ...options, login: false, workloadPlace: { isTaken: false } }));
+  return new TokenAuthentication(token, new Viewer({ ...options, login: false, workloadSlot: { isTaken: false } }));
 }
 
 function keyAuthentication(options: ConsoleOptions, security: ConsoleSecurity): Authentication {
   const { endpoints, clock, random, log } = options;
-  const workloadPlace = { isTaken: false };
+  const workloadSlot = { isTaken: false };
   return new KeyAuthentication({
     viewerFor: (key, onRefused) => {
       const login = { endpoints, clusterId: security.clusterId, authority: security.authority(), key };
       // Do not pass this process's network: it has the SuperNode's certificate, and with it every right.
-      const own: ViewerOptions = { endpoints, login, clock, random, log, workloadPlace, onRefused };
+      const own: ViewerOptions = { endpoints, login, clock, random, log, workloadSlot, onRefused };
       return new Viewer(own);
     },
     clock,

@@ -4,13 +4,13 @@ import { NodeTrends } from "./health/node-trends.js";
 import { Hub } from "./live/hub.js";
 import { Upstream } from "./live/upstream.js";
 import { WorkloadArchive } from "./workload/workload-archive.js";
-import { type WorkloadPlace, WorkloadRunner } from "./workload/workload-runner.js";
+import { type WorkloadSlot, WorkloadRunner } from "./workload/workload-runner.js";
 
 export interface ViewerOptions extends ConnectionOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
-  readonly workloadPlace: WorkloadPlace;
+  readonly workloadSlot: WorkloadSlot;
   /** Called when the cluster no longer accepts the login. */
   readonly onRefused?: () => void;
 }
@@ -27,7 +27,7 @@ export class Viewer {
   readonly #upstream: Upstream;
 
   constructor(options: ViewerOptions) {
-    const { endpoints, login, clock, random, log, workloadPlace, onRefused = () => undefined } = options;
+    const { endpoints, login, clock, random, log, workloadSlot, onRefused = () => undefined } = options;
     this.connection = new Connection(options);
     this.hub = new Hub({
       clock,
@@ -49,7 +49,7 @@ export class Viewer {
       connection: this.connection,
       endpoints,
       login,
-      place: workloadPlace,
+      slot: workloadSlot,
       archive: new WorkloadArchive(this.connection, log),
       clock,
       random,

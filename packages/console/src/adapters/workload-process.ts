@@ -50,7 +50,7 @@ export function startWorkloadProcess(options: {
     detached: true,
     stdio: ["pipe", "pipe", "pipe"],
     env: {
-      ...foreignEnvironment(),
+      ...environmentWithoutSettings(),
       QUORUMFS_EXIT_WITH_PARENT: "1",
       ...(login && { QUORUMFS_LOGIN: login.path }),
     },
@@ -87,7 +87,7 @@ function endOf(child: ChildProcess): Promise<{ readonly code: number | null; rea
 }
 
 /** The environment without this process's own settings. */
-function foreignEnvironment(): NodeJS.ProcessEnv {
+function environmentWithoutSettings(): NodeJS.ProcessEnv {
   return Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("QUORUMFS_")));
 }
 

@@ -15,9 +15,9 @@ export interface LiveSample {
   readonly bytesWrittenPerSecond: number;
   /** All members, in order of id. */
   readonly nodes: readonly NodeSample[];
-  /** Those with traffic in this second, the busiest first. Left out of history. */
+  /** The buckets with traffic in this second, the busiest first. Not kept in the history. */
   readonly buckets?: readonly BucketTraffic[];
-  /** The busiest first, at most 10; an estimate. Left out of history. */
+  /** An estimate of the 10 busiest files, the busiest first. Not kept in the history. */
   readonly hotFiles?: readonly HotFile[];
 }
 

@@ -21,7 +21,7 @@ export interface AuditEntryView {
   /** `put`, `get`, ...; `note` for an entry about the log itself. */
   readonly operation: string;
   readonly key: string | null;
-  /** `gateway`, if the caller was no client. */
+  /** The component that made the call, such as `gateway`; null if a client made it. */
   readonly by: string | null;
   readonly address: string | null;
   readonly bucket: string | null;

@@ -27,7 +27,7 @@ export interface BucketDetails {
   /** The keys that have rules for the bucket, with only those rules. Null without the right `operate`. */
   readonly keys: readonly KeyView[] | null;
   readonly lastLifecyclePass: (LifecycleCounts & { readonly atMs: number; readonly error: string | null }) | null;
-  /** The names to which notifications can be sent. */
+  /** The names of the registered notification targets. */
   readonly targets: readonly string[];
   readonly replications: readonly ReplicationView[];
 }
@@ -63,7 +63,7 @@ export interface UsageView {
 export interface FolderSizes {
   /** The largest first. The entry whose path is the prefix itself stands for the files directly in it. */
   readonly folders: readonly { readonly path: string; readonly files: number; readonly bytes: number }[];
-  /** All that were counted, also those of folders that are not listed. */
+  /** The total, including the folders that are not listed. */
   readonly files: number;
   readonly bytes: number;
   /** False if there are too many files to count them all. */
@@ -75,7 +75,7 @@ export type PublicAccess = "none" | "read" | "list";
 export interface SettingsRequest {
   readonly revision: number;
   readonly change?: BucketSettingsChange;
-  /** Replaces what the policy and the ACL allow to everybody, for the files below `prefix`. */
+  /** Replaces all public grants of the policy and the ACL with this access to the files below `prefix`. */
   readonly publicAccess?: PublicAccess;
   readonly prefix?: string;
 }

@@ -75,7 +75,7 @@ export interface QuorumMeaning {
   readonly warning: string | null;
 }
 
-/** What takes longer to find out about a bucket. A field is null if the key may not see it, or it is not known yet. */
+/** Facts about a bucket that are slow to fetch. A field is null if the key may not see it, or it is not known yet. */
 export interface BucketSummary {
   readonly name: string;
   readonly usage: UsageView | null;

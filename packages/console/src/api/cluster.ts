@@ -48,7 +48,7 @@ export interface BucketOutage {
   readonly text: string;
 }
 
-/** One DataNode, or all that share a machine, with their summed figures, worst state and lowest id. */
+/** The DataNodes of one machine. It has the sum of their figures, their worst state and their lowest id. */
 export interface MachineView extends NodeView {
   /** `Node 3`, or `Machine rack-7`. */
   readonly name: string;
@@ -150,7 +150,7 @@ export interface NodeSync {
   /** The partitions that it is still taking over, and those that it is handing over. */
   readonly joiningPartitions: number;
   readonly leavingPartitions: number;
-  /** What blocks its progress, for people. */
+  /** What blocks its progress, as a message for the user. */
   readonly obstacle: string | null;
 }
 
@@ -173,10 +173,10 @@ export interface GatewayView {
 /** The work of turning copies into shards, and of rebuilding lost shards. */
 export interface CodingView {
   readonly shardBytes: number;
-  /** Not due yet, and due. */
+  /** Bytes that are not yet due for coding, and bytes that are. */
   readonly waitingBytes: number;
   readonly convertingBytes: number;
-  /** Chunks that lack shards, the least protected first. `spare` more may be lost; -1: they cannot be read. */
+  /** Chunks that lack shards, the least protected first. `spare` is how many more they can lose; -1 if unreadable. */
   readonly degraded: readonly { readonly spare: number; readonly chunks: number; readonly bytes: number }[];
   readonly bytesPerSecond: number;
   readonly repairMs: number | null;

@@ -51,7 +51,7 @@ export interface FileView {
   readonly path: string;
   readonly version: number;
   readonly size: number;
-  /** SHA-256 of the content, in 64 hexadecimal digits. An etag that starts with 16 zeros is of a multipart upload. */
+  /** SHA-256 of the content, in 64 hexadecimal digits. A multipart upload has an etag that starts with 16 zeros. */
   readonly etag: string;
   readonly modifiedAtMs: number;
 }
@@ -95,7 +95,7 @@ export interface DeleteRequest {
   readonly files: readonly Pick<FileView, "path" | "version">[];
 }
 
-/** The files that are not named here were changed. */
+/** Lists the failures; all other files were changed. */
 export interface BulkReport {
   readonly failures: readonly { readonly path: string; readonly code: ApiErrorCode; readonly message: string }[];
 }
@@ -134,7 +134,7 @@ export interface VersionPage {
 
 export interface RestoreRequest {
   readonly bucket: string;
-  /** At most 1,000. Each is restored only if `currentVersion` is still the file's version, or 0 and the file is deleted. */
+  /** At most 1,000. Each is restored only if the file is still at `currentVersion`, where 0 means deleted. */
   readonly files: readonly { readonly path: string; readonly versionId: string; readonly currentVersion: number }[];
 }
 
@@ -144,7 +144,7 @@ export interface MoveRequest {
   readonly files: readonly { readonly path: string; readonly to: string }[];
 }
 
-/** Replaces both. What the S3 gateway keeps in other attributes stays. */
+/** Replaces the metadata and the tags. The S3 gateway's own attributes are kept. */
 export interface MetadataRequest {
   /** The change is made only if the file still has this version. */
   readonly version: number;

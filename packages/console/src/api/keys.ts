@@ -30,15 +30,15 @@ export interface KeyView {
   readonly pairs: readonly { readonly accessKey: string; readonly expiresAtMs: number | null }[];
 }
 
-/** What is left out stays as it is. */
+/** Omitted fields keep their values. */
 export interface KeyRequest {
   readonly name: string;
   readonly rules?: readonly AccessRule[];
-  /** From now on, by the server's clock. 0: the key never expires. */
+  /** How long the key stays valid, counted from now by the server's clock. 0: it never expires. */
   readonly validMs?: number;
 }
 
-/** Sent once. The key `anonymous` has empty texts. */
+/** Sent only once. For the key `anonymous`, the access key and the secret are empty. */
 export interface KeySecret {
   readonly name: string;
   readonly accessKey: string;

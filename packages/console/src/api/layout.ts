@@ -10,7 +10,7 @@
  */
 import type { NodeRole } from "./cluster.js";
 
-/** Without nodes: gives new DataNodes their share, and evens out the others. */
+/** A request that names no nodes gives new DataNodes their share, and rebalances the others. */
 export interface LayoutRequest {
   readonly nodes?: readonly number[];
   readonly role?: NodeRole;

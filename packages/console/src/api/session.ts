@@ -3,7 +3,7 @@
  *
  * | request | body | answer |
  * |---|---|---|
- * | `GET /api/about` | | {@link About}, also to the unauthorised |
+ * | `GET /api/about` | | {@link About}; needs no login |
  * | `POST /api/login` | {@link LoginRequest} or {@link KeyLoginRequest} | 204 and a cookie, or 403 |
  * | `POST /api/logout` | | 204, and the cookie is gone |
  */

@@ -5,7 +5,7 @@ import type { BulkReport, DeleteRequest, MoveRequest, RestoreRequest } from "../
 
 /** Enough for the SDK to batch small changes well, but not enough to crowd out other clients. */
 const changesAtOnce = 64;
-/** Each may keep the DataNodes busy with several chunks. */
+/** Fewer, because each copy may keep the DataNodes busy with several chunks. */
 const copiesAtOnce = 8;
 
 /** Deletes each file that still has the given version. */

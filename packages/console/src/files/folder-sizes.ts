@@ -1,11 +1,11 @@
 import type { QuorumFs } from "@quorumfs/client";
 import type { FolderSizes } from "../api/index.js";
 
-/** The console shares its process with the SuperNode, and counts this many in about a second. */
+/** Counting this many files takes about a second. The limit protects the SuperNode, which runs in the same process. */
 const filesMax = 250_000;
 const foldersShown = 8;
 
-/** Adds up the files below a prefix by the folder that comes next in their paths. */
+/** Adds up the files below a prefix, grouped by its direct subfolders. */
 export async function folderSizes(
   client: QuorumFs,
   query: { readonly bucket: string; readonly prefix: string; readonly signal: AbortSignal },

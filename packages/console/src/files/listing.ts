@@ -15,7 +15,7 @@ export interface FolderQuery {
   readonly signal: AbortSignal;
 }
 
-/** A key that may list only some prefixes in the folder gets those, so that it can find its way to them. */
+/** If the key may list only some prefixes in the folder, yields those, so that the user can navigate to them. */
 export async function* folderEntries(client: QuorumFs, query: FolderQuery): AsyncGenerator<FileEntry> {
   let isBegun = false;
   try {
@@ -31,7 +31,7 @@ export async function* folderEntries(client: QuorumFs, query: FolderQuery): Asyn
   }
 }
 
-/** Sorted, and none begins with another. */
+/** The result is sorted, and no prefix in it contains another. */
 async function allowedPrefixes(client: QuorumFs, { bucket, prefix, signal }: FolderQuery): Promise<readonly string[]> {
   const rules = ownKeyView(await client.status({ signal }))?.rules ?? [];
   const all = rules

@@ -9,7 +9,7 @@ import { Tab } from "./tab.js";
 export const tabsMax = 200;
 const beatMs = 15_000;
 /** Long enough for a page to reload or reconnect. */
-const restMs = 30_000;
+const idleMs = 30_000;
 
 type LastEvent = Exclude<keyof StreamEvents, "history" | "sample">;
 
@@ -29,7 +29,7 @@ export class Hub {
   /** The latest value of each event, sent to every new tab. */
   readonly #last = new Map<LastEvent, string>();
   #cancelBeat: CancelTimer | undefined;
-  #cancelRest: CancelTimer | undefined;
+  #cancelIdleTimer: CancelTimer | undefined;
   #watched = false;
   #closed = false;
 
@@ -47,7 +47,7 @@ export class Hub {
     if (this.#tabs.size >= tabsMax) {
       throw new Refusal(429, "resource_exhausted", `${tabsMax} console pages are already open; close one of them`);
     }
-    this.#cancelRest?.();
+    this.#cancelIdleTimer?.();
     const tab = new Tab({
       response,
       history: this.#history,
@@ -65,7 +65,7 @@ export class Hub {
 
   /** Broadcasts the second that has just ended. */
   sample(sample: LiveSample): void {
-    const goesBack = this.#history.isFromAnotherTime(sample);
+    const goesBack = this.#history.isAfterClockReset(sample);
     // A chart's time axis cannot go backwards.
     if (goesBack) this.#history.forget();
     if (!this.#history.add(sample)) return;
@@ -78,8 +78,8 @@ export class Hub {
 
   /** Adds past samples. If any of them are new, all tabs get their history again. */
   backfill(samples: readonly LiveSample[]): void {
-    const news = samples.filter((sample) => this.#history.add(sample));
-    if (news.length > 0) for (const tab of this.#tabs) tab.begin();
+    const delta = samples.filter((sample) => this.#history.add(sample));
+    if (delta.length > 0) for (const tab of this.#tabs) tab.begin();
   }
 
   /** Sends a value to all current and future tabs, unless it is unchanged. */
@@ -90,10 +90,10 @@ export class Hub {
     for (const tab of this.#tabs) tab.send(event, text);
   }
 
-  /** Sends `news` to the current tabs; future tabs get `all`. */
-  publishNews<Event extends LastEvent>(event: Event, news: StreamEvents[Event], all: StreamEvents[Event]): void {
+  /** Sends `delta` to the current tabs; future tabs get `all`. */
+  publishDelta<Event extends LastEvent>(event: Event, delta: StreamEvents[Event], all: StreamEvents[Event]): void {
     this.#last.set(event, JSON.stringify(all));
-    const text = JSON.stringify(news);
+    const text = JSON.stringify(delta);
     for (const tab of this.#tabs) tab.send(event, text);
   }
 
@@ -113,8 +113,8 @@ export class Hub {
   #onGone(tab: Tab): void {
     this.#tabs.delete(tab);
     if (this.#tabs.size > 0 || this.#closed) return;
-    this.#cancelRest?.();
-    this.#cancelRest = this.#options.clock.after(restMs, () => {
+    this.#cancelIdleTimer?.();
+    this.#cancelIdleTimer = this.#options.clock.after(idleMs, () => {
       this.#watched = false;
       this.#cancelBeat?.();
       this.#options.onUnwatched();
@@ -125,7 +125,7 @@ export class Hub {
   close(): void {
     this.#closed = true;
     this.#cancelBeat?.();
-    this.#cancelRest?.();
+    this.#cancelIdleTimer?.();
     for (const tab of [...this.#tabs]) tab.end();
   }
 }

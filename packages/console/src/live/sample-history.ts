@@ -37,7 +37,7 @@ export class SampleHistory {
   }
 
   /** Whether the sample is too old to be a repeat, which means that the SuperNode's wall clock was set back. */
-  isFromAnotherTime(sample: LiveSample): boolean {
+  isAfterClockReset(sample: LiveSample): boolean {
     return sample.atMs < this.#newestMs - clockSlackMs;
   }
 

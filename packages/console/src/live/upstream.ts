@@ -49,9 +49,9 @@ export class Upstream {
     const abort = new AbortController();
     const { signal } = abort;
     const ended = Promise.all([
-      this.#again(signal, "activity", (client) => this.#followActivity(client, signal)),
-      this.#again(signal, "events", (client) => this.#followEvents(client, signal)),
-      this.#again(signal, undefined, (client) => this.#followCluster(client, signal)),
+      this.#keepRunning(signal, "activity", (client) => this.#followActivity(client, signal)),
+      this.#keepRunning(signal, "events", (client) => this.#followEvents(client, signal)),
+      this.#keepRunning(signal, undefined, (client) => this.#followCluster(client, signal)),
     ]);
     this.#following = { abort, ended };
   }
@@ -69,7 +69,7 @@ export class Upstream {
    *
    * @param part the part that it provides; undefined for data that every login may see
    */
-  async #again(
+  async #keepRunning(
     signal: AbortSignal,
     part: HiddenPart | undefined,
     follow: (client: QuorumFs) => Promise<void>,
@@ -130,7 +130,7 @@ export class Upstream {
       const view = toJson(event);
       more ||= shown.length >= eventsShown;
       shown = [view, ...shown].slice(0, eventsShown);
-      hub.publishNews("events", { events: [view], more: true }, { events: shown, more });
+      hub.publishDelta("events", { events: [view], more: true }, { events: shown, more });
     }
   }
 

@@ -18,7 +18,7 @@ export const auditRoutes: Routes = {
       ...(outcome && { outcome }),
       ...(since && { since }),
       ...(until && { until }),
-      // One more tells whether there are older ones.
+      // Fetch one extra entry to learn whether there are older ones.
       newest: limit + 1,
       signal,
     });

@@ -8,7 +8,7 @@ import { quorumChoices } from "../views/quorum-meaning.js";
 import { listKeys } from "./keys.js";
 import type { Exchange, Routes } from "./route.js";
 
-/** Measuring a bucket is a query of all DataNodes. */
+/** Kept low, because measuring a bucket queries all DataNodes. */
 const measuredAtOnce = 4;
 
 export const bucketRoutes: Routes = {

@@ -21,7 +21,7 @@ export const uploadsMax = 8;
 export const downloadsMax = 16;
 const retryAfterMs = 2_000;
 /** For larger uploads, the condition is also checked up front, so that it does not fail only after gigabytes. */
-const lookFirstBytes = 1024 * 1024;
+const precheckBytes = 1024 * 1024;
 
 /** A parsed Range header. */
 type ByteRange =
@@ -111,8 +111,7 @@ async function upload(exchange: Exchange): Promise<StoredFile> {
   const size = sizeOf(request);
   const condition = conditionOf(request);
   const client = await exchange.client();
-  if (condition.kind !== "none" && (size ?? Infinity) > lookFirstBytes)
-    await lookFirst(client, name, condition, signal);
+  if (condition.kind !== "none" && (size ?? Infinity) > precheckBytes) await precheck(client, name, condition, signal);
   const stored = await client.put(name, bytesOf(request), {
     ...(size !== undefined && { size }),
     ...(condition.kind === "absent" && { ifAbsent: true }),
@@ -164,7 +163,7 @@ function conditionOf({ headers }: IncomingMessage): Condition {
  * Checks the condition before the upload. The commit still decides, but a condition that fails now will almost
  * certainly fail then.
  */
-async function lookFirst(client: QuorumFs, name: string, condition: Condition, signal: AbortSignal): Promise<void> {
+async function precheck(client: QuorumFs, name: string, condition: Condition, signal: AbortSignal): Promise<void> {
   const found = await client.stat(name, { signal }).then(
     ({ file }) => file.version,
     (thrown: unknown) => {

@@ -62,7 +62,7 @@ async function readKeyRequest(exchange: Exchange) {
   };
 }
 
-/** The cluster checks the rule as a whole. */
+/** Only builds the text of the rule; the cluster validates it. */
 function ruleText(item: unknown): string {
   const rule = new Fields(item, ["rights", "bucket", "prefix"]);
   const words = rule.list("rights", allRights.length);

@@ -8,14 +8,14 @@ interface TargetGroup {
   readonly labels: Readonly<Record<string, string>>;
 }
 
-export interface MetricsAnswersOptions {
+export interface MetricsHandlersOptions {
   readonly registries: () => readonly Metrics[];
   /** The SuperNode's own connection, because a scraper has no login. */
   readonly connection: Connection;
 }
 
 /** Routes for Prometheus. As on the other processes, they need no token. */
-export function metricsAnswers({ registries, connection }: MetricsAnswersOptions) {
+export function metricsHandlers({ registries, connection }: MetricsHandlersOptions) {
   return {
     metrics: async ({ response }: Exchange): Promise<void> => {
       const text = await metricsText(registries());

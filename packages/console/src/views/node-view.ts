@@ -35,7 +35,7 @@ function nodeLoad(load: Load, capacityBytes: number): NodeLoad {
   };
 }
 
-/** Found, and not known to be repaired. */
+/** Counts the damage that was found and is not known to be repaired. */
 function damagedOf({ recordsDamaged, recordsRepaired, chunksDamaged, chunksRepaired }: Load["damage"]): number {
   return Math.max(0, recordsDamaged - recordsRepaired) + Math.max(0, chunksDamaged - chunksRepaired);
 }

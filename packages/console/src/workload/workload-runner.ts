@@ -16,8 +16,8 @@ const closeGraceMs = 2_000;
 
 const notBegun: WorkloadProgress = { done: 0, total: null, failed: 0, perSecond: 0, fraction: null };
 
-/** Only one workload runs at a time across all users, so that it loads the cluster and not this machine. */
-export interface WorkloadPlace {
+/** Shared by all users, so that only one workload runs at a time. More would load this machine, not the cluster. */
+export interface WorkloadSlot {
   isTaken: boolean;
 }
 
@@ -26,7 +26,7 @@ export interface WorkloadRunnerOptions {
   readonly endpoints: readonly string[];
   /** What the generator logs in with. */
   readonly login: Login | false;
-  readonly place: WorkloadPlace;
+  readonly slot: WorkloadSlot;
   readonly archive: WorkloadArchive;
   readonly clock: Clock;
   readonly random: Random;
@@ -74,9 +74,9 @@ export class WorkloadRunner {
 
   /** @returns undefined if a run is already active */
   start(request: WorkloadRequest): WorkloadRun | undefined {
-    const { clock, endpoints, login, place, log } = this.#options;
-    if (place.isTaken || this.#closed) return undefined;
-    place.isTaken = true;
+    const { clock, endpoints, login, slot, log } = this.#options;
+    if (slot.isTaken || this.#closed) return undefined;
+    slot.isTaken = true;
     this.#count += 1;
     const run: WorkloadRun = {
       id: this.#count,
@@ -142,7 +142,7 @@ export class WorkloadRunner {
       error: error && withoutName(error),
     };
     this.#current = undefined;
-    this.#options.place.isTaken = false;
+    this.#options.slot.isTaken = false;
     void this.#options.archive.save(run);
     this.#finished = [run, ...this.#finished].slice(0, finishedMax);
     log.info("console.workload-ended", { run: run.id, state, error });

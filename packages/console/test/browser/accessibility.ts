@@ -17,7 +17,7 @@ export async function useScreen(page: Page, { colorScheme, ...size }: (typeof sc
 export async function saveScreenshot(page: Page, name: string): Promise<void> {
   const folder = process.env["QUORUMFS_TEST_SCREENSHOTS"];
   if (!folder) return;
-  // A dialog, or a long list, says all in one screen.
+  // For a dialog or a long list, the first screen is enough.
   const fullPage = await page.evaluate<boolean>(
     "!document.querySelector('dialog') && document.body.scrollHeight < 3000",
   );

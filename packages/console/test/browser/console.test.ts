@@ -380,9 +380,9 @@ describe("console: when things break", () => {
     await closing;
     await cluster.kill(3);
     // A hidden tab polls every ten seconds.
-    const isTold = async () =>
+    const isInTitle = async () =>
       (await page.title()).startsWith("▲") && (await page.getByRole("banner").innerText()).includes("cheap-reads");
-    await cluster.waitUntil("its title tells of the node", isTold, 20_000);
+    await cluster.waitUntil("the title reports the node", isInTitle, 20_000);
     expect(opened).toBe(0);
     expect(await rows.count()).toBe(3);
     await cluster.restart(3);
@@ -391,7 +391,7 @@ describe("console: when things break", () => {
     await opening;
     expect(await rows.count()).toBe(3);
     await row.getByText(running).waitFor();
-    await cluster.waitUntil("it no longer tells of the node", async () => !(await isTold()));
+    await cluster.waitUntil("the title no longer reports the node", async () => !(await isInTitle()));
     expect(opened).toBe(1);
   });
 

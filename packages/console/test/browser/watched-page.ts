@@ -9,7 +9,7 @@ export interface WatchedPage {
 }
 
 /** The browser also logs failed responses. They are ignored here, because the page reports them itself. */
-const toldByThePage = /^Failed to load resource/;
+const failedResponse = /^Failed to load resource/;
 
 export async function openPage(
   browser: Browser,
@@ -20,7 +20,7 @@ export async function openPage(
   const origins = new Set<string>();
   page.on("console", (message) => {
     const isBad = message.type() === "error" || message.type() === "warning";
-    if (isBad && !toldByThePage.test(message.text())) problems.push(message.text());
+    if (isBad && !failedResponse.test(message.text())) problems.push(message.text());
   });
   page.on("pageerror", (error) => problems.push(String(error)));
   page.on("request", (request) => origins.add(new URL(request.url()).origin));

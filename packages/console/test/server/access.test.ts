@@ -5,7 +5,7 @@ import type { About } from "../../src/api/index.js";
 import { checkConsoleConfig, type Console } from "../../src/index.js";
 import { ask, askJson, askRaw, openSocket } from "../support/ask.js";
 import { EventStream } from "../support/event-stream.js";
-import { consoleFor, nobody } from "../support/own-console.js";
+import { consoleFor, noCluster } from "../support/own-console.js";
 
 const token = "0123456789abcdef-the-token";
 const bearer = { Authorization: `Bearer ${token}` };
@@ -15,7 +15,7 @@ describe("access: on loopback, without a token", () => {
   let port: string;
 
   beforeAll(async () => {
-    page = await consoleFor(nobody);
+    page = await consoleFor(noCluster);
     port = new URL(page.url).port;
   });
   afterAll(() => page.close());
@@ -201,9 +201,9 @@ describe("access: settings", () => {
   });
 
   test("uses the next port if the requested one is taken", async () => {
-    await using first = await consoleFor(nobody);
+    await using first = await consoleFor(noCluster);
     const port = Number(new URL(first.url).port);
-    await using second = await consoleFor(nobody, { config: { port } });
+    await using second = await consoleFor(noCluster, { config: { port } });
     expect(Number(new URL(second.url).port)).toBeGreaterThan(port);
   });
 });

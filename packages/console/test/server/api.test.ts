@@ -154,7 +154,7 @@ describe("api: files", () => {
     expect(absent.verdict).toBe("absent");
   });
 
-  test("pages of a listing join without a gap", async () => {
+  test("the pages of a listing together contain every file", async () => {
     for (let index = 0; index < 7; index += 1) await put(`pages/${index}`, String(index));
     const seen: string[] = [];
     let after: string | null = "";
@@ -208,7 +208,7 @@ describe("api: files", () => {
 });
 
 describe("api: conditions", () => {
-  test("If-None-Match: * creates once", async () => {
+  test("If-None-Match: * creates a file, but does not overwrite it", async () => {
     expect((await put("once", "1", { "If-None-Match": "*" })).status).toBe(201);
     const again = await put("once", "2", { "If-None-Match": "*" });
     expect(again.status).toBe(412);
@@ -261,7 +261,7 @@ describe("api: ranges", () => {
     ["bytes=8-99", 206, "89", "bytes 8-9/10"],
     ["bytes=0-0,2-2", 200, "0123456789", undefined],
     ["lines=1-2", 200, "0123456789", undefined],
-  ])("%s", async (range, status, text, contentRange) => {
+  ])("answers Range: %s with %i", async (range, status, text, contentRange) => {
     const answer = await content("digits", { Range: range });
     expect({ status: answer.status, text: answer.text }).toEqual({ status, text });
     expect(answer.headers["content-range"]).toBe(contentRange);

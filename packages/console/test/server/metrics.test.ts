@@ -3,7 +3,7 @@ import { freePorts, startCluster } from "@quorumfs/local-cluster";
 import { systemRandom } from "@quorumfs/platform";
 import { Metrics } from "@quorumfs/service/metrics";
 import { askRaw } from "../support/ask.js";
-import { consoleFor, nobody } from "../support/own-console.js";
+import { consoleFor, noCluster } from "../support/own-console.js";
 
 const host = "127.0.0.1";
 
@@ -52,7 +52,7 @@ describe("metrics", () => {
       while (!condition() && !failed) await new Promise((resolve) => setImmediate(resolve));
     };
     await until(() => seen.refused > 0);
-    const page = await consoleFor(nobody, { config: { port }, metrics: () => [metrics] });
+    const page = await consoleFor(noCluster, { config: { port }, metrics: () => [metrics] });
     await until(() => seen.whole > 5);
     const before = seen.refused;
     await page.close();

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
 import type { Console } from "../../src/index.js";
 import { askRaw, openSocket } from "../support/ask.js";
-import { consoleFor, nobody } from "../support/own-console.js";
+import { consoleFor, noCluster } from "../support/own-console.js";
 
 let directory: TemporaryDirectory;
 let page: Console;
@@ -19,7 +19,7 @@ beforeAll(async () => {
   await writeFile(join(dist, "favicon.svg"), "<svg/>");
   await writeFile(join(dist, "notes.secret"), "of a type that no page has");
   await writeFile(join(directory.path, "outside.txt"), "outside");
-  page = await consoleFor(nobody, { pageDirectory: dist });
+  page = await consoleFor(noCluster, { pageDirectory: dist });
 });
 
 afterAll(async () => {
@@ -96,7 +96,7 @@ describe("page", () => {
 
   test("serves build instructions until the page has been built", async () => {
     const dist = join(directory.path, "later");
-    await using other = await consoleFor(nobody, { pageDirectory: dist });
+    await using other = await consoleFor(noCluster, { pageDirectory: dist });
     const { status, text } = await askRaw(other.url, "/");
     expect(status).toBe(503);
     expect(text).toContain("npm run build");

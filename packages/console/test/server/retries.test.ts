@@ -6,7 +6,7 @@ test("retries that the SDK makes by itself stay out of the error chart", async (
   await using cluster = await startCluster({ nodes: 1, console: true });
   const writer = await cluster.client();
   for (let index = 0; index < 20; index += 1) await writer.put("files/busy", "x");
-  // The node now knows only the last few writes, so a client that has seen none of them has to send its own twice.
+  // After a restart the node remembers only the last few writes. A client that has seen none of them has to retry.
   await cluster.restart(1);
   const stranger = await cluster.client();
   await stranger.put("files/other", "x");

@@ -21,7 +21,7 @@ test("previews and sets erasure coding, and refuses a scheme that does not fit",
   expect((await ask(url, "/api/bucket?bucket=files")).json).toMatchObject({ bucket: { store: { scheme: "2+1" } } });
 });
 
-test("names the SuperNodes and gateways that are down, and says when no more may fail", () => {
+test("names the SuperNodes and gateways that are down, and warns if the cluster cannot lose another", () => {
   const problems = (...states) => {
     const superNodes = states.map((state, index) => ({ address: `host-${index}:7000`, role: "voter", state }));
     return serviceProblems({ superNodes, gateways: [{ address: "host-0:9000", state: states[0] }] }).map(

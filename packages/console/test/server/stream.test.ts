@@ -5,7 +5,7 @@ import { grpcNetwork } from "@quorumfs/rpc";
 import { tabsMax } from "../../src/live/hub.js";
 import { ask } from "../support/ask.js";
 import { EventStream } from "../support/event-stream.js";
-import { consoleFor, nobody } from "../support/own-console.js";
+import { consoleFor, noCluster } from "../support/own-console.js";
 
 let cluster: LocalCluster;
 let url: string;
@@ -110,7 +110,7 @@ describe("stream", () => {
   });
 
   test("closes all streams when the console closes", async () => {
-    const page = await consoleFor(nobody);
+    const page = await consoleFor(noCluster);
     await using tab = await EventStream.open(page.url);
     await page.close();
     await until("it has ended", () => tab.ended);

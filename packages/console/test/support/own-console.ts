@@ -23,4 +23,4 @@ export function consoleFor(
 }
 
 /** Endpoints without a SuperNode, for tests that need no cluster. */
-export const nobody = { endpoints: ["127.0.0.1:1"] };
+export const noCluster = { endpoints: ["127.0.0.1:1"] };

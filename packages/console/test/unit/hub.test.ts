@@ -7,7 +7,7 @@ import { Hub } from "../../src/live/hub.js";
 import { historySeconds, SampleHistory } from "../../src/live/sample-history.js";
 import { waitingBytesMax } from "../../src/live/tab.js";
 import { EventStream } from "../support/event-stream.js";
-import { handClock } from "../support/hand-clock.js";
+import { manualClock } from "../support/manual-clock.js";
 
 const quiet = { answeredPerSecond: 0, errorsPerSecond: 0, refusedPerSecond: 0, p50Ms: null, p95Ms: null, p99Ms: null };
 
@@ -15,7 +15,7 @@ function sampleAt(atMs: number): LiveSample {
   return { atMs, total: quiet, kinds: {}, bytesReadPerSecond: 0, bytesWrittenPerSecond: 0, nodes: [] };
 }
 
-let clock: ReturnType<typeof handClock>;
+let clock: ReturnType<typeof manualClock>;
 let hub: Hub;
 let server: Server;
 let url: string;
@@ -23,7 +23,7 @@ let told: string[];
 
 beforeEach(async () => {
   told = [];
-  clock = handClock();
+  clock = manualClock();
   hub = new Hub({ clock, onWatched: () => told.push("watched"), onUnwatched: () => told.push("unwatched") });
   server = createServer((_request, response) => hub.join(response));
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
@@ -44,7 +44,7 @@ async function until(condition: () => boolean): Promise<void> {
 }
 
 /** A tab that connects and never reads. */
-async function deafTab(): Promise<Socket> {
+async function stalledTab(): Promise<Socket> {
   const socket = connect(Number(new URL(url).port), "127.0.0.1");
   socket.pause();
   socket.on("error", () => undefined);
@@ -56,7 +56,7 @@ async function deafTab(): Promise<Socket> {
 
 describe("hub", () => {
   test("drops a tab that never reads once its buffer is full, and keeps the others", async () => {
-    const socket = await deafTab();
+    const socket = await stalledTab();
     await using reader = await EventStream.open(url);
     const events = { events: [], more: false };
     const fields = { text: "x".repeat(64 * 1024) };
@@ -64,7 +64,7 @@ describe("hub", () => {
     let sent = 0;
     // The kernel buffers a few MiB per connection before anything queues up here.
     while (hub.tabs === 2 && sent < 64 * 2 ** 20) {
-      hub.publishNews("events", { events: [event], more: false }, events);
+      hub.publishDelta("events", { events: [event], more: false }, events);
       sent += fields.text.length;
       const before = reader.told.length;
       await until(() => reader.told.length > before);
@@ -76,12 +76,12 @@ describe("hub", () => {
   });
 
   test("drops a tab that reads nothing for 30 seconds, however little is buffered", async () => {
-    const socket = await deafTab();
+    const socket = await stalledTab();
     const fields = { text: "x".repeat(256 * 1024) };
     const event = { id: 1, atMs: 1, kind: "node.joined", severity: "info", node: 1, message: "", fields } as const;
     // Send until the kernel's buffer is full and data queues up.
     for (let round = 0; round < 40 && hub.tabs === 1; round += 1) {
-      hub.publishNews("events", { events: [event], more: false }, { events: [], more: false });
+      hub.publishDelta("events", { events: [event], more: false }, { events: [], more: false });
       await new Promise<void>((resolve) => void real.after(1, resolve));
     }
     clock.advance(31_000);

@@ -6,7 +6,7 @@ import { systemRandom } from "@quorumfs/platform";
 import { Fields } from "@quorumfs/service/http";
 import { KeyAuthentication, keysMax, sessionMs, sessionsPerKeyMax } from "../../src/server/key-authentication.js";
 import { Viewer } from "../../src/viewer.js";
-import { handClock } from "../support/hand-clock.js";
+import { manualClock } from "../support/manual-clock.js";
 
 /** Checks a list of secrets instead of asking a cluster. */
 class FakeViewer extends Viewer {
@@ -15,7 +15,7 @@ class FakeViewer extends Viewer {
 
   constructor(key: KeyPair, onRefused: () => void) {
     const options = { endpoints: [], login: false, clock, random: systemRandom(), log: silentLog } as const;
-    super({ ...options, workloadPlace: { isTaken: false }, onRefused });
+    super({ ...options, workloadSlot: { isTaken: false }, onRefused });
     this.#key = key;
   }
 
@@ -29,13 +29,13 @@ class FakeViewer extends Viewer {
   }
 }
 
-let clock: ReturnType<typeof handClock>;
+let clock: ReturnType<typeof manualClock>;
 let good: Set<string>;
 let viewers: FakeViewer[];
 let authentication: KeyAuthentication;
 
 beforeEach(() => {
-  clock = handClock();
+  clock = manualClock();
   good = new Set(["secret-1", "secret-2"]);
   viewers = [];
   authentication = new KeyAuthentication({
@@ -83,7 +83,7 @@ describe("key login", () => {
     expect(authentication.sessionOf(right)).toBeDefined();
   });
 
-  test("a session ends after half a day, and notifies its listeners", async () => {
+  test("a session ends after 12 hours, and notifies its listeners", async () => {
     const request = await logIn("secret-1");
     let ends = 0;
     authentication.sessionOf(request)?.onEnd(() => (ends += 1));

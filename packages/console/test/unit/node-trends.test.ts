@@ -40,14 +40,14 @@ function minute(figures: (second: number, node: number) => Partial<Traffic & Sam
 }
 
 describe("slow nodes", () => {
-  test("repeated stalls count until they are half a minute old, and a single one does not", () => {
+  test("repeated stalls mark a node as slow for 30 seconds, but a single stall does not", () => {
     const stalls = minute((second) => ({ eventLoopDelayMs: second % 10 === 0 ? 350 : 1 }));
     expect(stalls.slowness(1, 60_000)).toBe("it stalls for up to 350 ms at a time");
     expect(stalls.slowness(1, 90_000)).toBeUndefined();
     expect(minute((second) => ({ eventLoopDelayMs: second === 55 ? 900 : 1 })).slowness(1, 60_000)).toBeUndefined();
   });
 
-  test("late answers count only if the other nodes are faster", () => {
+  test("high latency marks a node as slow only if the other nodes are faster", () => {
     expect(minute((_, node) => ({ p50Ms: node === 1 ? 80 : 2 })).slowness(1, 60_000)).toMatch(/as long to answer/);
     expect(minute(() => ({ p50Ms: 80 })).slowness(1, 60_000)).toBeUndefined();
   });

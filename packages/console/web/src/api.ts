@@ -195,7 +195,7 @@ async function respond(url: string, init: RequestInit): Promise<Response> {
   return response;
 }
 
-/** Also notes that a login is needed. */
+/** Also sets `loginNeeded` if the server asks for a login. */
 function failure(status: number, text: string): RequestError {
   if (status === 401) loginNeeded(true);
   return new RequestError(status, parse<ApiError | undefined>(text));

@@ -4,7 +4,7 @@ import { api, loginNeeded } from "./api.js";
 import { homePage } from "./rights.js";
 import { startRouter } from "./router.js";
 import { about, ownKey } from "./store.js";
-import { glance, startStream, stopStream } from "./stream.js";
+import { startPolling, startStream, stopStream } from "./stream.js";
 import { keyed } from "./ui/dynamic.js";
 import { startTheme } from "./ui/theme.js";
 import { toastRegion } from "./ui/toast.js";
@@ -24,7 +24,7 @@ async function start(): Promise<void> {
   effect(() => {
     if (loginNeeded()) stopStream();
     else if (isVisible()) startStream();
-    else glance();
+    else startPolling();
   });
   document.body.append(
     keyed(

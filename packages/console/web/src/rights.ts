@@ -1,5 +1,5 @@
 /**
- * What the access key that is logged in may do, so that the page offers only that. The cluster decides in any case.
+ * The rights of the logged-in access key. The page uses them to hide controls; the cluster enforces them.
  * Without TLS there is no key, and everything is allowed.
  */
 import type { AccessRule } from "../../src/api/index.js";
@@ -11,7 +11,7 @@ export type Right = AccessRule["rights"][number];
 /** The rights that `all` stands for. */
 export const bucketRights = ["read", "write", "delete", "list", "admin", "purge"] as const satisfies readonly Right[];
 
-/** @param place without a path, the whole bucket */
+/** @param place omit `path` to ask about the whole bucket */
 export function may(rights: Right | readonly Right[], place: { bucket: string; path?: string }): boolean {
   const { bucket, path = "" } = place;
   const rules = ownKey()?.rules.filter((rule) => [bucket, "*"].includes(rule.bucket) && path.startsWith(rule.prefix));

@@ -39,7 +39,7 @@ export const samples = signal<readonly LiveSample[]>([]);
 /** The last one, with its buckets and hot files. */
 export const latest = signal<LiveSample | undefined>(undefined);
 
-/** Keeps what the page already has: a SuperNode that was restarted may know less. */
+/** Keeps the samples that the page already has, because a restarted SuperNode may have fewer. */
 export function addHistory(added: readonly LiveSample[]): void {
   const byTime = new Map([...untracked(samples), ...added].map((sample) => [sample.atMs, sample]));
   samples([...byTime.values()].sort((a, b) => a.atMs - b.atMs).slice(-historySeconds));

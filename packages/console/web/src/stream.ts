@@ -28,7 +28,7 @@ const retryFirstMs = 500;
 /** A server that has come back is noticed within this time. */
 const retryMaxMs = 3_000;
 /** The polling interval of a hidden page. */
-const glanceEveryMs = 10_000;
+const pollEveryMs = 10_000;
 
 type Handlers = { readonly [K in keyof StreamEvents]: (data: StreamEvents[K]) => void };
 
@@ -41,7 +41,7 @@ const handlers: Handlers = {
   workload: (view) => workload(view),
   hidden: (parts) => hidden(parts),
   key: (key) => {
-    // The stream repeats it after each reconnect, and much of the page depends on it.
+    // The stream resends the key after each reconnect. Skip an unchanged one, since it would rebuild much of the page.
     if (JSON.stringify(key) !== JSON.stringify(ownKey())) ownKey(key);
   },
 };
@@ -49,7 +49,7 @@ const handlers: Handlers = {
 let source: EventSource | undefined;
 let retryTimer: number | undefined;
 let silenceTimer: number | undefined;
-let glanceTimer: number | undefined;
+let pollTimer: number | undefined;
 let retryMs = retryFirstMs;
 let isWanted = false;
 
@@ -61,7 +61,7 @@ export function startStream(): void {
 }
 
 /** Closes the stream and polls instead. */
-export function glance(): void {
+export function startPolling(): void {
   stopStream();
   const look = (): void => {
     api.cluster().then(
@@ -74,12 +74,12 @@ export function glance(): void {
     );
   };
   look();
-  glanceTimer = setInterval(look, glanceEveryMs);
+  pollTimer = setInterval(look, pollEveryMs);
 }
 
 export function stopStream(): void {
   isWanted = false;
-  clearInterval(glanceTimer);
+  clearInterval(pollTimer);
   disconnect();
 }
 

@@ -73,7 +73,7 @@ export function partitionMap(options: {
     "div",
     { class: "map-frame" },
     canvas,
-    h("p", { class: "heard", id: "partition-told", "aria-live": "polite" }, () => describe(chosen())),
+    h("p", { class: "visually-hidden", id: "partition-told", "aria-live": "polite" }, () => describe(chosen())),
   );
 }
 

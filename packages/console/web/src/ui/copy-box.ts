@@ -4,7 +4,7 @@ import { h } from "./h.js";
 
 const confirmedMs = 2_000;
 
-/** A text with a button that copies it. Browsers allow that only over HTTPS or loopback; a click selects it everywhere. */
+/** A text with a Copy button. Browsers allow copying only over HTTPS or loopback, so a click also selects the text. */
 export function copyBox(name: string, text: string): HTMLElement {
   const outcome = signal("");
   const copy = async (): Promise<void> => {

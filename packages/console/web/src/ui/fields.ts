@@ -47,7 +47,7 @@ export function selectField<T extends string | number>(
   return labelled(select, options);
 }
 
-/** A checkbox for each choice. The value has the checked ones, in the order of the choices. */
+/** A checkbox for each choice. The value lists the checked ones, in the order of the choices. */
 export function checkboxes<T extends string>(
   options: FieldOptions<readonly T[]> & { readonly choices: readonly (readonly [value: NoInfer<T>, label: string])[] },
 ): HTMLElement {
@@ -57,7 +57,7 @@ export function checkboxes<T extends string>(
   return h(
     "fieldset",
     { class: "field" },
-    h("legend", { class: options.isLabelHidden && "heard" }, label),
+    h("legend", { class: options.isLabelHidden && "visually-hidden" }, label),
     h(
       "div",
       { class: "checks" },
@@ -88,7 +88,7 @@ function labelled(
   return h(
     "div",
     { class: "field" },
-    h("label", { for: control.id, class: isLabelHidden && "heard" }, label),
+    h("label", { for: control.id, class: isLabelHidden && "visually-hidden" }, label),
     control,
     hint && h("p", { class: "hint", id: `${control.id}-hint` }, hint),
   );

@@ -55,7 +55,7 @@ export async function formDialog<T>(options: {
       ),
     ],
   });
-  // Closing the dialog does not take back a request, and its answer may be a secret that is shown only once.
+  // Closing the dialog does not cancel the request, and its answer may be a secret that is shown only once.
   await submitted;
   return result;
 }

@@ -40,7 +40,7 @@ function setAttributes(element: Element, attributes: Attributes): void {
   for (const [name, value] of Object.entries(attributes)) {
     if (typeof value !== "function") setAttribute(element, name, value);
     else if (isListener(name, value)) element.addEventListener(name.slice(2), value);
-    else if (isFollowed(name, value)) effect(() => setAttribute(element, name, value()));
+    else if (isReactive(name, value)) effect(() => setAttribute(element, name, value()));
   }
 }
 
@@ -49,7 +49,7 @@ function isListener(name: string, _value: unknown): _value is EventListener {
   return name.startsWith("on");
 }
 
-function isFollowed(name: string, _value: unknown): _value is () => AttributeValue {
+function isReactive(name: string, _value: unknown): _value is () => AttributeValue {
   return !name.startsWith("on");
 }
 
@@ -66,12 +66,12 @@ export function append(parent: Element, children: readonly Child[]): void {
     if (child === undefined || child === null || child === false) continue;
     if (typeof child === "string" || typeof child === "number") parent.append(String(child));
     else if (child instanceof Node) parent.append(child);
-    else if (typeof child === "function") parent.append(followedText(child));
+    else if (typeof child === "function") parent.append(reactiveText(child));
     else append(parent, child);
   }
 }
 
-function followedText(read: () => string | number): Text {
+function reactiveText(read: () => string | number): Text {
   const text = document.createTextNode("");
   effect(() => {
     const value = String(read());

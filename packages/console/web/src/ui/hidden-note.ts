@@ -12,17 +12,17 @@ const names: Readonly<Record<HiddenPart, string>> = {
   layout: "which DataNodes hold which partitions",
 };
 
-/** Shows `build()`, or why it is not shown. */
+/** Shows `build()`, or a note that names the missing right. */
 export function unlessHidden(part: HiddenPart, build: () => HTMLElement): DocumentFragment {
-  return eitherOf(part, build, () => hiddenNote(part));
+  return showOrReplace(part, build, () => hiddenNote(part));
 }
 
 /** Shows `build()` or nothing, for views that explain the missing right elsewhere. */
-export function onlyIfSeen(part: HiddenPart, build: () => HTMLElement): DocumentFragment {
-  return eitherOf(part, build, () => undefined);
+export function onlyIfAllowed(part: HiddenPart, build: () => HTMLElement): DocumentFragment {
+  return showOrReplace(part, build, () => undefined);
 }
 
-/** Shows `build()` to keys with the right `operate`, and to others why not. */
+/** Shows `build()` to keys with the right `operate`. Other keys get a note that says so. */
 export function onlyForOperators(what: string, build: () => HTMLElement): DocumentFragment {
   const text = `Your access key may not see ${what}. That takes a key with the right operate:*.`;
   return keyed(
@@ -31,7 +31,7 @@ export function onlyForOperators(what: string, build: () => HTMLElement): Docume
   );
 }
 
-function eitherOf(
+function showOrReplace(
   part: HiddenPart,
   build: () => HTMLElement,
   instead: () => HTMLElement | undefined,

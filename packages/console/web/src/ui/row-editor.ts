@@ -11,7 +11,7 @@ export interface RowEditor<Row> {
   readonly element: () => HTMLElement;
 }
 
-/** A list to which the user adds rows, and from which they remove them. Each row holds its own signals. */
+/** A list in which the user can add and remove rows. Each row holds its own signals. */
 export function rowEditor<Row>(options: {
   label: string;
   /** `rule`, for the buttons. */

@@ -25,7 +25,7 @@ export function segmented<T extends string | number>(options: {
   return h(
     "fieldset",
     { class: "field" },
-    h("legend", { class: labelled ? undefined : "heard" }, label),
+    h("legend", { class: labelled ? undefined : "visually-hidden" }, label),
     h(
       "div",
       { class: "segmented" },

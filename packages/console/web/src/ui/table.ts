@@ -11,7 +11,11 @@ export interface Column<Row> {
 export function cardTable<Row>(name: string, columns: readonly Column<Row>[], rows: readonly Row[]): HTMLElement {
   const isActions = (column: Column<Row>): boolean => column.class?.includes("actions") === true;
   const heading = (column: Column<Row>) =>
-    h("th", { scope: "col", class: column.class }, h("span", { class: isActions(column) && "heard" }, column.title));
+    h(
+      "th",
+      { scope: "col", class: column.class },
+      h("span", { class: isActions(column) && "visually-hidden" }, column.title),
+    );
   const cells = (row: Row) =>
     columns.map((column, index) =>
       index === 0

@@ -35,7 +35,7 @@ export function themeToggle(): HTMLFieldSetElement {
   return h(
     "fieldset",
     { class: "theme" },
-    h("legend", { class: "heard" }, "Colours"),
+    h("legend", { class: "visually-hidden" }, "Colours"),
     themes.map(({ theme, icon: name, label }) =>
       h(
         "label",

@@ -83,7 +83,7 @@ function eventPanel(): HTMLElement {
       select,
     ),
     faultNote(page.fault),
-    h("div", { class: "heard", role: "log", "aria-live": "polite" }, () => newestWords(shown()[0])),
+    h("div", { class: "visually-hidden", role: "log", "aria-live": "polite" }, () => newestWords(shown()[0])),
     each({
       parent: h("ol", { class: "events" }),
       items: shown,

@@ -23,7 +23,7 @@ export const titles: Readonly<Record<ViewName, string>> = {
 };
 
 const firstViews = ["overview", "files", "buckets", "nodes"] as const;
-/** With the right that each needs. */
+/** Each view, and the right that it needs. */
 const otherViews = [
   ["keys", "operate"],
   ["audit", "operate"],

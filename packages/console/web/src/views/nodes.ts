@@ -5,7 +5,7 @@ import { route } from "../router.js";
 import { button } from "../ui/button.js";
 import { slot } from "../ui/dynamic.js";
 import { h } from "../ui/h.js";
-import { onlyIfSeen } from "../ui/hidden-note.js";
+import { onlyIfAllowed } from "../ui/hidden-note.js";
 import { icon } from "../ui/icons.js";
 import { changeUnderWay } from "./layout/change.js";
 import { addNode } from "./nodes/add-node.js";
@@ -50,6 +50,6 @@ function allNodes(): HTMLElement {
     nodeTable(seconds, actions),
     servicePanels(),
     repairPanel(),
-    onlyIfSeen("activity", doctorPanel),
+    onlyIfAllowed("activity", doctorPanel),
   );
 }

@@ -1,7 +1,7 @@
 /** The cluster's health at a glance, and its recent activity. */
 import { signal } from "alien-signals";
 import { h } from "../ui/h.js";
-import { onlyIfSeen, unlessHidden } from "../ui/hidden-note.js";
+import { onlyIfAllowed, unlessHidden } from "../ui/hidden-note.js";
 import { segmented } from "../ui/segmented.js";
 import { capacityPanel } from "./nodes/capacity.js";
 import { nodeTable } from "./nodes/table.js";
@@ -23,7 +23,7 @@ export function overviewView(): HTMLElement {
     unlessHidden("activity", activity),
     capacityPanel(),
     nodeTable(seconds),
-    h("div", { class: "columns" }, onlyIfSeen("activity", busiest), onlyIfSeen("events", newestEvents)),
+    h("div", { class: "columns" }, onlyIfAllowed("activity", busiest), onlyIfAllowed("events", newestEvents)),
   );
 }
 

@@ -46,7 +46,7 @@ function ruleForm(before: CorsRule): RuleForm<CorsRule> {
     ],
     rule: () => ({
       ...before,
-      // Browsers send an origin without a slash at its end, so one with it would never match.
+      // Browsers send origins without a trailing slash, so an origin with one would never match.
       origins: list(origins()).map((origin) => origin.replace(/\/$/, "")),
       methods: methods(),
       headers: list(headers()),

@@ -1,4 +1,4 @@
-/** How far the copies that `quorumfs replicate` keeps of a bucket are behind. */
+/** The lag of a bucket's replications, as `quorumfs replicate` reports it. */
 import type { ReplicationView } from "../../../../src/api/index.js";
 import { slot } from "../../ui/dynamic.js";
 import { every } from "../../ui/every.js";

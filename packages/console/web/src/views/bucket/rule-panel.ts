@@ -13,7 +13,7 @@ type RuleOf<Of extends Kind> = NonNullable<BucketDetails["settings"][Of]>[number
 
 export interface RuleForm<Rule> {
   readonly build: () => Child;
-  /** The rule as the fields have it now. It keeps what the form has no field for. */
+  /** The rule with the current values of the fields. Properties that the form does not show are kept. */
   readonly rule: () => Rule;
 }
 
@@ -28,7 +28,7 @@ export function rulePanel<Of extends Kind>(options: {
   footer?: Child;
   canAdd?: () => boolean;
   describe: (rule: RuleOf<Of>) => readonly [title: Child, details: Child];
-  /** @param rule undefined for a new one, which gets the id */
+  /** @param rule undefined for a new rule, which then gets `id` */
   form: (rule: RuleOf<Of> | undefined, id: string) => RuleForm<RuleOf<Of>>;
 }): HTMLElement {
   const { bucket, kind, noun, describe, canAdd = () => true } = options;
@@ -78,7 +78,7 @@ function unusedId(rules: readonly { readonly id?: string }[]): string {
   return `rule-${number}`;
 }
 
-/** Drops the fields that are undefined or empty, which is how a rule leaves something out. */
+/** Drops the fields that are undefined or empty, because a rule omits what is not set. */
 export function withoutBlanks<Rule extends object>(rule: { [Field in keyof Rule]: Rule[Field] | undefined }): Rule {
   return Object.fromEntries(Object.entries(rule).filter(([, value]) => value !== undefined && value !== "")) as Rule;
 }

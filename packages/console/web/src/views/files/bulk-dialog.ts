@@ -22,14 +22,14 @@ export interface BulkAction {
   readonly folder: Folder;
   readonly entries: readonly FileEntry[];
   readonly title: string;
-  /** `Delete`, `Deleted`, and the command for more files than the page can handle. */
+  /** For example `Delete` and `Deleted`. `command` is suggested if there are too many files for the page. */
   readonly words: { readonly verb: string; readonly done: string; readonly command: string };
   readonly isDanger?: boolean;
   /** Shown instead of the names of the entries. */
   readonly fields?: () => Child;
   /** @param files `3 files (2 MiB)` */
   readonly consequence: (files: string) => string;
-  /** Ends the sentence `Kept 3 files …`, for those whose condition failed. */
+  /** Completes the message `Kept 3 files …` about the files whose precondition failed. */
   readonly keptBecause: string;
   readonly perform: (files: readonly ListedFile[]) => Promise<BulkReport>;
 }

@@ -1,4 +1,4 @@
-/** What can be done with the entries of a folder. Rows, keys and the selection's toolbar all offer these. */
+/** The commands for a folder's entries, shared by the row buttons, the keyboard shortcuts and the toolbar. */
 import type { FileEntry } from "../../../../src/api/index.js";
 import { may, type Right } from "../../rights.js";
 import type { IconName } from "../../ui/icons.js";

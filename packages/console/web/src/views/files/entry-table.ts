@@ -46,7 +46,7 @@ export function entryTable(state: FolderState, commands: readonly Command[]): HT
         sortHeading(state, "size", "Size", "number size"),
         sortHeading(state, "modifiedAtMs", "Modified", "modified"),
         state.folder.past !== undefined && h("th", { scope: "col", class: "since" }, "Since then"),
-        h("th", { scope: "col", class: "actions wide-only" }, h("span", { class: "heard" }, "Actions")),
+        h("th", { scope: "col", class: "actions wide-only" }, h("span", { class: "visually-hidden" }, "Actions")),
       ),
     ),
     each({

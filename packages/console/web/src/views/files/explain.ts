@@ -13,7 +13,7 @@ import { onEnd, type Signal, untracked } from "../../ui/scope.js";
 import { stateBadge, type StateLook } from "../../ui/state.js";
 
 /** The auto-refresh interval. Each refresh queries all replicas. */
-const againMs = 2_000;
+const refreshEveryMs = 2_000;
 
 const verdicts: Readonly<Record<Verdict, StateLook>> = {
   found: { tone: "good", word: "found" },
@@ -36,7 +36,7 @@ export function explainPanel(file: FileName): HTMLElement {
   explanation.load();
   effect(() => {
     if (!repeat()) return;
-    const timer = setInterval(explanation.load, againMs);
+    const timer = setInterval(explanation.load, refreshEveryMs);
     onEnd(() => clearInterval(timer));
   });
   return h(

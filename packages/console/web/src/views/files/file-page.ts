@@ -23,7 +23,7 @@ import { shareFile } from "./share.js";
 import { trail } from "./trail.js";
 
 /** The etag of a multipart upload is not a SHA-256. */
-const isOfParts = (etag: string): boolean => etag.startsWith("0".repeat(16));
+const isMultipartEtag = (etag: string): boolean => etag.startsWith("0".repeat(16));
 
 export function filePage(file: FileName): HTMLElement {
   const versioning = versioningOf(file.bucket);
@@ -116,7 +116,7 @@ function facts({ file, vote, retention, legalHold }: FileStat): HTMLElement {
       fact("Size", `${formatBytes(file.size)}${file.size >= 1024 ? ` (${formatCount(file.size)} bytes)` : ""}`),
       fact("Version", formatCount(file.version)),
       fact("Modified", formatTime(file.modifiedAtMs)),
-      fact(isOfParts(file.etag) ? "Etag of its parts" : "SHA-256", h("code", {}, file.etag)),
+      fact(isMultipartEtag(file.etag) ? "Etag of its parts" : "SHA-256", h("code", {}, file.etag)),
       fact("Held by", `${nodes(vote.acknowledged)} of ${nodes(vote.replicas)}, ${medium}`),
       retention && fact("Retained", `until ${formatTime(retention.untilMs)}, in ${retention.mode} mode`),
       legalHold && fact("Legal hold", "on"),

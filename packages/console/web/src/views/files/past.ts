@@ -9,7 +9,7 @@ import { loaded } from "../../ui/loaded.js";
 import { hourMs, localTimeText } from "../../ui/time.js";
 import type { Folder } from "./listing.js";
 
-/** Null if the bucket has never been versioned, and until that is known. */
+/** Null while loading, and if the bucket has never been versioned. */
 export function versioningOf(bucket: string): () => BucketView["versioning"] {
   const list = loaded((abort) => api.buckets(abort));
   list.load();

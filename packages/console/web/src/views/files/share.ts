@@ -1,4 +1,4 @@
-/** Links with which anybody can download or upload one file, until they end. */
+/** Expiring links that let anybody download or upload one file. */
 import { signal } from "alien-signals";
 import type { ShareView } from "../../../../src/api/index.js";
 import { api, type FileName } from "../../api.js";

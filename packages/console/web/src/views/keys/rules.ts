@@ -18,7 +18,7 @@ const clusterHints: Readonly<Record<ClusterAccess, string>> = {
 
 const isAboutCluster = (right: Right): boolean => right === "observe" || right === "operate";
 
-/** The rights to buckets and files, with `all` for the usual six. */
+/** Lists the rights to buckets and files. The six in `bucketRights` are shortened to `all`. */
 export function rightsText(rights: readonly Right[]): string {
   const own = rights.filter((right) => !isAboutCluster(right));
   if (!bucketRights.every((right) => own.includes(right))) return own.join(", ");
@@ -113,7 +113,7 @@ export function ruleEditor(
   };
 }
 
-/** Joins a rule for every bucket if there is one, because only with `operate` does such a rule cover internal buckets. */
+/** Adds the right to the rule for `*` if there is one, because that rule covers internal buckets only with `operate`. */
 function withClusterAccess(rules: readonly AccessRule[], access: ClusterAccess): readonly AccessRule[] {
   if (access === "none") return rules;
   const general = rules.find(({ bucket }) => bucket === "*");

@@ -45,7 +45,7 @@ export async function showSecret(secret: KeySecret): Promise<void> {
         ),
         h("p", { class: "hint" }, hintFor(url)),
       ),
-      // Without the initial focus, so that a second Enter does not dismiss the secret.
+      // This button does not get the initial focus, so that a second Enter does not dismiss the secret.
       h("div", { class: "row" }, h("button", { class: "button end" }, "Done")),
     ],
   });

@@ -28,7 +28,7 @@ export function sharesPanel(): HTMLElement {
             "tr",
             {},
             h("th", { scope: "col" }, "Node"),
-            h("th", { scope: "col", class: "share-bar" }, h("span", { class: "heard" }, "Share")),
+            h("th", { scope: "col", class: "share-bar" }, h("span", { class: "visually-hidden" }, "Share")),
             ["holds", "ideal", "first"].map((title) => h("th", { scope: "col", class: "number" }, title)),
           ),
         ),

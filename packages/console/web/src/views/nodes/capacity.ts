@@ -6,7 +6,7 @@ import { figure } from "../../ui/figure.js";
 import { formatBytes, formatPercent, formatRoughly, noFigure, plural } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
 
-/** @param only this machine; default: all that take files */
+/** @param only limits the panel to one machine; by default it covers all machines that accept files */
 export function capacityPanel(only?: () => MachineView): HTMLElement {
   const machines = () => (only ? [only()] : (cluster()?.machines ?? []).filter(({ role }) => role === "active"));
   const sum = (field: "diskUsedBytes" | "diskFreeBytes"): number =>

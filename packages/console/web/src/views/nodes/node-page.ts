@@ -19,7 +19,7 @@ import {
   noFigure,
 } from "../../ui/format.js";
 import { type Child, h } from "../../ui/h.js";
-import { onlyIfSeen, unlessHidden } from "../../ui/hidden-note.js";
+import { onlyIfAllowed, unlessHidden } from "../../ui/hidden-note.js";
 import { icon } from "../../ui/icons.js";
 import { type Computed, type Signal, untracked } from "../../ui/scope.js";
 import { nodeLook, note, stateBadge } from "../../ui/state.js";
@@ -92,7 +92,7 @@ function panels(machine: Computed<MachineView>, seconds: Signal<number>): HTMLEl
       (hasDisks) => (hasDisks ? diskPanel(machine) : undefined),
     ),
     unlessHidden("activity", () => charts(machine, seconds)),
-    onlyIfSeen("events", () => newestEvents(() => machine().members)),
+    onlyIfAllowed("events", () => newestEvents(() => machine().members)),
   );
 }
 

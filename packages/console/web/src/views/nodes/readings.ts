@@ -6,7 +6,7 @@ export type Reading = (sample: LiveSample, members: readonly number[]) => number
 
 const indexes = new WeakMap<LiveSample, ReadonlyMap<number, NodeSample>>();
 
-/** A sample's nodes by id; each is looked up in every small chart, each second. */
+/** Indexes a sample's nodes by id, because every sparkline looks them up once a second. */
 function byNode(sample: LiveSample): ReadonlyMap<number, NodeSample> {
   const known = indexes.get(sample) ?? new Map(sample.nodes.map((node) => [node.node, node]));
   indexes.set(sample, known);

@@ -31,7 +31,7 @@ export function newestEvents(nodes?: () => readonly number[]): HTMLElement {
         h(
           "span",
           { class: "break" },
-          severity === "info" ? "" : h("span", { class: "heard" }, `${severity}: `),
+          severity === "info" ? "" : h("span", { class: "visually-hidden" }, `${severity}: `),
           shownName(message),
         ),
       );

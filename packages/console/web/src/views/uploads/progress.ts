@@ -4,7 +4,7 @@ import { formatBytes, formatRoughly } from "../../ui/format.js";
 import { onEnd, untracked } from "../../ui/scope.js";
 import { totals, type Upload, uploads } from "./queue.js";
 
-/** The per-file overhead, in bytes' worth of time. Without it, estimates for small files would be far off. */
+/** The fixed cost of each file, expressed in bytes. Without it, estimates for small files would be far off. */
 const overheadBytes = 64 * 1024;
 const measureEveryMs = 500;
 const windowMs = 10_000;

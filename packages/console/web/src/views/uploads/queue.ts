@@ -14,7 +14,7 @@ const publishEveryMs = 200;
 /**
  * A browser sends the whole body before it reads the answer, so a larger file first checks whether its name is free.
  */
-const lookFirstBytes = 1024 * 1024;
+const precheckBytes = 1024 * 1024;
 const busyRetry = { attemptsMax: 5, pauseMs: 1_000 };
 
 export type UploadState = "waiting" | "sending" | "exists" | "stored" | "skipped" | "failed" | "cancelled";
@@ -75,7 +75,7 @@ export function cancelUploads(chosen = all): void {
   publish();
 }
 
-/** The decision also applies to chosen files whose names only later turn out to be taken. */
+/** The decision also applies to those of the `chosen` files whose name conflict is found later. */
 export function decide(decision: Decision, chosen = all): void {
   for (const upload of chosen.filter(isOpen)) {
     upload.decision ??= decision;
@@ -146,7 +146,7 @@ async function send(upload: Upload, abort: AbortSignal): Promise<boolean> {
   const { file, content } = upload;
   const ifAbsent = upload.decision !== "replace";
   upload.sentBytes = 0;
-  if (ifAbsent && content.size > lookFirstBytes && (await api.stat(file, abort).catch(() => undefined))) return false;
+  if (ifAbsent && content.size > precheckBytes && (await api.stat(file, abort).catch(() => undefined))) return false;
   const onProgress = (sentBytes: number): void => {
     counts.sentBytes += sentBytes - upload.sentBytes;
     upload.sentBytes = sentBytes;

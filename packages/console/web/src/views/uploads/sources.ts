@@ -12,7 +12,7 @@ import { toast } from "../../ui/toast.js";
 import type { Folder } from "../files/listing.js";
 import { addUploads } from "./queue.js";
 
-/** The page keeps a handle for each. */
+/** Limited, because the page keeps a handle for each file. */
 const filesMax = 100_000;
 
 interface LocalFile {

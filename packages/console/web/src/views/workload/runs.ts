@@ -180,7 +180,7 @@ function groupTable(groups: readonly WorkloadGroup[]): HTMLElement {
         h(
           "tr",
           {},
-          h("th", { scope: "col" }, h("span", { class: "heard" }, "Operations")),
+          h("th", { scope: "col" }, h("span", { class: "visually-hidden" }, "Operations")),
           ["per second", "count", "failed", "p50", "p95", "p99", "max"].map((name) =>
             h("th", { scope: "col", class: "number" }, name),
           ),

@@ -1,7 +1,7 @@
 import type { Clock } from "@quorumfs/core";
 
 /** A clock that advances only when told to. */
-export function handClock(): Clock & { advance(ms: number): void } {
+export function manualClock(): Clock & { advance(ms: number): void } {
   let nowMs = 0;
   let timers: { readonly atMs: number; readonly action: () => void }[] = [];
   return {
