@@ -117,13 +117,13 @@ function logPanel(buckets: readonly BucketView[]): HTMLElement {
 
 function emptyNote(buckets: readonly BucketView[]): HTMLElement {
   if (buckets.some(({ audit }) => audit !== "off")) return h("p", { class: "empty" }, "No entries match.");
-  const link = h("a", { href: linkTo("buckets") }, "the page of a bucket");
-  return h("p", { class: "empty" }, h("span", {}, "No bucket is audited. You can turn that on at ", link, "."));
+  const link = h("a", { href: linkTo("buckets") }, "a bucket's settings");
+  return h("p", { class: "empty" }, h("span", {}, "No bucket is audited. Turn auditing on in ", link, "."));
 }
 
 function whoCell({ key, by, address, note: text, node }: AuditEntryView): Child {
   if (text !== null) return h("span", { class: "muted" }, `DataNode ${node}`);
-  const from = [by, address?.replace(/:\d+$/, "")].filter(Boolean).join(" ");
+  const from = [address && `from ${address.replace(/:\d+$/, "")}`, by && `via ${by}`].filter(Boolean).join(" ");
   return [key ?? "no key", h("span", { class: "muted small" }, ` ${from}`)];
 }
 

@@ -151,7 +151,8 @@ function quorumText({
 }: Explanation): string {
   const where = durability === "fsync" ? "on disk" : "in memory";
   return (
-    `N ${replicas}, R ${readQuorum}, W ${writeQuorum} ${where}; ${promiseQuorum} promises for a contended write. ` +
+    `N ${replicas}, R ${readQuorum}, W ${writeQuorum} ${where}; ` +
+    `${plural(promiseQuorum, "promise")} for a contended write. ` +
     `Partition ${partition}, layout ${layout}; asked through node ${coordinator}.`
   );
 }

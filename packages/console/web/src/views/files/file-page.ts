@@ -66,16 +66,20 @@ function panels(file: FileName, versioning: ReturnType<typeof versioningOf>, rel
     h(
       "div",
       { class: "file-columns" },
-      ifFound(previewPanel),
+      h(
+        "div",
+        { class: "stack page" },
+        ifFound(previewPanel),
+        keyed(
+          () => versioning() !== null && may("list", file),
+          (hasHistory) => (hasHistory ? historyPanel(file, reload) : undefined),
+        ),
+      ),
       h(
         "div",
         { class: "stack page" },
         ifFound(facts),
         ifFound((known) => metadataPanel(known, reload)),
-        keyed(
-          () => versioning() !== null && may("list", file),
-          (hasHistory) => (hasHistory ? historyPanel(file, reload) : undefined),
-        ),
       ),
     ),
     may("read", file) && explainPanel(file),
@@ -107,6 +111,8 @@ function facts({ file, vote, retention, legalHold }: FileStat): HTMLElement {
   const fact = (name: string, value: Child): Child => [h("dt", {}, name), h("dd", {}, value)];
   const nodes = (ids: readonly number[]): string =>
     `${ids.length === 1 ? "node" : "nodes"} ${enumerate(ids.toSorted((a, b) => a - b))}`;
+  const isOnAll = vote.replicas.every((id) => vote.acknowledged.includes(id));
+  const holders = isOnAll ? nodes(vote.acknowledged) : `${nodes(vote.acknowledged)} of ${nodes(vote.replicas)}`;
   const medium = vote.durability === "fsync" ? "on disk" : "in memory";
   return panel(
     { title: "File" },
@@ -117,7 +123,7 @@ function facts({ file, vote, retention, legalHold }: FileStat): HTMLElement {
       fact("Version", formatCount(file.version)),
       fact("Modified", formatTime(file.modifiedAtMs)),
       fact(isMultipartEtag(file.etag) ? "Etag of its parts" : "SHA-256", h("code", {}, file.etag)),
-      fact("Held by", `${nodes(vote.acknowledged)} of ${nodes(vote.replicas)}, ${medium}`),
+      fact("Held by", `${holders}, ${medium}`),
       retention && fact("Retained", `until ${formatTime(retention.untilMs)}, in ${retention.mode} mode`),
       legalHold && fact("Legal hold", "on"),
     ),

@@ -173,6 +173,12 @@ function tableEnd({ folder, listing, matches, shown, showMore }: FolderState, is
     h("p", { class: "empty", hidden: () => listing.isLoading() || shown().length > 0 }, () =>
       listing.entries().length === 0 ? emptyText(folder, isWritable) : "No name in this folder matches the filter.",
     ),
+    folder.past !== undefined &&
+      h(
+        "p",
+        { class: "muted small more", hidden: () => !shown().some(({ kind }) => kind === "directory") },
+        `All subfolders are listed, also those ${folder.past === "deleted" ? "without deleted files" : "that were empty then"}.`,
+      ),
     h(
       "p",
       { class: "muted small more wide-only", hidden: () => hasMore() || shown().length === 0 },

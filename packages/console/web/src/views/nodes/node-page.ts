@@ -138,7 +138,7 @@ function facts(machine: Computed<MachineView>): HTMLElement {
     "dl",
     { class: "facts" },
     h("dt", {}, "Runs"),
-    h("dd", {}, processes),
+    h("dd", { class: "processes" }, processes),
     fact("Zone", ({ zone }) => zone),
     fact("Version", ({ version }) => version),
     fact("Files", ({ load }) => load && `${formatCount(load.records)}, with ${formatBytes(load.chunkBytes)} in chunks`),

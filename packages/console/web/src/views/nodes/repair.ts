@@ -43,7 +43,7 @@ function copiesItem({ nodes }: ClusterView): HTMLElement {
     return listItem(title, text, stateBadge({ tone: "warning", word: "incomplete" }));
   }
   return syncs.length === members.length && syncs.every(({ state }) => state === "in_sync")
-    ? listItem(title, "Every DataNode has all that it should hold.", stateBadge({ tone: "good", word: "complete" }))
+    ? listItem(title, "No copies are missing.", stateBadge({ tone: "good", word: "complete" }))
     : listItem(title, "The DataNodes are comparing their files.", stateBadge({ tone: "info", word: "checking" }));
 }
 

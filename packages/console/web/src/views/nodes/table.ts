@@ -87,7 +87,7 @@ function zoneSummary(nodes: readonly MachineView[]): string {
   const zones = new Map<string, number>();
   for (const { zone } of nodes) zones.set(zone, (zones.get(zone) ?? 0) + 1);
   if (nodes.length === 0) return "none have joined yet";
-  return [...zones].map(([zone, count]) => `${zone === "" ? "no zone" : `zone ${zone}`}: ${count}`).join(" · ");
+  return [...zones].map(([zone, count]) => `${count} in ${zone === "" ? "no zone" : `zone ${zone}`}`).join(" · ");
 }
 
 function largest(visible: readonly LiveSample[], read: Reading): number {
