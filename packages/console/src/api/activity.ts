@@ -1,8 +1,8 @@
-/** What the cluster does each second. It arrives in the stream. */
+/** The cluster's activity, which the event stream sends once a second. */
 
 export type OperationKind = "get" | "stat" | "put" | "delete" | "list";
 
-/** One second of the cluster. */
+/** The cluster's activity in one second. */
 export interface LiveSample {
   /** The end of the second. Seconds without data are omitted, so check for gaps before drawing a line. */
   readonly atMs: number;

@@ -14,7 +14,7 @@ import { newCookie, readCookie } from "./cookie.js";
 
 /** Covers a working day. */
 export const sessionMs = 12 * 60 * 60_000;
-/** Each key has its own connections to all nodes. */
+/** Limited, because each key has its own connections to all nodes. */
 export const keysMax = 50;
 /** Beyond this many sessions for one key, the oldest is logged out. */
 export const sessionsPerKeyMax = 20;
@@ -99,7 +99,7 @@ export class KeyAuthentication implements Authentication {
     return key;
   }
 
-  /** @returns its cookie */
+  /** Opens a session. @returns the value of its cookie */
   #open(id: string, key: KnownKey): string {
     const { clock, random } = this.#options;
     const [oldest] = key.sessions;

@@ -357,7 +357,7 @@ describe.each(isSoak ? screens : screens.slice(1))("on a screen of $width px", (
     expect(await keyInfo()).toMatchObject({ allow: [`read,write,list:${bucket}/2026/`], expiresAt: expect.anything() });
   });
 
-  test("a key for one prefix starts in it, can navigate back to it, and is offered only what it may do", async () => {
+  test("a key limited to a prefix starts in that folder, and sees only the controls and pages it may use", async () => {
     await logIn(key);
     await see("plan.txt");
     expect(page.url()).toBe(`${cluster.url}/#/files/${bucket}/2026/`);

@@ -4,7 +4,7 @@ import { toast } from "./toast.js";
 /**
  * Reports the outcome of a request in a toast.
  *
- * @param words.what follows "Could not"
+ * @param words.what completes the error message "Could not …"
  * @returns whether it succeeded
  */
 export async function attempt(request: Promise<unknown>, words: { what: string; done: string }): Promise<boolean> {

@@ -1,6 +1,6 @@
 /**
- * Builds elements. Text is only ever set as text, so that whatever a cluster's names contain is shown and never
- * interpreted. A function as a child or as an attribute is reactive: it runs again when a signal that it read changes.
+ * Builds elements. Text is only ever set as text, so that names from the cluster are never parsed as
+ * HTML. A function as a child or as an attribute is reactive: it runs again when a signal that it read changes.
  * There is no `style` attribute, since the page's content security policy forbids it.
  */
 import { effect } from "alien-signals";

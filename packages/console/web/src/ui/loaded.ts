@@ -14,7 +14,7 @@ export interface Loaded<T> {
   set(value: T): void;
 }
 
-/** @param ask is aborted when the surrounding scope ends */
+/** @param ask sends the request, which is aborted when the surrounding scope ends */
 export function loaded<T>(ask: (abort: AbortSignal) => Promise<T>): Loaded<T> {
   const value = signal<T | undefined>(undefined);
   const failure = retriedFailure(() => result.load());

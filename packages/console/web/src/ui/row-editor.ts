@@ -14,7 +14,7 @@ export interface RowEditor<Row> {
 /** A list in which the user can add and remove rows. Each row holds its own signals. */
 export function rowEditor<Row>(options: {
   label: string;
-  /** `rule`, for the buttons. */
+  /** What the buttons call a row, such as `rule`. */
   noun: string;
   rows: readonly Row[];
   newRow: () => Row;

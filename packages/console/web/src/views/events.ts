@@ -44,7 +44,7 @@ function eventPanel(): HTMLElement {
     const base = page.value();
     if (!base) return [];
     const newestId = base.events[0]?.id ?? 0;
-    const fresh = events().filter((event) => event.id > newestId && passes(event));
+    const fresh = events().filter((event) => event.id > newestId && matchesFilter(event));
     return [...fresh, ...base.events].slice(0, shownMax);
   };
   const more = async (): Promise<void> => {
@@ -83,7 +83,7 @@ function eventPanel(): HTMLElement {
       select,
     ),
     faultNote(page.fault),
-    h("div", { class: "visually-hidden", role: "log", "aria-live": "polite" }, () => newestWords(shown()[0])),
+    h("div", { class: "visually-hidden", role: "log", "aria-live": "polite" }, () => announcement(shown()[0])),
     each({
       parent: h("ol", { class: "events" }),
       items: shown,
@@ -112,22 +112,22 @@ function query(): { severity?: Severity; kinds?: string; limit: number } {
   };
 }
 
-function passes(event: EventView): boolean {
+function matchesFilter(event: EventView): boolean {
   const isBadEnough = severities.indexOf(event.severity) >= severities.indexOf(severity());
   return isBadEnough && (kind() === "" || event.kind.startsWith(`${kind()}.`));
 }
 
-function newestWords(event: EventView | undefined): string {
+function announcement(event: EventView | undefined): string {
   return event ? `${event.severity}: ${event.message}` : "";
 }
 
-function eventRow({ atMs, kind: name, severity: grade, node, message, fields }: EventView): HTMLElement {
+function eventRow({ atMs, kind: name, severity: level, node, message, fields }: EventView): HTMLElement {
   const details = Object.entries(fields);
   return h(
     "li",
     { class: "event" },
     h("time", { class: "muted nowrap", datetime: new Date(atMs).toISOString() }, formatTime(atMs)),
-    h("span", { class: `state tone-${severityTone(grade)}` }, shape(severityTone(grade)), grade),
+    h("span", { class: `state tone-${severityTone(level)}` }, shape(severityTone(level)), level),
     h("code", { class: "kind second" }, name),
     h(
       "div",

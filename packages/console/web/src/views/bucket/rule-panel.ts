@@ -1,4 +1,4 @@
-/** A panel for one of a bucket's lists of rules, which adds, edits and removes them. */
+/** A panel in which the user adds, edits and removes a bucket's rules of one kind. */
 import type { BucketDetails } from "../../../../src/api/index.js";
 import { may, type Right } from "../../rights.js";
 import { button, iconButton } from "../../ui/button.js";
@@ -21,7 +21,7 @@ export function rulePanel<Of extends Kind>(options: {
   bucket: EditedBucket;
   kind: Of;
   title: string;
-  /** `lifecycle rule` */
+  /** What buttons and titles call a rule, such as `lifecycle rule`. */
   noun: string;
   needs: readonly Right[];
   empty: Child;
