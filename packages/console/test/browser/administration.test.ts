@@ -86,7 +86,9 @@ async function submit(name: string): Promise<void> {
 async function pressOnRow(entry: string, key: "Space" | "Enter"): Promise<void> {
   const link = page.locator(".files").getByRole("link", { name: entry, exact: true });
   if (!isSoak) return link.press(key);
-  const index = await link.evaluate((element) => element.closest("tr").sectionRowIndex);
+  await link.waitFor();
+  // A refresh may replace the row. Unlike `evaluate`, this finds the link and reads it in one step.
+  const index = await link.evaluateAll(([element]) => element.closest("tr").sectionRowIndex);
   await pressByKeyboard(page.locator(".files .name a[tabindex='0']"), "Home");
   for (let above = 0; above < index; above += 1) await page.keyboard.press("ArrowDown");
   await page.keyboard.press(key);
