@@ -57,7 +57,7 @@ async function storeChunks(
     "UPDATE file SET chunks = $4 WHERE bucket_id = $1 AND path = $2 AND version = $3 AND chunks IS NULL RETURNING 1",
     [bucketId, file.path, file.version, count],
   );
-  // The row has a different version, so a later pass will come back to it.
+  // The row has changed to another version, so leave it to a later pass.
   if (updated.length === 0) return;
   const insert = (rows: readonly ChunkInfo[]) =>
     query(

@@ -4,7 +4,7 @@ import { type FlagValues, logFlags, Secret } from "@quorumfs/service/flags";
 
 export interface CatalogConfig {
   readonly schema: string;
-  /** Empty: all buckets except the internal ones. */
+  /** Empty means all buckets except the internal ones. */
   readonly buckets: readonly string[];
   /** Whether the table `chunk` is filled. */
   readonly chunks: boolean;

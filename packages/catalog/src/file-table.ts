@@ -9,7 +9,7 @@ import type { Query } from "./database.js";
 /** All files of a bucket in a range of paths. */
 export interface ListedRange {
   readonly after: string;
-  /** Inclusive; undefined: up to the end of the bucket. */
+  /** Inclusive; undefined means up to the end of the bucket. */
   readonly through: string | undefined;
   readonly files: readonly FileInfo[];
 }
@@ -33,7 +33,7 @@ export class FileTable {
     await this.#replace(query, files, "path > $4 AND ($5::text IS NULL OR path <= $5)", [after, through]);
   }
 
-  /** Corrects the totals, in case somebody else has changed the table. */
+  /** Recomputes the totals, in case another program has changed the table. */
   async recount(query: Query): Promise<void> {
     await query(
       `UPDATE bucket SET (files, bytes) = (SELECT count(*), coalesce(sum(size), 0) FROM file WHERE bucket_id = $1)

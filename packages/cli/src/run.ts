@@ -25,7 +25,7 @@ export interface CommandRun extends CommandLine {
   readonly delayExit?: () => void;
 }
 
-// A person who mistyped the address should not wait for the whole deadline.
+// A short timeout, so that a user who mistyped the address does not wait for the whole deadline.
 const connectTimeoutMs = 5000;
 
 /** Runs one command line. @returns its exit code */

@@ -69,7 +69,10 @@ export interface ClusterAddress {
 }
 
 export interface CommonConfig extends ClusterAddress {
-  /** A flag, the environment or the `--config` file names the cluster. Otherwise the endpoints are only a default. */
+  /**
+   * Whether a flag, the environment or the `--config` file names the cluster. Otherwise the endpoints are only a
+   * default.
+   */
   readonly isClusterNamed?: boolean;
   readonly timeoutMs: number;
   readonly output: OutputFormat;

@@ -48,7 +48,7 @@ const verbs: readonly (readonly string[])[] = [
   ["use", "switch", "select"],
 ];
 
-/** @returns what to type instead of `typed`; often nothing */
+/** @returns the commands to suggest instead of `typed`; often none */
 export function suggest(typed: string, choices: readonly Command[], { isInGroup }: { isInGroup: boolean }): string[] {
   const word = typed.toLowerCase();
   const named = (fits: (name: string) => boolean): string[] =>
@@ -66,7 +66,10 @@ export function suggest(typed: string, choices: readonly Command[], { isInGroup 
   return guesses.find((found) => found.length > 0)?.slice(0, suggestionsMax) ?? [];
 }
 
-/** Two letters are swapped, or one is extra, missing or wrong. One wrong letter out of two makes a different word. */
+/**
+ * Whether two letters are swapped, or one is extra, missing or wrong. In a two-letter word, a wrong letter does not
+ * count as a typo.
+ */
 function isTypo(word: string, name: string): boolean {
   let same = 0;
   while (same < word.length && word[same] === name[same]) same += 1;

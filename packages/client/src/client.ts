@@ -113,7 +113,7 @@ export interface ClientOptions {
   readonly onClosed: () => void;
 }
 
-// Matches a lane's capacity, so that a client that sends everything to one node is not refused there.
+// Equal to a lane's capacity, so that a client that sends everything to one node is not refused there.
 const inFlightMax = 1024;
 
 /** Implements the SDK: validates arguments, starts operations and converts their results. */

@@ -29,7 +29,7 @@ export interface ConnectOptions {
   readonly timeoutMs?: number;
   /**
    * Caches the cluster view in this file, and connects from the cache while no SuperNode answers: files can then be
-   * read and written as usual. Only its owner can read it. Several processes may share it. Default: nowhere.
+   * read and written as usual. Only its owner can read it. Several processes may share it. Default: no cache.
    */
   readonly cacheFile?: string;
   /**
@@ -39,7 +39,7 @@ export interface ConnectOptions {
   readonly chunkCache?: ChunkCacheOptions | undefined;
   /**
    * Credentials for a cluster with TLS, as `parseLogin` reads them from a file. Default: what `quorumfs login` has
-   * stored for the endpoints, or the file that the environment variable `QUORUMFS_LOGIN` names. `false`: none.
+   * stored for the endpoints, or the file that the environment variable `QUORUMFS_LOGIN` names. `false` means none.
    */
   readonly login?: Login | false;
   /** These default to the operating system's; a simulation injects its own. */
@@ -48,7 +48,7 @@ export interface ConnectOptions {
   readonly random?: Random;
   /** Default: silent. Retries are logged as `operation.retried` (debug), outages as `cluster.lost` (warn). */
   readonly log?: Log;
-  /** Where the spans of operations go; default: nowhere. */
+  /** Receives a span for each operation. Default: no spans are sent. */
   readonly tracer?: Tracer;
   /**
    * For a program with users of its own, such as a gateway: returns the user on whose behalf the current operation

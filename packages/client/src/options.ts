@@ -9,7 +9,7 @@ import type { UploadedPart } from "./model/uploaded-part.js";
 export interface OperationOptions {
   /**
    * Deadline of the whole operation, retries included. Default 30,000. For a transfer of content above 128 KiB, which
-   * may take hours: the longest time without progress.
+   * may take hours, it limits the time without progress instead.
    */
   readonly timeoutMs?: number;
   /**
@@ -27,9 +27,9 @@ export interface TraceOptions {
   readonly trace?: boolean;
 }
 
-/** Which version of a file is meant; at most one of these. Default: the current one. */
+/** Selects a version of a file. Set at most one of these; the default is the current version. */
 export interface VersionOptions {
-  /** As in `FileInfo`. */
+  /** See `FileInfo`. */
   readonly versionId?: string | undefined;
   /**
    * The newest version that was created by then, by the DataNodes' clocks, and has not been purged. Needs the right
@@ -73,9 +73,9 @@ export interface GetOptions extends ReadOptions, ProgressOptions {
 
 /** What must hold for a mutation to take effect; at most one of these. */
 export interface ConditionOptions {
-  /** The file exists and has this version. */
+  /** Requires that the file exists and has this version. */
   readonly ifVersion?: number;
-  /** The file exists and has this etag, 64 hexadecimal digits. */
+  /** Requires that the file exists and has this etag, 64 hexadecimal digits. */
   readonly ifMatch?: string;
 }
 
@@ -106,7 +106,7 @@ export type WantedAttributes =
   | ((content: StoredContent) => Readonly<Record<string, string>>);
 
 export interface PutOptions extends MutationOptions, ProgressOptions {
-  /** The file does not exist. */
+  /** Requires that the file does not exist. */
   readonly ifAbsent?: boolean;
   /**
    * Kept with the version and shown by `stat`; replaces what an earlier version had. A function is called once, when
@@ -156,7 +156,7 @@ export interface UploadPartOptions extends UploadOptions {
 export interface CompleteUploadOptions extends UploadOptions, ConditionOptions {
   /** The file's parts, in order. Parts that are left out are deleted later. */
   readonly parts: readonly UploadedPart[];
-  /** The file does not exist. */
+  /** Requires that the file does not exist. */
   readonly ifAbsent?: boolean;
   /** See {@link PutOptions}. */
   readonly attributes?: WantedAttributes;
@@ -214,7 +214,8 @@ export interface AppendOptions extends OperationOptions, ProgressOptions {
   /** The content's length in bytes, for streams. */
   readonly size?: number;
   /**
-   * The file exists and has this version. Without it, the content goes after whatever others have appended meanwhile.
+   * Requires that the file exists and has this version. Without it, the content goes after whatever others have
+   * appended meanwhile.
    */
   readonly ifVersion?: number;
   /** See {@link MutationOptions}; needs `ifVersion`. Default: a fresh random one. */
@@ -391,7 +392,10 @@ export interface StateOptions extends OperationOptions {
   readonly after?: string;
   /** The maximum number of files, at least 1. */
   readonly limit?: number;
-  /** No files, only {@link StateQuery.summary}: several times faster. Cannot be combined with `limit`. */
+  /**
+   * Returns only {@link StateQuery.summary} and no files, which is several times faster. Cannot be combined with
+   * `limit`.
+   */
   readonly totalsOnly?: boolean;
 }
 
@@ -404,7 +408,7 @@ export interface WatchCursorOptions extends OperationOptions {
 export interface WatchOptions extends WatchCursorOptions {
   /** A cursor from `watchCursor`, a change or a batch. Default: the moment at which the loop begins. */
   readonly since?: string | undefined;
-  /** False: the loop ends once it has caught up. Default: it waits for further changes. */
+  /** If false, the loop ends once it has caught up. By default it waits for further changes. */
   readonly follow?: boolean | undefined;
   /** Called with each failure after which the watch tries again. */
   readonly onRetry?: ((error: QuorumError) => void) | undefined;

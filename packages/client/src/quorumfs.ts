@@ -121,16 +121,16 @@ export interface QuorumFs extends AsyncDisposable {
    * promises. All or nothing: no reader ever sees half of it. Writes to one file that run at the same time take effect
    * in any order; a client has at most four of them under way, the others wait.
    *
-   * Up to 128 KiB goes in one message. Larger content is sent in chunks of 4 MiB, each to its own replicas, while the
-   * rest is still being read, and once all are durable on W of them the file's new version is voted on; until then the
-   * old one stands. A client holds at most 24 MiB of all its uploads in memory. A put that fails half-way names its
-   * `details.requestId`, which `resume` needs.
+   * Up to 128 KiB goes in one message. Larger content is sent as it is read, in chunks of 4 MiB, each to its own
+   * replicas. Once every chunk is durable on W replicas, the nodes vote on the new version; until then, readers see the
+   * old one. A client holds at most 24 MiB of all its uploads in memory. If a put fails halfway, its error has the
+   * `details.requestId` that `resume` needs.
    *
    * @param content 0 bytes to 5 TiB, of known length or not.
    * @throws QuorumError `precondition_failed` (with `details.currentVersion`, unless only an earlier attempt saw it),
-   * `not_found` (no such bucket), `invalid_argument`, `quorum_unavailable`, `unavailable`, `resource_exhausted` (also:
-   * DataNodes are full), `unknown_outcome`, `cancelled`. If reading the content throws, its error is the `cause`, and
-   * nothing was stored.
+   *   `not_found` (no such bucket), `invalid_argument`, `quorum_unavailable`, `unavailable`, `resource_exhausted`
+   *   (also: DataNodes are full), `unknown_outcome`, `cancelled`. If reading the content throws, its error is the
+   *   `cause`, and nothing was stored.
    */
   put(name: string, content: FileContent, options?: PutOptions): Promise<PutResult>;
 
@@ -142,7 +142,7 @@ export interface QuorumFs extends AsyncDisposable {
    * `unknown_outcome`, check the end of the file. Or use `ifVersion`: such an append can be repeated, and takes effect
    * at most once.
    *
-   * @throws QuorumError as {@link put}, but `precondition_failed` only with `ifVersion`
+   * @throws QuorumError the same errors as {@link put}, but `precondition_failed` only with `ifVersion`
    */
   append(name: string, content: FileContent, options?: AppendOptions): Promise<PutResult>;
 
@@ -151,7 +151,7 @@ export interface QuorumFs extends AsyncDisposable {
    * condition it applies to the current version, regardless of concurrent writes. It is safe to repeat after
    * `unknown_outcome`.
    *
-   * @throws QuorumError `not_found`; otherwise as {@link put}
+   * @throws QuorumError `not_found`; otherwise the same errors as {@link put}
    */
   setAttributes(
     name: string,
@@ -164,7 +164,7 @@ export interface QuorumFs extends AsyncDisposable {
    * themselves and verify its checksums; a chunk passes through this client only if they cannot. The copy has the etag
    * of its source.
    *
-   * @throws QuorumError as {@link read} and {@link put}
+   * @throws QuorumError the same errors as {@link read} and {@link put}
    */
   copy(from: string, to: string, options?: CopyOptions): Promise<PutResult>;
 
@@ -179,7 +179,7 @@ export interface QuorumFs extends AsyncDisposable {
   get(name: string, options?: GetOptions): Promise<GetResult>;
 
   /**
-   * As {@link get}, but delivers the content as a stream while it is being fetched, so that its size does not matter.
+   * Like {@link get}, but delivers the content as a stream while it is being fetched, so that its size does not matter.
    * Resolves once the version is known; `timeoutMs` and `signal` also apply to the stream. A file read to its end was
    * checked against its SHA-256.
    */
@@ -189,7 +189,7 @@ export interface QuorumFs extends AsyncDisposable {
    * Votes once on a file's version, and returns a handle that reads this version at any offset. Close it when done:
    * until then, the DataNodes keep the version's content.
    *
-   * @throws QuorumError as {@link get}
+   * @throws QuorumError the same errors as {@link get}
    */
   open(name: string, options?: OpenOptions): Promise<FileHandle>;
 
@@ -201,7 +201,7 @@ export interface QuorumFs extends AsyncDisposable {
    * With `versionId`, it purges that version for good; if that was the current one, the next older one takes its place.
    *
    * @throws QuorumError `not_found` if there is no such file or version; `permission_denied` with `details.locked` if a
-   *   retention or a legal hold protects the version; else as {@link put}
+   *   retention or a legal hold protects the version; otherwise the same errors as {@link put}
    */
   delete(name: string, options?: DeleteOptions): Promise<DeleteResult>;
 
@@ -210,7 +210,7 @@ export interface QuorumFs extends AsyncDisposable {
    * existed throughout the call exactly once, and none that was purged before it. In a bucket that has never been
    * versioned, each file is a null version.
    *
-   * @throws QuorumError as {@link list}
+   * @throws QuorumError the same errors as {@link list}
    */
   versions(bucket: string, options?: ListVersionsOptions): AsyncIterable<VersionEntry>;
 
@@ -218,14 +218,14 @@ export interface QuorumFs extends AsyncDisposable {
    * Makes a new version with the content and attributes of an existing one. It moves no data and removes no version.
    *
    * @throws QuorumError `not_found`, with `details.deleteMarker` if `versionId` names a marker; `invalid_argument` if
-   * the bucket is not versioned; else as {@link put}
+   *   the bucket is not versioned; otherwise the same errors as {@link put}
    */
   restore(name: string, options: RestoreOptions): Promise<PutResult>;
 
   /**
    * Restores the newest version of a deleted file. The delete marker stays in its history.
    *
-   * @throws QuorumError `precondition_failed` if the file is not deleted; else as {@link restore}
+   * @throws QuorumError `precondition_failed` if the file is not deleted; otherwise the same errors as {@link restore}
    */
   undelete(name: string, options?: OperationOptions): Promise<PutResult>;
 
@@ -234,7 +234,7 @@ export interface QuorumFs extends AsyncDisposable {
    * can only be extended in the same mode, unless it is in governance mode and `bypassGovernance` is set.
    *
    * @throws QuorumError `permission_denied` with `details.locked`; `invalid_argument` if the bucket has no Object Lock;
-   * else as {@link restore}
+   *   otherwise the same errors as {@link restore}
    */
   lock(name: string, options: LockOptions): Promise<PutResult>;
 
@@ -250,13 +250,13 @@ export interface QuorumFs extends AsyncDisposable {
 
   /**
    * The chunks of a file and their partitions, without fetching them. Needs the right `read`.
-   * @throws QuorumError as `get`
+   * @throws QuorumError the same errors as `get`
    */
   chunks(name: string, options?: OperationOptions): Promise<FileChunks>;
 
   /**
-   * Lists a bucket in byte order of path. Each entry was true at some instant within the call; the listing is not a
-   * snapshot. Pages are fetched as the loop goes on, one ahead.
+   * Lists a bucket in byte order of path. Each entry was current at some instant during the call; the listing is not a
+   * snapshot. Pages are fetched on demand, with one page of read-ahead.
    *
    * @throws QuorumError from the loop: `not_found` (no such bucket), `invalid_argument`, `quorum_unavailable`, ...
    */
@@ -277,11 +277,11 @@ export interface QuorumFs extends AsyncDisposable {
   /**
    * A cursor for the present moment. To mirror a bucket, take a cursor, list the bucket, then watch from the cursor.
    *
-   * @throws QuorumError as `watch`; `unavailable`, `quorum_unavailable`
+   * @throws QuorumError the same errors as `watch`; `unavailable`, `quorum_unavailable`
    */
   watchCursor(bucket: string, options?: WatchCursorOptions): Promise<string>;
 
-  /** The DataNodes, by id, as the SuperNode sees them now. */
+  /** The DataNodes, sorted by id, as the SuperNode sees them now. */
   nodes(options?: OperationOptions): Promise<readonly NodeInfo[]>;
 
   status(options?: OperationOptions): Promise<ClusterStatus>;
@@ -344,7 +344,7 @@ export interface Checkup {
   superNode(options?: OperationOptions): Promise<ProcessInfo>;
   /** Asks each DataNode directly, which also shows whether this client can reach it. */
   processes(options?: MaintenanceOptions): Promise<readonly NodeProcess[]>;
-  /** Lets each DataNode write and fsync a few small files; takes 3 seconds at most on each. */
+  /** Makes each DataNode write and fsync a few small files. This takes at most 3 seconds on each. */
   disks(options?: ProbeDisksOptions): Promise<readonly NodeDisk[]>;
 }
 
@@ -394,18 +394,18 @@ export interface Layout {
   /** The changes so far, newest first; the oldest are forgotten. */
   history(options?: OperationOptions): Promise<readonly LayoutChange[]>;
 
-  /** Moves everything away from a node, which stays a member. As {@link apply}. */
+  /** Moves everything away from a node, which stays a member. Otherwise like {@link apply}. */
   drain(node: number, options?: OperationOptions): Promise<LayoutChange | undefined>;
 
-  /** Gives a drained node its share again. As {@link apply}. */
+  /** Gives a drained node its share again. Otherwise like {@link apply}. */
   activate(node: number, options?: OperationOptions): Promise<LayoutChange | undefined>;
 
-  /** Moves everything away from a node, which then leaves the cluster. As {@link apply}. */
+  /** Moves everything away from a node, which then leaves the cluster. Otherwise like {@link apply}. */
   remove(node: number, options?: RemoveNodeOptions): Promise<LayoutChange | undefined>;
 
   /**
    * Lets `replacement`, a member that holds nothing yet, take over all that `node` holds; `node` then leaves the
-   * cluster. As {@link apply}.
+   * cluster. Otherwise like {@link apply}.
    */
   replace(node: number, replacement: number, options?: RemoveNodeOptions): Promise<LayoutChange | undefined>;
 }
@@ -414,10 +414,11 @@ export interface Layout {
  * Files that are uploaded in parts: in any order, several at a time, by any processes. The client keeps no state of an
  * upload, so any process that has its id and the results of {@link Uploads.part} can continue it.
  *
- * There is no file until {@link Uploads.complete}. What is not needed then, or was never completed, is deleted 24 hours
- * after the last part was stored or {@link Uploads.renew} was called. {@link Uploads.abort} frees the space at once.
+ * There is no file until {@link Uploads.complete}. Unused parts, and uploads that are never completed, are deleted 24
+ * hours after the last part was stored or {@link Uploads.renew} was called. {@link Uploads.abort} frees the space at
+ * once.
  *
- * @throws QuorumError as `put`
+ * @throws QuorumError the same errors as `put`
  */
 export interface Uploads {
   /**
@@ -453,11 +454,10 @@ export interface Uploads {
 
   /**
    * Frees the space of an unfinished upload at once, and closes it if it is an S3 multipart upload. Needs the right
-   * `write`. Safe at any time, and to repeat: it never damages a file. An upload that is still running fails, unless
-   * the vote on it has begun; then its chunks stay, and it may still take effect. An unknown id is no error: nothing is
-   * freed.
+   * `write`. It is idempotent, and never damages a file. An upload that is still running fails, unless the vote on it
+   * has begun; then its chunks stay, and it may still take effect. An unknown id is not an error: nothing is freed.
    *
-   * @throws QuorumError as {@link Uploads.list}
+   * @throws QuorumError the same errors as {@link Uploads.list}
    */
   abort(name: string, options: UploadOptions): Promise<AbortedUpload>;
 }
@@ -466,8 +466,7 @@ export interface Uploads {
 export interface Buckets {
   /**
    * @param name 3 to 63 of a-z, 0-9, `-` and `.`, with a letter or digit at both ends and next to each dot, and not an
-   * IPv4 address. With a dot in front of such a name, the bucket is an internal one of a program, and lists leave it
-   * out.
+   *   IPv4 address. A leading dot marks a program's internal bucket, which lists leave out.
    * @throws QuorumError `invalid_argument` also unless 1 ≤ R, W ≤ N and R + W > N; `precondition_failed` if a bucket of
    *   this name exists
    */
@@ -548,12 +547,12 @@ export interface Buckets {
    * A bucket's size over time, oldest first: hourly for two days, and daily for 90. The last sample is current, unless
    * the bucket takes seconds to count or was just counted. Empty until the first count has ended.
    *
-   * @throws QuorumError as {@link settings}, but the right `observe` is enough too
+   * @throws QuorumError the same errors as {@link settings}, but the right `observe` is enough too
    */
   usage(name: string, options?: OperationOptions): Promise<readonly BucketUsage[]>;
   /**
    * The replications of a bucket that have reported to the current leader within a day.
-   * @throws QuorumError as {@link settings}
+   * @throws QuorumError the same errors as {@link settings}
    */
   replications(name: string, options?: OperationOptions): Promise<readonly ReplicationInfo[]>;
   /** For programs that replicate a bucket. Needs the right `read` for the report's prefix. */

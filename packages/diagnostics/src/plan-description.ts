@@ -5,7 +5,7 @@ import { countText, durationText, formatBytes } from "@quorumfs/core";
 export interface PlanDescription {
   readonly summary: readonly string[];
   readonly columns: readonly string[];
-  /** One per DataNode; none if nothing has to move. */
+  /** One row per DataNode; empty if nothing has to move. */
   readonly rows: readonly (readonly (string | number)[])[];
   readonly warnings: readonly string[];
 }

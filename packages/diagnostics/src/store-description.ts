@@ -1,4 +1,4 @@
-/** Wording for schemes and erasure coding, for terminal and console. */
+/** Describes erasure coding schemes in words, for the terminal and the console. */
 import type { CodingInfo, DegradedChunks, Failures, Protection, StorePlan } from "@quorumfs/client";
 import { countText, durationText, formatBytes } from "@quorumfs/core";
 

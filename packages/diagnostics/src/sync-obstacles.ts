@@ -2,13 +2,15 @@
 import type { ClusterStatus, NodeInfo, OperationOptions, QuorumFs, SyncInfo } from "@quorumfs/client";
 import { formatBytes } from "@quorumfs/core";
 
-/** Something to wait for. `what` stays the same while the figures in `detail` change. */
+/** A reason to keep waiting. `what` stays the same while the figures in `detail` change. */
 export interface Obstacle {
   readonly what: string;
   readonly detail?: string;
 }
 
-/** The DataNodes that are down and hold no files, like one whose disk was replaced. Nobody needs to wait for them. */
+/**
+ * The DataNodes that are down and hold no files, like one whose disk was replaced. There is no need to wait for them.
+ */
 export async function goneNodes(
   cluster: QuorumFs,
   { nodes, change, layout }: ClusterStatus,
@@ -37,7 +39,7 @@ export function obstacleOf({ id, state, load }: NodeInfo): Obstacle | undefined 
   }
 }
 
-/** `120 records, 3 chunks (4.2 MiB)`; `?` while it is not known. */
+/** Formats a node's backlog, such as `120 records, 3 chunks (4.2 MiB)`, or `?` while it is not known. */
 export function behindText({ state, behindRecords, behindBytes, behindChunks }: SyncInfo): string {
   const parts = [
     ...(behindRecords > 0 ? [`${behindRecords} records`] : []),

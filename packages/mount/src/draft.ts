@@ -39,7 +39,7 @@ export class Draft {
   #baseBytes: number;
   size: number;
   scratchBytes = 0;
-  /** The file started empty, and every write has appended to it. */
+  /** Whether the file started empty, and every write has appended to it. */
   isSequential: boolean;
 
   constructor(scratch: Scratch, baseBytes: number) {

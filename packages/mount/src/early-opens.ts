@@ -24,7 +24,7 @@ const lookupsMax = 2;
 export class EarlyOpens {
   readonly #clock: Clock;
   readonly #byThread = new Map<number, EarlyOpen>();
-  /** The last file that was looked up was then opened, so the next one probably will be too. */
+  /** Whether the last file that was looked up was then opened. If so, the next one probably will be too. */
   #expectsOpen = false;
   #lastLookedUp: Inode | undefined;
 

@@ -63,7 +63,7 @@ export class FileSystem {
   readonly #closed = new AbortController();
   readonly #watching: Promise<void> | undefined;
   #space = unknownSpace;
-  /** The last path that was looked up did not exist. */
+  /** Whether the last path that was looked up did not exist. */
   #lastWasMissing = false;
 
   constructor(options: FileSystemOptions) {
@@ -208,7 +208,8 @@ export class FileSystem {
     return editsOf(kind, {
       mode: kind === "directory" ? mode | inherited : mode,
       mtimeNs: nanoseconds(clock.wallMs()),
-      // The mounting user's files get no owner, so that on each machine they belong to the user who mounts there.
+      // No owner is stored for the mounting user's files, so on each machine they belong to whoever mounted the bucket
+      // there.
       ...(caller.uid !== owner.uid && { uid: caller.uid }),
       ...(gid !== owner.gid && { gid }),
     });

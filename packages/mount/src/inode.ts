@@ -70,13 +70,13 @@ export class Inode {
   freshUntilMs = 0;
   /** The ETag of the content that the kernel may have cached. */
   cachedEtag: string | undefined;
-  /** The kernel has been allowed to cache its name. */
+  /** Whether the kernel has been allowed to cache the inode's name. */
   isNameCached = false;
-  /** It has been opened through the kernel's page cache. */
+  /** Whether the file has been opened through the kernel's page cache. */
   usesPageCache = false;
-  /** It was deleted or replaced through this mount, so it is never stored again. */
+  /** Whether the file was deleted or replaced through this mount. If so, it is never stored again. */
   isRemoved = false;
-  /** Its changes cannot be stored, because another machine changed the file first. */
+  /** Whether the changes cannot be stored, because another machine changed the file first. */
   hasConflict = false;
   #draft: Draft | undefined;
   #streaming: StreamingPut | undefined;
@@ -297,7 +297,7 @@ export class Inode {
       const stored = await this.#put(draft, small, call).catch(ignore("precondition_failed"));
       if (stored) return this.#afterStore(stored, small, call);
       const current = await remote.stat(this.path, call);
-      // A change of attributes is no conflict, and neither is an empty file that another machine has created first.
+      // A change of attributes is not a conflict, and neither is an empty file that another machine has created first.
       const isUnchanged = this.file ? current?.etag === this.file.etag : !current?.size;
       if (!isUnchanged) break;
       this.file = current;

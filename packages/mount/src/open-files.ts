@@ -22,14 +22,17 @@ export interface OpenMode {
 
 export interface OpenFile extends OpenMode {
   readonly inode: Inode;
-  /** What the kernel has cached of the file is still valid. */
+  /** Whether the kernel's cached content of the file is still valid. */
   readonly keepsCache: boolean;
-  /** Its reads and writes bypass the kernel's page cache. */
+  /** Whether reads and writes bypass the kernel's page cache. */
   readonly isDirect: boolean;
 }
 
 export interface OpenFilesOptions {
-  /** The limit for all unsaved changes. When it is reached, the file with the most is stored before it is closed. */
+  /**
+   * The limit for all unsaved changes. When it is reached, the file with the most unsaved data is stored early, without
+   * waiting for its close.
+   */
   readonly scratchBytesMax: number;
   /** Whether a process still has a descriptor of the file at this path. */
   readonly isOpenIn: (pid: number, path: string) => boolean;

@@ -69,7 +69,7 @@ describe("a FUSE session", () => {
     ["an exchange of names", opcodes.rename2, Buffer.concat([struct(1n, 2, 0), Buffer.from("a\0b\0")]), 22],
     ["a name that is not UTF-8", opcodes.lookup, [0xff, 0], 84],
     ["an unknown request", 4000, "", 38],
-  ])("it refuses %s", async (_what, opcode, body, errno) => {
+  ])("refuses %s", async (_what, opcode, body, errno) => {
     expect((await start().send(opcode, body)).error).toBe(errno);
   });
 

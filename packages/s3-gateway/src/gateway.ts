@@ -20,7 +20,7 @@ export interface S3GatewayOptions {
   readonly config: S3GatewayConfig;
   /** Owned by the caller, which closes it after the gateway. */
   readonly fs: QuorumFs;
-  /** `unconfirmedMs`: how long the access keys may have been stale. */
+  /** The access keys. `unconfirmedMs` says for how long they may have been stale. */
   readonly credentials: Credentials & { readonly unconfirmedMs?: number };
   /** Persists the bucket settings, so that the gateway can start while the SuperNode is down. */
   readonly settingsFile?: PrivateFile;
@@ -37,7 +37,7 @@ export interface S3GatewayOptions {
 
 /** A running gateway. */
 export interface S3Gateway {
-  /** host:port with the real port. */
+  /** The address as `host:port`, with the port that was actually bound. */
   readonly address: string;
   /** Gives requests in progress a few seconds to finish. Idempotent. */
   close(): Promise<void>;

@@ -35,7 +35,10 @@ export interface GatewayReadings {
   readonly connectionsRefused: number;
   readonly bytesReceived: number;
   readonly bytesSent: number;
-  /** 0 while the SuperNode confirms the access keys; undefined if the keys have another source. */
+  /**
+   * How long the access keys have been unconfirmed: 0 while the SuperNode confirms them, undefined if they have another
+   * source.
+   */
   readonly keysUnconfirmedMs: number | undefined;
 }
 

@@ -141,7 +141,7 @@ function codeOf(error: QuorumError): S3ErrorCode {
       return "ServiceUnavailable";
     case "permission_denied":
       return error.details.quotaExceeded ? "QuotaExceeded" : "AccessDenied";
-    // The retry carries the same request id, and so finds its own write.
+    // Safe to retry: the retry carries the same request id, and so finds its own write.
     case "unknown_outcome":
       return isOverload(error.cause) ? "SlowDown" : "InternalError";
     case "corrupt":

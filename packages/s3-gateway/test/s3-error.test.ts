@@ -24,7 +24,7 @@ describe("a cluster error as reported to clients", () => {
     );
   });
 
-  it("is the S3 error that caused it, not the wrapper", () => {
+  it("is the S3 error that caused it, not the SDK's error that wraps it", () => {
     const refusal = new S3Error("BadDigest", "The checksum did not match.");
     const ended = new QuorumError({ code: "invalid_argument", message: "could not read the content", cause: refusal });
     expect(S3Error.from(ended)).toBe(refusal);

@@ -23,7 +23,7 @@ type Patches = readonly SourcePatch[];
 const forProcesses = /^(@grpc|aws4|lmdb|winston|grpc-health-check|hash-wasm|hdr-histogram|prom-client|@opentelemetry)/;
 const nothing = `
   const nothing = new Proxy(function () {}, { get: (_, name) => (name === Symbol.toPrimitive ? () => "" : nothing) });
-  // The bundler copies own properties, of which there are none, and keeps the prototype.
+  // The bundler copies only own properties but keeps the prototype, so the stub goes in the prototype.
   module.exports = Object.create(nothing);
 `;
 
@@ -91,7 +91,7 @@ const partsByFile = new Map<string, readonly { text: string; isBody?: boolean; i
 /** Splits a source into the bodies of its outermost functions and methods, and the text between them. */
 function partsOf(file: string) {
   if (partsByFile.has(file)) return partsByFile.get(file);
-  // The parser's offsets count bytes, from an arbitrary origin. The empty statement marks it.
+  // The parser's offsets count bytes from an arbitrary origin. The leading empty statement reveals that origin.
   const bytes = Buffer.from(`;${readFileSync(join(packages, file), "utf8")}`);
   const program = parseSync(bytes.toString(), { syntax: "typescript", target: "es2022" });
   const bodiesIn = (node) => {

@@ -9,7 +9,7 @@ export const outputs = ["table", "json", "csv"] as const;
 export type Output = (typeof outputs)[number];
 
 export const progressForms = ["auto", "json", "none"] as const;
-/** How a run reports progress on stderr: for people, as JSON lines, or not at all. */
+/** How a run reports progress on stderr: as text, as JSON lines, or not at all. */
 export type ProgressForm = (typeof progressForms)[number];
 
 /** The validated settings of a run. */
@@ -20,16 +20,19 @@ export interface WorkloadConfig {
   readonly mode: Mode;
   /** The fraction of operations that are reads; 1 for state queries. */
   readonly readRatio: number;
-  /** Undefined: until `durationMs` is over. */
+  /** The number of operations to run; if undefined, the run lasts for `durationMs`. */
   readonly operations: number | undefined;
-  /** Undefined: until all operations are done. */
+  /** The time limit; if undefined, the run lasts until all operations are done. */
   readonly durationMs: number | undefined;
   /** Concurrent operations, in all processes together. */
   readonly concurrency: number;
   readonly files: number;
   readonly size: SizeRange;
   readonly distribution: DistributionName;
-  /** Operations to start per second, regardless of responses. Undefined: as fast as they are answered. */
+  /**
+   * Operations to start per second, regardless of responses. If undefined, they are started as fast as they are
+   * answered.
+   */
   readonly ratePerSecond: number | undefined;
   readonly seed: number;
   readonly processes: number;
@@ -40,7 +43,7 @@ export interface WorkloadConfig {
   readonly output: Output;
   readonly progress: ProgressForm;
   readonly report: string | undefined;
-  /** Where the run's metrics are served; undefined: nowhere. */
+  /** Where the run's metrics are served; undefined if they are not. */
   readonly metrics: { readonly host: string; readonly port: number } | undefined;
 }
 
@@ -140,7 +143,7 @@ export interface SettingValues {
 
 const operationsDefault = 10_000;
 const operationsMax = 2 ** 40;
-/** A history is kept in memory, at about 300 bytes per operation. */
+/** The limit for --verify, which keeps the history in memory at about 300 bytes per operation. */
 export const verifiedOperationsMax = 2_000_000;
 /** Above this, a run would only measure the DataNodes' admission limit (`resource_exhausted`). */
 const concurrencyMax = 16_384;

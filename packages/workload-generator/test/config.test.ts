@@ -46,7 +46,7 @@ describe("configuration", () => {
     });
   });
 
-  test("has no operation limit with only a duration, and keeps both limits if both are given", () => {
+  test("runs without an operation limit if only a duration is given, and applies both limits if both are", () => {
     expect(workloadConfig({ ...defaults, duration: "2m" }, 0)).toMatchObject({
       operations: undefined,
       durationMs: 120_000,

@@ -9,9 +9,9 @@ import { invalidArgument } from "@quorumfs/core";
 import { localError, readSmallFileSync } from "@quorumfs/platform";
 
 export interface PostgresServer {
-  /** For messages. */
+  /** The server's name, for messages. */
   readonly name: string;
-  /** Has a single host and no TLS parameters. */
+  /** A URL with a single host and no TLS parameters. */
   readonly url: string;
   /** The TLS options to try, in order; false means no TLS. */
   readonly transports: readonly (ConnectionOptions | false)[];

@@ -85,7 +85,8 @@ const ignoredOptions =
  */
 export function mountHelperArguments(args: readonly string[]): readonly string[] {
   const translated = args.flatMap((argument, index) => {
-    // -n is about /etc/mtab, -s permits us to ignore unknown options, and -v would make the daemon log every call.
+    // Ignore these flags: -n concerns /etc/mtab, -s only permits ignoring unknown options, and -v would make the daemon
+    // log every call.
     if (["-o", "-n", "-s", "-v"].includes(argument)) return [];
     if (argument === "-f") return "--dry-run";
     return args[index - 1] === "-o" ? argument.split(",").flatMap(flagOf) : argument;

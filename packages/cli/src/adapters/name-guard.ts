@@ -29,7 +29,7 @@ export class NameGuard {
 
 async function entryName(path: string): Promise<string | undefined> {
   try {
-    // A link can point to any name.
+    // A symbolic link resolves to its target, whose name may be anything, so do not compare it.
     return (await lstat(path)).isSymbolicLink() ? undefined : basename(await realpath(path));
   } catch (error) {
     if (isMissing(error)) return undefined;

@@ -38,7 +38,7 @@ export async function resolveLink(path: string): Promise<string> {
 /**
  * Renames a finished part file to its target.
  *
- * @param move for tests
+ * @param move replaces `rename` in tests
  */
 export async function putInPlace(part: string, path: string, move: typeof rename = rename): Promise<void> {
   try {

@@ -12,7 +12,7 @@ const halfMicrosecond = 5e-7;
  */
 export async function restoreMetadata(path: string, { mode, modifiedMs }: FileMetadata): Promise<boolean> {
   try {
-    // As text, because Node.js replaces a negative number with the current time.
+    // Pass the times as strings, because Node.js replaces a negative number with the current time.
     if (modifiedMs !== undefined) await utimes(path, new Date(), String(modifiedMs / 1000 + halfMicrosecond));
     if (mode !== undefined) await chmod(path, mode);
     return true;

@@ -11,7 +11,7 @@ import type { UploadKey, UploadCheckpoint, UploadCheckpoints } from "../transfer
 
 // DataNodes discard uploads that have been idle this long (--upload-lease), so an older checkpoint is useless.
 const leaseMs = 24 * 60 * 60 * 1000;
-// An upload may take longer than the lease, which each chunk renews.
+// How often the checkpoint is refreshed. An upload can outlast the lease, because each chunk renews it.
 const touchMs = 10 * 60 * 1000;
 
 /** @param home returns the user's home directory, and throws if there is none */

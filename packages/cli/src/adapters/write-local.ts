@@ -17,7 +17,7 @@ process.on("exit", () => {
     try {
       unlinkSync(path);
     } catch {
-      // It was just renamed or removed, or it cannot be removed.
+      // Ignore the error: the file was just renamed or removed, or it cannot be removed.
     }
   }
 });
@@ -29,7 +29,7 @@ export interface LocalState {
 }
 
 export interface WriteOptions {
-  /** Replace the file only if it is in this state. Undefined: replace unconditionally. */
+  /** Replace the file only if it is in this state. Undefined means replace unconditionally. */
   readonly replacing?: LocalState | "nothing";
   /** Default: the mode of the file that is replaced, and the current time. */
   readonly metadata?: FileMetadata;

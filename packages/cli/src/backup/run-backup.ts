@@ -155,7 +155,7 @@ export async function prune(
   await context.printer.one({ ...result, dryRun }, lines.join("\n"));
 }
 
-/** Opens the place, and shows the progress of `act`. */
+/** Opens the backup's destination, and runs `act` with a progress display. */
 async function withRun<Result>(
   { clock, config, environment, printer, signal }: Context,
   { place: url, "s3-endpoint": endpoint, "s3-region": region }: Arguments,

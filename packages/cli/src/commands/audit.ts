@@ -95,7 +95,7 @@ function countOf(limit: number | undefined, since: string | undefined): number |
   throw invalidArgument(`--limit must be a whole number from 1 to ${countMax}`);
 }
 
-/** `2026-11-20 16:43:36Z  ci               put     builds/app.tar  ok  version 3, 1.2 MiB` */
+/** Formats an entry like `2026-11-20 16:43:36Z  ci               put     builds/app.tar  ok  version 3, 1.2 MiB`. */
 function entryLine(entry: AuditEntry): string {
   const { at, operation, bucket, path, outcome, note } = entry;
   if (note !== undefined) {

@@ -46,7 +46,7 @@ async function existingText(
   const cancel = context.clock.after(countWithinMs, () => tooLong.abort());
   const signal = AbortSignal.any([context.signal, tooLong.signal]);
   const query = cluster.state({ ...operationOptions(context), signal, bucket, sizeMin, totalsOnly: true });
-  // The change does not depend on this estimate.
+  // Ignore a failure, since the estimate is only informational.
   const totals = await query.totals().catch(() => undefined);
   cancel();
   const bytes = (totals?.bytes ?? 0) + (totals?.olderBytes ?? 0);

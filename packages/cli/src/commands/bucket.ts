@@ -108,7 +108,7 @@ function hasStore(bucket: BucketInfo, wanted: BucketStoreChange = {}): boolean {
   return !convertsFiles(bucket, wanted) && (!store || (wanted.afterMs ?? store.afterMs) === store.afterMs);
 }
 
-/** What a bucket's schemes cost and survive. Undefined if it has none, or if the output is not for people. */
+/** The cost and fault tolerance of a bucket's schemes. Undefined if it has none, or if the output is JSON. */
 async function planOf(context: Context, { name, store }: BucketInfo): Promise<StorePlan | undefined> {
   if (!store || context.printer.format !== "table") return undefined;
   return (await context.cluster()).buckets.planStore(name, {}, operationOptions(context));

@@ -95,7 +95,7 @@ async function followEvents(
   const { terminal, stopping } = context;
   const { known, filter, after } = options;
   const paint = paintWith(terminal.hasColours);
-  // A JSON array would never be closed.
+  // Print JSON as lines, because this output never ends and an array would never be closed.
   const printer = new Printer(terminal, context.printer.format === "json" ? "jsonl" : context.printer.format);
   const rows = printer.rows<ClusterEvent>({ line: (event) => eventLine(event, paint) });
   for (const event of known) await rows.add(event);

@@ -138,7 +138,7 @@ function requireAny({ stopping }: Context, files: number): void {
 
 interface ReportedUpload {
   readonly name: string;
-  /** Undefined: standard input. */
+  /** Undefined means standard input. */
   readonly local: string | undefined;
   readonly size: number | undefined;
   /** The version that would be overwritten or appended to. */

@@ -22,7 +22,7 @@ const sharedOptions = {
 
 interface Step {
   readonly latest: VersionInfo;
-  /** The version to bring back. Undefined: the file is to be deleted. */
+  /** The version to bring back. Undefined means that the file is to be deleted. */
   readonly source: VersionInfo | undefined;
 }
 

@@ -34,7 +34,10 @@ export const status = command({
   },
 });
 
-/** What each scheme costs and survives, and what is left to code or repair. Undefined if no bucket has a scheme. */
+/**
+ * A table of each scheme's cost and fault tolerance, and of the data that is still to be coded or repaired. Undefined
+ * if no bucket has a scheme.
+ */
 function protectionTable({ protection, coding, nodes }: ClusterStatus): string | undefined {
   if (!protection || !coding) return undefined;
   const rawBytes = nodes.reduce((sum, { role, capacityBytes }) => sum + (role === "active" ? capacityBytes : 0), 0);

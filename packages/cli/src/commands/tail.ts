@@ -42,7 +42,10 @@ export const tail = command({
   },
 });
 
-/** Polls, which needs only the right to read this file, and adds no cost to the writes in its bucket. */
+/**
+ * Follows the file by polling. Unlike a watch, that needs only the right to read this file, and adds no cost to writes
+ * in its bucket.
+ */
 async function follow({ clock, stopping, printer }: Context, file: FileTail, intervalMs: number): Promise<void> {
   let reported: QuorumError["code"] | undefined;
   while (!stopping.aborted) {

@@ -65,7 +65,7 @@ export const watch = command({
     const webhook = url === undefined ? undefined : await openWebhook(context, { ...values, url, retryForMs });
     const file = values["cursor-file"] === undefined ? undefined : cursorFile(values["cursor-file"]);
     const since = values.since ?? (await file?.read());
-    // A JSON array would never be closed.
+    // Print JSON as lines, because this output never ends and an array would never be closed.
     const printer = new Printer(terminal, config.output === "json" ? "jsonl" : config.output);
     const rows = printer.rows<FileChange>({ line: lineOf });
     const outage = outageNotices(context);

@@ -1,4 +1,4 @@
-/** Formats events for people. */
+/** Formats events as readable text. */
 import type { EventSeverity } from "@quorumfs/core";
 import type { ClusterEvent } from "@quorumfs/client";
 import type { Paint, Style } from "../output/paint.js";

@@ -1,4 +1,4 @@
-/** Formats the layout and its changes for people. */
+/** Formats the layout and its changes as readable text. */
 import type { LayoutChange, LayoutInfo, LayoutPlan, NodeInfo } from "@quorumfs/client";
 import { countText, durationText, formatBytes } from "@quorumfs/core";
 import { describePlan, evennessText, percentText } from "@quorumfs/diagnostics";

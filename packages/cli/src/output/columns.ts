@@ -7,7 +7,7 @@ let segmenter: Intl.Segmenter | undefined;
 
 /** Splits text into what a terminal shows as single characters. */
 export function graphemes(text: string): Intl.Segments {
-  // Creating it takes 10 ms, which most commands need not pay.
+  // Create the segmenter on demand: that takes 10 ms, and most commands never need it.
   segmenter ??= new Intl.Segmenter();
   return segmenter.segment(text);
 }

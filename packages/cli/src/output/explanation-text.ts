@@ -1,4 +1,4 @@
-/** Formats the state of the vote on a file for people. */
+/** Formats the voting state of a file as readable text. */
 import type { BallotInfo, ChunkHolder, Explanation, ReplicaCopy, ReplicaVote } from "@quorumfs/client";
 import { formatBytes } from "@quorumfs/core";
 import { tableText } from "./table.js";
@@ -111,7 +111,7 @@ function chunksTable(holders: readonly ChunkHolder[]): string {
   );
 }
 
-/** Counter, node and incarnation. */
+/** Formats a ballot from its counter, node and incarnation. */
 export function ballotText(ballot: BallotInfo | undefined): string {
   return ballot ? `${ballot.counter}.${ballot.node}.${ballot.incarnation}` : "-";
 }

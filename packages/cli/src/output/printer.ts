@@ -8,7 +8,7 @@ import { printable, printableLines } from "./wording.js";
 const chunkChars = 64 * 1024;
 
 export interface RowsOptions<Row> {
-  /** Formats a row for people, as one line or several. */
+  /** Formats a row as readable text, in one line or several. */
   readonly line: (row: Row) => string;
   /** Printed above the first row. */
   readonly header?: string;
@@ -126,7 +126,7 @@ export class Printer {
     if (this.format === "table") this.#terminal.writeError(printable(text));
   }
 
-  /** As {@link Terminal.progress}, unless `--quiet` was given. */
+  /** Like {@link Terminal.progress}, unless `--quiet` was given. */
   progress(line: (columns: number) => string): () => void {
     return this.#options.isQuiet ? () => undefined : this.#terminal.progress(line);
   }

@@ -1,7 +1,7 @@
 import Table from "cli-table3";
 import { printable } from "./wording.js";
 
-// Plain columns: they survive being pasted, grepped and piped.
+// Columns without borders, which are easy to paste, grep and pipe.
 const plain = {
   top: "",
   "top-mid": "",

@@ -207,7 +207,7 @@ async function updateMetadata(context: Context, target: TreeFile, metadata: File
     await cluster.setAttributes(target.name, attributes, { ...operationOptions(context), ifVersion: target.version });
     return true;
   } catch (thrown) {
-    // This needs read permission, which a backup key may lack.
+    // Setting attributes needs read permission, which a backup key may lack.
     if (QuorumError.from(thrown).code === "permission_denied") return false;
     throw thrown;
   }

@@ -37,6 +37,6 @@ export type TreeEntry =
       readonly kind: "problem";
       readonly relative: string | undefined;
       readonly problem: QuorumError;
-      /** It is a socket, a pipe or a device. */
+      /** Whether it is a socket, a pipe or a device. */
       readonly isSpecial?: boolean;
     };

@@ -9,7 +9,7 @@ import { TopFeed } from "./top-feed.js";
 import { initialViewState, type TopData } from "./top-state.js";
 import { tableOf } from "./views.js";
 
-// Without a screen, nothing is truncated.
+// Without a screen, use a width at which nothing is truncated.
 const widthMax = 10_000;
 const filesMax = 20;
 const summaryWidth = 120;
@@ -24,7 +24,7 @@ export interface PlainViewOptions {
 export async function plainView(context: Context, options: PlainViewOptions): Promise<void> {
   const { cluster, intervalSeconds, isOnce } = options;
   const { clock, stopping, terminal } = context;
-  // A JSON array would never be closed.
+  // Print JSON as lines, because this output never ends and an array would never be closed.
   const printer = new Printer(terminal, context.printer.format === "json" ? "jsonl" : context.printer.format);
   let samples = 0;
   let wake: () => void = () => undefined;

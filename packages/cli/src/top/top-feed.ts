@@ -5,7 +5,7 @@ import { noData, type TopData } from "./top-state.js";
 
 /** The time span of a sparkline. */
 const historySeconds = 120;
-// Nobody scrolls further in a live view; `quorumfs events` shows them all.
+// Enough for a live view; `quorumfs events` shows older ones.
 const eventsMax = 200;
 // Members, their addresses and the layout rarely change.
 const statusEveryMs = 2000;

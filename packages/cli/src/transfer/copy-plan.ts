@@ -58,7 +58,7 @@ export async function planCopies(
   }
 
   async function* copies(): AsyncGenerator<PlannedCopy | QuorumError> {
-    // Names within one source are unique.
+    // Only several sources can produce duplicate target names.
     const taken = sources.length > 1 ? new Set<string>() : undefined;
     for await (const file of findEach(context, sources, options)) {
       if (file instanceof QuorumError) {

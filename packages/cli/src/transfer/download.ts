@@ -32,7 +32,7 @@ export interface Download {
 
 type Downloaded = FileInfo & VoteInfo & Traced;
 
-/** Downloads one file, or a part of it: it appears whole, verified and on the disk, or not at all. */
+/** Downloads one file, or a part of it. The local file appears only once it is complete, verified and on disk. */
 export async function download(context: Context, options: Download): Promise<Downloaded> {
   const { name, path, meter, range, replacing, preserve } = options;
   const result = await openRemote(context, { name, meter, range });

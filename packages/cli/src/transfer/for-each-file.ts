@@ -9,7 +9,7 @@ import { type FileMeter, TransferMeter } from "./transfer-meter.js";
 export const partialSuccess = 9;
 // How many files are listed ahead. Enough to know the total size of nearly any directory early, in a few MiB at most.
 const prefetchMax = 10_000;
-// Nobody reads more than this, and it bounds memory.
+// The most failures to keep for the report. The limit bounds memory, and nobody would read more.
 const problemsMax = 1000;
 
 /** An error that has already been printed; only its exit code remains to be returned. */

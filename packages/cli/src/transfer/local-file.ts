@@ -25,7 +25,7 @@ export type LocalEntry =
 /** How to treat symbolic links in directories. */
 export type Links = (typeof linksChoices)[number];
 
-/** Report an error, use the link's target, or ignore the link. */
+/** The values of `--links`: report an error, use the link's target, or ignore the link. */
 export const linksChoices = ["refuse", "follow", "skip"] as const;
 
 export const linksOption = {

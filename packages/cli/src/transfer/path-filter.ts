@@ -20,7 +20,7 @@ const cachedPathsMax = 10_000;
 
 /** A file passes if it is not excluded and, where there are patterns to include, matches one. Their order does not matter. */
 export function pathFilter({ include, exclude, ignoreFiles, onSkip }: FilterRules): PathFilter {
-  // Users of aws write `--exclude '*' --include '*.jpg'` for "only these".
+  // Users of the AWS CLI write `--exclude '*' --include '*.jpg'` to mean "only these files".
   const excluded = include.length > 0 ? exclude.filter((pattern) => pattern !== "*") : exclude;
   const isExcluded = matcher([...ignoreFiles.flatMap((text) => text.split(/\r?\n/)), ...excluded.map(asRule)]);
   const isIncluded = include.length > 0 ? matcher(include.map(asRule)) : () => true;

@@ -58,7 +58,7 @@ export async function fileNamed(context: Context, bucket: string, path: string):
   const cluster = await context.cluster();
   try {
     for await (const entry of cluster.list(bucket, { ...operationOptions(context), prefix: path, pageSize: 1 })) {
-      // It sorts before all other paths with this prefix.
+      // If the file exists, it is the first entry, since it sorts before all other paths with this prefix.
       return entry.kind === "file" && entry.path === path ? entry : undefined;
     }
   } catch (thrown) {

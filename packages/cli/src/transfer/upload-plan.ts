@@ -6,7 +6,7 @@ import type { PathFilter } from "./path-filter.js";
 
 /** One file that is to be sent, or why it cannot be. */
 export type UploadItem =
-  /** `path` undefined: standard input. */
+  /** An undefined `path` means standard input. */
   | {
       readonly kind: "file";
       readonly path: string | undefined;
@@ -47,7 +47,7 @@ export async function* uploadsOf({
   const keepsName = !isLiteral && (rest === "" || rest.endsWith("/"));
   const nameOf = ({ relative }: LocalFile): string =>
     isSingle && !keepsName ? target : `${bucket}/${directoryOf(rest)}${relative}`;
-  // Names within one source are unique.
+  // Only several sources can produce duplicate target names.
   const names = sources.length > 1 ? new Set<string>() : undefined;
   for (const source of sources) {
     if (source === "-") {

@@ -37,7 +37,7 @@ it.each([
   expect(await run(line)).toMatchObject({ code });
 });
 
-it("a damaged file is an error, not a switch to another cluster", async () => {
+it("a damaged context file is an error, and does not switch to another cluster", async () => {
   await bench.write({ "config/quorumfs/contexts.json": "{" });
   expect(await run("ls files")).toMatchObject({ code: 2, err: expect.stringContaining("contexts.json is damaged") });
   expect(await run("ls files -e x:1")).toMatchObject({ code: 0 });

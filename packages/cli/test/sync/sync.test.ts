@@ -176,7 +176,7 @@ describe("sync to a bucket", () => {
     const { file: early } = await cluster.stat("files/www/large");
     cluster.seed({ "files/www/large": "theirs" });
     cluster.put = async (name, content, options) => {
-      // The cluster knows the request id.
+      // Act as if the cluster had already applied this request id.
       if (options?.resume) return { ...(await cluster.stat(name)), file: early };
       return MemoryCluster.prototype.put.call(cluster, name, content, options);
     };
@@ -341,7 +341,7 @@ describe("sync of multipart uploads, which have no SHA-256", () => {
     expect(await sync(bench.path("site"), "files/www")).toMatchObject({ upload: 0, skip: 1 });
   });
 
-  it("treats equal part etags in two buckets as equal content", async () => {
+  it("treats files in two buckets as equal if their multipart etags are equal", async () => {
     cluster.seed({ "files/copy/a": "a" });
     cluster.partsEtags.set("files/copy/a", ofParts);
     expect(await sync("files/www", "files/copy")).toMatchObject({ copy: 0, skip: 1 });
@@ -418,7 +418,7 @@ describe("sync arguments", () => {
     ["files/", "files", ""],
     ["files/.hidden", "files", ".hidden/"],
     ["files/a/b/", "files", "a/b/"],
-  ])("reads %s as a path in the cluster", async (operand, bucket, prefix) => {
+  ])("treats %s as a path in the cluster", async (operand, bucket, prefix) => {
     expect(await placeOf(operand)).toEqual({ kind: "remote", bucket, prefix });
   });
 });

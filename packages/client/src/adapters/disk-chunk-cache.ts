@@ -18,7 +18,7 @@ export interface ChunkCacheOptions {
 }
 
 const bytesMin = 16 * chunkBytesMax;
-// If more is queued, the disk is not keeping up with the network, so new blocks are dropped.
+// If more than this is queued, the disk is not keeping up with the network, and new blocks are dropped.
 const queuedBytesMax = 16 * chunkBytesMax;
 // Each eviction scans the directory, so it frees this fraction of the cache at once.
 const evictedShare = 0.1;

@@ -4,8 +4,8 @@ import { noop } from "@quorumfs/core";
 const longestMs = 2 ** 31 - 1;
 
 /**
- * Keeps the process alive until the returned function is called. The clock's timers do not, nor does a lost connection,
- * so a program that awaits an operation during an outage would otherwise end in the middle of it.
+ * Keeps the process alive until the returned function is called. Neither the clock's timers nor a lost connection keep
+ * it alive, so a program that awaits an operation during an outage would otherwise exit early.
  */
 export function holdProcess(): () => void {
   const timer = setInterval(noop, longestMs);

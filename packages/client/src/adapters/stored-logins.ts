@@ -34,14 +34,14 @@ export function loginPath(endpoint: string): string {
 
 export interface StoredLogin {
   readonly login: Login;
-  /** For messages. */
+  /** The login file's path, for error messages. */
   readonly path: string;
 }
 
 /**
  * The login that `quorumfs login` stored for one of the endpoints, or the one in the file named by QUORUMFS_LOGIN.
  *
- * @throws QuorumError `invalid_argument`: it is damaged
+ * @throws QuorumError `invalid_argument` if the file is damaged
  */
 export async function storedLogin(endpoints: readonly string[]): Promise<StoredLogin | undefined> {
   const named = process.env["QUORUMFS_LOGIN"];

@@ -1,4 +1,4 @@
-/** Only for displaying times. Nothing here reads the current time. */
+/** The SDK uses dates only to report times. No code reads the current time through this type. */
 export type WallDate = Date;
 
 export function wallDate(milliseconds: number): WallDate {

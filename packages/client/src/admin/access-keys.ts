@@ -52,7 +52,8 @@ export interface ChangedAccessKey extends AccessKeyInfo {
 
 export interface RotateAccessKeyOptions extends OperationOptions {
   /**
-   * How long the existing pairs keep working, in milliseconds; at most a year. Default: 24 hours. 0: they stop at once.
+   * How long the existing pairs keep working, in milliseconds; at most a year. Default: 24 hours. 0 means that they
+   * stop at once.
    */
   readonly graceMs?: number;
 }
@@ -95,13 +96,13 @@ export interface AccessKeys {
    */
   revoke(name: string, options?: OperationOptions): Promise<RevocationResult>;
   /**
-   * All keys with their secrets, by name: for backups. Needs the right `operate`, and is recorded as the event
-   * `key.exported`.
+   * All keys with their secrets, sorted by name, for use in backups. Needs the right `operate`, and is recorded as the
+   * event `key.exported`.
    */
   export(options?: OperationOptions): Promise<readonly ExportedAccessKey[]>;
   /**
    * Creates a key as {@link export} returned it, without the pairs that have expired since.
-   * @throws QuorumError as {@link create}
+   * @throws QuorumError the same errors as {@link create}
    */
   import(key: ExportedAccessKey, options?: OperationOptions): Promise<void>;
   /**
@@ -112,7 +113,7 @@ export interface AccessKeys {
 }
 
 export interface RevocationResult {
-  /** Ids of DataNodes; 0: the SuperNode. */
+  /** The ids of the DataNodes that were not reached; 0 stands for the SuperNode. */
   readonly unreached: readonly number[];
 }
 

@@ -7,7 +7,7 @@ import type { ActivityOptions } from "../options.js";
 
 /** How much history the SuperNode keeps. */
 const historySecondsMax = 900;
-// A sample comes each second.
+// A sample arrives every second, so a stream that is silent for this long is hung.
 const silenceMaxMs = 10_000;
 
 /** Implements `QuorumFs.activity`. */

@@ -22,7 +22,7 @@ const firstLineBytesMax = 1024;
 
 export interface AuditProof {
   readonly node: number;
-  /** The heads of all nodes, because a recreated node continues its log under another id. */
+  /** The heads of all nodes, not only this one, because a recreated node continues its log under another id. */
   readonly heads: readonly AuditHead[];
   /** The accepted gaps of all nodes. Findings within them are not reported again. */
   readonly accepted?: readonly AuditGap[];
@@ -33,7 +33,7 @@ export interface AuditProof {
 /** The part of a log that a finding covers. */
 export type FoundGap = Pick<AuditGap, "node" | "log" | "fromEntries" | "toEntries" | "message">;
 
-/** A range of entries or of ms; a time of 0 means unknown. */
+/** A range of entry numbers, or of times in ms; a time of 0 means unknown. */
 type Span = readonly [number, number];
 
 export class AuditChecker {
@@ -191,7 +191,7 @@ export class AuditChecker {
         this.#provedEntries = head.entries;
         continue;
       }
-      // Every later head differs, too, so they make one finding.
+      // Once one head differs, all later ones do too, so they are reported as one finding.
       const { entries: [from] = [this.#provedEntries], ms = [this.#provedMs, head.atMs] as const } =
         this.#rewritten ?? {};
       this.#rewritten = { entries: [from, head.entries], ms };
@@ -259,7 +259,7 @@ function expiredOf(name: string, expired: readonly ExpiredAudit[]): number {
 }
 
 function notAsWritten(first: number, last: number): string {
-  // Even an empty block has a seal.
+  // An empty range is possible, because a block without entries also has a seal.
   if (last <= first) return `entry ${first} is not as it was written`;
   return `of entries ${first} to ${last}, some are not as they were written`;
 }

@@ -17,7 +17,8 @@ export async function* auditEntries(
 ): AsyncGenerator<AuditEntry, void, undefined> {
   const request = { filter: filterOf(query), newest: checkNewest(query.newest) };
   const { timeoutMs } = callWith({ timeoutMs: auditTimeoutMsDefault, ...query });
-  // Use our own signal: every stream listens to it, and on the caller's Node would warn at the eleventh listener.
+  // Use a signal of our own: every stream adds a listener, and Node.js warns when the caller's signal has more than
+  // ten.
   const ending = new AbortController();
   setMaxListeners(0, ending.signal);
   const end = (): void => ending.abort();
@@ -45,7 +46,7 @@ class NodeEntries {
   readonly #messages: AsyncIterator<ListAuditEntriesResponse>;
   #lines: readonly string[] = [];
   #index = 0;
-  /** Undefined: there are no more. */
+  /** Undefined means that there are no more. */
   entry: AuditEntry | undefined;
   error: QuorumError | undefined;
 

@@ -37,10 +37,11 @@ export interface Audit {
    */
   accept(node: number, options: OperationOptions & { readonly reason: string }): Promise<readonly AuditFinding[]>;
   /**
-   * For gateways: has a DataNode record requests that were refused before they reached one.
+   * For gateways: asks a DataNode to log requests that the gateway refused, and that therefore never reached a
+   * DataNode.
    *
    * @throws QuorumError `permission_denied` for other callers in a cluster with TLS; `unavailable` if no DataNode takes
-   * them
+   *   them
    */
   recordRefusals(refusals: RecordRefusalsRequest, options?: OperationOptions): Promise<void>;
 }

@@ -41,7 +41,7 @@ interface BucketsParts {
   readonly random: Random;
 }
 
-/** One answer is enough, but a single DataNode may be cut off from the SuperNode just as this client is. */
+/** Several DataNodes are asked, because any one of them may be cut off from the SuperNode, just as this client is. */
 const askedNodesMax = 3;
 /** How long to wait for the other answers after the first. */
 const otherAnswersMs = 100;

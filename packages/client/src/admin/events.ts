@@ -47,7 +47,7 @@ interface Following {
   readonly channel: Channel;
   readonly call: CallOptions;
   readonly filter: EventFilter;
-  /** Undefined: from now on. */
+  /** The id of the last event seen; undefined to watch only new events. */
   readonly after: number | undefined;
   /** Called with the starting position, so that no event is missed if the stream breaks before the first one. */
   readonly begun: (after: number) => void;

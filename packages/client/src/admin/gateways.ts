@@ -31,7 +31,7 @@ export interface Gateways {
    * has started or taken over, the list takes a few seconds to fill. Gateways of earlier releases are not listed.
    */
   list(options?: OperationOptions): Promise<readonly GatewayInfo[]>;
-  /** For gateways, which call it every 3 seconds. It is not retried. */
+  /** Called by each gateway every 3 seconds. It is not retried. */
   report(report: GatewayReport, options?: OperationOptions): Promise<void>;
 }
 

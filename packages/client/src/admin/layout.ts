@@ -95,7 +95,7 @@ async function* watch(
         yield last;
         if (hasEnded(last)) return;
       }
-      // Either there was no change, or it ended while we were disconnected.
+      // Either no change was in progress, or it ended while we were disconnected.
       if (last) yield* await outcomeOf(last, layout, call);
       return;
     } catch (thrown) {

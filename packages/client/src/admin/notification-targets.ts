@@ -17,7 +17,10 @@ export interface NotificationTargets {
    * @throws QuorumError `invalid_argument`, `permission_denied` without the right `operate`
    */
   add(name: string, options?: OperationOptions): Promise<void>;
-  /** Idempotent. @throws QuorumError as `add`; `precondition_failed` while a bucket has a rule for it */
+  /**
+   * Idempotent.
+   * @throws QuorumError the same errors as `add`; `precondition_failed` while a bucket has a rule for it
+   */
   remove(name: string, options?: OperationOptions): Promise<void>;
 }
 

@@ -25,7 +25,7 @@ import { required } from "../model/required.js";
 import { callWith } from "../operation/call-options.js";
 import type { OperationOptions } from "../options.js";
 
-// A DataNode scans a whole bucket, or all of its chunks, in one call.
+// The timeout is long because a DataNode scans a whole bucket, or all of its chunks, in one call.
 const walkTimeoutMs = 24 * 3_600_000;
 
 export class ClusterRecovery implements Recovery {
@@ -77,7 +77,7 @@ export class ClusterRecovery implements Recovery {
 
   async *report(options: OperationOptions = {}): AsyncGenerator<FileLoss> {
     const cluster = await this.#cluster(options);
-    // The caller of `start` may have died before this step.
+    // Repeat this step, since the caller of `start` may have died before reaching it.
     await this.#reinstate(cluster, options);
     const layout = cluster.layout?.number ?? 0;
     const call = callWith({ ...options, timeoutMs: walkTimeoutMs });

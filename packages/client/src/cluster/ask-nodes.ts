@@ -22,7 +22,7 @@ export async function askNodes<Answer>(
   ask: (channel: Channel, call: ReturnType<typeof callWith>) => Promise<Answer>,
 ): Promise<readonly NodeAnswer<Answer>[]> {
   const known = nodes();
-  // Use our own signal: every call listens to it, and on the caller's Node would warn at the eleventh listener.
+  // Use a signal of our own: every call adds a listener, and Node.js warns when the caller's signal has more than ten.
   const shared = new AbortController();
   setMaxListeners(0, shared.signal);
   const giveUp = (): void => shared.abort();

@@ -21,7 +21,7 @@ export function isWanted({ groups }: ChunkPlaces, node: number, has: (node: numb
   return !has(node) && groups.some((group) => group.nodes.includes(node) && lackOf(group, has) > 0);
 }
 
-/** How many copies the group furthest from its quorum needs and has. */
+/** The required and actual number of copies in the group that is furthest from its quorum. */
 export function worstOf(
   { groups }: ChunkPlaces,
   has: (node: number) => boolean,

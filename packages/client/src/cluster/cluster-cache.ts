@@ -76,7 +76,7 @@ function textOf({ endpoints, cluster }: StoredCluster): string {
   return `${formatName} ${checksumOf(content)}\n${content}`;
 }
 
-/** @returns undefined if it is not what {@link textOf} has written */
+/** @returns undefined if the text was not written by {@link textOf} */
 function parse(text: string): StoredCluster | undefined {
   const head = text.slice(0, text.indexOf("\n") + 1);
   const content = text.slice(head.length);

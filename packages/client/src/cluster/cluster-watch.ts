@@ -16,7 +16,7 @@ export interface ClusterWatchOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
-  /** Where the newest view is kept; default: nowhere. */
+  /** Stores the newest view; by default it is not stored. */
   readonly cache?: ClusterCache | undefined;
   readonly onView: (view: ClusterView) => void;
   readonly onLoads: (loads: Loads) => void;
@@ -30,7 +30,7 @@ export class ClusterWatch {
   readonly #options: ClusterWatchOptions;
   readonly #abort = new AbortController();
   #view: ClusterView | undefined;
-  /** From the file; used if no SuperNode answers. */
+  /** The view from the cache file, used if no SuperNode answers. */
   #cached: Cluster | undefined;
   /** Whether the view comes from the cache file and no SuperNode has confirmed it yet. */
   #isCached = false;

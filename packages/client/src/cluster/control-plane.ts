@@ -124,7 +124,7 @@ export class ControlPlane {
       const timeoutMs = deadlineMs - clock.nowMs();
       if (QuorumError.from(unknown).code !== "unknown_outcome" || timeoutMs <= 0) throw unknown;
       return this.ask(method, identified, { ...options, timeoutMs }).catch((thrown: unknown) => {
-        // Only a leader that has looked for the id knows that the first attempt had no effect.
+        // The first attempt is known to have had no effect only if the leader has looked up its id.
         throw ["precondition_failed", "not_found"].includes(QuorumError.from(thrown).code) ? thrown : unknown;
       });
     }

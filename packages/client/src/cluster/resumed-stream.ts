@@ -8,9 +8,9 @@ export interface ResumedStreamOptions<Message> {
   readonly control: ControlPlane;
   readonly clock: Clock;
   readonly random: Random;
-  /** `timeoutMs`: the longest time without a SuperNode. */
+  /** Its `timeoutMs` limits how long the stream waits for a SuperNode. */
   readonly call: OperationOptions;
-  /** After this much silence the stream counts as hung. Undefined: no limit. */
+  /** After this much silence the stream counts as hung. Undefined means no limit. */
   readonly silenceMaxMs?: number;
   /** Opens a stream that resumes after the messages received so far. */
   readonly open: (channel: Channel, call: CallOptions) => AsyncIterable<Message>;

@@ -18,11 +18,11 @@ export interface FeedContext extends Pick<OperationDeps, "clock" | "random" | "d
 interface FeedTerms extends Pick<WatchOptions, "signal" | "onRetry"> {
   readonly bucket: string;
   readonly prefix: string;
-  /** For one request with its retries; may be Infinity. */
+  /** The timeout of one request, including its retries; may be Infinity. */
   readonly timeoutMs: number;
 }
 
-// A little more than a DataNode takes at worst, with a hung peer and slow reads.
+// Slightly longer than a DataNode needs in the worst case, with a hung peer and slow reads.
 const attemptMs = 12_000;
 const backOff = { firstMs: 20, longestMs: 1000 } as const;
 
@@ -38,7 +38,8 @@ export class FeedCalls {
 
   /** @param cursor if undefined, requests an initial cursor and turns the feed on if necessary */
   async read(cursor: FeedCursor | undefined, waitMs = 0): Promise<ReadChangesResponse> {
-    // Not AbortSignal.any(): on Node.js 20, each of those stays in memory for as long as the signals that it follows.
+    // AbortSignal.any() is avoided: on Node.js 20, its result stays in memory for as long as the signals that it
+    // follows.
     const stop = new AbortController();
     const abort = (): void => stop.abort();
     const sources = [this.#context.closed, this.#terms.signal];

@@ -62,7 +62,8 @@ function repeatFilter(): (change: WireChange) => boolean {
   const seen = new SeenVersions();
   return ({ file, deleted }) => {
     const { path, version } = required(file, "file");
-    // Versions are compared only within a run of puts or of deletes, so a change from one to the other always passes.
+    // Versions are compared only between consecutive puts or consecutive deletes. A switch from one to the other is
+    // never dropped.
     const run = Number(deleted);
     if (version <= seen.get(path, run)) return false;
     seen.note(path, run, version);

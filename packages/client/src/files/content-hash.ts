@@ -3,7 +3,7 @@ import { QuorumError } from "@quorumfs/core";
 import type { FileInfo } from "../model/file.js";
 
 export function sha256(bytes: Uint8Array): Uint8Array {
-  // Allocating a buffer would cost as much as hashing a small file; this one comes from Node's pool.
+  // Buffer.from takes memory from Node's pool. Allocating a buffer would cost as much as hashing a small file.
   return Buffer.from(hash("sha256", bytes, "binary"), "latin1");
 }
 

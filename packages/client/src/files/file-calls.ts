@@ -35,7 +35,7 @@ export type PutBody =
   | {
       readonly kind: "inline";
       readonly bytes: Uint8Array;
-      /** Their SHA-256, if it is known already. */
+      /** The SHA-256 of the bytes, if it is already known. */
       readonly etag?: Uint8Array | undefined;
     }
   | { readonly kind: "manifest"; readonly bytes: Uint8Array; readonly size: number; readonly etag: Uint8Array };
@@ -47,7 +47,7 @@ export interface PutCall {
   readonly mutation: Mutation;
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
-  /** As `OperationSpec.repair`. */
+  /** See `OperationSpec.repair`. */
   readonly repair?: () => Promise<boolean>;
   readonly tracer?: OperationTracer | undefined;
 }
@@ -109,7 +109,7 @@ export class FileCalls {
     });
   }
 
-  /** Content in the record is checked against its SHA-256; a manifest against its checksum and the file's size. */
+  /** Checks inline content against its SHA-256, and a manifest against its checksum and the file's size. */
   get(name: string, options: ReadCall): Promise<FoundFile> {
     const { bucket, path } = parseFileName(name);
     const { bucketId, replicas } = this.#place(bucket, path);
@@ -247,7 +247,7 @@ export class FileCalls {
   }
 }
 
-/** @returns undefined if the current version is meant */
+/** @returns undefined if the caller wants the current version */
 function versionRequest(
   file: { readonly bucket: string; readonly path: string; readonly withContent: boolean },
   { versionId }: ReadOptions,

@@ -29,7 +29,8 @@ import { attributesOf, checkPageSize, mutationOf, noRetention, retentionOf } fro
 type ChangeOptions = MutationOptions &
   Pick<LockOptions, "versionId" | "bypassGovernance"> & { readonly ifAbsent?: boolean };
 
-// The wanted version is usually among the newest, and the page also has other files that begin with the same name.
+// A small page, because the wanted version is usually among the newest, and the rest of a page may be other files that
+// begin with the same name.
 const searchPageSize = 50;
 
 export class Versions {

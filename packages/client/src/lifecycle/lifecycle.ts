@@ -1,7 +1,7 @@
 /**
- * A lifecycle pass: lists a bucket and removes what its rules say. It uses only the calls that every client has, so the
- * DataNodes apply their usual checks to it, locks included, and need no code for it. The leading SuperNode runs this
- * same pass on a schedule.
+ * A lifecycle pass: lists a bucket and removes whatever is due under its rules. It uses only the calls that every
+ * client has, so the DataNodes apply their usual checks to it, locks included, and need no code for it. The leading
+ * SuperNode runs this same pass on a schedule.
  *
  * Passes may overlap, or stop anywhere, because each removal is conditional on what the listing showed.
  */
@@ -35,7 +35,7 @@ export interface RunLifecycleOptions extends OperationOptions {
 
 /** Rules are stored with `buckets.setSettings(name, { lifecycle })`, and the cluster applies them by itself. */
 export interface Lifecycle {
-  /** @throws QuorumError as `buckets.settings` */
+  /** @throws QuorumError the same errors as `buckets.settings` */
   status(bucket: string, options?: OperationOptions): Promise<LifecycleStatus>;
 
   /**
@@ -43,8 +43,8 @@ export interface Lifecycle {
    * that is removed or changed meanwhile stops applying. Removals that fail are counted, and the pass goes on.
    * `timeoutMs` is per request.
    *
-   * @throws QuorumError as `list`; `unavailable` without the SuperNode; `permission_denied` without the right `admin`,
-   *   unless it is a dry run
+   * @throws QuorumError the same errors as `list`; `unavailable` without the SuperNode; `permission_denied` without the
+   *   right `admin`, unless it is a dry run
    */
   run(bucket: string, options?: RunLifecycleOptions): Promise<LifecyclePass>;
 }

@@ -5,14 +5,14 @@ import { required } from "./required.js";
 /** An access key: a name, rules, and the pairs of access key and secret that clients sign with. */
 export interface AccessKeyInfo {
   readonly name: string;
-  /** As `read,write:BUCKET/PREFIX` or `all:*`; what no rule allows is refused. */
+  /** Like `read,write:BUCKET/PREFIX` or `all:*`; what no rule allows is refused. */
   readonly allow: readonly string[];
   /** Requests with a disabled key are refused. */
   readonly enabled: boolean;
   readonly createdAt: WallDate;
   /** Newest first. `anonymous` has none: its rules are for requests without a key. */
   readonly pairs: readonly AccessKeyPairInfo[];
-  /** After this time the key is rejected, but stays listed and can be extended. Absent: never. */
+  /** After this time the key is rejected, but stays listed and can be extended. Absent means never. */
   readonly expiresAt?: WallDate;
   /**
    * The last use through S3 or the SDK; an open SDK connection counts as use. Lags by a few seconds. Absent if no use
@@ -52,7 +52,7 @@ export interface ExportedAccessKey {
     readonly accessKey: string;
     readonly secretKey: string;
     readonly createdAtMs: number;
-    /** 0: it does not expire. */
+    /** 0 if the pair never expires. */
     readonly expiresAtMs: number;
   }[];
 }

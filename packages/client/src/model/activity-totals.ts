@@ -113,7 +113,7 @@ function bucketRate({ readsPerSecond, writesPerSecond, listsPerSecond }: BucketA
   return readsPerSecond + writesPerSecond + listsPerSecond;
 }
 
-/** Several nodes may coordinate one file. */
+/** Merges the entries for each file, since several nodes may coordinate the same one. */
 export function addHotFiles(
   files: readonly { bucket: string; path: string; readsPerSecond: number; writesPerSecond: number }[],
 ): readonly HotFile[] {

@@ -22,7 +22,7 @@ export interface ActivitySample {
   readonly isHistory: boolean;
   /** Summed over all nodes. */
   readonly total: ActivityFigures;
-  /** All members, by id. */
+  /** All members, sorted by id. */
   readonly nodes: readonly NodeActivity[];
   /** The busiest first, at most 100 per node. Idle buckets are omitted. */
   readonly buckets: readonly BucketActivity[];

@@ -46,7 +46,7 @@ export interface AuditFinding {
   /** The time range affected, as far as it is known. */
   readonly after: WallDate | undefined;
   readonly before: WallDate | undefined;
-  /** A sentence. */
+  /** A human-readable description. */
   readonly message: string;
 }
 
@@ -55,7 +55,7 @@ export interface AcceptedAuditFinding {
   /** The finding's message. */
   readonly message: string;
   readonly at: WallDate;
-  /** As in events: `access key admin`. */
+  /** The operator who accepted it, in the form that events use: `access key admin`. */
   readonly by: string;
   readonly reason: string;
 }

@@ -35,14 +35,14 @@ export interface Failures {
 /** What a scheme costs on this cluster, and what it protects against. */
 export interface Protection {
   readonly scheme: string;
-  /** Bytes on the disks for each byte of a large file. */
+  /** Bytes of disk space used per byte of a large file. */
   readonly cost: number;
-  /** What the cluster would hold if all files were stored like this. */
+  /** How many bytes the cluster could hold if all files used this scheme. */
   readonly usableBytes: number;
   /** After these failures, all files can still be read and written. The smaller of `content` and `records`. */
   readonly survives: Failures;
   readonly content: Failures;
-  /** Records remain N copies, and need the bucket's quorums. */
+  /** The failures that records survive. They remain N copies, and need the bucket's quorums. */
   readonly records: Failures;
   /** The cluster has become too small for the scheme to survive the loss of a machine, so new files remain N copies. */
   readonly crowded: boolean;
@@ -50,11 +50,11 @@ export interface Protection {
 
 /** What a {@link BucketStoreChange} would do. */
 export interface StorePlan {
-  /** After the change. */
+  /** The bucket's settings after the change. */
   readonly store: BucketStoreInfo;
   readonly before: Protection;
   readonly after: Protection;
-  /** After the change, by storage class. */
+  /** The protection of each storage class after the change. */
   readonly classes: Readonly<Record<string, Protection>>;
   /** Human-readable obstacles. */
   readonly warnings: readonly string[];

@@ -11,7 +11,7 @@ export interface BucketInfo {
   readonly name: string;
   /** Never reused: a bucket recreated under an old name gets a new id. */
   readonly id: number;
-  /** N: DataNodes that hold each of its files; one figure for the whole cluster. */
+  /** N, the number of DataNodes that hold each file. It is the same for the whole cluster. */
   readonly replicas: number;
   /** R: answers that a read needs. */
   readonly readQuorum: number;
@@ -19,7 +19,7 @@ export interface BucketInfo {
   readonly writeQuorum: number;
   readonly durability: DurabilityClass;
   readonly createdAt: WallDate;
-  /** What the audit log records; unlike the rest, it can be changed. */
+  /** What the audit log records; unlike the quorums, this can be changed. */
   readonly audit: AuditSetting;
   /** How long its change feed keeps changes; 0 if the feed was turned off. Absent until the bucket is first watched. */
   readonly feedKeepMs?: number;

@@ -31,7 +31,7 @@ export interface CodingInfo {
 }
 
 export interface DegradedChunks {
-  /** How many more shards or copies they can lose. -1: they cannot be read now. */
+  /** How many more shards or copies they can lose. -1 means that they cannot be read now. */
   readonly spare: number;
   readonly chunks: number;
   readonly bytes: number;

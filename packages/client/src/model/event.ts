@@ -13,7 +13,7 @@ export interface ClusterEvent {
   readonly severity: EventSeverity;
   /** The DataNode concerned, if any. */
   readonly node: number | undefined;
-  /** A sentence. It may contain file names, so escape it before use in HTML. */
+  /** A human-readable description. It may contain file names, so escape it before use in HTML. */
   readonly message: string;
   readonly fields: Readonly<Record<string, string>>;
 }

@@ -35,7 +35,7 @@ export type ExplainVerdict = "found" | "absent" | "unsettled" | "no_quorum";
 
 /** The voting state of one file. */
 export interface Explanation {
-  /** `bucket/path`. */
+  /** The file's name, as `bucket/path`. */
   readonly name: string;
   readonly bucket: string;
   readonly path: string;
@@ -81,7 +81,7 @@ export interface ExplainedVersion {
   readonly etag: string;
   readonly modifiedAt: WallDate;
   readonly deleted: boolean;
-  /** 0: the content is in the record. */
+  /** 0 means that the content is in the record. */
   readonly chunks: number;
 }
 
@@ -111,13 +111,13 @@ export type CopyState = "good" | "content_damaged" | "damaged" | "forgotten" | "
 
 export interface ReplicaCopy {
   readonly state: CopyState;
-  /** Undefined: it has promised nothing above what it has accepted. */
+  /** Undefined means that it has promised nothing above what it has accepted. */
   readonly promised: BallotInfo | undefined;
-  /** Undefined: it has nothing of the file, or abstains. */
+  /** Undefined means that it has nothing of the file, or abstains. */
   readonly accepted: BallotInfo | undefined;
   /** The highest ballot that it knows to be chosen, if any. This hint saves rounds, and is lost on restart. */
   readonly committed: BallotInfo | undefined;
-  /** Undefined: it has no version. */
+  /** Undefined means that it has no version. */
   readonly version: number | undefined;
   readonly size: number;
   readonly etag: string;
@@ -134,7 +134,7 @@ export interface ChunkHolder {
   readonly node: number;
   readonly address: string;
   readonly zone: string;
-  /** How many copies and shards of chunks the layout assigns to this node. */
+  /** How many copies and shards of the file's chunks the layout assigns to this node. */
   readonly wanted: number;
   readonly held: number;
   /** The shards among them; absent if it should have none. */

@@ -3,7 +3,7 @@ import type { ClusterView } from "../cluster/cluster-view.js";
 import type { FileInfo } from "./file.js";
 
 export interface ChunkInfo {
-  /** Where in the file it begins. */
+  /** The chunk's byte offset in the file. */
   readonly offset: number;
   /** Bytes. */
   readonly size: number;
@@ -16,7 +16,7 @@ export interface ChunkInfo {
 export interface FileChunks {
   readonly file: FileInfo;
   readonly count: number;
-  /** In order. They are computed as the loop goes on, since a file can have more than a million. */
+  /** The chunks in file order. They are computed lazily, since a file can have more than a million. */
   readonly chunks: Iterable<ChunkInfo>;
 }
 

@@ -16,7 +16,7 @@ export interface FileState {
   readonly etag: string;
   /** Nodes that hold the newest version. */
   readonly holders: readonly number[];
-  /** Nodes that hold an older version, or a damaged record. */
+  /** Nodes that hold an older version or a damaged record. */
   readonly behind: readonly number[];
   readonly modifiedAt: WallDate;
 }
@@ -32,7 +32,7 @@ export interface StateSummary {
    */
   readonly olderVersions?: number;
   readonly olderBytes?: number;
-  /** Nodes that did not answer; what only they hold is missing. */
+  /** Nodes that did not answer; files that only they hold are missing from the result. */
   readonly unreachable: readonly number[];
 }
 
@@ -62,7 +62,7 @@ export function toStateSummary(summary: WireSummary): StateSummary {
 const numberBytes = 8;
 const etagDigits = 64;
 
-// U+FEFF at the beginning is part of a path.
+// Do not strip a leading U+FEFF: it is part of the path.
 const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** The files of a page, one by one. */

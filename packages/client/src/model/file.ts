@@ -62,7 +62,7 @@ export interface FileLock {
 
 /** The replicas that voted for an answer. */
 export interface VoteInfo {
-  /** Ids of the DataNodes that held this very version when the answer was given; the others may get it later. */
+  /** Ids of the DataNodes that held this exact version when the answer was given; the others may get it later. */
   readonly acknowledged: readonly number[];
   /** Ids of the DataNodes that hold the file in a healthy cluster. */
   readonly replicas: readonly number[];
@@ -87,7 +87,7 @@ export interface GetResult extends VoteInfo, Traced {
   readonly file: FileInfo;
   /** The file, or the requested range. It is verified, and the caller may keep or modify it. */
   readonly content: Uint8Array;
-  /** Where in the file `content` begins. */
+  /** The byte offset of `content` in the file. */
   readonly offset: number;
 }
 
@@ -95,7 +95,7 @@ export interface GetResult extends VoteInfo, Traced {
 export interface ReadResult extends VoteInfo, Traced {
   /** The version that `body` delivers, regardless of concurrent writes. */
   readonly file: FileInfo;
-  /** Where in the file `body` begins. */
+  /** The byte offset of `body` in the file. */
   readonly offset: number;
   /** Bytes that `body` will deliver. */
   readonly length: number;
@@ -114,7 +114,7 @@ export interface ReadResult extends VoteInfo, Traced {
    * Passes the bytes to `sink` in order, in place of `body` and at a fraction of its cost. Each piece is verified
    * against the checksums in the file's manifest first; the SHA-256 of the whole is not computed.
    *
-   * @throws what `sink` throws, which ends the download; else as `body`
+   * @throws what `sink` throws, which ends the download; otherwise the same errors as `body`
    */
   writeTo(sink: ByteSink): Promise<void>;
 }
@@ -141,7 +141,10 @@ export interface FileHandle extends Disposable {
 export type ByteSink = (bytes: Uint8Array) => void | Promise<void>;
 
 export interface DeleteResult extends VoteInfo, Traced {
-  /** Version of the delete itself: higher than that of anything deleted. After a purge, that of the purged version. */
+  /**
+   * The version number of the delete itself, which is higher than any that it deleted. For a purge, the number of the
+   * purged version.
+   */
   readonly version: number;
   /** In a versioned bucket: the id of the new delete marker, or of the purged version. */
   readonly versionId?: string;

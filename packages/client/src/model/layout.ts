@@ -33,7 +33,7 @@ export interface LayoutInfo {
   readonly shares: readonly NodeShare[];
   /**
    * Largest difference of a node's partitions from its ideal share, as a fraction of that share; 0 is perfectly even.
-   * Nodes without a share of their own, which drain or leave, do not count.
+   * Nodes that are draining or leaving have no share, and do not count.
    */
   readonly unevenness: number;
   /** Undefined if no change is in progress. */
@@ -63,7 +63,7 @@ export interface PartitionInfo {
 export interface LayoutPlan {
   /** The layout that the plan starts from. Pass it to `apply` to make sure that exactly this plan is applied. */
   readonly baseLayout: number;
-  /** Empty: no partition has to move. */
+  /** Empty means that no partition has to move. */
   readonly moves: readonly PartitionMove[];
   /** Sorted by node. */
   readonly transfers: readonly NodeTransfer[];
@@ -109,7 +109,7 @@ export interface LayoutChange {
   /** Sequence number of the change within this cluster. */
   readonly id: number;
   readonly state: LayoutChangeState;
-  /** One sentence: `node 4 joins`. */
+  /** A short description, such as `node 4 joins`. */
   readonly reason: string;
   readonly startedAt: WallDate;
   /** Undefined while the change is in progress. */
@@ -123,7 +123,7 @@ export interface LayoutChange {
   readonly moving: number;
   /** Estimated total of all moves. */
   readonly bytesTotal: number;
-  /** Undefined: not known. */
+  /** Undefined means not known. */
   readonly remainingMs: number | undefined;
   /** Human-readable reasons why it is blocked. */
   readonly obstacles: readonly string[];

@@ -16,11 +16,14 @@ export interface LifecyclePass {
   readonly markers: number;
   /** Unfinished uploads that it aborted. */
   readonly uploads: number;
-  /** The size of all these. A file that became an older version is included, although it still uses its space. */
+  /**
+   * The total size of everything counted above. A file that became an older version is included, although it still uses
+   * its space.
+   */
   readonly bytes: number;
   /** Due, but protected by a lock. */
   readonly locked: number;
-  /** Due, but changed by somebody after the pass had examined them. */
+  /** Due, but modified after the pass had examined them. */
   readonly changed: number;
   /** Due, but the removal failed, or its outcome is unknown. */
   readonly failed: number;

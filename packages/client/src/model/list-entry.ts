@@ -45,7 +45,7 @@ class PackedFiles {
   readonly #bytes: Buffer;
   readonly #view: DataView;
   #offset = 0;
-  /** The attribute names of the previous file, with their offsets: neighbors usually have the same ones. */
+  /** The attribute names of the previous file, with their offsets. Consecutive files usually have the same names. */
   readonly #names: { readonly name: string; readonly start: number; readonly end: number }[] = [];
 
   constructor({ buffer, byteOffset, length }: Uint8Array) {

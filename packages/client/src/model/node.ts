@@ -24,7 +24,7 @@ export interface NodeLoadInfo {
   /** Less than 5 % of the disk is free: the node takes no new content. */
   readonly full: boolean;
   readonly damage: DamageInfo;
-  /** Undefined: the node has not compared anything yet. */
+  /** Undefined means that the node has not compared anything yet. */
   readonly sync: SyncInfo | undefined;
   /** Absent while no bucket has a scheme. */
   readonly coding?: CodingInfo;
@@ -79,7 +79,7 @@ export interface NodeInfo {
   readonly incarnation: number;
   /** Version of its software. */
   readonly version: string;
-  /** `host:port` where Prometheus finds its metrics; undefined: it serves none. */
+  /** `host:port` where Prometheus finds its metrics; undefined means that it serves none. */
   readonly metricsAddress: string | undefined;
   /** Absent until its first heartbeat. */
   readonly load: NodeLoadInfo | undefined;

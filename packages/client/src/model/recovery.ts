@@ -22,7 +22,7 @@ export interface Recovery {
    * files are served again; `timeoutMs` does not limit the work on versioned buckets that this includes.
    *
    * @returns the layout change that makes new copies
-   * @throws QuorumError as {@link plan}, and `precondition_failed` if the layout has changed since
+   * @throws QuorumError the same errors as {@link plan}, and `precondition_failed` if the layout has changed since
    */
   start(plan: RecoveryPlan, options?: OperationOptions): Promise<LayoutChange>;
 
@@ -81,7 +81,7 @@ export interface FileLoss {
   /** Of the surviving version; absent if there is none. */
   readonly size?: number;
   readonly modifiedAt?: WallDate;
-  /** With `unreadable`: how much is gone. */
+  /** For `unreadable`, the number of bytes that are gone. */
   readonly lostBytes?: number;
 }
 

@@ -23,7 +23,7 @@ export interface ScrubInfo {
   readonly recordsChecked: number;
   readonly chunksChecked: number;
   readonly bytesChecked: number;
-  /** What there is to check, as counted at the start of the pass. */
+  /** The total number of bytes to check, as counted at the start of the pass. */
   readonly bytesTotal: number;
   readonly damage: DamageInfo;
 }
@@ -61,7 +61,7 @@ function toState(state: ScrubState): ScrubInfo["state"] {
   }
 }
 
-/** A node that has never found anything leaves its counts out. */
+/** A node that has never found damage sends no counts. */
 export function toDamageInfo(damage: DamageCounts | undefined): DamageInfo {
   const { recordsDamaged = 0, recordsRepaired = 0, chunksDamaged = 0, chunksRepaired = 0 } = damage ?? {};
   return { recordsDamaged, recordsRepaired, chunksDamaged, chunksRepaired };

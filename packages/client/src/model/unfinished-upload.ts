@@ -7,7 +7,7 @@ export interface UnfinishedUpload {
   readonly name: string;
   /** 32 hexadecimal digits: the `requestId` of a put, or the `uploadId` of an upload in parts. */
   readonly uploadId: string;
-  /** It is an open S3 multipart upload. Always false for a key that may not list the gateways' records. */
+  /** Whether it is an open S3 multipart upload. Always false for a key that may not list the gateways' records. */
   readonly isS3: boolean;
   /** Space used on all DataNodes together. */
   readonly storedBytes: number;
@@ -29,7 +29,7 @@ export interface AbortedUpload {
   readonly freedBytes: number;
   /** Bytes that are kept until the upload's lease ends, because a vote on it has begun or DataNodes have moved it. */
   readonly keptBytes: number;
-  /** It was an open S3 multipart upload, and is closed now. */
+  /** Whether it was an open S3 multipart upload, which is now closed. */
   readonly isS3: boolean;
   /** DataNodes that did not answer; they keep their chunks until the lease ends, or until you abort again. */
   readonly unreachable: readonly NodeFailure[];

@@ -8,6 +8,9 @@ export interface UploadedPart {
   readonly size: number;
   /** SHA-256 of the part, 64 lower-case hexadecimal digits. */
   readonly etag: string;
-  /** Where it is stored; the form may change from release to release, and older ones stay valid. */
+  /**
+   * An opaque description of where the part is stored. Its format may change between releases; older formats stay
+   * valid.
+   */
   readonly chunks: string;
 }

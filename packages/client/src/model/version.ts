@@ -7,7 +7,7 @@ import { required } from "./required.js";
 /** One version of a file, or a delete marker. A marker has size 0, and an empty etag. */
 export interface VersionInfo extends FileInfo {
   readonly versionId: string;
-  /** It is the current version: the one that a read without `versionId` finds. */
+  /** Whether this is the current version, which a read without `versionId` finds. */
   readonly isLatest: boolean;
   readonly isDeleteMarker: boolean;
   /** Grows from version to version of one file. It equals the id, except for the null version. */

@@ -1,7 +1,7 @@
 import type { Turn } from "@quorumfs/core";
 import type { QueueLimit } from "./queue-limit.js";
 
-// Two requests detect the end of an overload sooner than one.
+// The window never shrinks below this, because two requests detect the end of an overload sooner than one.
 const sizeMin = 2;
 // The window shrinks to this fraction on a refusal, but only once per burst of refusals.
 const cut = 0.7;
@@ -52,7 +52,6 @@ export class CongestionWindow {
     return this.#taken === 0;
   }
 
-  /** The number of running operations. */
   get taken(): number {
     return this.#taken;
   }

@@ -13,7 +13,7 @@ interface FileTurn {
   readonly window: CongestionWindow;
   /** The DataNode that was asked last. */
   coordinator: number | undefined;
-  /** New mutations wait until the running ones finish; then another coordinator is picked. */
+  /** If set, new mutations wait until the running ones finish; then another coordinator is picked. */
   leaving: boolean;
 }
 
@@ -25,7 +25,7 @@ export class FileTurns {
     this.#queueLimit = queueLimit;
   }
 
-  /** As `CongestionWindow.enter`, among the mutations of this file. */
+  /** Like `CongestionWindow.enter`, but for the mutations of one file. */
   enter(name: string, begin: Turn): boolean {
     let file = this.#files.get(name);
     if (!file) {

@@ -13,7 +13,7 @@ export interface OperationSpec<Result = unknown> {
   /** The file or prefix: `files/x`. */
   readonly name: string;
   readonly request: Request;
-  /** Nodes that hold the file, preferred coordinator first; empty: any node. */
+  /** Nodes that hold the file, preferred coordinator first; empty means any node. */
   readonly replicas: readonly number[];
   /** For mutations only; hexadecimal. */
   readonly requestId?: string;

@@ -49,7 +49,7 @@ export class Operation<Result> implements TicketOwner, AttemptOwner {
   #hedge: Attempt | undefined;
   /** Attempts that took too long; each doubles the timeout of the next. */
   #slowAttempts = 0;
-  /** Created with the first failure. */
+  /** Created on the first failure. */
   #schedule: RetrySchedule | undefined;
   #cancelPause: CancelTimer | undefined;
 
@@ -227,7 +227,7 @@ export class Operation<Result> implements TicketOwner, AttemptOwner {
     if (this.#adoptsVersion(error)) return this.#send();
     const step = this.#policy.answered(error);
     const { repair } = this.spec;
-    // A node that names a retry delay is overloaded, not missing data.
+    // A node that suggests a retry delay is overloaded, not missing data.
     if (!repair || error.code !== "unavailable" || error.details.retryAfterMs !== undefined) {
       return this.#retry(attempt, step, error);
     }

@@ -26,13 +26,13 @@ export class RetrySchedule {
     this.#deps = deps;
   }
 
-  /** Charges the retry to the budget if `step` says so. @returns the pause in ms; 0: retry at once */
+  /** Charges the retry to the budget if `step` says so. @returns the pause in ms; 0 means retry at once */
   pauseAfter(step: NextStep, { details: { retryAfterMs } }: QuorumError): number {
     const { budget, clock, random, dataNodes } = this.#deps;
     const isAffordable = !step.charged || budget.withdraw(clock.nowMs());
     if (isRefusal(step)) {
       this.#refusals = isAffordable ? 0 : Math.min(this.#refusals + 1, doublingsMax);
-      // The node knows best when it will have room.
+      // Prefer the node's hint, since it knows best when it will have room.
       const hintMs = retryAfterMs ?? backoffMs(1, random);
       const hasRoomElsewhere =
         retryAfterMs !== undefined && dataNodes.hasRoom(this.#replicas, this.tried, clock.nowMs());

@@ -1,6 +1,7 @@
 import { backOffMs, type Random } from "@quorumfs/core";
 
-// The first pause is shorter than a failover takes, the longest lets a restarted node be found within a second.
+// The first pause is shorter than a failover takes. The longest is short enough to find a restarted node within a
+// second.
 const bounds = { firstMs: 20, longestMs: 1000 };
 
 /**

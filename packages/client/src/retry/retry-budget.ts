@@ -8,7 +8,7 @@
 
 // Half of the maximum concurrent operations (client.ts): the share affected when one of two replicas hangs.
 const burst = 512;
-// A quiet client that fails once may always retry.
+// Tokens also accrue over time, so that a mostly idle client can always retry a single failure.
 const refillPerSecond = 10;
 
 /** One retry for every five operations. */

@@ -42,7 +42,7 @@ const againIfAffordable: NextStep = { next: "again", charged: true };
 
 // After this many `unknown_outcome` answers to attempts with may_have_run, further retries will not learn more.
 const unknownAnswersMax = 3;
-// A corrupt or invalid answer is worth two more attempts.
+// A corrupt or invalid answer is retried twice.
 const doubtfulAnswersMax = 3;
 
 export class RetryPolicy {
@@ -54,7 +54,7 @@ export class RetryPolicy {
   /** The last error returned by a coordinator, which is more informative than a connection failure. */
   #answer: QuorumError | undefined;
   #silence: QuorumError | undefined;
-  /** The outcome is definite for all attempts so far. */
+  /** Whether the outcome of all attempts so far is known. */
   #isDefinite = false;
 
   constructor(options: RetryPolicyOptions) {
@@ -87,7 +87,7 @@ export class RetryPolicy {
       case "invalid_argument":
         return finish;
       case "unavailable":
-        // A node that names a retry delay is alive, so retry there.
+        // A node that suggests a retry delay is alive, so retry there.
         return error.details.retryAfterMs === undefined ? elsewhere : again;
       case "quorum_unavailable":
         return later;

@@ -90,12 +90,12 @@ export class DataNodes {
     return this.#closed;
   }
 
-  /** Undefined: not a member any more, or the client was closed. */
+  /** @returns undefined if the node is no longer a member, or the client was closed */
   target(id: number): Target | undefined {
     return this.#targets.get(id);
   }
 
-  /** By id. */
+  /** All targets, by node id. */
   get targets(): ReadonlyMap<number, Target> {
     return this.#targets;
   }
@@ -149,7 +149,7 @@ export class DataNodes {
 
   /**
    * Prefers a healthy node for which a frame is already being filled: the pinned one, or that of the previous read.
-   * Otherwise as {@link pickByLoad}.
+   * Otherwise falls back to {@link pickByLoad}.
    */
   pickReader(replicas: readonly number[], tried: readonly number[], nowMs: number): Target | undefined {
     const pinned = this.pickPinned(replicas, nowMs);

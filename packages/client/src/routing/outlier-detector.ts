@@ -14,7 +14,7 @@ const windowMs = 200;
 const answersMin = 3;
 // Older measurements are stale.
 const freshMs = 10_000;
-// Slow means a multiple of the usual latency, plus a margin too small to notice.
+// A node is slow if it exceeds a multiple of the usual latency by this margin, which is too small for users to notice.
 const slackMs = 10;
 const factor = 4;
 const ejectedFirstMs = 1_000;

@@ -12,7 +12,7 @@ const probeTimeoutMs = 5000;
 const probeAgainMs = 1000;
 // Limits probes of a busy node: writes queued for a busy file are always late, and probing each time adds load.
 const busyProbeEveryMs = 200;
-// Pages of a listing take longer than files.
+// A longer limit for listings, because a page takes longer to read than a file.
 const listSilenceMinMs = 3000;
 
 // A read is hedged after the time within which nearly all answers arrive. A shorter delay would hedge too often, since
@@ -69,7 +69,7 @@ export class Target {
   #stateTier: Tier = 0;
   #incarnation = 0;
   #load: Load | undefined;
-  /** It was not reached or did not answer, and has shown no sign of life since. */
+  /** Whether the node was unreachable or did not answer, and has shown no sign of life since. */
   #failing = false;
   #probing = false;
   readonly #ejection: OutlierEjection;
@@ -182,7 +182,7 @@ export class Target {
   /** The expected cost of a read, for ranking nodes: latency times queue length. */
   readCost(nowMs: number): number {
     const delayMs = this.#load?.eventLoopDelayMs ?? 0;
-    // The reported figure contains our own requests, as they were up to a second ago.
+    // The node's reported load includes our own requests, as they were up to a second ago.
     const own = this.#waiting.size;
     const ahead = Math.max(own, this.#load?.inFlight ?? 0) + own;
     return (this.latency.read.expectedMs(nowMs) + delayMs + 0.05) * (1 + ahead);

@@ -2,9 +2,9 @@ import type { CancelTimer, Clock } from "@quorumfs/core";
 import type { Waiting } from "./target.js";
 
 /**
- * The operations that wait for one DataNode, oldest first. Not a Set, whose discarded tables would keep finished
- * operations and their content alive until a full collection. Answers come roughly in order, so a search ends near the
- * front.
+ * The operations that wait for one DataNode, oldest first. A Set is avoided because its discarded hash tables would
+ * keep finished operations and their content alive until a full garbage collection. Answers come roughly in order, so a
+ * search ends near the front.
  */
 export class WaitingList implements Iterable<Waiting> {
   readonly #operations: Waiting[] = [];

@@ -2,10 +2,11 @@
  * Decides when a busy client *pins* its small writes: sends them all to one DataNode, instead of each to the first
  * replica of its file.
  *
- * Frames and fsyncs cost about as much as the writes in them, and one coordinator needs a third as many as three do.
- * Even single writes get cheaper, since its code stays compiled and in the CPU's caches. But it has only one thread.
- * Which matters more depends on the machines, so the client measures its writes without the pin, and keeps the pin only
- * while they are no slower with it.
+ * The overhead of frames and fsyncs is about as large as the cost of the writes themselves, and a single coordinator
+ * needs only a third as many of them as three coordinators do. Even single writes get cheaper, since that node's code
+ * stays compiled and in the CPU's caches. On the other hand, a node has only one thread. Which effect is larger depends
+ * on the machines, so the client measures its writes without the pin, and keeps the pin only while they are no slower
+ * with it.
  */
 import { BackOff, type Random } from "@quorumfs/core";
 
@@ -17,7 +18,7 @@ const inFlightMin = 0.5;
 export const pinnedOperationsMax = 128;
 
 const periodMs = 500;
-/** Fewer writes in a period are not worth optimizing, and their mean latency says too little. */
+/** With fewer writes than this in a period, pinning is not worthwhile and the mean latency is unreliable. */
 const writesMin = 100;
 
 /** A pin saves CPU time, so it may raise latency by this factor, averaged over at least `trialPeriods`. */
@@ -26,7 +27,8 @@ const trialPeriods = 4;
 /** A single period that is this much slower ends the pin. */
 const periodSlowdownMax = 2;
 /**
- * The load counts as changed if both figures rise, or both fall, by these factors. A slow pin does not raise the rate.
+ * The load counts as changed if the writes in flight and the write rate both rise, or both fall, by these factors. A
+ * pin that is merely slow raises only the former.
  */
 const loadChange = { inFlight: 2, rate: 1.2 };
 /** After a minute, the measurement without the pin is repeated. */
@@ -35,13 +37,13 @@ const pinnedPeriodsMax = 120;
 const backoffBounds = { firstMs: 2000, longestMs: 300_000 };
 
 export interface WritePinOptions {
-  /** A DataNode that could take more work. */
+  /** Picks a DataNode that has spare capacity. */
   readonly pick: (nowMs: number) => number | undefined;
   readonly isHealthy: (node: number, nowMs: number) => boolean;
   readonly random: Random;
 }
 
-/** The means of one period. */
+/** The averages over one period. */
 interface Load {
   readonly inFlight: number;
   readonly writesPerMs: number;
@@ -154,7 +156,7 @@ export class WritePin {
   }
 }
 
-/** Little's law. */
+/** Derives the mean latency by Little's law. */
 function latencyOf({ inFlight, writesPerMs }: Load): number {
   return inFlight / writesPerMs;
 }

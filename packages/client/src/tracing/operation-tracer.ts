@@ -18,7 +18,7 @@ export interface OperationTracerOptions {
   readonly operationId: Uint8Array;
   /** Whether the caller asked for the steps. */
   readonly recordsSteps: boolean;
-  /** The tracer ends it. */
+  /** The operation's span, which the tracer ends. */
   readonly span: Span | undefined;
 }
 

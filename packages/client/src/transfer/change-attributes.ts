@@ -22,7 +22,7 @@ export interface AttributeChange extends ConditionOptions {
   readonly lifetime: Lifetime;
 }
 
-/** @throws QuorumError as `setAttributes` */
+/** @throws QuorumError the same errors as `setAttributes` */
 export async function changeAttributes(context: TransferContext, change: AttributeChange): Promise<PutResult> {
   const { name, timeoutMs, signal, lifetime, ifVersion } = change;
   const startedAtMs = context.clock.nowMs();

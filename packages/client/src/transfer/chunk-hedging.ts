@@ -7,7 +7,7 @@ import type { BulkPeer } from "../routing/bulk-peer.js";
 import { Latency } from "../routing/latency.js";
 import { isSlow } from "../routing/outlier-detector.js";
 
-// Shorter disk hiccups end before a second replica could answer.
+// A shorter delay would not help: a brief disk stall ends before a second replica could answer.
 const delayMinMs = 50;
 // The largest fraction of reads that is hedged. More than one in twenty are slow only while the estimate warms up, or
 // when hedging does not help.

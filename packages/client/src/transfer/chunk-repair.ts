@@ -27,7 +27,7 @@ export type LostChunk = (piece: ChunkPiece, silent: readonly NodeFailure[]) => Q
  * @param extents of this upload
  * @param lost builds the error for a lost chunk; by default it says how to resume the upload
  * @returns whether any chunk was repaired
- * @throws QuorumError `lost` if no node has a chunk any more; otherwise as the upload
+ * @throws QuorumError `lost` if no node has a chunk any more; otherwise the same errors as the upload
  */
 export async function repairChunks(
   context: TransferContext,

@@ -63,7 +63,7 @@ export class ChunkStream {
     return this.#options.peer;
   }
 
-  /** Whether another block of an incomplete piece has arrived since the last time that this returned true. */
+  /** Whether another block of an incomplete piece has arrived since this method last returned true. */
   countPartialProgress(): boolean {
     const { partialBytes = 0 } = this.#stream;
     if (partialBytes - this.#countedBytes < blockBytes) return false;

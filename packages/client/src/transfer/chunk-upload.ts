@@ -15,7 +15,8 @@ import type { Straggler } from "./upload-buffers.js";
 
 // A replica that accepts no data for this long, while enough others are done, counts as hung.
 const stallMs = 2_000;
-// A written chunk may still sit in our buffers and the kernel's; draining them at 1 Mbit/s takes this long.
+// A chunk that was written to the stream may still sit in our buffers and the kernel's. Draining them at 1 Mbit/s takes
+// this long.
 const buffersMsMax = 35_000;
 
 export interface ChunkUploadOptions {
@@ -117,7 +118,7 @@ export class ChunkUpload implements Straggler {
     const nowMs = clock.nowMs();
     const isFirst = this.#writes.size === 0 && this.#failures.size === 0 && this.#stored.size === 0;
     const isBegun = (node: number) => this.#writes.has(node) || this.#stored.has(node);
-    // A hung replica may recover, but is not counted on.
+    // A hung replica may recover, but do not count on it for the quorum.
     const isExpected = (node: number) => {
       const write = this.#writes.get(node);
       return write ? this.#idleMs(write, nowMs) < stallMs : this.#stored.has(node);

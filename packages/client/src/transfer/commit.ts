@@ -27,7 +27,7 @@ export interface CommitOptions {
   readonly repair?: (own: readonly Extent[]) => Promise<boolean>;
 }
 
-/** @throws QuorumError as `put` */
+/** @throws QuorumError the same errors as `put` */
 export async function commit(context: TransferContext, upload: Upload, options: CommitOptions): Promise<PutResult> {
   const { extents, size, etag, hashState, attributes, lock, mutation, timeoutMs, signal, tracer } = options;
   const { firstPage = firstPageIndex, repair = (lacking) => repairChunks(context, upload, lacking) } = options;

@@ -20,10 +20,10 @@ import { bytesOf, extentsOfParts, partLost } from "./part-extents.js";
 import { type PartScope, uploadOf } from "./part-scope.js";
 import type { TransferContext } from "./transfer-context.js";
 
-// How many chunk indices are available as the start of the manifest pages. They take at most two chunks.
+// How many chunk indices the manifest pages can start at. The pages take at most two chunks.
 const firstPages = 2 ** 32 - firstPageIndex - 2;
 
-/** @throws QuorumError as `put`; `invalid_argument` if a part is not stored any more */
+/** @throws QuorumError the same errors as `put`; `invalid_argument` if a part is not stored any more */
 export async function completeUpload(
   context: TransferContext,
   scope: PartScope,

@@ -202,7 +202,7 @@ class Append {
       }
       hash ??= await this.#rehashed(base, { extent, size }, owner);
       const whole = { extents: [...(await this.#before(upload, base)), extent], size: base.size + size, hash };
-      // The hash is valid only for this base.
+      // The hash computed so far included the old base version, so discard it.
       hash = undefined;
       return this.#commit(upload, base, whole);
     }, first);

@@ -5,11 +5,11 @@ import type { Lifetime } from "./lifetime.js";
 import type { ChunkOwner } from "./chunk-owner.js";
 import type { TransferContext } from "./transfer-context.js";
 
-// The extents of 5 TiB in chunks of 4 MiB take 5.3 MiB; DataNodes accept no more than this either.
+// The same limit as the DataNodes'. The extents of a 5 TiB file in chunks of 4 MiB take only 5.3 MiB.
 const pagesBytesMax = 16 * 1024 * 1024;
 
 /**
- * The extents of a file: those of its manifest or, of a very large one, those that its pages hold.
+ * The extents of a file: from its manifest or, for a very large file, from the manifest's pages.
  *
  * @throws QuorumError `corrupt`, `unavailable`, or why the lifetime has ended
  */

@@ -146,7 +146,9 @@ export async function putContent(
   }
 }
 
-/** Whether a failed put keeps its chunks for resuming. By default it does not if they have filled the disks. */
+/**
+ * Whether a failed put keeps its chunks for resuming. By default it does, unless it failed because the disks are full.
+ */
 function isKeptAfter({ code }: QuorumError, { keepOnFailure, resume = false }: CheckedPutOptions): boolean {
   return keepOnFailure ?? (resume || code !== "resource_exhausted");
 }

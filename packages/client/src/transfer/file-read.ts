@@ -21,7 +21,7 @@ export interface FileReadOptions extends Pick<GetOptions, "onProgress"> {
   readonly timeoutMs: number;
   /** The read's lifetime: done after the last byte is delivered, ended if the read fails. */
   readonly lifetime: Lifetime;
-  /** Whether a whole file is also checked against its SHA-256; asked when the first bytes are handed out. */
+  /** Whether a whole file is also checked against its SHA-256; called when the first bytes are delivered. */
   readonly checksHash: () => boolean;
 }
 

@@ -18,7 +18,7 @@ const wordBytes = 4;
 
 /** Picks a random first chunk index for a part with this number. */
 export function firstIndexOf(number: number, random: Random): number {
-  // The chunk with the checksums has to fit in, too.
+  // Leave room for the chunk that holds the checksums.
   const starts = indicesPerPart - chunksPerPartMax - 1;
   return (number - 1) * indicesPerPart + Math.floor(random.fraction() * starts);
 }

@@ -9,7 +9,7 @@ import { Upload } from "./upload.js";
 export interface PartScope {
   /** The name of the target file. */
   readonly name: string;
-  /** The 16-byte upload id. This upload's extents share this very object, which is how they are recognized. */
+  /** The 16-byte upload id. This upload's extents are recognized by referring to this same object. */
   readonly upload: Uint8Array;
   readonly owner: ChunkOwner;
   /** The longest time without progress. */

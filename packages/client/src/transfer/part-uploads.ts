@@ -62,8 +62,8 @@ export class PartUploads implements Uploads {
     const { uploadId, signal, mayHaveRun = false } = options;
     const parts = checkParts(name, options.parts);
     const attributes = typeof options.attributes === "function" ? options.attributes : attributesOf(options.attributes);
-    // A vote detects an earlier one with the same id anyway. With `mayHaveRun`, a failed condition would refuse this id
-    // permanently, and the parts with it.
+    // Do not set `mayHaveRun`: a vote detects an earlier one with the same id anyway, and with the flag, a failed
+    // condition would make the id, and so the parts, unusable for good.
     const terms = { ...options, requestId: uploadId, mayHaveRun: false };
     const mutation = mutationOf(name, terms, this.#context.random);
     const lock = lockOf(options.lock);

@@ -27,7 +27,7 @@ export interface SpanReadOptions {
   readonly owner: ChunkOwner;
   readonly piece: ChunkPiece;
   readonly span: ChunkSpan;
-  /** Undefined: the chunk is probably stored as N copies. */
+  /** Undefined means that the chunk is probably stored as N copies. */
   readonly route: ShardRoute | undefined;
   /** The longest time without a byte. */
   readonly timeoutMs: number;
@@ -38,7 +38,7 @@ export interface SpanReadOptions {
 export class SpanRead {
   readonly #context: TransferContext;
   readonly #options: SpanReadOptions;
-  /** Verified, and not handed out yet. */
+  /** Verified bytes that have not been delivered yet. */
   readonly #views: Uint8Array[] = [];
   #position: number;
   readonly #streams = new Set<ChunkStream>();

@@ -14,8 +14,8 @@ export const stragglingBytesMax = uploadBytesMax / 2;
 const capacities = [16, 8, 4, 2, 1].map((share) => chunkBytesMax / share);
 // A replica counts as slow once it lags by this much.
 const straggleMs = 200;
-// Buffers are kept between uploads, for programs that store one file after another. All are kept briefly, since freed
-// memory piles up until V8 collects it; after that, only enough for small files.
+// Buffers are kept between uploads, for programs that store one file after another. All of them are kept for this long,
+// since freed memory would pile up until V8 collects it. After that, the pool keeps only enough for small files.
 const idleMs = 2_000;
 const idleBytesMax = chunkBytesMax;
 

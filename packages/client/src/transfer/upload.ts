@@ -27,7 +27,7 @@ export interface UploadOptions {
   readonly timeoutMs: number;
   readonly lifetime: Lifetime;
   readonly progress: Progress;
-  /** Chunks of this upload may be there already. */
+  /** Whether an earlier attempt may already have stored chunks of this upload. */
   readonly resume: boolean;
 }
 

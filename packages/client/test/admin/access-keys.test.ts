@@ -15,7 +15,7 @@ afterEach(async () => {
 
 interface SuperNode {
   readonly answer?: (path: string, request: unknown) => unknown;
-  /** What each watch yields before it breaks. */
+  /** The responses that each watch yields before its stream breaks. */
   readonly watches?: WatchAccessKeysResponse[][];
 }
 

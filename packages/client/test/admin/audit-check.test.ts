@@ -11,7 +11,7 @@ interface Written {
   readonly heads: readonly AuditHead[];
 }
 
-/** A log of files, each with blocks of entries; block n was reported to the SuperNode at second n. */
+/** Writes a log from files, each a list of blocks of entries. Block n is reported to the SuperNode at second n. */
 function write(files: readonly (readonly (readonly string[])[])[], name = log): Written {
   let point: AuditPoint = firstAuditPoint;
   const heads: AuditHead[] = [];

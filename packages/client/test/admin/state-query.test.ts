@@ -90,5 +90,5 @@ async function* pages(...messages: readonly unknown[]): AsyncGenerator<unknown> 
 }
 
 async function* none(): AsyncGenerator<unknown> {
-  // A stream without messages.
+  // The stream ends without any message.
 }

@@ -64,7 +64,7 @@ describe("the cluster cache file", () => {
     expect(client.buckets.known().map(({ name }) => name)).toEqual(["files"]);
     const [bucket] = cluster.cluster.buckets;
     if (!bucket) throw new Error("there is a bucket");
-    // The revision is the one that the client has from the file.
+    // Use the same revision as the cache file has.
     cluster.cluster = { ...cluster.cluster, buckets: [bucket, { ...bucket, id: 2, name: "more" }] };
     network.servers.set(superNodeAddress, superNode);
     await clock.advance(5_000);

@@ -29,7 +29,7 @@ export interface FakeServer {
   unary?(path: string, request: unknown): Promise<unknown>;
   serverStream?(path: string, request: unknown, options: CallOptions): AsyncIterable<unknown>;
   duplex?(path: string): ServerEnd;
-  /** What each stream to this server reports of an incomplete message. */
+  /** The size of the incomplete message that each stream to this server reports. */
   partialBytes?: number;
 }
 
@@ -141,7 +141,7 @@ class FakeChannel implements Channel {
   }
 
   close(): void {
-    // The code that opens a stream closes it.
+    // Nothing to do: whatever opens a stream also closes it.
   }
 }
 

@@ -11,7 +11,7 @@ export class VirtualClock implements Clock {
   #nowMs = 0;
   /** In the order in which they fire. */
   readonly #timers: Timer[] = [];
-  /** A counter of work that takes no virtual time. */
+  /** Returns a counter that rises while work is being done that takes no virtual time. */
   activity: () => number = () => 0;
 
   nowMs(): number {
@@ -59,7 +59,7 @@ export class VirtualClock implements Clock {
     this.#nowMs = untilMs;
   }
 
-  /** Waits until everything that can happen without time passing has happened. */
+  /** Waits until all work that needs no virtual time has finished. */
   async quiet(): Promise<void> {
     for (let turn = 0, before = this.activity(); turn < 12; turn += 1) {
       await new Promise((resolve) => setImmediate(resolve));

@@ -76,12 +76,12 @@ test("conditional writes and larger puts still go to their first replicas", asyn
   expect(nodesOf(await requestsOf((name) => client.delete(name, { ifVersion: 7 })))).toHaveLength(3);
 });
 
-test("nodes of an older release are not pinned", async () => {
+test("writes are not pinned to a node of an older release", async () => {
   cluster.takesPinned = false;
   expect(nodesOf(await keepBusy())).toHaveLength(3);
 });
 
-test("a declined put goes to its first replica as a first attempt, and so do the next ones", async () => {
+test("a pinned put that is declined goes to its first replica as a fresh attempt, and so do later puts", async () => {
   const firstReplicas = routesOf(await putAll());
   await keepBusy();
   const { react } = cluster;
@@ -94,7 +94,7 @@ test("a declined put goes to its first replica as a first attempt, and so do the
   expect(await putAll()).toHaveLength(names.length);
 });
 
-test("a put that was not pinned cannot be declined", async () => {
+test("a node cannot decline a put that was not pinned", async () => {
   cluster.react = () => "decline";
   await expect(cluster.clock.settle(client.put("files/a", "x"))).rejects.toBeDefined();
   expect(cluster.operations.length).toBeLessThan(10);

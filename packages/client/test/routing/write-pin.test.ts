@@ -19,7 +19,7 @@ beforeEach(() => {
   pin = new WritePin({ pick, isHealthy: () => isHealthy, random });
 });
 
-/** @returns the share of them that were pinned */
+/** @returns the fraction of the writes that were pinned */
 function write({ seconds = 1, unpinnedMs = 10, pinnedMs = 8, everyMs = 1 }): number {
   const writes = (seconds * 1000) / everyMs;
   let pinned = 0;
@@ -39,7 +39,7 @@ test("pins writes to one node under a steady load, but not for a one-second burs
 
 const oneAtATime = { everyMs: 4, unpinnedMs: 4, pinnedMs: 3 };
 
-test("a client that writes files one at a time is pinned", () => {
+test("writes are pinned even if the client sends them one at a time", () => {
   write({ seconds: 2, ...oneAtATime });
   expect(write({ seconds: 10, ...oneAtATime })).toBe(1);
 });

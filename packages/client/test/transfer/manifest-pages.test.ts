@@ -15,7 +15,7 @@ afterEach(async () => {
 });
 
 describe("manifest with pages", () => {
-  it("stores the manifest of a 2 TiB file in chunks, where an append finds it", async () => {
+  it("stores the manifest of a 2 TiB file in chunks, and an append can read it back", async () => {
     const { fs, settle, files } = bench;
     const tail = pattern(300_000);
     await settle(fs.append("files/x", tail));

@@ -8,7 +8,7 @@ test("one download cannot take all of the memory", () => {
   expect(new ReadAhead().take(chunkBytesMax, { held: downloadBytesMax, isIdle: false })).toBe(0);
 });
 
-test("once the budget is used up, only a download with nothing in flight gets a small allowance", () => {
+test("once the budget is used up, only a download with nothing in flight may request a little more", () => {
   const readAhead = new ReadAhead();
   while (readAhead.used < readAheadBytesMax) expect(readAhead.take(chunkBytesMax, busy)).toBe(chunkBytesMax);
   expect(readAhead.take(chunkBytesMax, busy)).toBe(0);

@@ -36,7 +36,7 @@ describe("upload buffers", () => {
     expect(buffers.takenBytes).toBeLessThanOrEqual(uploadBytesMax);
   });
 
-  it("a cancelled waiter leaves the buffer to the others", async () => {
+  it("a cancelled request for a buffer leaves it to the other waiters", async () => {
     const buffers = new UploadBuffers(new VirtualClock());
     const [lifetime, other] = [new Lifetime(), new Lifetime()];
     const taken: ChunkBuffer[] = [];

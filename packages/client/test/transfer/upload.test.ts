@@ -275,7 +275,7 @@ describe("upload", () => {
     expect(returned).toBe(true);
   });
 
-  it("has an unknown outcome if aborted after the vote was sent", async () => {
+  it("has an unknown outcome if aborted after the vote was requested", async () => {
     const { fs, settle, cluster, files } = bench;
     const abort = new AbortController();
     cluster.react = (node, request) => (request.operation?.$case === "put" ? "hang" : files.react(node, request));
@@ -358,7 +358,7 @@ describe("upload", () => {
     expect(equal(await contentOf("files/x"), content)).toBe(true);
   });
 
-  it("repairs chunks lost while an attempt is in doubt, or else reports an unknown outcome", async () => {
+  it("repairs chunks that were lost while an attempt was in doubt, and reports an unknown outcome if it cannot", async () => {
     const { fs, settle, cluster, chunks, files } = bench;
     chunks(3).onWrite = () => new QuorumError({ code: "unavailable", message: "not now" });
     let attempts = 0;

@@ -33,9 +33,9 @@ const entryTextBytes = 400;
 const checkpointEveryMs = 5000;
 
 export interface CreateOptions {
-  /** Empty: all buckets except the internal ones. */
+  /** The buckets to back up; if empty, all except the internal ones. */
   readonly buckets: readonly string[];
-  /** Undefined: no access keys. */
+  /** How to store the secrets of access keys; if undefined, no keys are backed up. */
   readonly secrets: Secrets | undefined;
   /** Reuses nothing from earlier snapshots, so damaged objects get replaced. */
   readonly full: boolean;

@@ -13,7 +13,9 @@ const objectPattern = /^(?:packs|index)\/[\da-f]{2}\/([\da-f]{64})(?:\.jsonl\.gz
 export interface PruneOptions {
   /** Ids of snapshots to remove. */
   readonly snapshots: readonly string[];
-  /** A snapshot stays if it is among the `last` of its series, or not older than `withinMs`. Undefined: all stay. */
+  /**
+   * A snapshot stays if it is among the `last` of its series, or not older than `withinMs`. If undefined, all are kept.
+   */
   readonly keep: { readonly last: number; readonly withinMs: number } | undefined;
   readonly dryRun: boolean;
 }

@@ -131,7 +131,7 @@ type Target = Pick<BucketInfo, "versioning" | "objectLock">;
 /** The versions of one file that are to be written, oldest first. */
 interface FileWrites {
   entries: readonly Entry[];
-  /** The version that the next write replaces; undefined: the file is absent. */
+  /** The version that the next write replaces; undefined means that the file is absent. */
   version: number | undefined;
 }
 
@@ -369,7 +369,7 @@ class BucketRestorer {
 
 /**
  * A file that was uploaded in parts is restored in one piece and gets a new etag, so its S3 ETag and checksums must be
- * bound to that one.
+ * tied to the new etag.
  */
 function attributesOf(entry: Entry): Entry["attributes"] {
   if (entry.etag === entry.sha256) return entry.attributes;

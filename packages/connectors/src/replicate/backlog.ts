@@ -1,9 +1,10 @@
 import type { Clock, QuorumError } from "@quorumfs/core";
 import type { Task } from "./target.js";
 
-// Enough to keep the workers busy, and few enough that a change does not wait long behind a full pass.
+// The limit for paths that are ready: enough to keep the workers busy, and few enough that a change does not wait long
+// behind a full pass.
 const readyMax = 500;
-/** Includes paths that wait for another attempt. All of them are written to the state file. */
+/** The limit for all paths, including those that wait for a retry. All of them are written to the state file. */
 export const backlogMax = 10_000;
 
 export interface PendingTask extends Task {

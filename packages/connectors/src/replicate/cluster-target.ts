@@ -13,7 +13,7 @@ export async function clusterTarget(bucket: ClusterBucket, random: Random): Prom
     isListed: async (path) => (await bucket.stat(path)) !== undefined,
     isCopyOf: (copy, source) => isDeepStrictEqual({ ...copy.attributes }, attributesOfCopy(source, copy.etag)),
     read: async (path) => (await bucket.read(path)).body,
-    // isCopyOf already compares all attributes.
+    // Nothing to report, because isCopyOf already compares all attributes.
     alteredAttributes: async () => [],
     async put(task, { file, body }, replacing) {
       const resume = task.upload !== undefined;

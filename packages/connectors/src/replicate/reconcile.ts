@@ -52,7 +52,7 @@ async function findCopy({ source, target }: Sides, path: string): Promise<Target
 async function transfer(sides: Sides, task: Task, replacing: TargetFile | undefined): Promise<Outcome> {
   const { source, target } = sides;
   const reading = await unlessMissing(source.read(task.path));
-  // It was deleted a moment ago, which the feed will report.
+  // The source file was deleted a moment ago, which the feed will report.
   if (!reading) return { action: "unchanged", bytes: 0 };
   const { file, body } = reading;
   await consuming(body, async () => {

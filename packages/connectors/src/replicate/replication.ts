@@ -14,7 +14,7 @@ import { Retries } from "./retries.js";
 import { s3Target } from "./s3-target.js";
 import type { Target } from "./target.js";
 
-// After kill -9, up to this much work is repeated.
+// How often the state is saved, and thus how much work is repeated after kill -9.
 const saveEveryMs = 1000;
 /** How often the lag is reported to the source cluster, for its console. */
 const publishEveryMs = 5000;
@@ -36,7 +36,7 @@ export interface ReplicationOptions extends Pick<
   /** The caller holds its lock. */
   readonly stateFile: ReplicationFile;
   readonly overwrite: boolean;
-  /** For each request to either side. */
+  /** The timeout of each request to either side. */
   readonly timeoutMs: number;
   readonly reportEveryMs: number;
   /** Called every `reportEveryMs`. If it rejects, the replication ends. */

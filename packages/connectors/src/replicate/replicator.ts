@@ -41,7 +41,7 @@ export interface ReplicatorOptions extends Sides {
   readonly retries: Retries;
   readonly clock: Clock;
   readonly reporter: Reporter;
-  /** Ends the replication, with its reason as the error. */
+  /** Aborting this ends the replication, which fails with the abort's reason. */
   readonly stop: AbortController;
 }
 

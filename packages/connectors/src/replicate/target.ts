@@ -12,7 +12,7 @@ export interface Task {
   /** Relative to the prefixes of source and target. */
   readonly path: string;
   upload?: OpenUpload | undefined;
-  /** A full pass has just found it in the target's listing. Not saved in the state file. */
+  /** Whether a full pass has just found the path in the target's listing. Not saved in the state file. */
   readonly isListed?: boolean;
 }
 

@@ -8,7 +8,7 @@ import { postJson } from "./adapters/post-json.js";
 
 export interface WebhookOptions {
   readonly url: string;
-  /** Signs each request; undefined: they are not signed. */
+  /** The secret that signs each request; if undefined, requests are not signed. */
   readonly secret: string | undefined;
   readonly recordsMax: number;
   /** How long one request is retried; may be Infinity. */

@@ -15,7 +15,7 @@ function open() {
   return { backlog, attempts, stop };
 }
 
-it("retries a path once more if it changes during its attempt", async () => {
+it("processes a path again if it changes during an attempt", async () => {
   const { backlog, attempts } = open();
   for (const sinceMs of [1, 2, 3]) backlog.add({ path: "a", sinceMs });
   expect(attempts).toHaveLength(1);

@@ -76,7 +76,7 @@ function quorumFaults(bucket: BucketInfo, zones: number): readonly Judgement[] {
   return faults;
 }
 
-/** Never an error: a cluster on one machine is a supported way to develop and test. */
+/** Never reports an error, because a cluster on one machine is a supported way to develop and test. */
 export function checkMachines(facts: Facts): readonly Judgement[] {
   const { status, partitions = [] } = facts;
   const nodes = activeNodes(facts);
@@ -291,7 +291,7 @@ export function checkDamage({ status }: Facts): readonly Judgement[] {
 }
 
 export function checkEvents({ errors }: Facts): readonly Judgement[] {
-  // Another check reports nodes that are down, and a node that has returned counts as healthy.
+  // Skip errors about nodes that went down: another check reports those that still are, and the rest have recovered.
   const open = errors.filter(({ kind }) => kind !== "node.down");
   const [newest] = open;
   if (!newest) return faultsOrOk([], "no errors in the last hour");

@@ -2,7 +2,7 @@
 import { type Facts, shortName } from "./facts.js";
 import { error, type Judgement, faultsOrOk, ok, warning } from "./finding.js";
 
-// No guarantee depends on clocks, but modification times, event times and the age of deleted files come from them.
+// Voting does not use clocks, but modification times, event times, retentions and the age of files come from them.
 const skewWarnMs = 1000;
 const skewErrorMs = 60_000;
 
@@ -37,7 +37,7 @@ function skewText(ms: number): string {
   return ms < 1000 ? `${ms.toFixed(0)} ms` : `${(ms / 1000).toFixed(1)} s`;
 }
 
-// The first two limits apply to the median fsync time. Every acknowledged write waits for W fsyncs.
+// Thresholds for disk speed; the first two apply to the median fsync time. Every acknowledged write waits for W fsyncs.
 const slowMs = 10;
 const verySlowMs = 200;
 const stallMs = 500;

@@ -34,12 +34,12 @@ export interface Facts {
   readonly errors: readonly ClusterEvent[];
 }
 
-/** `node 2 at 127.0.0.1:7002`, or `node 2 (/mnt/b on n1) at 10.0.0.11:7002`. */
+/** Formats a node as `node 2 at 127.0.0.1:7002`, or `node 2 (/mnt/b on n1) at 10.0.0.11:7002`. */
 export function nodeName(node: NodeInfo): string {
   return `${shortName(node)} at ${node.address}`;
 }
 
-/** `node 2`, or `node 2 (/mnt/b on n1)`. */
+/** Formats a node as `node 2`, or `node 2 (/mnt/b on n1)`. */
 export function shortName({ id, machine, disk }: Pick<NodeInfo, "id" | "machine" | "disk">): string {
   return disk === undefined ? `node ${id}` : `node ${id} (${disk} on ${machine})`;
 }
@@ -61,7 +61,10 @@ export interface GatherOptions {
 
 const errorsSinceMs = 60 * 60 * 1000;
 const errorsMax = 100;
-/** Short, so that a caller that has moved to TLS soon drops out of the report. */
+/**
+ * How far back to look for plaintext callers. It is short, so that a caller that has moved to TLS soon drops out of the
+ * report.
+ */
 const plaintextSinceMs = 5 * 60 * 1000;
 
 /**

@@ -44,7 +44,7 @@ export interface LocalSettings {
 
 /** The SuperNode's default port is 7000, its console's 7080. */
 const consolePortOffset = 80;
-/** The default S3 port is then 9000, as with other S3 stores. */
+/** With the SuperNode's default port, this gives 9000, which other S3 stores use too. */
 const s3PortOffset = 2000;
 
 /** With more processes than this, the machine becomes the bottleneck. */

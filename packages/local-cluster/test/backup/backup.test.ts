@@ -96,7 +96,7 @@ function flip(path: string, at: number): void {
 }
 
 describe("create and restore", () => {
-  test("restore any name, size and attribute, and back up only what has changed", async () => {
+  test("round-trip any name, size and attribute, and copy only what has changed", async () => {
     const paths = ["report", "report/2026.txt", "a//b", "a/b", "/lead", "a/../b", "dir/", ".", "line\n\u0001\u2028"];
     paths.push("ü😀", "u\u0308", "\uffee", "A/B", "<'\"*>\\", "x".repeat(1024));
     const attributes = JSON.parse('{"__proto__": "p", "owner": "José\\n", "empty": ""}') as Record<string, string>;

@@ -164,7 +164,7 @@ describe("in a versioned bucket, a lifecycle pass", () => {
   const historyOf = async (bucket) =>
     (await versionsOf(bucket)).map(({ path, size, isDeleteMarker }) => (isDeleteMarker ? `-${path}` : path + size));
 
-  test("keeps the newest older versions and locked versions, and removes only markers that hide nothing", async () => {
+  test("keeps the newest noncurrent versions and any locked ones, and removes only markers that hide nothing", async () => {
     const lifecycle = [{ id: "a", keepOlder: 1, expireMarkers: true }];
     const bucket = await versioned("a a a -a a b -b null null", { lifecycle, objectLock: {} });
     await fs.delete(`${bucket}/lone`, { evenIfAbsent: true });

@@ -72,7 +72,7 @@ async function startGateway(config = {}, more = {}) {
     anonymous,
     fs: options.fs,
     s3: (operation, input, key = "admin") => send(clients[key], operation, input),
-    /** Returns the anonymous requests that are not refused. */
+    /** Returns those of the anonymous requests that are not refused. */
     admitted: async (...lines) => {
       const answers = await Promise.all(lines.map((line) => anonymous(line)));
       return lines.filter((_line, index) => answers[index].status !== 403);

@@ -42,7 +42,7 @@ describe("races", () => {
       const got = await reader?.get(name);
       const winner = Number(new TextDecoder().decode(got?.content));
       const claimed = ofFile.flatMap((outcome, index) => (outcome === "won" ? [index] : []));
-      // The winner may have got an unknown outcome. Otherwise, it is the only client that was told of success.
+      // The winner may have received `unknown_outcome`. Otherwise, it must be the only client whose put succeeded.
       expect([name, claimed]).toEqual([name, ofFile[winner] === "unknown" ? [] : [winner]]);
       unknown += ofFile.filter((outcome) => outcome === "unknown").length;
     }

@@ -34,7 +34,7 @@ async function uploadInParts(Key, upload) {
   await s3("CompleteMultipartUpload", { Key, UploadId, MultipartUpload: { Parts } });
 }
 
-/** Resolves when the nodes hold these many chunks as shards, and no copy. */
+/** Resolves when the nodes hold this many chunks as shards, and no full copies. */
 function untilCoded(chunks) {
   const isCoded = async () => {
     const loads = (await fs.nodes()).map(({ load }) => ({ pieces: load.chunks, shards: load.coding?.shards ?? 0 }));
@@ -80,7 +80,7 @@ afterAll(async () => {
 });
 
 test(
-  "explain counts the shards of a file, and misses no copies",
+  "explain counts the shards of a file, and reports no copies as missing",
   async () => {
     const { chunkHolders, reasons, spareNodes } = await explain("film");
     const counts = chunkHolders.map(({ wanted, held, shardsWanted, shardsHeld }) => [
@@ -107,7 +107,7 @@ describe.each([
   beforeAll(() => Promise.all(down.map((node) => cluster.kill(node))));
 
   test(
-    "whole files, parts and older versions are read",
+    "whole files, parts and older versions can be read",
     async () => {
       expect([
         same((await fs.get(`${Bucket}/film`)).content, film),
@@ -120,7 +120,7 @@ describe.each([
   );
 
   test(
-    "ranges are read within and across shards and chunks",
+    "ranges can be read within and across shards and chunks",
     async () => {
       const shardEnds = [1, 2, 3, 4].flatMap((count) => [count * mebibyte, 4 * mebibyte + count * 75_000]);
       for (const [first, last] of [[0, 0], ...shardEnds.map((end) => [end - 70_000, end])]) {
@@ -132,7 +132,7 @@ describe.each([
   );
 
   test(
-    "an object, and a range of one, are copied",
+    "an object, or a range of one, can be copied",
     async () => {
       await s3("CopyObject", { Key: own("copy"), CopySource: `${Bucket}/draft?versionId=${oldVersion}` });
       await uploadInParts(own("excerpt"), async (upload) => {
@@ -160,7 +160,7 @@ describe.each([
 });
 
 test(
-  "with those nodes down, explain says that the file survives no further loss",
+  "with the tolerated number of nodes down, explain says that the file cannot survive another loss",
   async () => {
     const { chunkHolders, reasons, spareNodes } = await explain("film");
     expect(chunkHolders.filter(({ failure }) => failure).map(({ node }) => node)).toEqual(victims);

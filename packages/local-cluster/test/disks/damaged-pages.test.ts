@@ -6,7 +6,7 @@ import { recordKey } from "../../../datanode/src/store/records/record-key.js";
 import { countBit, flipInFile, inMemory, pathTo, readStore } from "../../../storage/test/disk/paged-store.js";
 import { startCluster } from "../../src/index.js";
 
-test("a node whose large store lost keys to a flipped bit does not report them absent, and recovers", async () => {
+test("a node whose large store lost keys to a flipped bit does not report those files as absent, and recovers", async () => {
   await using cluster = await startCluster({ nodes: 3 });
   const client = await cluster.client();
   const names = Array.from({ length: 9 }, (_, index) => `files/${index}`);

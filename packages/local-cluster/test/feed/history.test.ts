@@ -24,7 +24,7 @@ test("a backlog that exceeds a page and a message arrives in full, and expires a
   expect((await changesSince(client, "files", { since: cursor })).lines).toEqual([]);
 }, 300_000);
 
-test("a delete is reported after its tombstone is gone, and files that only move are not reported", async () => {
+test("a delete is reported even after its tombstone is gone, and files that only move between nodes are not reported", async () => {
   await using cluster = await startCluster({
     nodes: 1,
     superNode: { partitions: 64 },

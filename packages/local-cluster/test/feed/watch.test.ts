@@ -100,7 +100,7 @@ test.each(["signal", "close"])("a waiting watch ends on %s", async (how) => {
   await ended;
 });
 
-test("after a crash, one voter's log is enough to report a change, and too few logs cause an error", async () => {
+test("a watch fails while too few logs are reachable, and later reports a change that only one of them has", async () => {
   await cluster.waitUntil("a new cursor includes every node's log", async () => {
     since = await client.watchCursor(bucket);
     return parseCursor(since).gaps.length === 0;

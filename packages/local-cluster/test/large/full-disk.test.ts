@@ -29,8 +29,8 @@ async function directoryWith(volumes: readonly string[], bytes: number): Promise
   return directory.path;
 }
 
-describe("disk full", () => {
-  test("on one DataNode, which reports it while uploads succeed intact on the others", async () => {
+describe("a full disk", () => {
+  test("on one DataNode is reported, while uploads succeed intact on the others", async () => {
     const dataDir = await directoryWith(["datanode-1"], 64 * mebibyte);
     if (dataDir === undefined) return;
     const cluster = await startCluster({ nodes: 3, dataDir });

@@ -110,7 +110,7 @@ async function shell(script) {
     expect(output).toBe("one Onetwo");
   });
 
-  test("in a sequence of new files, an open sees a write that was closed after the last stat", async () => {
+  test("when new files are opened one after another, an open sees a write that was closed after the last stat", async () => {
     const output = await shell(`
       perl -e 'sub put { open my $f, ">a/run$_"; print $f @_; close $f or die }
         for (1..100) { put "old"; if ($_ % 2) { stat "b/run$_" or die; put "newer" } open F, "<b/run$_"; $seen{<F>}++ }

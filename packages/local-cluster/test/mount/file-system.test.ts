@@ -62,7 +62,7 @@ describe("two mounts of one folder", () => {
     expect(String(await b.read(file))).toBe("second");
   });
 
-  test("for files in sequence, a create costs one listing and one put, and a read costs one quorum read", async () => {
+  test("when files are handled one after another, a create costs one listing and one put, and a read costs one quorum read", async () => {
     const { calls, cluster } = recording();
     const { a, b } = share({ cluster });
     for (const name of ["f", "g"]) {
@@ -344,7 +344,7 @@ describe("one mount", () => {
     expect(String(await b.fs.readLink(await b.inode("link"), caller))).toBe("g");
   });
 
-  test("a listing hides names that a directory cannot have, and a directory outlives its last file", async () => {
+  test("a listing hides names that are invalid in a directory, and a directory outlives its last file", async () => {
     const { a, folder } = share();
     for (const path of ["a", "a.txt", "a/hidden", "/empty", "../up", "n".repeat(256), "d/f"])
       await client.put(folder + path, "");

@@ -138,7 +138,7 @@ describe("a real Prometheus scraping a real cluster", () => {
       },
     );
 
-    test("every alert can be evaluated, and none fires unless load explains it", async () => {
+    test("every alert can be evaluated, and none fires except those that the test's load can cause", async () => {
       const byLoad = new Set([
         "LatencyHigh",
         "EventLoopLate",

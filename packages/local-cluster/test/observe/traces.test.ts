@@ -90,7 +90,7 @@ describe("traces and explanations in a real cluster (N=3 R=2 W=2)", () => {
     const written = spansOf("put");
     const parentOf = ({ parent }: ReceivedSpan) => written.find(({ spanId }) => spanId === parent)?.name;
     const lineage = new Set(written.map((span) => `${span.service}: ${span.name} in ${parentOf(span) ?? "nothing"}`));
-    // Nobody waits for this notice, so its span may or may not have arrived.
+    // Nothing waits for the commit notice, so its span may or may not have arrived.
     lineage.delete("datanode: vote commit in round accept");
     expect([...lineage].sort()).toEqual([
       "client: put in nothing",

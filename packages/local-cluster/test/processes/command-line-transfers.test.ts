@@ -96,7 +96,7 @@ describe("large files", () => {
     }
   });
 
-  test("append from standard input and from a file", async () => {
+  test("can be appended to from standard input and from a file", async () => {
     await writeFile(at("in"), content);
     expect(await quorumfs("put", at("in"), "files/log")).toMatchObject({ code: 0 });
     expect(await shell("echo more | $Q put - files/log --append")).toMatchObject({ code: 0 });
@@ -243,7 +243,7 @@ describe("directories", () => {
     expect(await tree("back")).toEqual({ a: "a", "b/c": "c" });
   });
 
-  test("sync up and down, with --delete and --dry-run", async () => {
+  test("sync uploads and downloads a tree, and honors --delete and --dry-run", async () => {
     await write({ "site/a": "1", "site/b/c": "2", "site/b.d": "3", "site/large": "l".repeat(300_000) });
     const first = await quorumfs("sync", at("site"), "files/site", "-o", "json");
     expect(first.code).toBe(0);

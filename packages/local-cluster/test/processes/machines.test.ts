@@ -81,7 +81,7 @@ async function expectFilesOn(...machines: readonly (string | undefined)[]): Prom
   }
 }
 
-test("one machine does not form a cluster of two replicas, however many processes it runs", async () => {
+test("one machine cannot form a cluster with N=2, however many processes it runs", async () => {
   a = await start("a", "--processes", "2", "--machine", "a", "--capacity", "2GiB");
   const { condition, nodes } = await client.status();
   expect(condition).toContain("1 of 2 machines have joined");
@@ -96,7 +96,7 @@ test("one machine does not form a cluster of two replicas, however many processe
   await expectFilesOn("a", undefined);
 });
 
-test("a single DataNode gets a second process, and keeps its id and its files", async () => {
+test("a single DataNode that is restarted with a second process keeps its id and its files", async () => {
   await b[Symbol.asyncDispose]();
   b = await start("b", "--processes", "2");
   await quorumfs("layout", "apply", "--yes");

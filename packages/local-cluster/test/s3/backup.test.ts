@@ -189,7 +189,7 @@ test("a key that is limited to one bucket can back up that bucket, but not the s
 });
 
 describeProgram("jq")("docs/BACKUP.md", () => {
-  test("works as typed, and recovers a file with standard tools", async () => {
+  test("its commands work as typed, and recover a file with standard tools", async () => {
     await Promise.all(["a", "index.html", "z"].map((name) => fresh.fs.put(`files/www/${name}`, `in ${name}`)));
     const manual = readFileSync(join(clone, "docs/BACKUP.md"), "utf8");
     const blocks = [...manual.matchAll(/```sh\n([^]*?)```/g)].map(([, block]) => block);

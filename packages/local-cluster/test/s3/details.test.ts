@@ -99,7 +99,7 @@ describe("writes", () => {
     expect(await s3("GetObjectTagging", { Key: "by form" })).toMatchObject({ TagSet: [{ Key: "a", Value: "b" }] });
   });
 
-  test("a bare plus sign in a copy's source is literal only if no object has a space there", async () => {
+  test("a bare plus sign in a copy's source means a space, unless no object has that name", async () => {
     const copy = async (by = client) => {
       await s3("CopyObject", { Key: "c++/copy", CopySource: `${Bucket}/c++/a` }, by);
       return stored("c++/copy");
@@ -221,7 +221,7 @@ describe("the early refusal of a 50 MB request", () => {
 describeProgram("aws")("aws", () => {
   const aws = (...args: readonly string[]) => new S3Program(cluster, "aws").run("--endpoint-url", cluster.url, ...args);
 
-  test("sync --exact-timestamps has nothing to do the second time", async () => {
+  test("a second sync --exact-timestamps copies nothing", async () => {
     await Promise.all(["exact/a", "exact/b"].map((key) => put(key, key)));
     const sync = () =>
       aws("s3", "sync", "--exact-timestamps", `s3://${Bucket}/exact`, join(cluster.directory, "exact"));
@@ -272,7 +272,7 @@ describeProgram("mc")("mc", () => {
     expect(await mc.run("ready", "q")).toContain("is ready");
   });
 
-  test("watch, which repeats a query parameter, is told that it is not supported", async () => {
+  test("watch, which repeats a query parameter, is refused as unsupported", async () => {
     const said = await mc.run("--json", "watch", `q/${Bucket}`).catch(String);
     expect(said).toMatch(/NotImplemented|not supported|not implemented/);
   });

@@ -44,7 +44,7 @@ const repeating = (id: string) => {
 };
 
 describe("invocation IDs", () => {
-  test("a client that reuses one loses no writes", async () => {
+  test("a client that reuses an invocation ID loses no writes", async () => {
     const by = repeating("one");
     await by.send(new PutObjectCommand({ Bucket, Key: "same-id", Body: "first" }));
     await by.send(new PutObjectCommand({ Bucket, Key: "same-id", Body: "second" }));

@@ -174,7 +174,7 @@ for (const { name, refused } of isSoak ? stores : stores.slice(0, 1)) {
       });
     });
 
-    test("a name that the store unexpectedly treats as another name is refused", async () => {
+    test("a name is refused if the store unexpectedly treats it as another name", async () => {
       await createSource([]);
       await fs.put(`${bucket}/dir/`, "");
       await catchUp();

@@ -159,7 +159,7 @@ describe("the certificate authority", () => {
     await cluster.startSuperNode(...reseed);
     await cluster.ready();
     const after = await cluster.client(await cluster.login());
-    // The administrator's key is new, and a DataNode fetches the keys just after it has joined.
+    // The administrator's key is new, so wait until the DataNode has fetched the keys, just after it has joined.
     while ((await codeOf(after.stat("files/kept"))) === "permission_denied");
     expect((await after.get("files/kept")).content.length).toBe(8);
 

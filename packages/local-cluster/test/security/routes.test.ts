@@ -153,7 +153,7 @@ describe("every route of every service", () => {
     expect(answers.size).toBeGreaterThan(50);
   }, 60_000);
 
-  test("tells a caller without a key only where the SuperNodes are", async () => {
+  test("reveals nothing but the SuperNodes' addresses to a caller without a key", async () => {
     const answers = await callAllRoutes({ ...login, key: undefined });
     expect(admittedRoutes(answers)).toEqual(["supernode ControlService/FindLeader"]);
     for (const route of publicRoutes) expect(answers.get(route)).toContain("permission_denied");
@@ -181,7 +181,7 @@ describe("every route of every service", () => {
     expect(admittedRoutes(new Map([...answers].filter(([, answer]) => answer !== "not offered")))).toEqual([]);
   }, 60_000);
 
-  test("lets a key for another prefix see the cluster, but no forbidden names", async () => {
+  test("lets a key for another prefix see the cluster, but no names outside that prefix", async () => {
     const answers = await callAllRoutes(reader);
     expect(admittedRoutes(answers)).toEqual([
       "supernode AccessService/ListGateways",
@@ -280,7 +280,7 @@ test.each(["key", "certificate"])("a revoked %s is refused on a bulk connection 
 });
 
 // This test comes late, because it stops a DataNode.
-test("the status names a bucket without a quorum only to callers that may see it", async () => {
+test("the status names a bucket that has lost its quorum only to callers that may see that bucket", async () => {
   await admin.buckets.create("hidden", { readQuorum: 1, writeQuorum: 3 });
   const client = await cluster.client(reader);
   await cluster.stop(3);

@@ -43,7 +43,7 @@ async function incomplete(): Promise<{ readonly files: number; readonly incomple
 }
 
 describe("a DataNode that was down", () => {
-  test("catches up on its own with many changed, new, deleted and large files", async () => {
+  test("catches up on its own after many files, small and large, were changed, created and deleted", async () => {
     const quarter = files / 4;
     await each(0, 3 * quarter, (index) => client.put(name(index), `first ${index}`));
     await client.put("files/large", sample(9 * mebibyte, 1));

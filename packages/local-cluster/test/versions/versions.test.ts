@@ -92,7 +92,7 @@ test("a repeated request creates one version, and a repeated purge reports succe
   });
 });
 
-test("a file that predates versioning is the null version, replaced only while versioning is suspended", async () => {
+test("a file that predates versioning is the null version, which is replaced only while versioning is suspended", async () => {
   await client.buckets.create("late");
   await client.put("late/a", "before");
   expect(await idsOf("late/a")).toEqual(["null"]);
@@ -125,7 +125,7 @@ test("every page size and delimiter lists the same versions, also for the longes
   for (const path of paths) {
     const ids = [await put(`pages/${path}`, "1"), await put(`pages/${path}`, "2"), await put(`pages/${path}`, "3")];
     if (path === "b/gone") ids.push((await client.delete(`pages/${path}`)).versionId);
-    // This leaves a copy of the version that becomes current again.
+    // This purge makes an older version current again, and leaves a second copy of that version behind.
     if (path === "c") await purge("pages/c", ids.pop());
     all.push(...ids.reverse().map((id) => [path, id]));
   }

@@ -12,7 +12,8 @@ interface PipeBinding {
   readonly constants: { readonly SOCKET: number };
 }
 
-// Beyond this many pending notifications, those about names are dropped. The kernel's entries then expire by timeout.
+// With more pending notifications than this, name invalidations are dropped, and the kernel's entries expire by timeout
+// instead.
 const notificationsMax = 200_000;
 const writeInBackground = promisify(writev);
 

@@ -108,7 +108,7 @@ export class MountPoint {
       const minor = (dev & 0xff) | ((dev >>> 12) & 0xfff00);
       await writeFile(`/sys/class/bdi/0:${minor}/read_ahead_kb`, "1024", { flag: "r+" });
     } catch {
-      // Reads are then a little slower.
+      // Ignore the failure, which only makes reads a little slower.
     }
   }
 

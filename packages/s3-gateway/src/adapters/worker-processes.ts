@@ -32,7 +32,10 @@ export async function startWorkers({
 }): Promise<WorkerProcesses> {
   cluster.setupPrimary({ stdio: ["ignore", "ignore", "inherit", "ipc"] });
   let isClosing = false;
-  /** By number, from 1 to `count`. A replacement reuses its predecessor's number, to avoid new metric series. */
+  /**
+   * The workers by number, from 1 to `count`. A replacement reuses its predecessor's number, to avoid new metric
+   * series.
+   */
   const serving = new Map<number, Worker>();
   const supervisor = new Supervisor<WorkerProcess>({
     clock: systemClock(),
@@ -61,7 +64,7 @@ interface WorkerProcess extends Supervised {
   readonly number: number;
 }
 
-/** Its `ready` resolves with its port. It is in `serving` while it listens. */
+/** Starts a worker and keeps it in `serving` while it listens. The result's `ready` resolves with the port. */
 function forkWorker(number: number, serving: Map<number, Worker>): WorkerProcess {
   const worker = cluster.fork();
   const exited = new Promise<QuorumError>((resolve) => {

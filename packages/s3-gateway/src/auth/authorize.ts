@@ -50,7 +50,7 @@ const actionOf: Readonly<Record<string, PolicyAction>> = {
   GetBucketLocation: "GetBucketLocation",
 };
 
-/** These call {@link checkAcl} for each version that they read. */
+/** Operations that an object's ACL can allow. They call {@link checkAcl} for each version that they read. */
 const grantableByAcl: ReadonlySet<string> = new Set(["GetObject", "HeadObject"]);
 
 interface AccessAttempt {

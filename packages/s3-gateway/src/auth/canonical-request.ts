@@ -55,7 +55,7 @@ function canonicalQuery(query: RequestHead["query"], keepsValueOrder: boolean): 
   const pairs = query
     .filter(([name]) => name !== "X-Amz-Signature")
     .map(([name, value]) => [escapeText(name), escapeText(value)] as const);
-  // By name first: `a=1` comes before `a-b=1`, though `-` is less than `=`.
+  // Sort by name first, so that `a=1` comes before `a-b=1` although `-` is less than `=`.
   if (pairs.length > 1) pairs.sort(([a, x], [b, y]) => compare(a, b) || (keepsValueOrder ? 0 : compare(x, y)));
   return pairs.map(([name, value]) => `${name}=${value}`).join("&");
 }

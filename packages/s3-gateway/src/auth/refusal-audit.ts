@@ -12,7 +12,7 @@ import { parameterOf, type RequestHead } from "../http/request-head.js";
 type Refusals = Parameters<QuorumFs["audit"]["recordRefusals"]>[0];
 export type RefusedRequest = Refusals["refused"][number];
 
-/** Enough for hours of refusals at the rate limit. */
+/** The queue's limit, which is enough for hours of refusals at the rate limit. */
 const waitingMax = 10_000;
 /** Keeps a message below 4 MiB. */
 const perCallMax = 500;

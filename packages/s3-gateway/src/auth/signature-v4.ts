@@ -158,7 +158,7 @@ function verify(
 const ascii = /^[\0-\x7f]*$/;
 
 function sha256OfLatin1(text: string): string {
-  // Node.js hashes text as UTF-8, which is the same for ASCII and spares a copy.
+  // Node.js hashes strings as UTF-8. For ASCII that gives the same bytes as Latin-1, so no copy is needed.
   return hash("sha256", ascii.test(text) ? text : Buffer.from(text, "latin1"), "hex");
 }
 

@@ -5,7 +5,7 @@
 import { createHmac } from "node:crypto";
 import type { AccessCredential } from "@quorumfs/core";
 
-// For each credential: today and yesterday, in a few regions.
+// The number of keys cached per credential: enough for today and yesterday, in a few regions.
 const keysMax = 8;
 // A WeakMap, so that the keys are dropped when a credential is replaced or deleted.
 const keysOf = new WeakMap<AccessCredential, Map<string, Buffer>>();

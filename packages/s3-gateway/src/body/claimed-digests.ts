@@ -11,7 +11,7 @@ export interface ClaimedDigests {
 
 export interface ClaimedChecksum {
   readonly algorithm: ChecksumAlgorithm;
-  /** In base64; undefined: it comes in the trailer. */
+  /** In base64; undefined means that it comes in the trailer. */
   readonly value: string | undefined;
 }
 

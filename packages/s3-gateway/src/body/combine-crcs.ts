@@ -46,7 +46,7 @@ export function combineCrcs(algorithm: CrcAlgorithm, parts: readonly CrcOfPart[]
 class Shifts {
   readonly #algorithm: CrcAlgorithm;
   readonly #known = new Map<number, Polynomial>();
-  /** For 1, 2, 4, 8… bytes. */
+  /** The multipliers for 1, 2, 4, 8… bytes. */
   readonly #powers: Polynomial[] = [{ high: 0x80000000 >>> 8, low: 0 }];
 
   constructor(algorithm: CrcAlgorithm) {

@@ -38,7 +38,7 @@ export class ContentHashes {
     this.#checksum = checksum === undefined || checksum === "SHA256" ? undefined : runningChecksum(checksum);
   }
 
-  /** To be awaited before the first {@link update}. */
+  /** Await this before the first {@link update}. */
   async load(): Promise<void> {
     const loading = this.#algorithm && loadChecksum(this.#algorithm);
     if (loading) await loading;

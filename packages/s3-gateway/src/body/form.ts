@@ -98,7 +98,7 @@ function parserOf({ headers }: RequestHead): BusboyInstance {
   try {
     return new Busboy({
       headers: { "content-type": headers["content-type"] ?? "" },
-      // Some clients give each field a file name.
+      // Some clients give every field a file name, so the file is recognized by its field name instead.
       isPartAFile: (name) => name?.toLowerCase() === "file",
       limits: {
         fields: fieldsMax,

@@ -14,7 +14,7 @@ const creators: { readonly [algorithm in ChecksumAlgorithm]?: () => Promise<IHas
 const hashers = new Map<ChecksumAlgorithm, IHasher>();
 const loading = new Map<ChecksumAlgorithm, Promise<unknown>>();
 
-/** To be awaited before the first checksum of an algorithm. */
+/** Await this before computing the first checksum with an algorithm. */
 export function loadChecksum(algorithm: ChecksumAlgorithm): Promise<unknown> | undefined {
   const started = loading.get(algorithm) ?? creators[algorithm]?.().then((hasher) => hashers.set(algorithm, hasher));
   if (started) loading.set(algorithm, started);

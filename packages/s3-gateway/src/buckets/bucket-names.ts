@@ -21,7 +21,7 @@ export class BucketNames {
     this.#clock = clock;
   }
 
-  /** The user buckets, by name. */
+  /** The buckets that are not internal, sorted by name. */
   async list(): Promise<readonly BucketInfo[]> {
     return this.#fs.buckets.known().filter(({ name }) => !isInternalBucket(name));
   }
@@ -53,7 +53,7 @@ export class BucketNames {
     return (this.find(name)?.versioning ?? (await this.latest(name))?.versioning) !== undefined;
   }
 
-  /** Whether any bucket is audited: tracking the caller adds a small cost to every request. */
+  /** Whether any bucket is audited. If none is, the gateway saves the small cost of tracking each request's caller. */
   get areAudited(): boolean {
     this.#reindex();
     return this.#areAudited;

@@ -103,7 +103,7 @@ export async function deleteBucket(call: Call): Promise<Answer> {
     for await (const _file of call.fs[versioning ? "versions" : "list"](call.bucket, { pageSize: 1 })) {
       throw new S3Error("BucketNotEmpty", "The bucket you tried to delete is not empty", { cause: thrown });
     }
-    // A DataNode that is down may still have files.
+    // A bucket cannot be deleted while a DataNode is down, because that node may still have files of it.
     throw new S3Error("ServiceUnavailable", "A bucket can be deleted only while all DataNodes are up.", {
       cause: thrown,
     });

@@ -52,7 +52,7 @@ function ruleOf(rule: XmlElement, index: number): LifecycleRule {
   return { id: single(rule, "ID")?.value || generatedId(content, index), ...content };
 }
 
-/** The same document gets the same ids, so that storing it again changes nothing. */
+/** Generates the id from the rule and its position, so that storing the same document again changes nothing. */
 export function generatedId(rule: object, index: number): string {
   return hash("sha256", JSON.stringify([index, rule])).slice(0, 16);
 }

@@ -110,7 +110,10 @@ export class SettingsCache {
     return this.of(confirmed.id === bucket.id && revisionOf(confirmed) < revisionOf(bucket) ? bucket : confirmed);
   }
 
-  /** Changes the settings and updates the cache at once. @throws QuorumError as `Buckets.setSettings` */
+  /**
+   * Changes the settings and updates the cache at once.
+   * @throws QuorumError the same errors as `Buckets.setSettings`
+   */
   async change(bucket: BucketInfo, change: BucketSettingsChange, actsFor: string): Promise<void> {
     this.#store(bucket, await this.#options.fs.buckets.setSettings(bucket.name, change, { actsFor }));
   }

@@ -32,7 +32,10 @@ export function addressOf({ path, headers }: RequestHead, domains: readonly stri
   };
 }
 
-/** The bucket alone, whether or not the key is valid; empty if there is none. @throws S3Error `InvalidURI` */
+/**
+ * Like {@link addressOf}, but returns only the bucket, even if the key is invalid; empty if there is none.
+ * @throws S3Error `InvalidURI`
+ */
 export function bucketOf(head: RequestHead, domains: readonly string[]): string {
   return bucketOfHost(head.headers["host"] ?? "", domains) ?? decodePercent(head.path.split("/")[1] ?? "");
 }

@@ -18,7 +18,7 @@ export function requestHeadOf({ method = "", url = "", headers, rawHeaders }: In
   const mark = url.indexOf("?");
   const path = mark < 0 ? url : url.slice(0, mark);
   const query = mark < 0 || mark === url.length - 1 ? noQuery : queryOf(url.slice(mark + 1));
-  // Only set-cookie is a list, and no client sends it.
+  // Node.js gives a list only for set-cookie, which no client sends, so all values are strings.
   return { method, path, query, headers: headers as Readonly<Record<string, string | undefined>>, rawHeaders };
 }
 

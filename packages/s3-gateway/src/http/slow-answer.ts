@@ -10,8 +10,8 @@ import { type Answer, type AnswerHeaders, errorDocument } from "./answer.js";
 
 const silentMs = 5_000;
 /**
- * Longer, because the version id is a header and so cannot be sent once the response has started. Backup programs fail
- * without it.
+ * The delay is longer in a versioned bucket, because the version id is a header and cannot be sent once the response
+ * has started. Backup programs fail without it.
  */
 const silentIfVersionedMs = 45_000;
 const spaceEveryMs = 10_000;

@@ -6,7 +6,7 @@ import { S3Error } from "../s3-error.js";
 
 /** Object tags are nested four levels deep. */
 const depthMax = 10;
-/** Ten thousand parts with a number, an ETag and a checksum each, and room for what clients add. */
+/** Room for ten thousand parts with a number, an ETag and a checksum each, plus any extra elements that clients add. */
 const elementsMax = 100_000;
 
 /** An XML element whose children are looked up by name. */

@@ -1,7 +1,7 @@
 /** Builds response XML directly from strings, with no intermediate tree. */
 
 const special = /[&<>"\u0000-\u0008\u000b-\u001f\ud800-\udfff\ufffe\uffff]/gu;
-/** Much quicker to test for, but it also matches whole surrogate pairs. */
+/** A much faster first test. It can give false positives, since it also matches valid surrogate pairs. */
 const maybeSpecial = new RegExp(special.source);
 
 /** @param content already valid XML */
@@ -19,7 +19,9 @@ export function xmlDocument(root: string, ...content: readonly (string | undefin
   return `<?xml version="1.0" encoding="UTF-8"?>\n<${root} xmlns="http://s3.amazonaws.com/doc/2006-03-01/">${content.join("")}</${root}>`;
 }
 
-/** Control characters become references, which XML 1.0 forbids, but S3 writes and its clients read. */
+/**
+ * Control characters become character references. XML 1.0 forbids those, but S3 writes them and its clients read them.
+ */
 export function escaped(value: string): string {
   if (!maybeSpecial.test(value)) return value;
   return value.replace(special, (character) => {

@@ -20,7 +20,7 @@ import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
 import { type OpenUpload, type StoredPart, uploadIdOf } from "./upload-records.js";
 
-/** Ten thousand parts with an ETag and a checksum each. */
+/** Room for ten thousand parts with an ETag and a checksum each. */
 const bodyBytesMax = 4 * 1024 * 1024;
 /** Applies to all parts but the last. */
 const partBytesMin = 5 * 1024 * 1024;
@@ -182,7 +182,7 @@ async function checkClaimedChecksum(
     const isComposite = claimedType === "COMPOSITE" || /-\d+$/.test(claimed) || !algorithm.startsWith("CRC");
     const { value } =
       checksum ?? (await checksumOfParts({ algorithm, type: isComposite ? "COMPOSITE" : "FULL_OBJECT" }, parts));
-    // The SDKs leave the number of parts out.
+    // The SDKs omit the `-N` suffix with the number of parts.
     if (claimed === value || claimed === value.replace(/-\d+$/, "")) continue;
     throw new S3Error(
       "BadDigest",

@@ -24,7 +24,7 @@ export interface PartRun {
 }
 
 export interface ContentFacts {
-  /** MD5, or with a dash and the number of parts; without quotes. */
+  /** The MD5 without quotes. For a multipart object, it ends with a dash and the number of parts. */
   readonly etag: string;
   readonly checksum?: Checksum | undefined;
   /** Set for a multipart object, unless it has too many different part sizes. */

@@ -11,7 +11,7 @@ import { storageClassOf } from "./storage-class.js";
 import { ownerXml } from "./owner.js";
 
 const keysMax = 1000;
-/** Clients send it to say "as many as possible". */
+/** Clients send this value to mean "as many as possible". */
 const integerMax = 2 ** 31 - 1;
 
 interface ListRequest {
@@ -155,7 +155,7 @@ async function versionPageOf(
 ): Promise<ListPage<Version>> {
   await call.bucketInfo();
   const { bucket, identity, signal, fs, context } = call;
-  // This also works while DataNodes of earlier releases remain.
+  // A bucket that was never versioned needs only a plain listing, which DataNodes of earlier releases support too.
   if (!(await context.buckets.isVersioned(bucket))) return pageOf(call, request, after);
   if (identity.accessKey === undefined) throw accessDenied();
   if (afterVersionId !== "" && after === "") {
@@ -210,7 +210,7 @@ function fields(file: FileInfo, { name, hasOwner }: EntryFormat): string {
     ? `<ChecksumAlgorithm>${checksum.algorithm}</ChecksumAlgorithm><ChecksumType>${checksum.type}</ChecksumType>`
     : "";
   const owner = hasOwner ? ownerXml : "";
-  // One template: each further piece is a string that has to be allocated and later copied.
+  // Use a single template, because each extra piece is a string that has to be allocated and later copied.
   return `<Key>${key}</Key><LastModified>${time}</LastModified><ETag>&quot;${etag}&quot;</ETag>${sum}<Size>${file.size}</Size><StorageClass>${storageClassOf(file)}</StorageClass>${owner}`;
 }
 

@@ -1,5 +1,5 @@
 /**
- * Headers of an object and attributes of a file are the same thing: `x-amz-meta-owner` is the attribute `owner`, and
+ * An object's headers are stored as the file's attributes: `x-amz-meta-owner` is the attribute `owner`, and
  * `Content-Type` is `content-type`. So what one client sets is seen by all others.
  *
  * Attributes are text. Clients may send it as UTF-8 or as RFC 2047 encoded words. As in S3, `x-amz-meta-…` comes back

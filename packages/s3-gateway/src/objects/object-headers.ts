@@ -29,7 +29,7 @@ export function objectHeaders(call: Call, file: FileInfo, facts: ContentFacts = 
 export function expirationHeader({ context, bucket }: Call, file: FileInfo): AnswerHeaders | undefined {
   const expiry = context.settings.peek(context.buckets.find(bucket)).lifecycle.current(file, file.modifiedAt.getTime());
   if (!expiry) return undefined;
-  // An id may contain any character, and a header may not.
+  // A rule id may contain any character, so escape those that a header cannot hold.
   const id = expiry.rule.id.replace(/[^ !#-~]+/g, (odd) => encodeURIComponent(Buffer.from(odd).toString()));
   return { "x-amz-expiration": `expiry-date="${httpDateOf(expiry.atMs)}", rule-id="${id}"` };
 }

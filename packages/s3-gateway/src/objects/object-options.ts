@@ -31,7 +31,7 @@ export async function optionAttributes(
   const {
     "x-amz-acl": acl,
     "x-amz-storage-class": storageClass = "STANDARD",
-    // Writes must go on while the SuperNode is down.
+    // Use only cached settings, so that writes continue while the SuperNode is down.
     [encryptionHeader]: encryption = settings.peek(bucket).settings.encryption,
   } = headers;
   await checkStorageClass(call, storageClass);

@@ -9,11 +9,11 @@ import { S3Error } from "../s3-error.js";
 export interface ObjectVersion {
   /** The object's name in the cluster. */
   readonly name: string;
-  /** Undefined: the current version. */
+  /** Undefined means the current version. */
   readonly versionId?: string | undefined;
 }
 
-/** The version in the request's query. @throws S3Error `NoSuchBucket`, and as {@link namedVersion} */
+/** The version in the request's query. @throws S3Error `NoSuchBucket`, and the same errors as {@link namedVersion} */
 export async function requestedVersion(call: Call, right: AccessRequest["right"]): Promise<ObjectVersion> {
   await call.bucketInfo();
   return namedVersion(call, call.parameter("versionId"), { right, bucket: call.bucket, path: call.key });
@@ -41,7 +41,7 @@ export async function namedVersion(
   try {
     parseVersionId(versionId);
   } catch {
-    // It may be the id that another store gave the version before a migration.
+    // Report a malformed id as missing: another store may have given it to the version before a migration.
     throw noSuchVersion(versionId);
   }
   return { name, versionId };

@@ -1,7 +1,7 @@
 /** A single range from `Range: bytes=…`. S3 ignores any other form. */
 export type ByteRange =
   | { readonly kind: "from"; readonly offset: number; readonly length: number | undefined }
-  /** The last bytes. */
+  /** A suffix range: the last `length` bytes. */
   | { readonly kind: "last"; readonly length: number };
 
 export function rangeOfHeader(header: string | undefined): ByteRange | undefined {

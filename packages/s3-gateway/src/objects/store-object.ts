@@ -70,7 +70,10 @@ export async function storeObject(call: Call, object: ObjectToStore): Promise<St
   return { ...(facts ?? factsOfBody(body.check())), file, headers: described };
 }
 
-/** Metadata, tags and options. @throws S3Error `MetadataTooLarge`, `InvalidTag`, and as {@link optionAttributes} */
+/**
+ * Metadata, tags and options.
+ * @throws S3Error `MetadataTooLarge`, `InvalidTag`, and the same errors as {@link optionAttributes}
+ */
 export async function attributesOfRequest(
   call: Call,
   object: Omit<ObjectToStore, "openBody"> = call,

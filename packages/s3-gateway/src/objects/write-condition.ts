@@ -18,7 +18,7 @@ interface ETagConditions {
   readonly ifNoneMatch: string | undefined;
 }
 
-/** Only deletes can have these. They hold if there is no object. */
+/** Conditions that only deletes can have. They hold if there is no object. */
 export interface DeleteConditions {
   readonly ifSize?: number | undefined;
   /** Seconds since 1970. */
@@ -35,7 +35,9 @@ type Conditions = ETagConditions & DeleteConditions & AppendConditions;
 export interface ConditionalWrite<Result> extends Conditions {
   readonly name: string;
   readonly mutation: RepeatableMutation;
-  /** Whether {@link run} can be retried after a failure. It cannot once it has consumed the client's body. */
+  /**
+   * Whether {@link run} can be retried after a failure. It cannot be retried once it has consumed the client's body.
+   */
   readonly isRepeatable: boolean;
   /** @param base the version that `terms.ifVersion` names */
   readonly run: (terms: WriteTerms, base?: FileInfo) => Promise<Result>;

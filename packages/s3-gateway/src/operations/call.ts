@@ -42,7 +42,7 @@ export interface CallOptions {
   readonly signal: () => AbortSignal;
   /** Opens the body, and sends `100 Continue` if the client is waiting for it. */
   readonly openBody: (options?: Partial<BodyOptions>) => RequestBody;
-  /** The same for a browser's form. */
+  /** Like `openBody`, for a browser's form upload. */
   readonly readForm: () => Promise<PostForm>;
   /** Checks the signature of a form, and returns its signer and what it allows. @throws S3Error */
   readonly checkPolicy: (fields: PostForm["fields"]) => AllowedPost;

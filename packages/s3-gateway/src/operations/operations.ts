@@ -161,7 +161,8 @@ const tables: Readonly<Record<Level, readonly Row[]>> = {
     ["DELETE", {}, "DeleteBucket", "admin", deleteBucket],
   ],
   object: [
-    // With a value, these are an application's own parameters in a link.
+    // These select an operation only if they have no value. With a value, they are an application's own parameters in a
+    // link.
     ...Object.entries({ annotation: "GetObjectAnnotation", part: "GetPart" }).map(([parameter, name]): Row => [
       "GET",
       { parameter, value: "" },

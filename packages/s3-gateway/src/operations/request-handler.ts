@@ -37,7 +37,7 @@ export interface RequestHandlerOptions {
   readonly refusals: RefusalAudit;
   readonly reports: Pick<Reports, "keyUsed">;
   readonly config: Pick<S3GatewayConfig, "domains" | "corsOrigins">;
-  /** Other machines are not served over plain HTTP. */
+  /** If set, requests from other machines must use TLS. */
   readonly needsTls?: boolean;
   readonly instruments: GatewayInstruments;
 }

@@ -12,9 +12,9 @@ interface Stored {
 /** A minimal fake cluster for upload records: small files and their modification times. */
 export class MemoryFiles {
   readonly files = new Map<string, Stored>();
-  /** By id. */
+  /** Bucket names by id. */
   readonly buckets = new Map<number, string>();
-  /** Uploads that were renewed, by the name of their object. */
+  /** The object names of the uploads that were aborted, and of those that were renewed. */
   readonly aborted: string[] = [];
   readonly renewed: string[] = [];
   /** A test can make this throw to fail a renewal. */

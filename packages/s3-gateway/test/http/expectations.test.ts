@@ -31,7 +31,7 @@ describe("Expect", () => {
     ["100-Continue", "200 true"],
     ["200", "200 false"],
     ["", "200 false"],
-  ])("with the value %j, the status and expectsContinue are %j", async (expectation, answer) => {
+  ])("an Expect header of %j gives the status and expectsContinue %j", async (expectation, answer) => {
     expect(await answerTo(expectation)).toBe(answer);
   });
 });

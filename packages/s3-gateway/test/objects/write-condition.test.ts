@@ -46,7 +46,7 @@ describe("a write that an SDK retries", () => {
     expect(terms).toMatchObject([{ requestId, mayHaveRun: false }]);
   });
 
-  test("with a failing condition succeeds only if an earlier attempt did", async () => {
+  test("whose condition fails is reported as successful only if an earlier attempt took effect", async () => {
     for (const headers of [{ ifNoneMatch: "*" }, { ifMatch: '"other"' }]) {
       const found = await termsOf(headers, { mayHaveRun: true, exists: true });
       expect(found).toMatchObject({ end: "done", terms: [{ requestId, mayHaveRun: true, ifMatch: "0".repeat(64) }] });
@@ -74,7 +74,7 @@ describe("a conditional write", () => {
     expect(terms.every(({ ifVersion }) => ifVersion === 1)).toBe(true);
   });
 
-  test("is not retried after an unknown outcome, which the client must be told", async () => {
+  test("is not retried after an unknown outcome, which is reported to the client", async () => {
     const { terms } = await termsOf({ ifMatch: "*" }, { mayHaveRun: false, exists: true, outcomes: ["unknown"] });
     expect(terms).toHaveLength(1);
   });

@@ -1,7 +1,8 @@
 import { fork } from "node:child_process";
 
-// After a run, Node retains every composed abort signal that still had a listener, and everything it references: about
-// a megabyte per run. Replacing the process is the surest way to free that memory.
+// A worker is replaced after this many batches. After a run, Node retains every composed abort signal that still had a
+// listener, and everything it references: about a megabyte per run. Replacing the process is the surest way to free
+// that memory.
 const batchesPerProcess = 100;
 
 /** The results of a batch of seeds. */

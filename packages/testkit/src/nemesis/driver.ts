@@ -23,9 +23,12 @@ export interface DriverOptions {
 }
 
 const transientLanes = 2;
-/** Share of faults that may impair so many nodes that some files lose their quorum. */
+/** The fraction of faults that may impair so many nodes that some files lose their quorum. */
 const beyondShare = 0.08;
-/** Share of faults that run alone until clients are served again, so that their effect on clients can be measured. */
+/**
+ * The fraction of faults that run alone until clients are served again, so that their effect on clients can be
+ * measured.
+ */
 const soloShare = 0.35;
 /** The pause between two faults of a lane. */
 const gapMs = { least: 200, most: 1_800 } as const;

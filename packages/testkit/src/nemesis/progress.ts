@@ -44,7 +44,7 @@ export class Progress {
     return Promise.race([this.#givenUp, work()]);
   }
 
-  /** @param what completes "waiting until ..."; a function is called for each report */
+  /** @param what the text that follows "waiting until ..."; a function is called anew for each report */
   async waitUntil<Result>(what: string | (() => string), work: () => Promise<Result>): Promise<Result> {
     const wait = { what: typeof what === "string" ? () => what : what, sinceMs: this.#clock.nowMs() };
     this.#waits.add(wait);

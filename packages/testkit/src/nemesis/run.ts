@@ -70,7 +70,7 @@ const filesOf = (replicas: number): FileSet => {
     small: [...wide, ...narrow],
     big: names(`${bucket}/nemesis/big/`, 8),
     narrowBucket,
-    // Two and a half chunks.
+    // The largest file takes about two and a half chunks.
     bigBytesMax: 10 * 2 ** 20 + replicas,
     directories: [
       { name: `${bucket}/nemesis/small/`, files: wide },
@@ -133,7 +133,7 @@ async function supportedFaults({ config, machine }: RunOptions) {
 
 interface RunParts extends RunOptions {
   readonly dataDir: string;
-  /** Every DataNode gets a small volume. */
+  /** Whether every DataNode gets a small volume. */
   readonly volumes: boolean;
   readonly names: readonly FaultName[];
   readonly skipped: NemesisReport["skipped"];

@@ -12,9 +12,9 @@ export interface FaultRecord {
   readonly servedAt: number | undefined;
   /** When every file was on all its replicas again. Measured only for faults that touch data or membership. */
   readonly syncedAt: number | undefined;
-  /** No other fault was active from injection to recovery, so any effect on clients is due to this one. */
+  /** Whether no other fault was active from injection to recovery, so that any effect on clients is due to this one. */
   readonly alone: boolean;
-  /** More DataNodes were down at once than a majority quorum tolerates. */
+  /** Whether more DataNodes were down at once than a majority quorum tolerates. */
   readonly beyond: boolean;
   /** Why the fault did not go as planned. */
   readonly trouble: string | undefined;

@@ -1,6 +1,6 @@
 /**
- * Fault profiles. Most histories draw from the usual ranges. Each other profile targets a corner case that those rarely
- * reach and where a bug has been or could be.
+ * Fault profiles. Most histories draw from the usual ranges. The other profiles each target a corner case that the
+ * usual ranges rarely reach, and in which a bug was found or is likely.
  */
 import type { QuorumSettings } from "@quorumfs/core";
 import { type HistoryPlan, type PlanRanges, drawPlan, someOf } from "./plan.js";
@@ -87,7 +87,7 @@ const retrying: PlanProfile = {
   timeoutMs: [6, 40],
 };
 
-/** Retries amid so many writes that their marks are pushed out of the ring. */
+/** Retries amid so many writes that their request ids are pushed out of the record's ring of recent requests. */
 const overflowingRing: PlanProfile = {
   ...retrying,
   kinds: { put: 12, delete: 0, read: 1, stat: 0 },
@@ -252,7 +252,7 @@ export function drawMovingPlan(seed: number, quorum: QuorumSettings): HistoryPla
 }
 
 /**
- * As {@link drawMovingPlan}, but each move may change N. It has no faults that lose or damage data, since N = 1 could
+ * Like {@link drawMovingPlan}, but each move may change N. It has no faults that lose or damage data, since N = 1 could
  * not survive them.
  */
 export function drawResizingPlan(seed: number, quorum: QuorumSettings): HistoryPlan {

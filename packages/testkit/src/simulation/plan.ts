@@ -17,7 +17,7 @@ export interface PlannedOperation {
   readonly condition: PlannedCondition;
   /** How long the client waits before this operation. */
   readonly restMs: number;
-  /** The coordinator of each attempt in turn; as many attempts as there are entries. */
+  /** The coordinator of each attempt, in order. The operation makes at most one attempt per entry. */
   readonly coordinators: readonly number[];
   /** How long the client waits for each attempt. */
   readonly timeoutMs: number;
@@ -121,7 +121,7 @@ export interface PlanRanges {
   readonly faults: Readonly<Record<DrawnFault, number>>;
   readonly faultsPerHistory: readonly [low: number, high: number];
   readonly faultForMs: number;
-  /** The probability that a history omits a given class of faults. */
+  /** The probability that a history has no faults of a given class. */
   readonly calm: number;
   readonly loss: number;
   readonly duplication: number;
@@ -179,7 +179,8 @@ function within(prng: Prng, [low, high]: readonly [low: number, high: number]): 
 }
 
 function drawClient(prng: Prng, ranges: PlanRanges, coordinators: number): PlannedClient {
-  // Most clients stay with one coordinator, as with real routing. Kept promises are only used then.
+  // Most clients stay with one coordinator, as with real routing. Only then does a coordinator get to use a promise
+  // that it has kept.
   const preferred = prng.below(coordinators);
   const affinity = prng.pick([0, 0.5, 0.9]);
   const operations = Array.from({ length: within(prng, ranges.operationsPerClient) }, (): PlannedOperation => {

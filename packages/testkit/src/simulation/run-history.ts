@@ -243,7 +243,7 @@ class Simulation {
   /** Checks that the healed cluster can read the file, write it, and read the new value. */
   #checkServes(): void {
     this.#serve("read", 0, ["found", "absent"]);
-    // The first write through a coordinator may fail on a stale kept promise. The next one does not.
+    // The first write through a coordinator may fail because it uses a stale kept promise. The second must succeed.
     let index = 0;
     while (this.#serve("put", index, ["done", "unknown"]) === "unknown") index += 1;
     this.#serve("read", index, ["found"]);

@@ -60,7 +60,9 @@ export interface ReportedState {
 interface Stored {
   readonly register: Register | undefined;
   readonly floor: number;
-  /** Has no safety margin, which could hide a bug. */
+  /**
+   * The ceiling on promised ballots. Unlike the real one, it has no safety margin, because a margin could hide a bug.
+   */
   readonly ceiling: number;
   readonly damage: Damage | undefined;
   /** The joint layout in which the replica joined: 0 for an initial member, undefined if it does not hold the file. */
@@ -108,12 +110,12 @@ export class SimulatedReplica {
   #syncedAtMs = 0;
   #committed: Ballot = zeroBallot;
   /**
-   * The protocol's `erased`: the highest counter that an erased record of this file can have had. A restart resets it
-   * to the floor.
+   * The protocol's `erased`: an upper bound on the counters of this file's erased records. A restart resets it to the
+   * floor.
    */
   #erased = 0;
   #history = new MarkHistory();
-  /** The record is readable but is treated as lost. */
+  /** Whether the record is treated as lost although it is readable. */
   #abandoned = false;
   #up = true;
   /** Counts crashes, so that callbacks from before a crash are ignored. */
@@ -366,12 +368,12 @@ export class SimulatedReplica {
     this.#abandoned = false;
   }
 
-  /** @param of whose erasure left this floor. "any file" includes the simulated one. */
+  /** @param of which file's erasure raised the floor; "any file" includes the simulated one */
   raiseFloor(floor: number, of: "another file" | "any file"): void {
     if (!this.#up) return;
     if (of === "any file") this.#erased = Math.max(this.#erased, floor);
     if (floor <= this.#state.floor) return;
-    // The floor implies an equally high promise for another file.
+    // A floor this high implies that the replica promised an equally high ballot for another file.
     const ceiling = Math.max(this.#state.ceiling, floor);
     this.#sync({ ...this.#state, floor, ceiling });
   }

@@ -22,7 +22,7 @@ import type { SimulatedReplica, ReportedState } from "./simulated-replica.js";
 
 /** The rules by which a node takes the file over, or catches up. A mutation test disables one. */
 export interface TakeoverRules {
-  /** A node that stays from the old group also runs the takeover. */
+  /** A node that is in both the old and the new group also runs the takeover. */
   readonly staysAndTakesOver: boolean;
   /** A node that was in the old group counts its own record among the answers. */
   readonly countsOwnRecord: boolean;

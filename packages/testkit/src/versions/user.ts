@@ -18,7 +18,7 @@ export interface VersionUserOptions {
   readonly client: QuorumFs;
   readonly bucket: string;
   readonly files: number;
-  /** Share of puts whose content is one chunk. */
+  /** The fraction of puts that are large enough to be stored as a chunk. */
   readonly largeShare: number;
   /** The minimum size of a large version. Default: just above the inline limit. */
   readonly largeBytes?: number | undefined;

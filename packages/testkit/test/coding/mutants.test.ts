@@ -80,7 +80,7 @@ test.each([
     replace:
       "((look) => Promise.resolve(look({ keptAtMs: () => 1, rows: (table, range) => [...table.range(range)] })))((change) => ({",
   },
-])("$script without this rule: $rule", async ({ script, given = [], file, find, replace }) => {
+])("the scenario $script fails without this rule: $rule", async ({ script, given = [], file, find, replace }) => {
   const load = async (patches) =>
     patches.length > 0 ? (await loadPatched("testkit/test/coding/scripts.ts", patches)).scripts : scripts;
   expect(await (await load(given))[script]()).toBe(false);

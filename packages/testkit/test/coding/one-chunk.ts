@@ -39,7 +39,7 @@ export async function playOneChunk(seed: number) {
   const views = [viewOf(0, [1, 2, 3], undefined, [])];
   const stores = new Map(ids.map((id) => [id, { view: views[0] }]));
   let pieces = [1, 2, 3].map((node) => ({ node, checksum: right, isKept: true }));
-  // A former replica may have got other bytes from a client that reused an upload id.
+  // A former replica may hold different bytes, from a client that reused an upload id.
   if (random.chance(0.2)) pieces.push({ node: 4, checksum: wrong, isKept: true });
   const pending: { readonly go: () => void; readonly chance: number }[] = [];
   const step = (chance = 0.8) => new Promise<void>((go) => pending.push({ go, chance }));
@@ -55,7 +55,7 @@ export async function playOneChunk(seed: number) {
     const local = {
       find: async () => ({ pieces: [piecesAt(id)], revision: store.view.revision }),
       drop: async (keys, isAllowed) => {
-        // The worst moment to change the target again: both the old and the new one are complete.
+        // This is the worst moment to change the target again, because both the old and the new one are complete.
         if (store.view === views.at(-1) && random.chance(0.5)) views.push({ ...views.at(-2), revision: views.length });
         await step(random.pick([0.8, 0.05]));
         if (!isAllowed()) return;

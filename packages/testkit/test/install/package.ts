@@ -47,7 +47,7 @@ function brokenLinks(directory: string): readonly string[] {
 
 export function describePackage(installation: Installation): void {
   describe("installed globally", () => {
-    test("provides all commands, and only the OpenTelemetry package that prom-client needs", () => {
+    test("provides all commands, and installs no OpenTelemetry package except the one that prom-client needs", () => {
       expect(readdirSync(join(installation.prefix, "bin"))).toEqual(expect.arrayContaining(commands));
       expect(readdirSync(join(installation.package, "node_modules/@opentelemetry"))).toEqual(["api"]);
     });
@@ -126,7 +126,7 @@ export function describePackage(installation: Installation): void {
   if (isSoak) {
     const fromGit = installation.further((folder) => folder.run("bash", ["-c", gitBlock.text]));
     test(
-      "the last commit installs from git, which npm 12 refuses by default",
+      "the last commit can be installed from a git URL, once npm is allowed to use git",
       async () => {
         const folder = await fromGit();
         await putAndGet(folder, await folder.startCluster());

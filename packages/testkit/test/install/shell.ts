@@ -68,7 +68,7 @@ export class Job {
     return this.ended.finally(() => clearTimeout(timer));
   }
 
-  /** As {@link finish}, but throws unless the exit code is 0. @returns the standard output */
+  /** Like {@link finish}, but throws unless the exit code is 0. @returns the standard output */
   async succeed(input?: string, limitMs?: number): Promise<string> {
     const { code, stdout } = await this.finish(input, limitMs);
     if (code !== 0) throw this.#failure(code === null ? "was killed" : `exited with ${code}`);

@@ -34,7 +34,7 @@ describe(`histories of one file, seeds from ${firstSeed}`, () => {
     for (const what of possible) expect([what, coverage.get(what) > 0]).toEqual([what, true]);
   });
 
-  // With a ring of one, every mutation evicts the previous mark, so retries constantly lose theirs.
+  // With a ring of one entry, every mutation evicts the previous request id, so retries constantly fail to find theirs.
   test("every history is linearizable when a record remembers only one request id", async () => {
     const shortened = await buildMutant([shortRing]);
     const quorum = { replicas: 3, read: 2, write: 2 };

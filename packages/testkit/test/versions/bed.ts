@@ -26,8 +26,8 @@ const clock = { nowMs: () => 0, wallMs: () => 0 };
 const largeBytes = 2 ** 20;
 
 /**
- * The registers of the bucket and its twin. As on a replica, each has its own counter, which stays above all erased
- * ones.
+ * The registers of the bucket and of its twin, which holds the older versions. As on a replica, each has its own
+ * counter, which stays above all erased ones.
  */
 export class Registers {
   readonly #values = new Map();

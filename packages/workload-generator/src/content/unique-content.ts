@@ -1,7 +1,7 @@
 /**
  * File contents that identify their write. Each starts with a stamp that is unique across all runs; the rest is a slice
- * of a block of noise, at an offset derived from the stamp. So making a content costs two copies, and one comparison
- * proves that no byte of it came from another write.
+ * of a block of noise, at an offset derived from the stamp. Generating content thus takes only two memory copies, and a
+ * single comparison proves that no byte of it came from another write.
  */
 
 /** Room for a run id, a process number, a write number and a newline. */
@@ -27,7 +27,7 @@ export class UniqueContent {
     return content;
   }
 
-  /** Returns the stamp if the content is intact, and otherwise a description that equals no stamp. */
+  /** Returns the stamp if the content is intact, and otherwise a description that cannot be mistaken for a stamp. */
   identify(content: Uint8Array): string {
     const bytes = Buffer.from(content.buffer, content.byteOffset, content.byteLength);
     const end = bytes.subarray(0, stampBytesMax + 1).indexOf("\n");

@@ -8,7 +8,7 @@ export type Verdict =
   | { readonly ok: true }
   | {
       readonly ok: false;
-      /** The first file, in order of appearance, whose history no register could have produced. */
+      /** The first file, in order of appearance, whose history is not linearizable. */
       readonly file: string;
       /**
        * The operations on it that contradict each other regardless of all others, in order of start; `formatTimeline`
@@ -39,7 +39,8 @@ export function checkLinearizable(history: readonly Operation[]): Verdict {
 // that needs more than this would not be decided with ten times as much either.
 const memoryMax = 200_000_000;
 
-// Shrinking runs thousands of checks, and a case that needs more would be too complex to serve as an explanation.
+// The memory limit for each check during shrinking. It is lower because shrinking runs thousands of checks, and a case
+// that needs more would be too complex to serve as an explanation.
 const trialMemoryMax = 20_000_000;
 
 function isLinearizable(operations: readonly Operation[], limit: number): boolean {

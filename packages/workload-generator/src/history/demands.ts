@@ -57,7 +57,7 @@ export class Demands {
     if (value !== none) this.#needed[value] = (this.#needed[value] ?? 0) + by;
   }
 
-  /** Whether something other than `step` still needs the value of `state`, which would be lost for good. */
+  /** Whether a step other than `step` still needs the value of `state`, which could never return once overwritten. */
   forbidsLeaving(state: RegisterState, step: number | undefined): boolean {
     const { content } = state;
     if (this.#writtenOnce[content] !== true) return false;
@@ -65,7 +65,7 @@ export class Demands {
     return (this.#needed[content] ?? 0) > own;
   }
 
-  /** Whether something other than `step` needs a version older than that of `state`. */
+  /** Whether a step other than `step` needs a version older than that of `state`. */
   forbidsEntering(state: RegisterState, step: number | undefined): boolean {
     let first = this.#next[this.#head] ?? this.#head;
     if (first === step) first = this.#next[first] ?? this.#head;
@@ -81,7 +81,7 @@ function neededValue(step: Step): number | undefined {
   return test.kind === "value" ? test.value : undefined;
 }
 
-/** The highest version that the register may have just before this step; Infinity if any will do. */
+/** The highest version that the register may have just before this step; Infinity if there is no limit. */
 function highestVersionBefore(step: Step): number {
   if (step.kind === "observation") {
     const { observation } = step;

@@ -15,7 +15,10 @@ interface Timed {
   readonly client: string;
   /** Any unit and any origin, as long as all operations of a history share them. */
   readonly startedAt: number;
-  /** Not before `startedAt`. Irrelevant if the outcome is unknown. An end and a start at the same time overlap. */
+  /**
+   * Not before `startedAt`. Irrelevant if the outcome is unknown. An operation that ends at the instant when another
+   * starts counts as overlapping it.
+   */
   readonly endedAt: number;
 }
 
@@ -27,12 +30,12 @@ export type OperationCondition =
   /** The file exists and has this content (the etag of an `ifMatch`). */
   | { readonly kind: "value"; readonly value: string };
 
-/** It had no effect, and says nothing about the file. */
+/** The operation had no effect, and reveals nothing about the file. */
 interface Failed {
   readonly kind: "failed";
 }
 
-/** It may take effect at any time after its start, or never. */
+/** The operation may take effect at any time after its start, or never. */
 interface Unknown {
   readonly kind: "unknown";
 }
@@ -66,7 +69,10 @@ export interface WriteOperation extends Timed {
 export interface DeleteOperation extends Timed {
   readonly kind: "delete";
   readonly condition?: Exclude<OperationCondition, { kind: "absent" }>;
-  /** Without a condition: it also succeeds if there is no file, and then changes nothing. S3 deletes like this. */
+  /**
+   * If set, a delete without a condition also succeeds if there is no file, and then changes nothing. S3 deletes work
+   * this way.
+   */
   readonly missingOk?: boolean;
   readonly outcome: MutationOutcome;
 }

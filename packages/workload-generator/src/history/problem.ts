@@ -18,7 +18,9 @@ export type Step = Interval &
     | {
         readonly kind: "change";
         readonly change: Change;
-        /** Neither its version nor its value was ever observed, so such writes differ only in their times. */
+        /**
+         * Whether this is a write whose version and value were never observed. Such writes differ only in their times.
+         */
         readonly plain: boolean;
       }
   );

@@ -21,7 +21,7 @@ interface Candidate {
   readonly relaxed: readonly MutationOperation[];
 }
 
-/** @param operations of one file, not linearizable */
+/** @param operations a non-linearizable history of one file */
 export function shrink(operations: readonly Operation[], fails: Fails): readonly Operation[] {
   const shrinker = new Shrinker(shortestFailing(operations, fails), fails);
   // Start coarsely, because each trial takes time in proportion to what is left.
@@ -102,8 +102,8 @@ function without({ strict, relaxed }: Candidate, leaving: ReadonlySet<Operation>
 }
 
 /**
- * An unobserved change matters only if a remaining operation sees its state before the next change. So at most as many
- * unobserved changes are useful as there are remaining operations.
+ * An unobserved change matters only if a remaining operation sees its state before the next change. So there is no
+ * point in keeping more unobserved changes than there are remaining operations.
  */
 function useful(relaxed: readonly MutationOperation[], strict: readonly Operation[]): readonly MutationOperation[] {
   const isSeen = seenBy(strict);

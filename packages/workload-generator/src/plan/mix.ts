@@ -1,6 +1,6 @@
 import type { Draw } from "./seeded-random.js";
 
-/** In the order in which reports show them. */
+/** The kinds of operation, in the order in which reports show them. */
 export const operationKinds = [
   "get",
   "put",

@@ -4,7 +4,7 @@ import type { Draw } from "./seeded-random.js";
 import { chooseSize, type SizeRange } from "./size-range.js";
 
 export interface PlannedOperation {
-  /** 0, 1, 2, ... */
+  /** The operation's position in the plan, counted from 0. */
   readonly sequence: number;
   readonly kind: OperationKind;
   /** The file's index in the run's `FileSpace`. */

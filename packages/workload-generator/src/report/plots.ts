@@ -67,7 +67,7 @@ function seconds(points: readonly SeriesPoint[]): number[] {
   return points.map(({ atMs }) => atMs / 1000);
 }
 
-/** Each step to the right leaves a tenth as many operations: 0, 90, 99, 99.9 % ... */
+/** The x axis is logarithmic, with one step for each further nine: 0, 90, 99, 99.9 % ... */
 const decades = 5;
 const stepsPerDecade = 20;
 

@@ -11,12 +11,12 @@ export interface GroupReport {
   /** `reads`, `writes`, `all`, or a kind of operation. */
   readonly name: string;
   readonly operationsPerSecond: number;
-  /** Negative answers: no such file, condition not met. Part of `latency.count`. */
+  /** Negative answers: no such file, condition not met. They are included in `latency.count`. */
   readonly missed: number;
   readonly failed: number;
-  /** From start to answer. */
+  /** Measured from the actual start of each operation to its answer. */
   readonly latency: LatencySummary;
-  /** From when it should have started; set if the run had a rate. */
+  /** Measured from the intended start of each operation; set if the run had a rate. */
   readonly corrected: LatencySummary | undefined;
 }
 
@@ -43,7 +43,7 @@ export interface Report {
   /** `reads` and `writes`, if there were any, and `all`. */
   readonly groups: readonly GroupReport[];
   readonly kinds: readonly GroupReport[];
-  /** By code. */
+  /** The failures, by error code. */
   readonly errors: Readonly<Record<string, Failures>>;
   readonly longestPause: Pause | undefined;
   readonly verification: Verification | undefined;

@@ -7,7 +7,7 @@ export interface DriveOptions<Operation> {
   readonly perform: (operation: Operation, intendedAt: number | undefined) => Promise<void>;
   /** The most operations in flight at once. */
   readonly concurrency: number;
-  /** Undefined: each one starts when another has ended. */
+  /** If undefined, each operation starts when another has ended. */
   readonly ratePerSecond: number | undefined;
   readonly durationMs: number | undefined;
   readonly clock: Clock;

@@ -104,7 +104,7 @@ export class Executor {
     const bytes = content.make(value, sizeBytes);
     const before = known.get(file);
     const base = { timeoutMs };
-    // A client that knows no version can still require that the file is absent.
+    // If no version is known, make the write conditional on the file being absent instead.
     const [condition, options] =
       kind === "put"
         ? [undefined, base]

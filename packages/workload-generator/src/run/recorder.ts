@@ -80,7 +80,7 @@ export function outcomeOf(kind: "write" | "delete", error: QuorumError) {
       return { kind: "condition_failed" as const, ...(currentVersion === undefined ? {} : { currentVersion }) };
     }
     case "not_found":
-      // For a write it means that there is no such bucket.
+      // For a write, `not_found` means that the bucket does not exist.
       if (kind === "write") return { kind: "failed" as const };
       return { kind: "condition_failed" as const, currentVersion: 0 };
     case "unavailable":

@@ -5,7 +5,7 @@ export interface Share {
   readonly config: WorkloadConfig;
   /** A unique id of 8 hexadecimal digits. */
   readonly runId: string;
-  /** 0, 1, 2, ... */
+  /** The index of this process, counted from 0. */
   readonly process: number;
 }
 

@@ -15,7 +15,7 @@ export interface WorkloadOptions {
   /** One for each process. */
   readonly sessions: readonly Session[];
   readonly clock: Clock;
-  /** ISO 8601, for people. */
+  /** The start time in ISO 8601, for display. */
   readonly startedAt: string;
 }
 

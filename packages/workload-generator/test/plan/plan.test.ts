@@ -90,7 +90,7 @@ describe("mix", () => {
     expect(chosen.get("delete")).toBeCloseTo(0.02, 2);
   });
 
-  test("supports only reads, and only writes", () => {
+  test("can consist of only reads or only writes", () => {
     expect([...shares(fileMix({ readRatio: 1, conditional: false })).keys()]).toEqual(["get"]);
     expect([...shares(fileMix({ readRatio: 0, conditional: false })).keys()]).toEqual(["put"]);
   });

@@ -110,7 +110,7 @@ describe("open loop", () => {
     clock.endOfTurn(look);
     await clock.advance(1);
     await running.ended;
-    // Twice the operations that begin in one turn, because the check runs after the next turn has begun.
+    // The limit is two turns' worth of operations, because the check runs after the next turn has begun.
     expect(seen[0]).toBeLessThanOrEqual(2048);
     expect(seen.at(-1)).toBeGreaterThan(2048);
     expect(ended).toBeLessThan(10_000);

@@ -48,7 +48,7 @@ export class S3Connection {
   async call(request: S3Request): Promise<S3Response> {
     const response = await this.#send(request);
     const document = await this.#documentOf(response);
-    // The completion of an upload can fail after the status 200 was sent.
+    // CompleteMultipartUpload can report an error in the body after it has sent the status 200.
     if ((response.statusCode ?? 0) >= 300 || document?.name === "Error") throw this.#refusal(response, document);
     return { header: (name) => Buffer.from(String(response.headers[name] ?? ""), "latin1").toString(), document };
   }

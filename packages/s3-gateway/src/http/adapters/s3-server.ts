@@ -132,7 +132,8 @@ class OpenConnections {
       bytesReceived += socket.bytesRead;
       bytesSent += socket.bytesWritten;
     }
-    // A socket counts pending writes but drops them on disconnect, so keep the totals from decreasing.
+    // A socket's counter includes pending writes and drops them on disconnect, so make sure that the totals never
+    // decrease.
     return (this.#reported = {
       bytesReceived: Math.max(bytesReceived, this.#reported.bytesReceived),
       bytesSent: Math.max(bytesSent, this.#reported.bytesSent),

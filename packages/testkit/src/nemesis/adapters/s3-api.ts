@@ -62,7 +62,8 @@ export class S3Api implements FileApi {
       region: "us-east-1",
       forcePathStyle: true,
       credentials: { accessKeyId: key.accessKey, secretAccessKey: key.secretKey },
-      // Pass an agent, not its options: the SDK would otherwise send large bodies through another agent without them.
+      // Pass an agent rather than agent options. Otherwise the SDK would send large bodies through a second agent that
+      // lacks those options.
       requestHandler: { httpsAgent: new Agent({ ca: authority, keepAlive: true }) },
       // Set explicitly, so that the user's own AWS settings do not change the load.
       ...{ defaultsMode: "legacy", retryMode: "standard", maxAttempts: 4 },
@@ -177,7 +178,7 @@ export class S3Api implements FileApi {
    * Sends each attempt of a command to the next gateway. The address is changed after signing, and the Host header
    * stays the same.
    *
-   * @param onAttempt is called again only after an attempt that may have reached a gateway
+   * @param onAttempt called before the first attempt, and again only after an attempt that may have reached a gateway
    */
   #balanced<Command extends Sendable>(command: Command, onAttempt?: () => Promise<void>): Command {
     let turn = Math.floor(this.#draw() * this.#gateways.length);

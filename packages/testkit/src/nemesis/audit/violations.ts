@@ -87,7 +87,8 @@ function outdated(file: string, operations: readonly Operation[], finalFrom: num
   function missedBy({ outcome, startedAt, endedAt }: ReadOperation): Known | undefined {
     const at = lastBefore(known, startedAt);
     if (outcome.kind === "absent") {
-      // An absent file is no violation if a delete that is in progress, or has an unknown outcome, may have come first.
+      // An absent file is not a violation if a delete that is in progress, or has an unknown outcome, may have come
+      // first.
       const isMissed = (state: Known) => !state.isDelete && !deletes.some((one) => mayHaveDeleted(one, state, endedAt));
       return [highest[at], latest[at]].find((state) => state && isMissed(state));
     }

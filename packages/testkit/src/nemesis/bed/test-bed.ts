@@ -43,7 +43,8 @@ const volumeBytes = 512 * 2 ** 20;
 const restartDelayMs = 500;
 
 /**
- * Gives up after this many failed starts in a row, more than even the longest fault (such as a full disk) can cause.
+ * The run gives up after this many failed starts in a row, which is more than even the longest fault (such as a full
+ * disk) can cause.
  */
 const failedStartsMax = 20;
 
@@ -73,9 +74,9 @@ export interface TestBedOptions {
   readonly nodes: number;
   readonly superNodes: number;
   readonly gateways: number;
-  /** The cluster requires TLS and access keys. */
+  /** Whether the cluster requires TLS and access keys. */
   readonly tls: boolean;
-  /** Each DataNode encrypts its data with a key of its own. */
+  /** Whether each DataNode encrypts its data, with a key of its own. */
   readonly encrypt: boolean;
   /** The buckets that the load may use. */
   readonly buckets: readonly string[];
@@ -83,7 +84,7 @@ export interface TestBedOptions {
   readonly replicas: number;
   readonly zones: readonly string[];
   readonly dataDir: string;
-  /** Every DataNode has a small volume of its own. */
+  /** Whether every DataNode gets a small volume of its own. */
   readonly volumes: boolean;
   /** How long an abandoned upload is kept, such as `40s`. */
   readonly uploadLease: string;

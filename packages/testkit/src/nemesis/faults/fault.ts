@@ -25,7 +25,10 @@ export interface Fault {
   readonly count?: () => number;
   /** Resolves when the fault is in effect. */
   inject(): Promise<void>;
-  /** Removes the fault's cause. The cluster must repair the effects itself. Resolves when it is free to do so. */
+  /**
+   * Removes the fault's cause. The cluster must repair the effects itself. Resolves once nothing keeps it from doing
+   * so.
+   */
   heal(): Promise<void>;
 }
 

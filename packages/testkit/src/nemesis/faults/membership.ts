@@ -58,7 +58,10 @@ export const drain: FaultKind = {
   },
 };
 
-/** Changes N, but never below its initial value, from which the other faults derive how many nodes they may impair. */
+/**
+ * Changes N, but never below its initial value, because the other faults use that value to decide how many nodes they
+ * may impair.
+ */
 export const resize: FaultKind = {
   name: "resize",
   lane: "lasting",

@@ -13,7 +13,7 @@ export const partition: FaultKind = {
     const isolated = dice.shuffled(targets.healthy).slice(0, targets.impairedMax);
     if (isolated.length === 0) return undefined;
     const others = bed.dataNodes.filter((party) => !isolated.includes(party));
-    // Cut off from the other DataNodes, from everything, from the SuperNodes or from the clients.
+    // Cut the node off from the other DataNodes, from everything, from the SuperNodes or from the clients.
     const from = dice.pick<readonly Party[]>([
       others,
       [...others, ...bed.superNodes, "client"],

@@ -3,7 +3,7 @@ import { type Party, partyName } from "@quorumfs/local-cluster";
 import type { Fault, FaultKind, FaultTools, FaultTargets } from "./fault.js";
 import { leaderFault } from "./leader.js";
 
-/** Share of kills that hit a client instead of a DataNode. */
+/** The fraction of kills that hit a client instead of a DataNode. */
 const clientShare = 0.2;
 
 export const kill: FaultKind = {

@@ -29,7 +29,7 @@ const largestInline = 128 * 1024;
 const bigBytesMin = 200_000;
 
 const bigKinds: ReadonlySet<OperationKind> = new Set(["get big", "put big", "put in parts"]);
-/** Share of multipart uploads that are conditional. */
+/** The fraction of multipart uploads that are conditional. */
 const conditionalShare = 0.3;
 
 interface Planned {

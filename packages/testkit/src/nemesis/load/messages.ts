@@ -62,7 +62,7 @@ export interface ClientSample {
   readonly api: Target["api"];
   readonly kind: OperationKind;
   readonly group: "reads" | "writes";
-  /** The operation needs every replica of its file, so one unavailable replica makes it fail. */
+  /** Whether the operation needs every replica of its file, so that one unavailable replica makes it fail. */
   readonly needsAll: boolean;
   readonly startedAt: number;
   readonly endedAt: number;

@@ -50,7 +50,7 @@ export class Samples {
       if (!failure) continue;
       const before = byCode.get(failure.code) ?? { count: 0, needsAll: 0, example: failure.message };
       const { count, example } = before;
-      // Prefer an example that needed only a majority, which is more informative.
+      // Prefer an example from an operation that needed only a majority, which is more informative.
       const shown = before.needsAll === count && !needsAll ? failure.message : example;
       byCode.set(failure.code, { count: count + 1, needsAll: before.needsAll + (needsAll ? 1 : 0), example: shown });
     }

@@ -15,7 +15,7 @@ const largeShare = 0.5;
 const versionsKept = 8;
 const timeoutsMs = [10_000];
 const auditTimeoutMs = 30_000;
-/** The users add about this share of `--ops-rate` on top of the main load. */
+/** The users of the versioned bucket add about this fraction of `--ops-rate` on top of the main load. */
 const rateShare = 0.2;
 
 export interface VersionsReport extends Inventory {

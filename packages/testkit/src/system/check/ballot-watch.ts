@@ -4,8 +4,8 @@ import { requestFromWire } from "@quorumfs/datanode";
 import { type ExchangeRequest, ReplicaServiceService } from "@quorumfs/proto";
 
 /**
- * Checks votes on the wire: two values under one ballot of a file would break every guarantee of the protocol. Since it
- * sees the votes of every quorum, this also shows that no ballot chooses two values.
+ * Checks that no ballot of a file carries two values in the votes on the network, which would break every guarantee of
+ * the protocol. Since it sees the votes of every quorum, this also shows that no ballot chooses two values.
  */
 export class BallotWatch {
   readonly #values = new Map<string, string>();

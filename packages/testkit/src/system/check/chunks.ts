@@ -30,7 +30,10 @@ export interface ChunkCheckOptions {
   readonly published: () => Cluster | undefined;
   /** The number of chunks that a versioned bucket's versions reference. `explain` covers only current versions. */
   readonly versionChunks: number | undefined;
-  /** Leases last hours, so each check advances all wall clocks by a day. Nodes are also told to scrub once. */
+  /**
+   * Whether each check advances all wall clocks by a day, so that leases of several hours expire. Nodes are then also
+   * told to scrub once.
+   */
   readonly skipsDays: boolean;
   readonly withinMs: number;
 }
@@ -71,7 +74,7 @@ export async function untilOnlyReferencedChunks(options: ChunkCheckOptions): Pro
       count(coverage, referenced, stores);
       return;
     }
-    if (world.nowMs > endMs) throw new Error(`${withinMs} ms after all was level: ${mismatch}`);
+    if (world.nowMs > endMs) throw new Error(`${withinMs} ms after the cluster was in sync: ${mismatch}`);
     if (skipsDays) for (const machine of cluster.machines) machine.jump(dayMs);
     // Any mismatch that remains is caused by missing or damaged data. Start a scrub, since the next scheduled one is
     // weeks away.

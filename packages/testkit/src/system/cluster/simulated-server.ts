@@ -50,7 +50,7 @@ export class SimulatedServer<Running extends Service> {
   #starts = 0;
   /** The errors with which the program exited by itself. */
   readonly ended: QuorumError[] = [];
-  /** The node has left the cluster permanently. */
+  /** Whether the node has left the cluster permanently. */
   #hasLeft = false;
   /** The program is not restarted before this time. */
   #heldUntilMs = 0;

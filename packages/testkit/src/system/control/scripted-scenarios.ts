@@ -40,7 +40,7 @@ export async function sleeper(bed: ControlBed): Promise<void> {
   assert(!answer || answer.buckets.some((bucket) => bucket.name === name), "a deposed leader gave an outdated answer");
 }
 
-/** The leader dies after publishing many revisions that it never stored, because they only changed DataNode health. */
+/** The leader dies after publishing many revisions that changed only DataNode health, and so were never stored. */
 export async function fence(bed: ControlBed): Promise<void> {
   const [leader] = await bed.startThree();
   const revisionAt = async (server: Server) =>
@@ -66,7 +66,7 @@ export async function outsider(bed: ControlBed): Promise<void> {
   assert(!bed.cluster.logs.counts.has("supernode.stepped-down"), "a working leader was deposed");
 }
 
-/** The leader's process dies. The takeover waits neither for a timeout nor for a commit per DataNode. */
+/** The leader's process dies. The takeover must not wait for a timeout, nor make one commit per DataNode. */
 export async function crash(bed: ControlBed): Promise<void> {
   const { world } = bed;
   const [leader, ...others] = await bed.startThree();
@@ -128,7 +128,7 @@ export async function retry(bed: ControlBed): Promise<void> {
   assert(!leader.isAlive, "the leader was to die");
 }
 
-/** The first SuperNode loses its disk, and is started as it was the first time: without --join. */
+/** The first SuperNode loses its disk, and is restarted with its original flags, without --join. */
 export async function founder(bed: ControlBed): Promise<void> {
   const [first] = await bed.startThree();
   await bed.world.sleep(500);

@@ -76,7 +76,7 @@ export interface FaultRanges {
   /** The largest R. With R = N, every quorum needs all votes, so a damaged record cannot be tolerated. */
   readonly maxRead: number;
   readonly troubleMs: number;
-  /** If set, leases are short, so clocks must not jump far. */
+  /** Whether leases are shortened to seconds, in which case clocks must not jump far. */
   readonly hasty: boolean;
 }
 

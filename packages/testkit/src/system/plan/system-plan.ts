@@ -12,7 +12,7 @@ export interface PlannedBucket extends QuorumSettings {
 /** Makes the clients use an extra, versioned bucket, which has the same quorums as the first bucket. */
 export interface PlannedVersions {
   readonly files: number;
-  /** When versioning is enabled, suspended, enabled again, and so on. Empty: it is enabled from the start. */
+  /** When versioning is enabled, suspended, enabled again, and so on. Empty means that it is enabled from the start. */
   readonly switchesAtMs: readonly number[];
 }
 
@@ -20,14 +20,17 @@ export interface SystemPlan {
   readonly seed: number;
   /** The initial number of DataNodes. */
   readonly nodes: number;
-  /** 1024 as in production, or fewer. The count dominates the cost of a run, but hardly affects which bugs it finds. */
+  /**
+   * The number of partitions: 1024 as in production, or fewer. It dominates the cost of a run, but hardly affects which
+   * bugs are found.
+   */
   readonly partitions: number;
   readonly buckets: readonly PlannedBucket[];
   readonly clients: number;
   /** Operations per client. */
   readonly operations: number;
   readonly filesPerBucket: number;
-  /** Share of puts that are too large to be inline, and so are stored as chunks. */
+  /** The fraction of puts that are too large to be inline, and so are stored as chunks. */
   readonly largeShare: number;
   /** The minimum size of a large put. Default: just above the inline limit. */
   readonly largeBytes?: number;

@@ -1,7 +1,7 @@
 import { Buffer } from "node:buffer";
 import type { TableRange } from "@quorumfs/core";
 
-/** The rows of a table in order of key. Keys are text of one character per byte, which sorts as the bytes do. */
+/** The rows of a table, sorted by key. Keys are strings with one character per byte, so they sort in byte order. */
 export class Rows {
   readonly #keys: string[];
   readonly #values: Map<string, Buffer>;

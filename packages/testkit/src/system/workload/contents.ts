@@ -17,7 +17,7 @@ export class Contents {
   readonly #etags = new Map<string, string>();
   readonly #nameByEtag = new Map<string, string>();
 
-  /** Creates a unique piece. @param size in bytes; raised if needed to fit the id */
+  /** Creates a unique piece. @param size in bytes; increased if needed to fit the id */
   make(id: string, size: number): Buffer {
     const line = `${id}|`;
     const piece = Buffer.alloc(Math.max(line.length, size), line);

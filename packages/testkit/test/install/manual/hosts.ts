@@ -154,7 +154,7 @@ export function describeHosts<Numbers extends number>(
   });
 }
 
-/** npm installs from the cache that the shared installation has filled. */
+/** Makes npm install from the cache that the shared installation has filled. */
 function hostEnvironment() {
   const npmSetting = (name: string): string =>
     execFileSync("npm", ["config", "get", name], { encoding: "utf8" }).trim();

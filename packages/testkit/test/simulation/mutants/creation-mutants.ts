@@ -11,7 +11,7 @@ function guessing(quorum: string, profile: PlanProfile): Mutant["plan"] {
   return (seed) => ({ ...plan(seed), guessesNew: true });
 }
 
-/** Attempts that arrive after another attempt's file has been deleted and its tombstone collected. */
+/** A profile in which attempts arrive after another attempt's file has been deleted and its tombstone collected. */
 const outlived: PlanProfile = {
   ...collecting,
   conditions: { none: 1, absent: 0, version: 0, etag: 0 },

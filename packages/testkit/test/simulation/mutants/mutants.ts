@@ -54,7 +54,10 @@ export function drawn(quorum: string, overrides: PlanProfile = {}): (seed: numbe
 
 const register = "core/src/register";
 const { lossy, collecting, crashing, duelling, retrying, overflowingRing, corrupting } = planProfiles;
-/** Evicts marks quickly, so that short histories suffice. The protocol must be correct with any ring size. */
+/**
+ * Shortens the ring of request ids, so that short histories overflow it. The protocol must be correct with any ring
+ * size.
+ */
 export const shortRing: Patch = {
   file: `${register}/value.ts`,
   find: "export const ringSizeMax = 8;",

@@ -70,7 +70,7 @@ const load = mutantLoader(
   cases.map(({ patches }) => patches),
 );
 
-test.each(cases)("a counted chunk is lost without this rule: $rule", async ({ patches, schedule }) => {
+test.each(cases)("a chunk that a coordinator has counted can be lost without this rule: $rule", async ({ patches, schedule }) => {
   const mutant = await load(patches);
   expect(await losesCountedChunk(fixture, schedule)).toBe(false);
   expect(await losesCountedChunk(mutant, schedule)).toBe(true);

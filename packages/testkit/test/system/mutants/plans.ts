@@ -54,7 +54,8 @@ export function uploads(seed: number): SystemPlan {
     { kind: "client dies", atMs: random.between(500, troubleMs), forMs: 0, client },
     { kind: "broken connections", atMs: random.between(500, troubleMs), forMs: 1_000, count: 5 },
   ]);
-  // A client that fails frees its upload itself. Slow disks make it likely that one dies in the middle instead.
+  // A client whose upload fails frees it, so nothing would be left behind. Slow disks make it likely that a client dies
+  // mid-upload instead.
   const slow = [0, 1, 2, 3].map((server): Fault => ({
     kind: "slow disk",
     atMs: 0,

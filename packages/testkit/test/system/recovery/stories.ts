@@ -43,7 +43,7 @@ async function assertStopsWithItsStore(disaster, id: number): Promise<void> {
   assert.deepEqual(sizes(), before);
 }
 
-/** A path whose head is in one partition, and whose first entries are in others. */
+/** Finds a path whose head is in the given partition, while its first version entries are in other partitions. */
 function pathWithHeadIn(partition: number, bucket: number, prefix: string, partitions: number): string {
   for (let index = 0; ; index += 1) {
     const path = `${prefix}-${index}`;
