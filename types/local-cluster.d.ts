@@ -548,7 +548,7 @@ interface ClusterConsoleOptions {
 }
 /**
  * Starts a SuperNode and DataNodes in this process, on free loopback ports, and resolves when writes are accepted.
- * It is the real thing (the services' own code, gRPC, LMDB with fsync), only in one process, and with a network that
+ * It runs the real code (the services, gRPC, LMDB with fsync), but in one process, and with a network that
  * can be told to misbehave. Made for tests:
  *
  * ```ts

@@ -807,7 +807,7 @@ interface BucketSettings {
 }
 /** Each document that is named is replaced as a whole; `null` removes it. */
 type BucketSettingsChange = { readonly [Kind in keyof BucketSettings]?: BucketSettings[Kind] | null };
-/** Only for displaying times. Nothing here reads the current time. */
+/** The SDK uses dates only to report times. No code reads the current time through this type. */
 type WallDate = Date;
 declare class BinaryWriter extends BinaryWriter$1 {
   #private;
@@ -834,7 +834,7 @@ interface RefusedRequest {
   path: string;
   /** As in entries: `put`, `get`, ... */
   operation: string;
-  /** Name of the access key; empty: the caller was not authenticated. */
+  /** Name of the access key; empty means that the caller was not authenticated. */
   key: string;
   /** The address of the gateway's client. */
   address: string;
@@ -845,7 +845,7 @@ interface RefusedRequest {
 /** Refusals that a gateway has only counted, because there were too many. */
 interface OmittedRefusals {
   bucket: string;
-  /** As in RefusedRequest. */
+  /** See RefusedRequest. */
   key: string;
   count: number;
 }
@@ -925,7 +925,7 @@ interface AuditFinding {
   /** The time range affected, as far as it is known. */
   readonly after: WallDate | undefined;
   readonly before: WallDate | undefined;
-  /** A sentence. */
+  /** A human-readable description. */
   readonly message: string;
 }
 /** A finding that an operator has accepted. */
@@ -933,7 +933,7 @@ interface AcceptedAuditFinding {
   /** The finding's message. */
   readonly message: string;
   readonly at: WallDate;
-  /** As in events: `access key admin`. */
+  /** The operator who accepted it, in the form that events use: `access key admin`. */
   readonly by: string;
   readonly reason: string;
 }
@@ -979,25 +979,25 @@ interface Failures {
 /** What a scheme costs on this cluster, and what it protects against. */
 interface Protection {
   readonly scheme: string;
-  /** Bytes on the disks for each byte of a large file. */
+  /** Bytes of disk space used per byte of a large file. */
   readonly cost: number;
-  /** What the cluster would hold if all files were stored like this. */
+  /** How many bytes the cluster could hold if all files used this scheme. */
   readonly usableBytes: number;
   /** After these failures, all files can still be read and written. The smaller of `content` and `records`. */
   readonly survives: Failures;
   readonly content: Failures;
-  /** Records remain N copies, and need the bucket's quorums. */
+  /** The failures that records survive. They remain N copies, and need the bucket's quorums. */
   readonly records: Failures;
   /** The cluster has become too small for the scheme to survive the loss of a machine, so new files remain N copies. */
   readonly crowded: boolean;
 }
 /** What a {@link BucketStoreChange} would do. */
 interface StorePlan {
-  /** After the change. */
+  /** The bucket's settings after the change. */
   readonly store: BucketStoreInfo;
   readonly before: Protection;
   readonly after: Protection;
-  /** After the change, by storage class. */
+  /** The protection of each storage class after the change. */
   readonly classes: Readonly<Record<string, Protection>>;
   /** Human-readable obstacles. */
   readonly warnings: readonly string[];
@@ -1055,7 +1055,7 @@ interface FileLock {
 }
 /** The replicas that voted for an answer. */
 interface VoteInfo {
-  /** Ids of the DataNodes that held this very version when the answer was given; the others may get it later. */
+  /** Ids of the DataNodes that held this exact version when the answer was given; the others may get it later. */
   readonly acknowledged: readonly number[];
   /** Ids of the DataNodes that hold the file in a healthy cluster. */
   readonly replicas: readonly number[];
@@ -1076,14 +1076,14 @@ interface GetResult extends VoteInfo, Traced {
   readonly file: FileInfo;
   /** The file, or the requested range. It is verified, and the caller may keep or modify it. */
   readonly content: Uint8Array;
-  /** Where in the file `content` begins. */
+  /** The byte offset of `content` in the file. */
   readonly offset: number;
 }
 /** `trace` keeps growing until `body` has ended; read it again then. */
 interface ReadResult extends VoteInfo, Traced {
   /** The version that `body` delivers, regardless of concurrent writes. */
   readonly file: FileInfo;
-  /** Where in the file `body` begins. */
+  /** The byte offset of `body` in the file. */
   readonly offset: number;
   /** Bytes that `body` will deliver. */
   readonly length: number;
@@ -1102,7 +1102,7 @@ interface ReadResult extends VoteInfo, Traced {
    * Passes the bytes to `sink` in order, in place of `body` and at a fraction of its cost. Each piece is verified
    * against the checksums in the file's manifest first; the SHA-256 of the whole is not computed.
    *
-   * @throws what `sink` throws, which ends the download; else as `body`
+   * @throws what `sink` throws, which ends the download; otherwise the same errors as `body`
    */
   writeTo(sink: ByteSink): Promise<void>;
 }
@@ -1126,7 +1126,10 @@ interface FileHandle extends Disposable {
 /** Takes the next bytes of a file. Their memory is reused once it has returned or resolved, so copy what you keep. */
 type ByteSink = (bytes: Uint8Array) => void | Promise<void>;
 interface DeleteResult extends VoteInfo, Traced {
-  /** Version of the delete itself: higher than that of anything deleted. After a purge, that of the purged version. */
+  /**
+   * The version number of the delete itself, which is higher than any that it deleted. For a purge, the number of the
+   * purged version.
+   */
   readonly version: number;
   /** In a versioned bucket: the id of the new delete marker, or of the purged version. */
   readonly versionId?: string;
@@ -1143,14 +1146,17 @@ interface UploadedPart {
   readonly size: number;
   /** SHA-256 of the part, 64 lower-case hexadecimal digits. */
   readonly etag: string;
-  /** Where it is stored; the form may change from release to release, and older ones stay valid. */
+  /**
+   * An opaque description of where the part is stored. Its format may change between releases; older formats stay
+   * valid.
+   */
   readonly chunks: string;
 }
 /** What every operation takes. */
 interface OperationOptions {
   /**
    * Deadline of the whole operation, retries included. Default 30,000. For a transfer of content above 128 KiB, which
-   * may take hours: the longest time without progress.
+   * may take hours, it limits the time without progress instead.
    */
   readonly timeoutMs?: number;
   /**
@@ -1166,9 +1172,9 @@ interface TraceOptions {
    */
   readonly trace?: boolean;
 }
-/** Which version of a file is meant; at most one of these. Default: the current one. */
+/** Selects a version of a file. Set at most one of these; the default is the current version. */
 interface VersionOptions {
-  /** As in `FileInfo`. */
+  /** See `FileInfo`. */
   readonly versionId?: string | undefined;
   /**
    * The newest version that was created by then, by the DataNodes' clocks, and has not been purged. Needs the right
@@ -1206,9 +1212,9 @@ interface GetOptions extends ReadOptions, ProgressOptions {
 }
 /** What must hold for a mutation to take effect; at most one of these. */
 interface ConditionOptions {
-  /** The file exists and has this version. */
+  /** Requires that the file exists and has this version. */
   readonly ifVersion?: number;
-  /** The file exists and has this etag, 64 hexadecimal digits. */
+  /** Requires that the file exists and has this etag, 64 hexadecimal digits. */
   readonly ifMatch?: string;
 }
 interface MutationOptions extends OperationOptions, TraceOptions, ConditionOptions {
@@ -1235,7 +1241,7 @@ type WantedAttributes =
   | Readonly<Record<string, string>>
   | ((content: StoredContent) => Readonly<Record<string, string>>);
 interface PutOptions extends MutationOptions, ProgressOptions {
-  /** The file does not exist. */
+  /** Requires that the file does not exist. */
   readonly ifAbsent?: boolean;
   /**
    * Kept with the version and shown by `stat`; replaces what an earlier version had. A function is called once, when
@@ -1282,7 +1288,7 @@ interface UploadPartOptions extends UploadOptions {
 interface CompleteUploadOptions extends UploadOptions, ConditionOptions {
   /** The file's parts, in order. Parts that are left out are deleted later. */
   readonly parts: readonly UploadedPart[];
-  /** The file does not exist. */
+  /** Requires that the file does not exist. */
   readonly ifAbsent?: boolean;
   /** See {@link PutOptions}. */
   readonly attributes?: WantedAttributes;
@@ -1333,7 +1339,8 @@ interface AppendOptions extends OperationOptions, ProgressOptions {
   /** The content's length in bytes, for streams. */
   readonly size?: number;
   /**
-   * The file exists and has this version. Without it, the content goes after whatever others have appended meanwhile.
+   * Requires that the file exists and has this version. Without it, the content goes after whatever others have
+   * appended meanwhile.
    */
   readonly ifVersion?: number;
   /** See {@link MutationOptions}; needs `ifVersion`. Default: a fresh random one. */
@@ -1493,7 +1500,10 @@ interface StateOptions extends OperationOptions {
   readonly after?: string;
   /** The maximum number of files, at least 1. */
   readonly limit?: number;
-  /** No files, only {@link StateQuery.summary}: several times faster. Cannot be combined with `limit`. */
+  /**
+   * Returns only {@link StateQuery.summary} and no files, which is several times faster. Cannot be combined with
+   * `limit`.
+   */
   readonly totalsOnly?: boolean;
 }
 interface WatchCursorOptions extends OperationOptions {
@@ -1504,7 +1514,7 @@ interface WatchCursorOptions extends OperationOptions {
 interface WatchOptions extends WatchCursorOptions {
   /** A cursor from `watchCursor`, a change or a batch. Default: the moment at which the loop begins. */
   readonly since?: string | undefined;
-  /** False: the loop ends once it has caught up. Default: it waits for further changes. */
+  /** If false, the loop ends once it has caught up. By default it waits for further changes. */
   readonly follow?: boolean | undefined;
   /** Called with each failure after which the watch tries again. */
   readonly onRetry?: ((error: QuorumError) => void) | undefined;
@@ -1512,14 +1522,14 @@ interface WatchOptions extends WatchCursorOptions {
 /** An access key: a name, rules, and the pairs of access key and secret that clients sign with. */
 interface AccessKeyInfo {
   readonly name: string;
-  /** As `read,write:BUCKET/PREFIX` or `all:*`; what no rule allows is refused. */
+  /** Like `read,write:BUCKET/PREFIX` or `all:*`; what no rule allows is refused. */
   readonly allow: readonly string[];
   /** Requests with a disabled key are refused. */
   readonly enabled: boolean;
   readonly createdAt: WallDate;
   /** Newest first. `anonymous` has none: its rules are for requests without a key. */
   readonly pairs: readonly AccessKeyPairInfo[];
-  /** After this time the key is rejected, but stays listed and can be extended. Absent: never. */
+  /** After this time the key is rejected, but stays listed and can be extended. Absent means never. */
   readonly expiresAt?: WallDate;
   /**
    * The last use through S3 or the SDK; an open SDK connection counts as use. Lags by a few seconds. Absent if no use
@@ -1555,7 +1565,7 @@ interface ExportedAccessKey {
   readonly pairs: readonly {
     readonly accessKey: string;
     readonly secretKey: string;
-    readonly createdAtMs: number /** 0: it does not expire. */;
+    readonly createdAtMs: number /** 0 if the pair never expires. */;
     readonly expiresAtMs: number;
   }[];
 }
@@ -1593,7 +1603,8 @@ interface ChangedAccessKey extends AccessKeyInfo {
 }
 interface RotateAccessKeyOptions extends OperationOptions {
   /**
-   * How long the existing pairs keep working, in milliseconds; at most a year. Default: 24 hours. 0: they stop at once.
+   * How long the existing pairs keep working, in milliseconds; at most a year. Default: 24 hours. 0 means that they
+   * stop at once.
    */
   readonly graceMs?: number;
 }
@@ -1635,13 +1646,13 @@ interface AccessKeys {
    */
   revoke(name: string, options?: OperationOptions): Promise<RevocationResult>;
   /**
-   * All keys with their secrets, by name: for backups. Needs the right `operate`, and is recorded as the event
-   * `key.exported`.
+   * All keys with their secrets, sorted by name, for use in backups. Needs the right `operate`, and is recorded as the
+   * event `key.exported`.
    */
   export(options?: OperationOptions): Promise<readonly ExportedAccessKey[]>;
   /**
    * Creates a key as {@link export} returned it, without the pairs that have expired since.
-   * @throws QuorumError as {@link create}
+   * @throws QuorumError the same errors as {@link create}
    */
   import(key: ExportedAccessKey, options?: OperationOptions): Promise<void>;
   /**
@@ -1651,7 +1662,7 @@ interface AccessKeys {
   watch(options?: OperationOptions): AsyncIterable<AccessKeySet>;
 }
 interface RevocationResult {
-  /** Ids of DataNodes; 0: the SuperNode. */
+  /** The ids of the DataNodes that were not reached; 0 stands for the SuperNode. */
   readonly unreached: readonly number[];
 }
 /** An S3 gateway. */
@@ -1678,7 +1689,7 @@ interface Gateways {
    * has started or taken over, the list takes a few seconds to fill. Gateways of earlier releases are not listed.
    */
   list(options?: OperationOptions): Promise<readonly GatewayInfo[]>;
-  /** For gateways, which call it every 3 seconds. It is not retried. */
+  /** Called by each gateway every 3 seconds. It is not retried. */
   report(report: GatewayReport, options?: OperationOptions): Promise<void>;
 }
 interface ShareOptions extends OperationOptions {
@@ -1732,10 +1743,11 @@ interface Audit {
     },
   ): Promise<readonly AuditFinding[]>;
   /**
-   * For gateways: has a DataNode record requests that were refused before they reached one.
+   * For gateways: asks a DataNode to log requests that the gateway refused, and that therefore never reached a
+   * DataNode.
    *
    * @throws QuorumError `permission_denied` for other callers in a cluster with TLS; `unavailable` if no DataNode takes
-   * them
+   *   them
    */
   recordRefusals(refusals: RecordRefusalsRequest, options?: OperationOptions): Promise<void>;
 }
@@ -1769,7 +1781,7 @@ interface CodingInfo {
   readonly obstacle: string | undefined;
 }
 interface DegradedChunks {
-  /** How many more shards or copies they can lose. -1: they cannot be read now. */
+  /** How many more shards or copies they can lose. -1 means that they cannot be read now. */
   readonly spare: number;
   readonly chunks: number;
   readonly bytes: number;
@@ -1797,7 +1809,7 @@ interface LayoutInfo {
   readonly shares: readonly NodeShare[];
   /**
    * Largest difference of a node's partitions from its ideal share, as a fraction of that share; 0 is perfectly even.
-   * Nodes without a share of their own, which drain or leave, do not count.
+   * Nodes that are draining or leaving have no share, and do not count.
    */
   readonly unevenness: number;
   /** Undefined if no change is in progress. */
@@ -1824,7 +1836,7 @@ interface PartitionInfo {
 interface LayoutPlan {
   /** The layout that the plan starts from. Pass it to `apply` to make sure that exactly this plan is applied. */
   readonly baseLayout: number;
-  /** Empty: no partition has to move. */
+  /** Empty means that no partition has to move. */
   readonly moves: readonly PartitionMove[];
   /** Sorted by node. */
   readonly transfers: readonly NodeTransfer[];
@@ -1866,7 +1878,7 @@ interface LayoutChange {
   /** Sequence number of the change within this cluster. */
   readonly id: number;
   readonly state: LayoutChangeState;
-  /** One sentence: `node 4 joins`. */
+  /** A short description, such as `node 4 joins`. */
   readonly reason: string;
   readonly startedAt: WallDate;
   /** Undefined while the change is in progress. */
@@ -1880,7 +1892,7 @@ interface LayoutChange {
   readonly moving: number;
   /** Estimated total of all moves. */
   readonly bytesTotal: number;
-  /** Undefined: not known. */
+  /** Undefined means not known. */
   readonly remainingMs: number | undefined;
   /** Human-readable reasons why it is blocked. */
   readonly obstacles: readonly string[];
@@ -1907,7 +1919,7 @@ interface ScrubInfo {
   readonly recordsChecked: number;
   readonly chunksChecked: number;
   readonly bytesChecked: number;
-  /** What there is to check, as counted at the start of the pass. */
+  /** The total number of bytes to check, as counted at the start of the pass. */
   readonly bytesTotal: number;
   readonly damage: DamageInfo;
 }
@@ -1943,7 +1955,7 @@ interface NodeLoadInfo {
   /** Less than 5 % of the disk is free: the node takes no new content. */
   readonly full: boolean;
   readonly damage: DamageInfo;
-  /** Undefined: the node has not compared anything yet. */
+  /** Undefined means that the node has not compared anything yet. */
   readonly sync: SyncInfo | undefined;
   /** Absent while no bucket has a scheme. */
   readonly coding?: CodingInfo;
@@ -1996,7 +2008,7 @@ interface NodeInfo {
   readonly incarnation: number;
   /** Version of its software. */
   readonly version: string;
-  /** `host:port` where Prometheus finds its metrics; undefined: it serves none. */
+  /** `host:port` where Prometheus finds its metrics; undefined means that it serves none. */
   readonly metricsAddress: string | undefined;
   /** Absent until its first heartbeat. */
   readonly load: NodeLoadInfo | undefined;
@@ -2014,7 +2026,7 @@ interface ActivitySample {
   readonly isHistory: boolean;
   /** Summed over all nodes. */
   readonly total: ActivityFigures;
-  /** All members, by id. */
+  /** All members, sorted by id. */
   readonly nodes: readonly NodeActivity[];
   /** The busiest first, at most 100 per node. Idle buckets are omitted. */
   readonly buckets: readonly BucketActivity[];
@@ -2139,7 +2151,7 @@ interface BucketInfo {
   readonly name: string;
   /** Never reused: a bucket recreated under an old name gets a new id. */
   readonly id: number;
-  /** N: DataNodes that hold each of its files; one figure for the whole cluster. */
+  /** N, the number of DataNodes that hold each file. It is the same for the whole cluster. */
   readonly replicas: number;
   /** R: answers that a read needs. */
   readonly readQuorum: number;
@@ -2147,7 +2159,7 @@ interface BucketInfo {
   readonly writeQuorum: number;
   readonly durability: DurabilityClass;
   readonly createdAt: WallDate;
-  /** What the audit log records; unlike the rest, it can be changed. */
+  /** What the audit log records; unlike the quorums, this can be changed. */
   readonly audit: AuditSetting;
   /** How long its change feed keeps changes; 0 if the feed was turned off. Absent until the bucket is first watched. */
   readonly feedKeepMs?: number;
@@ -2211,11 +2223,14 @@ interface LifecyclePass {
   readonly markers: number;
   /** Unfinished uploads that it aborted. */
   readonly uploads: number;
-  /** The size of all these. A file that became an older version is included, although it still uses its space. */
+  /**
+   * The total size of everything counted above. A file that became an older version is included, although it still uses
+   * its space.
+   */
   readonly bytes: number;
   /** Due, but protected by a lock. */
   readonly locked: number;
-  /** Due, but changed by somebody after the pass had examined them. */
+  /** Due, but modified after the pass had examined them. */
   readonly changed: number;
   /** Due, but the removal failed, or its outcome is unknown. */
   readonly failed: number;
@@ -2257,7 +2272,10 @@ interface NotificationTargets {
    * @throws QuorumError `invalid_argument`, `permission_denied` without the right `operate`
    */
   add(name: string, options?: OperationOptions): Promise<void>;
-  /** Idempotent. @throws QuorumError as `add`; `precondition_failed` while a bucket has a rule for it */
+  /**
+   * Idempotent.
+   * @throws QuorumError the same errors as `add`; `precondition_failed` while a bucket has a rule for it
+   */
   remove(name: string, options?: OperationOptions): Promise<void>;
 }
 interface Login {
@@ -2411,7 +2429,7 @@ interface Recovery {
    * files are served again; `timeoutMs` does not limit the work on versioned buckets that this includes.
    *
    * @returns the layout change that makes new copies
-   * @throws QuorumError as {@link plan}, and `precondition_failed` if the layout has changed since
+   * @throws QuorumError the same errors as {@link plan}, and `precondition_failed` if the layout has changed since
    */
   start(plan: RecoveryPlan, options?: OperationOptions): Promise<LayoutChange>;
   /** The buckets that may have lost acknowledged writes; undefined if there is no unfinished recovery. */
@@ -2467,7 +2485,7 @@ interface FileLoss {
   /** Of the surviving version; absent if there is none. */
   readonly size?: number;
   readonly modifiedAt?: WallDate;
-  /** With `unreadable`: how much is gone. */
+  /** For `unreadable`, the number of bytes that are gone. */
   readonly lostBytes?: number;
 }
 /** What the DataNodes say about one file. */
@@ -2483,7 +2501,7 @@ interface FileState {
   readonly etag: string;
   /** Nodes that hold the newest version. */
   readonly holders: readonly number[];
-  /** Nodes that hold an older version, or a damaged record. */
+  /** Nodes that hold an older version or a damaged record. */
   readonly behind: readonly number[];
   readonly modifiedAt: WallDate;
 }
@@ -2498,7 +2516,7 @@ interface StateSummary {
    */
   readonly olderVersions?: number;
   readonly olderBytes?: number;
-  /** Nodes that did not answer; what only they hold is missing. */
+  /** Nodes that did not answer; files that only they hold are missing from the result. */
   readonly unreachable: readonly number[];
 }
 /** A running state query. Iterate it once; the summary is available when the iteration ends. */
@@ -2523,7 +2541,7 @@ interface ClusterEvent {
   readonly severity: EventSeverity;
   /** The DataNode concerned, if any. */
   readonly node: number | undefined;
-  /** A sentence. It may contain file names, so escape it before use in HTML. */
+  /** A human-readable description. It may contain file names, so escape it before use in HTML. */
   readonly message: string;
   readonly fields: Readonly<Record<string, string>>;
 }
@@ -2553,7 +2571,7 @@ interface BallotInfo {
 type ExplainVerdict = "found" | "absent" | "unsettled" | "no_quorum";
 /** The voting state of one file. */
 interface Explanation {
-  /** `bucket/path`. */
+  /** The file's name, as `bucket/path`. */
   readonly name: string;
   readonly bucket: string;
   readonly path: string;
@@ -2598,7 +2616,7 @@ interface ExplainedVersion {
   readonly etag: string;
   readonly modifiedAt: WallDate;
   readonly deleted: boolean;
-  /** 0: the content is in the record. */
+  /** 0 means that the content is in the record. */
   readonly chunks: number;
 }
 interface ReplicaVote {
@@ -2625,13 +2643,13 @@ interface ReplicaVote {
 type CopyState = "good" | "content_damaged" | "damaged" | "forgotten" | "arriving";
 interface ReplicaCopy {
   readonly state: CopyState;
-  /** Undefined: it has promised nothing above what it has accepted. */
+  /** Undefined means that it has promised nothing above what it has accepted. */
   readonly promised: BallotInfo | undefined;
-  /** Undefined: it has nothing of the file, or abstains. */
+  /** Undefined means that it has nothing of the file, or abstains. */
   readonly accepted: BallotInfo | undefined;
   /** The highest ballot that it knows to be chosen, if any. This hint saves rounds, and is lost on restart. */
   readonly committed: BallotInfo | undefined;
-  /** Undefined: it has no version. */
+  /** Undefined means that it has no version. */
   readonly version: number | undefined;
   readonly size: number;
   readonly etag: string;
@@ -2647,7 +2665,7 @@ interface ChunkHolder {
   readonly node: number;
   readonly address: string;
   readonly zone: string;
-  /** How many copies and shards of chunks the layout assigns to this node. */
+  /** How many copies and shards of the file's chunks the layout assigns to this node. */
   readonly wanted: number;
   readonly held: number;
   /** The shards among them; absent if it should have none. */
@@ -2681,7 +2699,7 @@ interface Watch extends AsyncIterable<FileChange> {
   batches(): AsyncIterable<ChangeBatch>;
 }
 interface ChunkInfo {
-  /** Where in the file it begins. */
+  /** The chunk's byte offset in the file. */
   readonly offset: number;
   /** Bytes. */
   readonly size: number;
@@ -2693,7 +2711,7 @@ interface ChunkInfo {
 interface FileChunks {
   readonly file: FileInfo;
   readonly count: number;
-  /** In order. They are computed as the loop goes on, since a file can have more than a million. */
+  /** The chunks in file order. They are computed lazily, since a file can have more than a million. */
   readonly chunks: Iterable<ChunkInfo>;
 }
 /** One line of a listing. */
@@ -2713,7 +2731,7 @@ interface UnfinishedUpload {
   readonly name: string;
   /** 32 hexadecimal digits: the `requestId` of a put, or the `uploadId` of an upload in parts. */
   readonly uploadId: string;
-  /** It is an open S3 multipart upload. Always false for a key that may not list the gateways' records. */
+  /** Whether it is an open S3 multipart upload. Always false for a key that may not list the gateways' records. */
   readonly isS3: boolean;
   /** Space used on all DataNodes together. */
   readonly storedBytes: number;
@@ -2733,7 +2751,7 @@ interface AbortedUpload {
   readonly freedBytes: number;
   /** Bytes that are kept until the upload's lease ends, because a vote on it has begun or DataNodes have moved it. */
   readonly keptBytes: number;
-  /** It was an open S3 multipart upload, and is closed now. */
+  /** Whether it was an open S3 multipart upload, which is now closed. */
   readonly isS3: boolean;
   /** DataNodes that did not answer; they keep their chunks until the lease ends, or until you abort again. */
   readonly unreachable: readonly NodeFailure[];
@@ -2741,7 +2759,7 @@ interface AbortedUpload {
 /** One version of a file, or a delete marker. A marker has size 0, and an empty etag. */
 interface VersionInfo extends FileInfo {
   readonly versionId: string;
-  /** It is the current version: the one that a read without `versionId` finds. */
+  /** Whether this is the current version, which a read without `versionId` finds. */
   readonly isLatest: boolean;
   readonly isDeleteMarker: boolean;
   /** Grows from version to version of one file. It equals the id, except for the null version. */
@@ -2801,16 +2819,16 @@ interface QuorumFs extends AsyncDisposable {
    * promises. All or nothing: no reader ever sees half of it. Writes to one file that run at the same time take effect
    * in any order; a client has at most four of them under way, the others wait.
    *
-   * Up to 128 KiB goes in one message. Larger content is sent in chunks of 4 MiB, each to its own replicas, while the
-   * rest is still being read, and once all are durable on W of them the file's new version is voted on; until then the
-   * old one stands. A client holds at most 24 MiB of all its uploads in memory. A put that fails half-way names its
-   * `details.requestId`, which `resume` needs.
+   * Up to 128 KiB goes in one message. Larger content is sent as it is read, in chunks of 4 MiB, each to its own
+   * replicas. Once every chunk is durable on W replicas, the nodes vote on the new version; until then, readers see the
+   * old one. A client holds at most 24 MiB of all its uploads in memory. If a put fails halfway, its error has the
+   * `details.requestId` that `resume` needs.
    *
    * @param content 0 bytes to 5 TiB, of known length or not.
    * @throws QuorumError `precondition_failed` (with `details.currentVersion`, unless only an earlier attempt saw it),
-   * `not_found` (no such bucket), `invalid_argument`, `quorum_unavailable`, `unavailable`, `resource_exhausted` (also:
-   * DataNodes are full), `unknown_outcome`, `cancelled`. If reading the content throws, its error is the `cause`, and
-   * nothing was stored.
+   *   `not_found` (no such bucket), `invalid_argument`, `quorum_unavailable`, `unavailable`, `resource_exhausted`
+   *   (also: DataNodes are full), `unknown_outcome`, `cancelled`. If reading the content throws, its error is the
+   *   `cause`, and nothing was stored.
    */
   put(name: string, content: FileContent, options?: PutOptions): Promise<PutResult>;
   /**
@@ -2821,7 +2839,7 @@ interface QuorumFs extends AsyncDisposable {
    * `unknown_outcome`, check the end of the file. Or use `ifVersion`: such an append can be repeated, and takes effect
    * at most once.
    *
-   * @throws QuorumError as {@link put}, but `precondition_failed` only with `ifVersion`
+   * @throws QuorumError the same errors as {@link put}, but `precondition_failed` only with `ifVersion`
    */
   append(name: string, content: FileContent, options?: AppendOptions): Promise<PutResult>;
   /**
@@ -2829,7 +2847,7 @@ interface QuorumFs extends AsyncDisposable {
    * condition it applies to the current version, regardless of concurrent writes. It is safe to repeat after
    * `unknown_outcome`.
    *
-   * @throws QuorumError `not_found`; otherwise as {@link put}
+   * @throws QuorumError `not_found`; otherwise the same errors as {@link put}
    */
   setAttributes(
     name: string,
@@ -2841,7 +2859,7 @@ interface QuorumFs extends AsyncDisposable {
    * themselves and verify its checksums; a chunk passes through this client only if they cannot. The copy has the etag
    * of its source.
    *
-   * @throws QuorumError as {@link read} and {@link put}
+   * @throws QuorumError the same errors as {@link read} and {@link put}
    */
   copy(from: string, to: string, options?: CopyOptions): Promise<PutResult>;
   /**
@@ -2854,7 +2872,7 @@ interface QuorumFs extends AsyncDisposable {
    */
   get(name: string, options?: GetOptions): Promise<GetResult>;
   /**
-   * As {@link get}, but delivers the content as a stream while it is being fetched, so that its size does not matter.
+   * Like {@link get}, but delivers the content as a stream while it is being fetched, so that its size does not matter.
    * Resolves once the version is known; `timeoutMs` and `signal` also apply to the stream. A file read to its end was
    * checked against its SHA-256.
    */
@@ -2863,7 +2881,7 @@ interface QuorumFs extends AsyncDisposable {
    * Votes once on a file's version, and returns a handle that reads this version at any offset. Close it when done:
    * until then, the DataNodes keep the version's content.
    *
-   * @throws QuorumError as {@link get}
+   * @throws QuorumError the same errors as {@link get}
    */
   open(name: string, options?: OpenOptions): Promise<FileHandle>;
   /** Returns a file's metadata without its content. Throws the same errors as {@link get}. */
@@ -2873,7 +2891,7 @@ interface QuorumFs extends AsyncDisposable {
    * With `versionId`, it purges that version for good; if that was the current one, the next older one takes its place.
    *
    * @throws QuorumError `not_found` if there is no such file or version; `permission_denied` with `details.locked` if a
-   *   retention or a legal hold protects the version; else as {@link put}
+   *   retention or a legal hold protects the version; otherwise the same errors as {@link put}
    */
   delete(name: string, options?: DeleteOptions): Promise<DeleteResult>;
   /**
@@ -2881,20 +2899,20 @@ interface QuorumFs extends AsyncDisposable {
    * existed throughout the call exactly once, and none that was purged before it. In a bucket that has never been
    * versioned, each file is a null version.
    *
-   * @throws QuorumError as {@link list}
+   * @throws QuorumError the same errors as {@link list}
    */
   versions(bucket: string, options?: ListVersionsOptions): AsyncIterable<VersionEntry>;
   /**
    * Makes a new version with the content and attributes of an existing one. It moves no data and removes no version.
    *
    * @throws QuorumError `not_found`, with `details.deleteMarker` if `versionId` names a marker; `invalid_argument` if
-   * the bucket is not versioned; else as {@link put}
+   *   the bucket is not versioned; otherwise the same errors as {@link put}
    */
   restore(name: string, options: RestoreOptions): Promise<PutResult>;
   /**
    * Restores the newest version of a deleted file. The delete marker stays in its history.
    *
-   * @throws QuorumError `precondition_failed` if the file is not deleted; else as {@link restore}
+   * @throws QuorumError `precondition_failed` if the file is not deleted; otherwise the same errors as {@link restore}
    */
   undelete(name: string, options?: OperationOptions): Promise<PutResult>;
   /**
@@ -2902,7 +2920,7 @@ interface QuorumFs extends AsyncDisposable {
    * can only be extended in the same mode, unless it is in governance mode and `bypassGovernance` is set.
    *
    * @throws QuorumError `permission_denied` with `details.locked`; `invalid_argument` if the bucket has no Object Lock;
-   * else as {@link restore}
+   *   otherwise the same errors as {@link restore}
    */
   lock(name: string, options: LockOptions): Promise<PutResult>;
   /**
@@ -2916,12 +2934,12 @@ interface QuorumFs extends AsyncDisposable {
   explain(name: string, options?: OperationOptions): Promise<Explanation>;
   /**
    * The chunks of a file and their partitions, without fetching them. Needs the right `read`.
-   * @throws QuorumError as `get`
+   * @throws QuorumError the same errors as `get`
    */
   chunks(name: string, options?: OperationOptions): Promise<FileChunks>;
   /**
-   * Lists a bucket in byte order of path. Each entry was true at some instant within the call; the listing is not a
-   * snapshot. Pages are fetched as the loop goes on, one ahead.
+   * Lists a bucket in byte order of path. Each entry was current at some instant during the call; the listing is not a
+   * snapshot. Pages are fetched on demand, with one page of read-ahead.
    *
    * @throws QuorumError from the loop: `not_found` (no such bucket), `invalid_argument`, `quorum_unavailable`, ...
    */
@@ -2940,10 +2958,10 @@ interface QuorumFs extends AsyncDisposable {
   /**
    * A cursor for the present moment. To mirror a bucket, take a cursor, list the bucket, then watch from the cursor.
    *
-   * @throws QuorumError as `watch`; `unavailable`, `quorum_unavailable`
+   * @throws QuorumError the same errors as `watch`; `unavailable`, `quorum_unavailable`
    */
   watchCursor(bucket: string, options?: WatchCursorOptions): Promise<string>;
-  /** The DataNodes, by id, as the SuperNode sees them now. */
+  /** The DataNodes, sorted by id, as the SuperNode sees them now. */
   nodes(options?: OperationOptions): Promise<readonly NodeInfo[]>;
   status(options?: OperationOptions): Promise<ClusterStatus>;
   /**
@@ -2998,7 +3016,7 @@ interface Checkup {
   superNode(options?: OperationOptions): Promise<ProcessInfo>;
   /** Asks each DataNode directly, which also shows whether this client can reach it. */
   processes(options?: MaintenanceOptions): Promise<readonly NodeProcess[]>;
-  /** Lets each DataNode write and fsync a few small files; takes 3 seconds at most on each. */
+  /** Makes each DataNode write and fsync a few small files. This takes at most 3 seconds on each. */
   disks(options?: ProbeDisksOptions): Promise<readonly NodeDisk[]>;
 }
 /**
@@ -3040,15 +3058,15 @@ interface Layout {
   watch(options?: OperationOptions): AsyncIterable<LayoutChange>;
   /** The changes so far, newest first; the oldest are forgotten. */
   history(options?: OperationOptions): Promise<readonly LayoutChange[]>;
-  /** Moves everything away from a node, which stays a member. As {@link apply}. */
+  /** Moves everything away from a node, which stays a member. Otherwise like {@link apply}. */
   drain(node: number, options?: OperationOptions): Promise<LayoutChange | undefined>;
-  /** Gives a drained node its share again. As {@link apply}. */
+  /** Gives a drained node its share again. Otherwise like {@link apply}. */
   activate(node: number, options?: OperationOptions): Promise<LayoutChange | undefined>;
-  /** Moves everything away from a node, which then leaves the cluster. As {@link apply}. */
+  /** Moves everything away from a node, which then leaves the cluster. Otherwise like {@link apply}. */
   remove(node: number, options?: RemoveNodeOptions): Promise<LayoutChange | undefined>;
   /**
    * Lets `replacement`, a member that holds nothing yet, take over all that `node` holds; `node` then leaves the
-   * cluster. As {@link apply}.
+   * cluster. Otherwise like {@link apply}.
    */
   replace(node: number, replacement: number, options?: RemoveNodeOptions): Promise<LayoutChange | undefined>;
 }
@@ -3056,10 +3074,11 @@ interface Layout {
  * Files that are uploaded in parts: in any order, several at a time, by any processes. The client keeps no state of an
  * upload, so any process that has its id and the results of {@link Uploads.part} can continue it.
  *
- * There is no file until {@link Uploads.complete}. What is not needed then, or was never completed, is deleted 24 hours
- * after the last part was stored or {@link Uploads.renew} was called. {@link Uploads.abort} frees the space at once.
+ * There is no file until {@link Uploads.complete}. Unused parts, and uploads that are never completed, are deleted 24
+ * hours after the last part was stored or {@link Uploads.renew} was called. {@link Uploads.abort} frees the space at
+ * once.
  *
- * @throws QuorumError as `put`
+ * @throws QuorumError the same errors as `put`
  */
 interface Uploads {
   /**
@@ -3091,11 +3110,10 @@ interface Uploads {
   list(bucket: string, options?: ListUploadsOptions): Promise<UnfinishedUploads>;
   /**
    * Frees the space of an unfinished upload at once, and closes it if it is an S3 multipart upload. Needs the right
-   * `write`. Safe at any time, and to repeat: it never damages a file. An upload that is still running fails, unless
-   * the vote on it has begun; then its chunks stay, and it may still take effect. An unknown id is no error: nothing is
-   * freed.
+   * `write`. It is idempotent, and never damages a file. An upload that is still running fails, unless the vote on it
+   * has begun; then its chunks stay, and it may still take effect. An unknown id is not an error: nothing is freed.
    *
-   * @throws QuorumError as {@link Uploads.list}
+   * @throws QuorumError the same errors as {@link Uploads.list}
    */
   abort(name: string, options: UploadOptions): Promise<AbortedUpload>;
 }
@@ -3103,8 +3121,7 @@ interface Uploads {
 interface Buckets {
   /**
    * @param name 3 to 63 of a-z, 0-9, `-` and `.`, with a letter or digit at both ends and next to each dot, and not an
-   * IPv4 address. With a dot in front of such a name, the bucket is an internal one of a program, and lists leave it
-   * out.
+   *   IPv4 address. A leading dot marks a program's internal bucket, which lists leave out.
    * @throws QuorumError `invalid_argument` also unless 1 ≤ R, W ≤ N and R + W > N; `precondition_failed` if a bucket of
    *   this name exists
    */
@@ -3188,12 +3205,12 @@ interface Buckets {
    * A bucket's size over time, oldest first: hourly for two days, and daily for 90. The last sample is current, unless
    * the bucket takes seconds to count or was just counted. Empty until the first count has ended.
    *
-   * @throws QuorumError as {@link settings}, but the right `observe` is enough too
+   * @throws QuorumError the same errors as {@link settings}, but the right `observe` is enough too
    */
   usage(name: string, options?: OperationOptions): Promise<readonly BucketUsage[]>;
   /**
    * The replications of a bucket that have reported to the current leader within a day.
-   * @throws QuorumError as {@link settings}
+   * @throws QuorumError the same errors as {@link settings}
    */
   replications(name: string, options?: OperationOptions): Promise<readonly ReplicationInfo[]>;
   /** For programs that replicate a bucket. Needs the right `read` for the report's prefix. */
@@ -3213,15 +3230,15 @@ interface RunLifecycleOptions extends OperationOptions {
 }
 /** Rules are stored with `buckets.setSettings(name, { lifecycle })`, and the cluster applies them by itself. */
 interface Lifecycle {
-  /** @throws QuorumError as `buckets.settings` */
+  /** @throws QuorumError the same errors as `buckets.settings` */
   status(bucket: string, options?: OperationOptions): Promise<LifecycleStatus>;
   /**
    * Applies the bucket's rules now, with this client's rights, and records the result as the bucket's last pass. A rule
    * that is removed or changed meanwhile stops applying. Removals that fail are counted, and the pass goes on.
    * `timeoutMs` is per request.
    *
-   * @throws QuorumError as `list`; `unavailable` without the SuperNode; `permission_denied` without the right `admin`,
-   *   unless it is a dry run
+   * @throws QuorumError the same errors as `list`; `unavailable` without the SuperNode; `permission_denied` without the
+   *   right `admin`, unless it is a dry run
    */
   run(bucket: string, options?: RunLifecycleOptions): Promise<LifecyclePass>;
 }
@@ -3238,7 +3255,7 @@ interface ConnectOptions {
   readonly timeoutMs?: number;
   /**
    * Caches the cluster view in this file, and connects from the cache while no SuperNode answers: files can then be
-   * read and written as usual. Only its owner can read it. Several processes may share it. Default: nowhere.
+   * read and written as usual. Only its owner can read it. Several processes may share it. Default: no cache.
    */
   readonly cacheFile?: string;
   /**
@@ -3248,7 +3265,7 @@ interface ConnectOptions {
   readonly chunkCache?: ChunkCacheOptions | undefined;
   /**
    * Credentials for a cluster with TLS, as `parseLogin` reads them from a file. Default: what `quorumfs login` has
-   * stored for the endpoints, or the file that the environment variable `QUORUMFS_LOGIN` names. `false`: none.
+   * stored for the endpoints, or the file that the environment variable `QUORUMFS_LOGIN` names. `false` means none.
    */
   readonly login?: Login | false;
   /** These default to the operating system's; a simulation injects its own. */
@@ -3257,7 +3274,7 @@ interface ConnectOptions {
   readonly random?: Random;
   /** Default: silent. Retries are logged as `operation.retried` (debug), outages as `cluster.lost` (warn). */
   readonly log?: Log;
-  /** Where the spans of operations go; default: nowhere. */
+  /** Receives a span for each operation. Default: no spans are sent. */
   readonly tracer?: Tracer;
   /**
    * For a program with users of its own, such as a gateway: returns the user on whose behalf the current operation

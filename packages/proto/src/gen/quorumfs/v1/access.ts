@@ -29,23 +29,23 @@ export interface AccessKey {
   createdAtMs: number;
   /** Newest first. `anonymous` has none: its rules are for requests without a signature. */
   pairs: AccessKeyPair[];
-  /** Secrets and certificates issued before this time are invalid; 0: never revoked. */
+  /** Secrets and certificates issued before this time are invalid; 0 means never revoked. */
   revokedAtMs: number;
   /** Set only for an S3 gateway's key, unless an earlier release issued the gateway's certificate. */
   gateway?:
     | GatewayRecord
     | undefined;
-  /** No pair expires later than this, so nodes that do not know the field enforce it too. Absent: never. */
+  /** No pair expires later than this, so nodes that do not know the field enforce it too. Absent means never. */
   expiresAtMs?:
     | number
     | undefined;
-  /** Only in ListAccessKeys and SetAccessKey. Absent: no use has been recorded. */
+  /** Only in ListAccessKeys and SetAccessKey. Absent means that no use has been recorded. */
   lastUsedAtMs?: number | undefined;
 }
 
 /** Used to decide when a gateway's key is no longer needed. */
 export interface GatewayRecord {
-  /** Where the gateway says that it runs, and the IP address that it called from. Empty: not reported. */
+  /** The machine and port that the gateway reported, and the IP address that it called from. Empty means not reported. */
   place: string;
   certificateExpiresAtMs: number;
 }
@@ -53,7 +53,7 @@ export interface GatewayRecord {
 export interface AccessKeyPair {
   accessKey: string;
   createdAtMs: number;
-  /** The pair is rejected from this time on; 0: it does not expire. */
+  /** The pair is rejected from this time on; 0 means that it does not expire. */
   expiresAtMs: number;
 }
 
@@ -62,7 +62,7 @@ export interface AccessKeySecrets {
   key:
     | AccessKey
     | undefined;
-  /** Secret by access key, for each of its pairs. */
+  /** The secret of each of its pairs, keyed by access key id. */
   secrets: Map<string, string>;
 }
 
@@ -76,7 +76,7 @@ export interface DayKeys {
   accessKey: string;
   /** The day of the first key, in days since 1970, UTC. */
   firstDay: number;
-  /** 32 bytes a day. */
+  /** The keys, 32 bytes for each day. */
   keys: Uint8Array;
 }
 
@@ -86,7 +86,7 @@ export interface CreateAccessKeyRequest {
   /** An existing pair to use; if both are empty, a new one is generated. */
   accessKey: string;
   secretKey: string;
-  /** Absent: never. */
+  /** Absent means never. */
   expiresAtMs?: number | undefined;
 }
 
@@ -109,7 +109,7 @@ export interface ListAccessKeysResponse {
 export interface SetAccessKeyRequest {
   name: string;
   rules: string[];
-  /** 0: never. */
+  /** 0 means never. */
   expiresAtMs?:
     | number
     | undefined;
@@ -145,7 +145,7 @@ export interface DeleteAccessKeyResponse {
 
 export interface RotateAccessKeyRequest {
   name: string;
-  /** How long the existing pairs keep working, at most a year; 0: they stop at once. */
+  /** How long the existing pairs keep working, at most a year; 0 means that they stop at once. */
   graceMs: number;
 }
 
@@ -159,7 +159,7 @@ export interface RotateAccessKeyResponse {
 
 export interface RevokeAccessKeyRequest {
   name: string;
-  /** 0: now. A node that forwards a revocation sends its original time. */
+  /** 0 means now. A node that forwards a revocation sends its original time. */
   revokedAtMs: number;
 }
 
@@ -192,8 +192,8 @@ export interface WatchAccessKeysRequest {
 export interface WatchAccessKeysResponse {
   clusterId: string;
   /**
-   * Increases with every change, even across SuperNode restarts. 0: the SuperNode has never had a key, perhaps because
-   * its store was rebuilt; watchers that already have this cluster's keys keep them.
+   * Increases with every change, even across SuperNode restarts. 0 means that the SuperNode has never had a key,
+   * perhaps because its store was rebuilt; watchers that already have this cluster's keys keep them.
    */
   revision: number;
   /** The complete set: a key that is missing was deleted. */
@@ -228,7 +228,7 @@ export interface Gateway {
   address: string;
   url: string;
   version: string;
-  /** It has reported within 10 seconds. */
+  /** Whether the gateway has reported within the last 10 seconds. */
   up: boolean;
   lastSeenAtMs: number;
 }
@@ -240,9 +240,9 @@ export interface CreateLinkRequest {
   upload: boolean;
   /** 1 second to 7 days. */
   validMs: number;
-  /** Empty: the current version. */
+  /** Empty means the current version. */
   versionId: string;
-  /** Empty: the URL of a running gateway. */
+  /** Empty means the URL of a running gateway. */
   gatewayUrl: string;
 }
 

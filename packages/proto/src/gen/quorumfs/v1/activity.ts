@@ -6,7 +6,7 @@
 
 import { asBuffer, BinaryReader, BinaryWriter, inPieces, noBytes } from "../../../wire.js";
 
-/** What clients ask of a DataNode. */
+/** The kinds of operation that clients send to a DataNode. */
 export const OperationKind = {
   OPERATION_KIND_UNSPECIFIED: 0,
   OPERATION_KIND_GET: 1,
@@ -108,9 +108,9 @@ export interface Event {
   /** Dotted, from the list in docs/EVENTS.md: node.joined, repair.completed, ... */
   kind: string;
   severity: Severity;
-  /** The DataNode that it is about; 0: none in particular. */
+  /** The DataNode that it is about; 0 means none in particular. */
   node: number;
-  /** A sentence. */
+  /** A human-readable description. */
   message: string;
   fields: Map<string, string>;
 }
@@ -122,7 +122,7 @@ export interface Event_FieldsEntry {
 
 /** An event that a DataNode noticed, on its way to the SuperNode. */
 export interface NoticedEvent {
-  /** 1, 2, ... since the node started; a gap means that events were dropped on overflow. */
+  /** Counts from 1 since the node started. A gap means that events were dropped because the queue overflowed. */
   sequence: number;
   atMs: number;
   kind: string;

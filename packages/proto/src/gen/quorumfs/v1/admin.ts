@@ -51,7 +51,7 @@ export interface GetBucketUsageRequest {
   name: string;
 }
 
-/** Also the SuperNode's stored form. */
+/** The SuperNode also stores usage in this form. */
 export interface GetBucketUsageResponse {
   /** Oldest first. */
   samples: UsageSample[];
@@ -95,12 +95,12 @@ export interface ListReplicationsResponse {
 
 export interface CreateBucketRequest {
   name: string;
-  /** 0: a majority of N. */
+  /** 0 means a majority of N. */
   readQuorum: number;
-  /** 0: the smallest that overlaps with the read quorum. */
+  /** 0 means the smallest that overlaps with the read quorum. */
   writeQuorum: number;
   durability: Durability;
-  /** Absent: nothing is recorded. */
+  /** Absent means that nothing is recorded. */
   audit?:
     | AuditMode
     | undefined;
@@ -135,7 +135,7 @@ export interface GetBucketResponse {
   bucket:
     | Bucket
     | undefined;
-  /** N. */
+  /** N, the number of copies of each file. */
   replicas: number;
 }
 
@@ -149,11 +149,11 @@ export interface ListBucketsResponse {
 
 export interface DeleteBucketRequest {
   name: string;
-  /** As in CreateBucketRequest. */
+  /** See CreateBucketRequest. */
   actsFor?:
     | string
     | undefined;
-  /** As in CreateBucketRequest. */
+  /** See CreateBucketRequest. */
   requestId?: Uint8Array | undefined;
 }
 
@@ -198,7 +198,7 @@ export interface PlanBucketStoreRequest {
   change:
     | BucketStoreChange
     | undefined;
-  /** As in CreateBucketRequest; ignored if the bucket exists. */
+  /** See CreateBucketRequest; ignored if the bucket exists. */
   readQuorum: number;
   writeQuorum: number;
 }
@@ -224,9 +224,9 @@ export interface PlanBucketStoreResponse_ClassesEntry {
 /** What a scheme costs on this cluster, and what it protects against. */
 export interface Protection {
   scheme: string;
-  /** Bytes on the disks for each byte of a large file. */
+  /** Bytes of disk space used per byte of a large file. */
   cost: number;
-  /** What the cluster would hold if all files were stored like this. */
+  /** How many bytes the cluster could hold if all files used this scheme. */
   usableBytes: number;
   /** The failures that the content (shards or copies) and the records' quorums survive. A file needs both. */
   content: Failures | undefined;
@@ -237,7 +237,7 @@ export interface Protection {
   crowded: boolean;
 }
 
-/** How many of each may fail at the same time, in the worst case. */
+/** How many disks, machines or zones may fail at the same time, in the worst case. */
 export interface Failures {
   disks: number;
   machines: number;
@@ -257,7 +257,7 @@ export interface SchemeUse {
 /** A bucket's settings, as the SuperNode stores them. */
 export interface StoredBucketSettings {
   bucketId: number;
-  /** Grows with every change; 0: the bucket has never had settings. */
+  /** Grows with every change; 0 means that the bucket has never had settings. */
   revision: number;
   /** A JSON object with a member for each document, as in the SDK's BucketSettings. */
   documents: string;
@@ -290,11 +290,11 @@ export interface SetBucketSettingsRequest {
   feedCursor?:
     | string
     | undefined;
-  /** As in CreateBucketRequest. */
+  /** See CreateBucketRequest. */
   actsFor?:
     | string
     | undefined;
-  /** As in CreateBucketRequest. */
+  /** See CreateBucketRequest. */
   requestId?: Uint8Array | undefined;
 }
 
@@ -316,7 +316,7 @@ export interface GetLifecycleResponse {
   dayMs: number;
   /** The SuperNode's wall clock. */
   nowMs: number;
-  /** Absent: no pass has been reported. */
+  /** Absent means that no pass has been reported. */
   lastPass: LifecyclePass | undefined;
 }
 
@@ -333,7 +333,7 @@ export interface LifecyclePass {
   locked: number;
   changed: number;
   failed: number;
-  /** Empty: nothing failed. */
+  /** Empty means that nothing failed. */
   error: string;
 }
 
@@ -357,7 +357,7 @@ export interface ListNotificationTargetsResponse {
 
 export interface SetNotificationTargetRequest {
   name: string;
-  /** False removes it. */
+  /** If false, the target is removed. */
   exists: boolean;
 }
 
@@ -402,7 +402,7 @@ export interface GetStatusResponse {
 
 export interface CallerKey {
   name: string;
-  /** As `read,write:BUCKET/PREFIX`. */
+  /** Each rule has the form `read,write:BUCKET/PREFIX`. */
   rules: string[];
 }
 
@@ -418,10 +418,10 @@ export interface GetLayoutRequest {
 }
 
 export interface GetLayoutResponse {
-  /** 0: the cluster is forming. */
+  /** 0 means that the cluster is forming. */
   number: number;
   shares: NodeShare[];
-  /** Absent: no change is in progress. */
+  /** Absent means that no change is in progress. */
   change: LayoutChange | undefined;
 }
 
@@ -432,13 +432,16 @@ export interface NodeShare {
   partitions: number;
   /** How many of these have it as their preferred coordinator. */
   preferred: number;
-  /** Its share of all partitions according to its weight. Evenness measures how close `partitions` is to this. */
+  /**
+   * The number of partitions that it should hold, given its weight. Evenness measures how close `partitions` is to
+   * this.
+   */
   idealPartitions: number;
 }
 
 export interface PlanLayoutRequest {
   changes: NodeChange[];
-  /** The new N. Absent: N is unchanged. */
+  /** The new N. Absent means that N is unchanged. */
   replicas?: number | undefined;
 }
 
@@ -486,14 +489,14 @@ export interface NodeTransfer {
 
 export interface ApplyLayoutRequest {
   changes: NodeChange[];
-  /** Fails with PRECONDITION_FAILED if the layout has changed since; 0: no check. */
+  /** Fails with PRECONDITION_FAILED if the layout has changed since; 0 means no check. */
   baseLayout: number;
-  /** The new N. Absent: N is unchanged. */
+  /** The new N. Absent means that N is unchanged. */
   replicas?: number | undefined;
 }
 
 export interface ApplyLayoutResponse {
-  /** Absent: nothing has to move. */
+  /** Absent means that nothing has to move. */
   change: LayoutChange | undefined;
 }
 
@@ -508,10 +511,10 @@ export interface LayoutChange {
   /** Sequence number of the change within this cluster. */
   id: number;
   state: LayoutChangeState;
-  /** One sentence: `node 4 joins`, `node 2 was down for 15 minutes`. */
+  /** A short description, such as `node 4 joins` or `node 2 was down for 15 minutes`. */
   reason: string;
   startedAtMs: number;
-  /** 0: not yet. */
+  /** 0 while the change is in progress. */
   endedAtMs: number;
   /** The layout that it started from, and the newest that it has made. */
   firstLayout: number;
@@ -521,7 +524,7 @@ export interface LayoutChange {
   moving: number;
   /** Estimated total for all moves. */
   bytesTotal: number;
-  /** 0: not known. */
+  /** 0 means not known. */
   remainingMs: number;
   /** Human-readable reasons why it is blocked: `partition 17 waits for node 4, which is down`. */
   obstacles: string[];
@@ -562,7 +565,7 @@ export interface ActivitySample {
 export interface NodeSample {
   node: number;
   state: NodeState;
-  /** Absent: the node did not report in this second. Samples from history omit `damage` and `sync`. */
+  /** Absent means that the node did not report in this second. Samples from history omit `damage` and `sync`. */
   load: Load | undefined;
   activity: Activity | undefined;
 }
@@ -580,9 +583,9 @@ export interface ListEventsRequest {
   filter:
     | EventFilter
     | undefined;
-  /** Only events older than this one; 0: start at the newest. */
+  /** Only events older than this one; 0 means start at the newest. */
   beforeId: number;
-  /** At most 1000; 0: 100. */
+  /** At most 1000; 0 means the default of 100. */
   limit: number;
 }
 
@@ -597,7 +600,7 @@ export interface WatchEventsRequest {
   filter:
     | EventFilter
     | undefined;
-  /** Events after this one, in order; 0: only new events. Events that are no longer retained are skipped. */
+  /** Events after this one, in order; 0 means only new events. Events that are no longer retained are skipped. */
   afterId: number;
 }
 
@@ -6687,7 +6690,7 @@ export const AdminServiceService = {
     responseSerialize: (value: ListBucketsResponse): Buffer => asBuffer(ListBucketsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListBucketsResponse => ListBucketsResponse.decode(value),
   },
-  /** Only an empty bucket, and only while every DataNode is up, since each must refuse late writes. */
+  /** Deletes an empty bucket. Every DataNode must be up, since each has to refuse late writes. */
   deleteBucket: {
     path: "/quorumfs.v1.AdminService/DeleteBucket" as const,
     requestStream: false as const,
@@ -6771,7 +6774,7 @@ export const AdminServiceService = {
       asBuffer(GetLifecycleResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): GetLifecycleResponse => GetLifecycleResponse.decode(value),
   },
-  /** Idempotent. */
+  /** Records the result of a lifecycle pass. Idempotent. */
   reportLifecyclePass: {
     path: "/quorumfs.v1.AdminService/ReportLifecyclePass" as const,
     requestStream: false as const,
@@ -6830,7 +6833,7 @@ export const AdminServiceService = {
     responseDeserialize: (value: Buffer): ListNotificationTargetsResponse =>
       ListNotificationTargetsResponse.decode(value),
   },
-  /** Idempotent. A target cannot be removed while a bucket has a rule for it. */
+  /** Adds or removes a notification target. Idempotent. A target cannot be removed while a bucket has a rule for it. */
   setNotificationTarget: {
     path: "/quorumfs.v1.AdminService/SetNotificationTarget" as const,
     requestStream: false as const,
@@ -6986,7 +6989,7 @@ export interface AdminServiceServer extends UntypedServiceImplementation {
   /** DataNodes answer this too, from their last view of the cluster. */
   getBucket: handleUnaryCall<GetBucketRequest, GetBucketResponse>;
   listBuckets: handleUnaryCall<ListBucketsRequest, ListBucketsResponse>;
-  /** Only an empty bucket, and only while every DataNode is up, since each must refuse late writes. */
+  /** Deletes an empty bucket. Every DataNode must be up, since each has to refuse late writes. */
   deleteBucket: handleUnaryCall<DeleteBucketRequest, DeleteBucketResponse>;
   /** Applies to future operations; DataNodes learn of the change almost at once. */
   setBucketAudit: handleUnaryCall<SetBucketAuditRequest, SetBucketAuditResponse>;
@@ -7002,7 +7005,7 @@ export interface AdminServiceServer extends UntypedServiceImplementation {
   setBucketSettings: handleUnaryCall<SetBucketSettingsRequest, SetBucketSettingsResponse>;
   /** Returns a bucket's lifecycle rules. A pass calls this when it begins, and before each batch of removals. */
   getLifecycle: handleUnaryCall<GetLifecycleRequest, GetLifecycleResponse>;
-  /** Idempotent. */
+  /** Records the result of a lifecycle pass. Idempotent. */
   reportLifecyclePass: handleUnaryCall<ReportLifecyclePassRequest, ReportLifecyclePassResponse>;
   /** The size of a bucket over time. Takes a new measurement first, if that is cheap. */
   getBucketUsage: handleUnaryCall<GetBucketUsageRequest, GetBucketUsageResponse>;
@@ -7010,7 +7013,7 @@ export interface AdminServiceServer extends UntypedServiceImplementation {
   reportReplication: handleUnaryCall<ReportReplicationRequest, ReportReplicationResponse>;
   listReplications: handleUnaryCall<ListReplicationsRequest, ListReplicationsResponse>;
   listNotificationTargets: handleUnaryCall<ListNotificationTargetsRequest, ListNotificationTargetsResponse>;
-  /** Idempotent. A target cannot be removed while a bucket has a rule for it. */
+  /** Adds or removes a notification target. Idempotent. A target cannot be removed while a bucket has a rule for it. */
   setNotificationTarget: handleUnaryCall<SetNotificationTargetRequest, SetNotificationTargetResponse>;
   listNodes: handleUnaryCall<ListNodesRequest, ListNodesResponse>;
   getStatus: handleUnaryCall<GetStatusRequest, GetStatusResponse>;
@@ -7085,7 +7088,7 @@ export interface AdminServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ListBucketsResponse) => void,
   ): ClientUnaryCall;
-  /** Only an empty bucket, and only while every DataNode is up, since each must refuse late writes. */
+  /** Deletes an empty bucket. Every DataNode must be up, since each has to refuse late writes. */
   deleteBucket(
     request: DeleteBucketRequest,
     callback: (error: ServiceError | null, response: DeleteBucketResponse) => void,
@@ -7199,7 +7202,7 @@ export interface AdminServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: GetLifecycleResponse) => void,
   ): ClientUnaryCall;
-  /** Idempotent. */
+  /** Records the result of a lifecycle pass. Idempotent. */
   reportLifecyclePass(
     request: ReportLifecyclePassRequest,
     callback: (error: ServiceError | null, response: ReportLifecyclePassResponse) => void,
@@ -7277,7 +7280,7 @@ export interface AdminServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ListNotificationTargetsResponse) => void,
   ): ClientUnaryCall;
-  /** Idempotent. A target cannot be removed while a bucket has a rule for it. */
+  /** Adds or removes a notification target. Idempotent. A target cannot be removed while a bucket has a rule for it. */
   setNotificationTarget(
     request: SetNotificationTargetRequest,
     callback: (error: ServiceError | null, response: SetNotificationTargetResponse) => void,

@@ -37,12 +37,12 @@ export interface ListAuditEntriesRequest {
   filter:
     | AuditFilter
     | undefined;
-  /** Return at most this many of the newest matches; 0: all. */
+  /** Return at most this many of the newest matches; 0 means all. */
   newest: number;
 }
 
 export interface ListAuditEntriesResponse {
-  /** As JSON, one for each entry. */
+  /** The entries, each as JSON. */
   entries: string[];
 }
 
@@ -95,14 +95,14 @@ export interface ListAuditHeadsResponse {
 /** A part of a log that is missing or was changed. */
 export interface AuditGap {
   node: number;
-  /** Empty: the log's id is unknown. */
+  /** Empty means that the log's id is unknown. */
   log: Uint8Array;
   /** The gap lies between these two points of the chain, which are counted in entries. */
   fromEntries: number;
   toEntries: number;
   /** The message from verification. */
   message: string;
-  /** The SuperNode fills in the rest: when it was accepted, by whom, and why. */
+  /** The SuperNode fills in the remaining fields, which say when the gap was accepted, by whom, and why. */
   acceptedAtMs: number;
   acceptedBy: string;
   reason: string;
@@ -121,7 +121,7 @@ export interface RefusedRequest {
   path: string;
   /** As in entries: `put`, `get`, ... */
   operation: string;
-  /** Name of the access key; empty: the caller was not authenticated. */
+  /** Name of the access key; empty means that the caller was not authenticated. */
   key: string;
   /** The address of the gateway's client. */
   address: string;
@@ -133,7 +133,7 @@ export interface RefusedRequest {
 /** Refusals that a gateway has only counted, because there were too many. */
 export interface OmittedRefusals {
   bucket: string;
-  /** As in RefusedRequest. */
+  /** See RefusedRequest. */
   key: string;
   count: number;
 }
@@ -1522,7 +1522,7 @@ export const ExpiredAudit: MessageFns<ExpiredAudit> = {
  */
 export type AuditServiceService = typeof AuditServiceService;
 export const AuditServiceService = {
-  /** DataNodes: entries that match, oldest first. */
+  /** Served by DataNodes. Streams the entries that match, oldest first. */
   listAuditEntries: {
     path: "/quorumfs.v1.AuditService/ListAuditEntries" as const,
     requestStream: false as const,
@@ -1534,7 +1534,7 @@ export const AuditServiceService = {
       asBuffer(ListAuditEntriesResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListAuditEntriesResponse => ListAuditEntriesResponse.decode(value),
   },
-  /** DataNodes: the whole log as it is stored, for verification. */
+  /** Served by DataNodes. Streams the whole log as it is stored, for verification. */
   readAuditLog: {
     path: "/quorumfs.v1.AuditService/ReadAuditLog" as const,
     requestStream: false as const,
@@ -1545,7 +1545,7 @@ export const AuditServiceService = {
       asBuffer(ReadAuditLogResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ReadAuditLogResponse => ReadAuditLogResponse.decode(value),
   },
-  /** SuperNodes, for DataNodes: records the current head of the node's log. */
+  /** Served by SuperNodes. A DataNode calls it to record the current head of its log. */
   recordAuditHead: {
     path: "/quorumfs.v1.AuditService/RecordAuditHead" as const,
     requestStream: false as const,
@@ -1557,7 +1557,7 @@ export const AuditServiceService = {
       asBuffer(RecordAuditHeadResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): RecordAuditHeadResponse => RecordAuditHeadResponse.decode(value),
   },
-  /** SuperNodes: lists the recorded heads. */
+  /** Served by SuperNodes. Lists the recorded heads. */
   listAuditHeads: {
     path: "/quorumfs.v1.AuditService/ListAuditHeads" as const,
     requestStream: false as const,
@@ -1569,7 +1569,10 @@ export const AuditServiceService = {
       asBuffer(ListAuditHeadsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListAuditHeadsResponse => ListAuditHeadsResponse.decode(value),
   },
-  /** SuperNodes: marks gaps in a log as reviewed by an operator. They stay on record, but no longer fail verification. */
+  /**
+   * Served by SuperNodes. Marks gaps in a log as reviewed by an operator. They stay on record, but no longer fail
+   * verification.
+   */
   acceptAuditGaps: {
     path: "/quorumfs.v1.AuditService/AcceptAuditGaps" as const,
     requestStream: false as const,
@@ -1581,7 +1584,7 @@ export const AuditServiceService = {
       asBuffer(AcceptAuditGapsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): AcceptAuditGapsResponse => AcceptAuditGapsResponse.decode(value),
   },
-  /** DataNodes, for gateways: records requests that the gateway has refused by itself. */
+  /** Served by DataNodes. A gateway calls it to record requests that it has refused by itself. */
   recordRefusals: {
     path: "/quorumfs.v1.AuditService/RecordRefusals" as const,
     requestStream: false as const,
@@ -1596,22 +1599,25 @@ export const AuditServiceService = {
 } as const;
 
 export interface AuditServiceServer extends UntypedServiceImplementation {
-  /** DataNodes: entries that match, oldest first. */
+  /** Served by DataNodes. Streams the entries that match, oldest first. */
   listAuditEntries: handleServerStreamingCall<ListAuditEntriesRequest, ListAuditEntriesResponse>;
-  /** DataNodes: the whole log as it is stored, for verification. */
+  /** Served by DataNodes. Streams the whole log as it is stored, for verification. */
   readAuditLog: handleServerStreamingCall<ReadAuditLogRequest, ReadAuditLogResponse>;
-  /** SuperNodes, for DataNodes: records the current head of the node's log. */
+  /** Served by SuperNodes. A DataNode calls it to record the current head of its log. */
   recordAuditHead: handleUnaryCall<RecordAuditHeadRequest, RecordAuditHeadResponse>;
-  /** SuperNodes: lists the recorded heads. */
+  /** Served by SuperNodes. Lists the recorded heads. */
   listAuditHeads: handleServerStreamingCall<ListAuditHeadsRequest, ListAuditHeadsResponse>;
-  /** SuperNodes: marks gaps in a log as reviewed by an operator. They stay on record, but no longer fail verification. */
+  /**
+   * Served by SuperNodes. Marks gaps in a log as reviewed by an operator. They stay on record, but no longer fail
+   * verification.
+   */
   acceptAuditGaps: handleUnaryCall<AcceptAuditGapsRequest, AcceptAuditGapsResponse>;
-  /** DataNodes, for gateways: records requests that the gateway has refused by itself. */
+  /** Served by DataNodes. A gateway calls it to record requests that it has refused by itself. */
   recordRefusals: handleUnaryCall<RecordRefusalsRequest, RecordRefusalsResponse>;
 }
 
 export interface AuditServiceClient extends Client {
-  /** DataNodes: entries that match, oldest first. */
+  /** Served by DataNodes. Streams the entries that match, oldest first. */
   listAuditEntries(
     request: ListAuditEntriesRequest,
     options?: Partial<CallOptions>,
@@ -1621,7 +1627,7 @@ export interface AuditServiceClient extends Client {
     metadata?: Metadata,
     options?: Partial<CallOptions>,
   ): ClientReadableStream<ListAuditEntriesResponse>;
-  /** DataNodes: the whole log as it is stored, for verification. */
+  /** Served by DataNodes. Streams the whole log as it is stored, for verification. */
   readAuditLog(
     request: ReadAuditLogRequest,
     options?: Partial<CallOptions>,
@@ -1631,7 +1637,7 @@ export interface AuditServiceClient extends Client {
     metadata?: Metadata,
     options?: Partial<CallOptions>,
   ): ClientReadableStream<ReadAuditLogResponse>;
-  /** SuperNodes, for DataNodes: records the current head of the node's log. */
+  /** Served by SuperNodes. A DataNode calls it to record the current head of its log. */
   recordAuditHead(
     request: RecordAuditHeadRequest,
     callback: (error: ServiceError | null, response: RecordAuditHeadResponse) => void,
@@ -1647,7 +1653,7 @@ export interface AuditServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: RecordAuditHeadResponse) => void,
   ): ClientUnaryCall;
-  /** SuperNodes: lists the recorded heads. */
+  /** Served by SuperNodes. Lists the recorded heads. */
   listAuditHeads(
     request: ListAuditHeadsRequest,
     options?: Partial<CallOptions>,
@@ -1657,7 +1663,10 @@ export interface AuditServiceClient extends Client {
     metadata?: Metadata,
     options?: Partial<CallOptions>,
   ): ClientReadableStream<ListAuditHeadsResponse>;
-  /** SuperNodes: marks gaps in a log as reviewed by an operator. They stay on record, but no longer fail verification. */
+  /**
+   * Served by SuperNodes. Marks gaps in a log as reviewed by an operator. They stay on record, but no longer fail
+   * verification.
+   */
   acceptAuditGaps(
     request: AcceptAuditGapsRequest,
     callback: (error: ServiceError | null, response: AcceptAuditGapsResponse) => void,
@@ -1673,7 +1682,7 @@ export interface AuditServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: AcceptAuditGapsResponse) => void,
   ): ClientUnaryCall;
-  /** DataNodes, for gateways: records requests that the gateway has refused by itself. */
+  /** Served by DataNodes. A gateway calls it to record requests that it has refused by itself. */
   recordRefusals(
     request: RecordRefusalsRequest,
     callback: (error: ServiceError | null, response: RecordRefusalsResponse) => void,

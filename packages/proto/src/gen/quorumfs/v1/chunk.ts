@@ -48,15 +48,15 @@ export interface ChunkHeader {
   shard?:
     | Shard
     | undefined;
-  /** With `shard`: the chunk that it belongs to. */
+  /** If `shard` is set, the digest of the whole chunk that it belongs to. */
   whole?: ChunkDigest | undefined;
 }
 
 export interface Shard {
-  /** The scheme. */
+  /** The scheme's numbers of data and parity shards. */
   data: number;
   parity: number;
-  /** From 0; the data shards come first. */
+  /** The shard's number, counted from 0. The data shards come first. */
   number: number;
 }
 
@@ -69,7 +69,7 @@ export interface ChunkDigest {
 export interface WriteChunkRequest {
   part:
     | //
-    /** First, and only once. */
+    /** Sent in the first message, and only there. */
     { $case: "header"; value: ChunkHeader }
     | //
     /** The next bytes: at most 256 KiB, or 1 MiB on a bulk connection. */
@@ -80,13 +80,13 @@ export interface WriteChunkRequest {
 export interface WriteChunkResponse {
   step:
     | //
-    /** There is room: send the bytes. */
+    /** The node has room for the chunk, and the caller may send the bytes. */
     { $case: "proceed"; value: ChunkProceed }
     | //
     /** The chunk is durable on this node. If no `proceed` came first, it was already stored and no bytes are needed. */
     { $case: "stored"; value: ChunkStored }
     | undefined;
-  /** Instead of a step, during a slow write on a bulk connection: how many bytes have arrived so far. */
+  /** Sent instead of a step during a slow write on a bulk connection. It says how many bytes have arrived so far. */
   received?: number | undefined;
 }
 
@@ -101,7 +101,7 @@ export interface ReadChunkRequest {
   upload: Uint8Array;
   index: number;
   offset: number;
-  /** 0: to the chunk's end. */
+  /** The number of bytes to read; 0 reads to the end of the chunk. */
   length: number;
   /** Allows messages of up to 1 MiB. Only on a bulk connection. */
   largePieces?:
@@ -206,7 +206,7 @@ export interface FindPiecesResponse {
 export interface FoundPiece {
   /** The chunk's index in the request. */
   chunk: number;
-  /** Absent: a copy. */
+  /** Absent means a copy. */
   shard?:
     | Shard
     | undefined;
@@ -239,7 +239,7 @@ export interface ExchangeCallsRequest {
 
 /** Names at most 64 chunks. */
 export interface ChunkCall {
-  /** Not 0. */
+  /** Matches the reply to the call; never 0. */
   id: number;
   call: { $case: "stat"; value: StatChunksRequest } | { $case: "keep"; value: KeepChunksRequest } | undefined;
 }

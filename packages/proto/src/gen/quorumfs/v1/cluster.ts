@@ -67,11 +67,11 @@ export namespace NodeState {
 
 export const NodeRole = {
   NODE_ROLE_UNSPECIFIED: 0,
-  /** NODE_ROLE_ACTIVE - Has, or gets with the next layout, its share of the files. */
+  /** NODE_ROLE_ACTIVE - The node has its share of the files, or gets it with the next layout. */
   NODE_ROLE_ACTIVE: 1,
-  /** NODE_ROLE_DRAINING - Hands its share over to other nodes. */
+  /** NODE_ROLE_DRAINING - The node hands its share over to other nodes. */
   NODE_ROLE_DRAINING: 2,
-  /** NODE_ROLE_LEAVING - Hands its share over, then leaves the cluster. */
+  /** NODE_ROLE_LEAVING - The node hands its share over, then leaves the cluster. */
   NODE_ROLE_LEAVING: 3,
   /** NODE_ROLE_LOST - Permanently lost. It never votes again, even if a node returns with its id. */
   NODE_ROLE_LOST: 4,
@@ -128,7 +128,7 @@ export namespace FileHealth {
 export interface JoinRequest {
   /** Empty at the first start of a DataNode that may join any cluster. */
   clusterId: string;
-  /** 0: the SuperNode assigns one. */
+  /** 0 means that the SuperNode assigns one. */
   nodeId: number;
   /** 16 random bytes, written when the DataNode's store was created. A different store is a different node. */
   storeId: Uint8Array;
@@ -140,13 +140,19 @@ export interface JoinRequest {
   /** Number of the last layout that the DataNode knows. */
   layout: number;
   version: string;
-  /** 16 random bytes that identify this run. A store that was rolled back may repeat an incarnation, but not this. */
+  /**
+   * 16 random bytes that identify this run. A store that was rolled back may repeat an incarnation number, but not a
+   * run id.
+   */
   runId: Uint8Array;
-  /** The number of durable commits in the node's store. Fewer than the cluster has seen reveals an old copy. */
+  /**
+   * The number of durable commits in the node's store. If it is lower than the cluster has seen before, the store is an
+   * old copy.
+   */
   commits: number;
   /** Revision of the last Cluster that the DataNode knows. */
   revision: number;
-  /** host:port of its HTTP metrics endpoint; empty: it has none. */
+  /** host:port of its HTTP metrics endpoint; empty means that it has none. */
   metricsAddress: string;
   /**
    * The feature level of the node's release. 0 (release 0.1.0): paths cannot have control characters or empty, "." or
@@ -155,11 +161,14 @@ export interface JoinRequest {
    * supports shards.
    */
   fileRules: number;
-  /** DataNodes with the same machine name never hold the same partition. Absent: the node has none. */
+  /** DataNodes with the same machine name never hold the same partition. Absent means that the node has none. */
   machine?:
     | string
     | undefined;
-  /** How many DataNodes were started together with this one, itself included. The first layout waits for all. Absent: 1. */
+  /**
+   * How many DataNodes were started together with this one, itself included. The first layout waits for all. Absent
+   * means 1.
+   */
   processes?:
     | number
     | undefined;
@@ -207,7 +216,7 @@ export interface Load {
   sync:
     | SyncStatus
     | undefined;
-  /** Absent: no bucket has a BucketStore, or the node runs an earlier release. */
+  /** Absent means that no bucket has a BucketStore, or the node runs an earlier release. */
   coding?: CodingStatus | undefined;
 }
 
@@ -241,7 +250,7 @@ export interface CodingStatus {
 }
 
 export interface DegradedChunks {
-  /** How many more shards or copies they can lose. -1: they cannot be read now. */
+  /** How many more shards or copies they can lose. -1 means that they cannot be read now. */
   spare: number;
   chunks: number;
   bytes: number;
@@ -263,9 +272,9 @@ export interface SyncStatus {
   behindBytes: number;
   /** Chunks that it is known to lack. */
   behindChunks: number;
-  /** Estimated time to catch up at the current rate; 0: unknown, or nothing to do. */
+  /** Estimated time to catch up at the current rate; 0 means unknown, or nothing to do. */
   remainingMs: number;
-  /** Wall-clock time of the last comparison that found nothing missing; 0: none since the node started. */
+  /** Wall-clock time of the last comparison that found nothing missing; 0 means none since the node started. */
   inSyncAtMs: number;
   /** Partitions that it is taking over and has not fully copied yet. */
   joiningPartitions: number;
@@ -274,7 +283,7 @@ export interface SyncStatus {
   joinedBytes: number;
   /** Partitions that it no longer owns but still has data for. */
   leavingPartitions: number;
-  /** A human-readable reason why a partition is blocked; empty: none is. */
+  /** A human-readable reason why a partition is blocked; empty means none is. */
   obstacle: string;
 }
 
@@ -322,13 +331,13 @@ export interface Node {
   stateSinceMs: number;
   version: string;
   role: NodeRole;
-  /** host:port of its HTTP metrics endpoint; empty: it has none. */
+  /** host:port of its HTTP metrics endpoint; empty means that it has none. */
   metricsAddress: string;
   /** See JoinRequest.file_rules. */
   fileRules: number;
-  /** The id in its certificate, which implies that it uses TLS; empty: it has no certificate. */
+  /** The id in its certificate, which implies that it uses TLS; empty means that it has no certificate. */
   certificateId: string;
-  /** Shared by the DataNodes of one machine. Absent: the node has no machine name. */
+  /** Shared by the DataNodes of one machine. Absent means that the node has no machine name. */
   machine?:
     | string
     | undefined;
@@ -363,7 +372,7 @@ export interface Layout {
 
 /** The accumulated state of all recoveries so far; see PROTOCOL.md, "Recovery". */
 export interface Recovery {
-  /** The layout that began the last one. */
+  /** The number of the layout that began the most recent recovery. */
   layout: number;
   /** Every ballot from that layout on has a higher counter. */
   counterBase: number;
@@ -389,7 +398,7 @@ export interface Partition {
   joining: number[];
   /** Number of the layout that changed this partition last. Every vote carries it. */
   layout: number;
-  /** `nodes` are the survivors of a group that lost its quorum. Every quorum among them needs all of them. */
+  /** Set if `nodes` are the survivors of a group that lost its quorum. Every quorum among them needs all of them. */
   survivors?: boolean | undefined;
 }
 
@@ -402,7 +411,7 @@ export interface Cluster {
   layout: Layout | undefined;
   nodes: Node[];
   buckets: Bucket[];
-  /** N. */
+  /** N, the number of copies of each file. */
   replicas: number;
   /** Ids of DataNodes that have left. They are never reused, since records still contain their ballots. */
   formerNodes: number[];
@@ -428,8 +437,8 @@ export interface ShardTable {
   /** For each partition in turn, one node per shard. A node may hold several shards of a chunk. */
   nodes: number[];
   /**
-   * The shards would not survive the loss of one machine, while N copies would. Chunks that are still copies are not
-   * coded.
+   * Set if the shards would not survive the loss of one machine, while N copies would. Chunks that are still copies are
+   * not coded.
    */
   crowded: boolean;
 }
@@ -441,7 +450,7 @@ export interface SuperNodeAddresses {
 }
 
 export interface WatchLayoutRequest {
-  /** Revision that the caller has; 0: none. */
+  /** Revision that the caller has; 0 means none. */
   revision: number;
 }
 
@@ -488,7 +497,7 @@ export interface StateFilter {
   bucket: string;
   prefix: string;
   sizeMin: number;
-  /** Inclusive; absent: no limit. */
+  /** Inclusive; absent means no limit. */
   sizeMax?: number | undefined;
   health: FileHealth;
   /** Only files of which this node is a holder, or should be one. */
@@ -504,11 +513,11 @@ export interface GetFileSystemStateRequest {
   /** Resume after this file, the last one of the previous page. */
   afterBucket: string;
   afterPath: string;
-  /** Maximum number of files; 0: no limit. */
+  /** Maximum number of files; 0 means no limit. */
   limit: number;
-  /** Only the summary, which is several times faster. */
+  /** Returns only the summary, which is several times faster. */
   totalsOnly: boolean;
-  /** Pages of columns instead of a message for each file, which is several times faster, too. */
+  /** Returns pages in columnar form instead of one message per file, which is also several times faster. */
   columns: boolean;
 }
 
@@ -531,7 +540,7 @@ export interface StateSummary {
   bytes: number;
   /** Files and older versions with fewer up-to-date copies than the layout asks for. */
   underReplicated: number;
-  /** Nodes that did not answer; what only they hold is missing here. */
+  /** Nodes that did not answer; files that only they hold are missing from the result. */
   unreachable: number[];
   /** The limit was reached, so more files may follow. */
   truncated: boolean;
@@ -4450,7 +4459,7 @@ export const ClusterServiceService = {
       asBuffer(GetFileSystemStateResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): GetFileSystemStateResponse => GetFileSystemStateResponse.decode(value),
   },
-  /** The same for what one DataNode holds. */
+  /** Like GetFileSystemState, for the files that one DataNode holds. */
   listFilesOnNode: {
     path: "/quorumfs.v1.ClusterService/ListFilesOnNode" as const,
     requestStream: false as const,
@@ -4475,7 +4484,7 @@ export interface ClusterServiceServer extends UntypedServiceImplementation {
   locate: handleUnaryCall<LocateRequest, LocateResponse>;
   /** Every file with its size, version and holders, ordered by bucket and path, as the DataNodes currently report it. */
   getFileSystemState: handleServerStreamingCall<GetFileSystemStateRequest, GetFileSystemStateResponse>;
-  /** The same for what one DataNode holds. */
+  /** Like GetFileSystemState, for the files that one DataNode holds. */
   listFilesOnNode: handleServerStreamingCall<ListFilesOnNodeRequest, ListFilesOnNodeResponse>;
 }
 
@@ -4533,7 +4542,7 @@ export interface ClusterServiceClient extends Client {
     metadata?: Metadata,
     options?: Partial<CallOptions>,
   ): ClientReadableStream<GetFileSystemStateResponse>;
-  /** The same for what one DataNode holds. */
+  /** Like GetFileSystemState, for the files that one DataNode holds. */
   listFilesOnNode(
     request: ListFilesOnNodeRequest,
     options?: Partial<CallOptions>,

@@ -139,7 +139,7 @@ export interface ExplainResponse {
   chunkHolders: ChunkHolder[];
   /**
    * For a file with chunks in a bucket with a BucketStore: how many more DataNodes can be lost, in the worst case,
-   * before the file's content or record becomes unreadable. -1: its content cannot be read now.
+   * before the file's content or record becomes unreadable. -1 means that its content cannot be read now.
    */
   spareNodes?: number | undefined;
 }
@@ -166,7 +166,7 @@ export interface ExplainedVersion {
   etag: Uint8Array;
   modifiedAtMs: number;
   deleted: boolean;
-  /** 0: the content is in the record. */
+  /** 0 means that the content is in the record. */
   chunks: number;
 }
 
@@ -180,28 +180,31 @@ export interface ReplicaVote {
   failure: string;
   /** Response time in microseconds; 0 for the coordinator itself. */
   latencyUs: number;
-  /** `current`: it is in the group that votes now. `joining`: it is in the future group. Both: it stays. */
+  /**
+   * `current`: it is in the group that votes now. `joining`: it is in the future group. Both are set if it is in both
+   * groups.
+   */
   current: boolean;
   joining: boolean;
-  /** The verdict is based on its answer, among others. */
+  /** Whether its answer is among those that the verdict is based on. */
   counted: boolean;
 }
 
 export interface ReplicaCopy {
   state: CopyState;
-  /** Absent: it has promised no ballot above the accepted one. */
+  /** Absent means that it has promised no ballot above the accepted one. */
   promised: Ballot | undefined;
   accepted:
     | Ballot
     | undefined;
-  /** Absent: it does not know of any ballot that is chosen. */
+  /** Absent means that it does not know of any ballot that is chosen. */
   committed: Ballot | undefined;
   version: number;
   size: number;
   etag: Uint8Array;
   modifiedAtMs: number;
   deleted: boolean;
-  /** Ballots up to this counter may have been collected here. */
+  /** Records with ballots up to this counter may have been garbage collected on this replica. */
   floor: number;
   /** How many chunks of the version found this node should hold, and how many it does hold. */
   chunksWanted: number;
@@ -229,7 +232,7 @@ export interface TraceStep {
   /** Time since the operation arrived. */
   atUs: number;
   kind: TraceKind;
-  /** 0: none in particular. */
+  /** 0 means none in particular. */
   node: number;
   tookUs: number;
   ballot:

@@ -22,7 +22,7 @@ import { Bucket } from "./types.js";
 
 export interface StartFeedRequest {
   bucket: string;
-  /** What the caller is going to watch; it needs the right to list that. */
+  /** The prefix that the caller is going to watch. It needs the right to list that prefix. */
   prefix: string;
 }
 
@@ -45,9 +45,15 @@ export interface FeedCursor {
   clusterId: string;
   bucket: number;
   epoch: number;
-  /** By node: the last position that was read in its log. Nodes that are not listed are read from the start. */
+  /**
+   * The last position that was read in each node's log, keyed by node id. Nodes that are not listed are read from the
+   * start.
+   */
   positions: Map<number, number>;
-  /** Nodes in whose logs the reader has skipped entries. One that has no position is read from the end. */
+  /**
+   * Nodes in whose logs the reader has skipped entries. The log of such a node that has no position is read from the
+   * end.
+   */
   gaps: number[];
   /** The layout number, and the number of nodes that had left the cluster, when the reader last caught up. */
   layout: number;
@@ -62,7 +68,7 @@ export interface FeedCursor_PositionsEntry {
 export interface ReadChangesRequest {
   bucket: string;
   prefix: string;
-  /** Absent: the response has no changes, only a cursor for the present. */
+  /** Absent means that the response has no changes, only a cursor for the present. */
   cursor:
     | FeedCursor
     | undefined;
@@ -92,7 +98,7 @@ export interface ReadChangeLogRequest {
   bucket: number;
   epoch: number;
   prefix: string;
-  /** Absent: the end of the log. */
+  /** Absent means the end of the log. */
   after?: number | undefined;
 }
 
@@ -1295,7 +1301,7 @@ export const AwaitChangeLogResponse: MessageFns<AwaitChangeLogResponse> = {
 /** The change feed of a bucket. See docs/PROTOCOL.md, "The change feed". */
 export type FeedServiceService = typeof FeedServiceService;
 export const FeedServiceService = {
-  /** SuperNode: turns the feed on, unless it has been configured before. */
+  /** Served by the SuperNode. Turns the feed on, unless it has been configured before. */
   startFeed: {
     path: "/quorumfs.v1.FeedService/StartFeed" as const,
     requestStream: false as const,
@@ -1305,7 +1311,7 @@ export const FeedServiceService = {
     responseSerialize: (value: StartFeedResponse): Buffer => asBuffer(StartFeedResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): StartFeedResponse => StartFeedResponse.decode(value),
   },
-  /** SuperNode: sets how long changes are kept, or turns the feed off. */
+  /** Served by the SuperNode. Sets how long changes are kept, or turns the feed off. */
   setFeed: {
     path: "/quorumfs.v1.FeedService/SetFeed" as const,
     requestStream: false as const,
@@ -1315,7 +1321,7 @@ export const FeedServiceService = {
     responseSerialize: (value: SetFeedResponse): Buffer => asBuffer(SetFeedResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): SetFeedResponse => SetFeedResponse.decode(value),
   },
-  /** Any DataNode: the current state of files that have changed since a cursor. */
+  /** Served by any DataNode. Returns the current state of the files that have changed since a cursor. */
   readChanges: {
     path: "/quorumfs.v1.FeedService/ReadChanges" as const,
     requestStream: false as const,
@@ -1325,7 +1331,7 @@ export const FeedServiceService = {
     responseSerialize: (value: ReadChangesResponse): Buffer => asBuffer(ReadChangesResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ReadChangesResponse => ReadChangesResponse.decode(value),
   },
-  /** Between DataNodes: a page of one node's change log. */
+  /** For DataNodes only. Returns a page of this node's change log. */
   readChangeLog: {
     path: "/quorumfs.v1.FeedService/ReadChangeLog" as const,
     requestStream: false as const,
@@ -1336,7 +1342,7 @@ export const FeedServiceService = {
       asBuffer(ReadChangeLogResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ReadChangeLogResponse => ReadChangeLogResponse.decode(value),
   },
-  /** Between DataNodes: returns when the log has grown, the layout has changed, or the time is up. */
+  /** For DataNodes only. Returns when the log has grown, the layout has changed, or the time is up. */
   awaitChangeLog: {
     path: "/quorumfs.v1.FeedService/AwaitChangeLog" as const,
     requestStream: false as const,
@@ -1351,20 +1357,20 @@ export const FeedServiceService = {
 } as const;
 
 export interface FeedServiceServer extends UntypedServiceImplementation {
-  /** SuperNode: turns the feed on, unless it has been configured before. */
+  /** Served by the SuperNode. Turns the feed on, unless it has been configured before. */
   startFeed: handleUnaryCall<StartFeedRequest, StartFeedResponse>;
-  /** SuperNode: sets how long changes are kept, or turns the feed off. */
+  /** Served by the SuperNode. Sets how long changes are kept, or turns the feed off. */
   setFeed: handleUnaryCall<SetFeedRequest, SetFeedResponse>;
-  /** Any DataNode: the current state of files that have changed since a cursor. */
+  /** Served by any DataNode. Returns the current state of the files that have changed since a cursor. */
   readChanges: handleUnaryCall<ReadChangesRequest, ReadChangesResponse>;
-  /** Between DataNodes: a page of one node's change log. */
+  /** For DataNodes only. Returns a page of this node's change log. */
   readChangeLog: handleUnaryCall<ReadChangeLogRequest, ReadChangeLogResponse>;
-  /** Between DataNodes: returns when the log has grown, the layout has changed, or the time is up. */
+  /** For DataNodes only. Returns when the log has grown, the layout has changed, or the time is up. */
   awaitChangeLog: handleUnaryCall<AwaitChangeLogRequest, AwaitChangeLogResponse>;
 }
 
 export interface FeedServiceClient extends Client {
-  /** SuperNode: turns the feed on, unless it has been configured before. */
+  /** Served by the SuperNode. Turns the feed on, unless it has been configured before. */
   startFeed(
     request: StartFeedRequest,
     callback: (error: ServiceError | null, response: StartFeedResponse) => void,
@@ -1380,7 +1386,7 @@ export interface FeedServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: StartFeedResponse) => void,
   ): ClientUnaryCall;
-  /** SuperNode: sets how long changes are kept, or turns the feed off. */
+  /** Served by the SuperNode. Sets how long changes are kept, or turns the feed off. */
   setFeed(
     request: SetFeedRequest,
     callback: (error: ServiceError | null, response: SetFeedResponse) => void,
@@ -1396,7 +1402,7 @@ export interface FeedServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: SetFeedResponse) => void,
   ): ClientUnaryCall;
-  /** Any DataNode: the current state of files that have changed since a cursor. */
+  /** Served by any DataNode. Returns the current state of the files that have changed since a cursor. */
   readChanges(
     request: ReadChangesRequest,
     callback: (error: ServiceError | null, response: ReadChangesResponse) => void,
@@ -1412,7 +1418,7 @@ export interface FeedServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ReadChangesResponse) => void,
   ): ClientUnaryCall;
-  /** Between DataNodes: a page of one node's change log. */
+  /** For DataNodes only. Returns a page of this node's change log. */
   readChangeLog(
     request: ReadChangeLogRequest,
     callback: (error: ServiceError | null, response: ReadChangeLogResponse) => void,
@@ -1428,7 +1434,7 @@ export interface FeedServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ReadChangeLogResponse) => void,
   ): ClientUnaryCall;
-  /** Between DataNodes: returns when the log has grown, the layout has changed, or the time is up. */
+  /** For DataNodes only. Returns when the log has grown, the layout has changed, or the time is up. */
   awaitChangeLog(
     request: AwaitChangeLogRequest,
     callback: (error: ServiceError | null, response: AwaitChangeLogResponse) => void,

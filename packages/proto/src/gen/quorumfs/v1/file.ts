@@ -47,7 +47,7 @@ export interface SessionRequest {
 export interface FileRequest {
   /** Unique among the requests under way on this stream. */
   id: number;
-  /** How long the caller waits, from now; 0: the server's default. The server gives up then. */
+  /** How long the caller waits, from now; 0 means the server's default. The server gives up after this time. */
   timeoutMs: number;
   operation:
     | { $case: "put"; value: PutRequest }
@@ -59,7 +59,7 @@ export interface FileRequest {
     /** Cancels the request with this id, unless it has already taken effect. Gets no reply. */
     { $case: "cancel"; value: number }
     | //
-    /** Separate operations, because an older node would ignore new fields in the requests above. */
+    /** These are separate operations because an older node would ignore new fields in the requests above. */
     { $case: "readVersion"; value: ReadVersionRequest }
     | { $case: "changeVersion"; value: ChangeVersionRequest }
     | { $case: "listVersions"; value: ListVersionsRequest }
@@ -68,7 +68,7 @@ export interface FileRequest {
   operationId: Uint8Array;
   /** Asks for a trace of the operation in the response. */
   trace: boolean;
-  /** W3C Trace Context of the caller's span; empty: it is not traced. */
+  /** W3C Trace Context of the caller's span; empty means that it is not traced. */
   traceparent: string;
   /**
    * Name of the access key that a gateway acts for, for the audit log. Honoured only from gateways, or when callers are
@@ -88,7 +88,7 @@ export interface SessionResponse {
   responses: FileResponse[];
   /**
    * The floor of each partition that the DataNode holds: new files there get versions above it. Sent in the first
-   * message and after changes; empty: unchanged. A first attempt whose seen_version is at least the floor saves a
+   * message and after changes; empty means unchanged. A first attempt whose seen_version is at least the floor saves a
    * round, and its outcome is less often unknown.
    */
   floors: number[];
@@ -112,7 +112,10 @@ export interface FileResponse {
   trace:
     | OperationTrace
     | undefined;
-  /** Instead of a result, for a pinned write: it has had no effect, and should go to the file's first replica. */
+  /**
+   * Set instead of a result if the node declines a pinned write. The write has had no effect, and should go to the
+   * file's first replica.
+   */
   declined?:
     | boolean
     | undefined;
@@ -137,17 +140,17 @@ export interface Mutation {
   /** An earlier attempt may have taken effect. */
   mayHaveRun: boolean;
   /**
-   * Every attempt carries the same value and creates a version above it; 0: any version. Send the newest known version
-   * of the file, or its partition's floor: the higher the value, the less often a retry's outcome is unknown.
+   * Every attempt carries the same value and creates a version above it; 0 means any version. Send the newest known
+   * version of the file, or its partition's floor: the higher the value, the less often a retry's outcome is unknown.
    */
   seenVersion: number;
   condition:
     | Condition
     | undefined;
   /**
-   * The caller may send the request again while this attempt is still under way. An attempt that cannot prove that no
-   * other has run is then refused as UNAVAILABLE, with current_version, and has had no effect; a caller that has made
-   * no other attempt repeats it with that version as seen_version.
+   * The caller may send the request again while this attempt is still under way. If the node cannot prove that no other
+   * attempt has run, it refuses this one as UNAVAILABLE, without effect, and reports current_version. A caller that has
+   * made no other attempt then retries with that version as seen_version.
    */
   mayBeRepeated: boolean;
 }
@@ -198,16 +201,17 @@ export interface PutRequest {
   bucket: string;
   path: string;
   content: Uint8Array;
-  /** SHA-256 of the content, 32 bytes, computed by the caller; a mismatch is refused. Empty: not checked. */
+  /** SHA-256 of the content, 32 bytes, computed by the caller; a mismatch is refused. Empty means not checked. */
   etag: Uint8Array;
   attributes: Map<string, string>;
   mutation:
     | Mutation
     | undefined;
   /**
-   * Instead of `content`, above 128 KiB: the manifest as it is stored (see Value.manifest). Its chunks are durable on W
-   * of their replicas already. They belong to the upload of this mutation's request id or, where the mutation has the
-   * condition if_version, also to that version or to any upload of this file. `size` and `etag` must be set.
+   * Replaces `content` for files above 128 KiB. It is the manifest as it is stored (see Value.manifest), and its chunks
+   * must already be durable on W of their replicas. The chunks must belong to the upload that has this mutation's
+   * request id. If the mutation has the condition if_version, they may also belong to that version, or to any upload of
+   * this file. `size` and `etag` must be set.
    */
   manifest: Uint8Array;
   size: number;
@@ -229,7 +233,7 @@ export interface GetRequest {
   bucket: string;
   path: string;
   consistency: Consistency;
-  /** The caller reads chunks itself. Without it a file above 128 KiB is refused as INVALID_ARGUMENT. */
+  /** The caller reads chunks itself. Unless this is set, a file above 128 KiB is refused as INVALID_ARGUMENT. */
   acceptManifest: boolean;
 }
 
@@ -239,7 +243,7 @@ export interface GetResponse {
   vote:
     | Vote
     | undefined;
-  /** Instead of `content`: where the bytes are (see Value.manifest). */
+  /** Replaces `content` for large files, and says where the bytes are (see Value.manifest). */
   manifest: Uint8Array;
 }
 
@@ -281,7 +285,7 @@ export interface ListRequest {
   delimiter: string;
   /** Resume after this path or common prefix. */
   after: string;
-  /** Maximum number of entries and common prefixes, up to 10000; 0: 1000. */
+  /** Maximum number of entries and common prefixes, up to 10000; 0 means the default of 1000. */
   limit: number;
   /** The caller accepts packed_files, which are much cheaper to encode and decode. */
   takesPackedFiles?: boolean | undefined;
@@ -304,12 +308,12 @@ export interface ListResponse {
 export interface ReadVersionRequest {
   bucket: string;
   path: string;
-  /** As in FileInfo. */
+  /** See FileInfo. */
   versionId: string;
   withContent: boolean;
 }
 
-/** As GetResponse. */
+/** The fields are those of GetResponse. */
 export interface ReadVersionResponse {
   file: FileInfo | undefined;
   content: Uint8Array;
@@ -320,7 +324,7 @@ export interface ReadVersionResponse {
 export interface ChangeVersionRequest {
   bucket: string;
   path: string;
-  /** As in FileInfo; empty: the current version. */
+  /** See FileInfo; empty means the current version. */
   versionId: string;
   /** Its condition applies to the current version, whichever version is changed. */
   mutation:
@@ -385,7 +389,7 @@ export interface ListVersionsRequest {
    * version's sequence in decimal instead.
    */
   afterVersionId: string;
-  /** Maximum number of versions and common prefixes, up to 10000; 0: 1000. */
+  /** Maximum number of versions and common prefixes, up to 10000; 0 means the default of 1000. */
   limit: number;
 }
 

@@ -41,7 +41,7 @@ export namespace ScrubState {
 }
 
 export interface StartScrubRequest {
-  /** 0: the rate at which a pass takes the configured period. */
+  /** 0 means the rate at which a pass takes the configured period. */
   bytesPerSecond: number;
   /** Starts over, even if a pass is in progress. */
   restart: boolean;
@@ -68,7 +68,7 @@ export interface GetScrubResponse {
 export interface ScrubStatus {
   state: ScrubState;
   passStartedAtMs: number;
-  /** When the last complete pass ended; 0: there was none. */
+  /** When the last complete pass ended; 0 means that there was none. */
   passEndedAtMs: number;
   bytesPerSecond: number;
   /** Counts for the current pass, or else the last one. */
@@ -102,7 +102,7 @@ export interface DescribeProcessResponse {
 }
 
 export interface ProbeDiskRequest {
-  /** 1 to 100; 0: 20. */
+  /** 1 to 100; 0 means the default of 20. */
   files: number;
 }
 
@@ -122,7 +122,7 @@ export interface ListPlaintextCallersResponse {
 export interface PlaintextCaller {
   /** Without the port. */
   address: string;
-  /** 0: a client. */
+  /** 0 means a client. */
   node: number;
   lastAtMs: number;
   /** What it called last, such as `FileService/Session`. */

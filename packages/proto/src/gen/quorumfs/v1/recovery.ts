@@ -127,7 +127,7 @@ export interface FileLoss {
   /** The size and time of the surviving version; 0 if there is none. */
   size: number;
   modifiedAtMs: number;
-  /** UNREADABLE: how much of it is gone. */
+  /** For UNREADABLE, the number of bytes that are gone. */
   lostBytes: number;
 }
 
@@ -1169,7 +1169,7 @@ export const FileLoss: MessageFns<FileLoss> = {
 /** Recovery from the loss of more DataNodes than the quorums allow (PROTOCOL.md, "Recovery"). */
 export type RecoveryServiceService = typeof RecoveryServiceService;
 export const RecoveryServiceService = {
-  /** SuperNode: what a recovery would do, without starting it. */
+  /** Served by the SuperNode. Returns what a recovery would do, without starting it. */
   planRecovery: {
     path: "/quorumfs.v1.RecoveryService/PlanRecovery" as const,
     requestStream: false as const,
@@ -1180,7 +1180,10 @@ export const RecoveryServiceService = {
       asBuffer(PlanRecoveryResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): PlanRecoveryResponse => PlanRecoveryResponse.decode(value),
   },
-  /** SuperNode: declares the nodes lost, and hands each partition that has lost its quorum to its survivors. */
+  /**
+   * Served by the SuperNode. Declares the nodes lost, and hands each partition that has lost its quorum to its
+   * survivors.
+   */
   startRecovery: {
     path: "/quorumfs.v1.RecoveryService/StartRecovery" as const,
     requestStream: false as const,
@@ -1192,8 +1195,8 @@ export const RecoveryServiceService = {
     responseDeserialize: (value: Buffer): StartRecoveryResponse => StartRecoveryResponse.decode(value),
   },
   /**
-   * SuperNode: forgets which partitions may have lost writes, and lets chunks without a record be collected.
-   * Idempotent.
+   * Served by the SuperNode. Forgets which partitions may have lost writes, and lets chunks without a record be
+   * collected. Idempotent.
    */
   finishRecovery: {
     path: "/quorumfs.v1.RecoveryService/FinishRecovery" as const,
@@ -1206,7 +1209,10 @@ export const RecoveryServiceService = {
       asBuffer(FinishRecoveryResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): FinishRecoveryResponse => FinishRecoveryResponse.decode(value),
   },
-  /** DataNode: makes the newest surviving version of each file of a versioned bucket current again. Idempotent. */
+  /**
+   * Served by DataNodes. Makes the newest surviving version of each file of a versioned bucket current again.
+   * Idempotent.
+   */
   reinstateVersions: {
     path: "/quorumfs.v1.RecoveryService/ReinstateVersions" as const,
     requestStream: false as const,
@@ -1218,7 +1224,7 @@ export const RecoveryServiceService = {
       asBuffer(ReinstateVersionsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ReinstateVersionsResponse => ReinstateVersionsResponse.decode(value),
   },
-  /** DataNode: lists the files for which it holds chunks of a lost version. */
+  /** Served by DataNodes. Lists the files for which the node holds chunks of a lost version. */
   listLostVersions: {
     path: "/quorumfs.v1.RecoveryService/ListLostVersions" as const,
     requestStream: false as const,
@@ -1230,7 +1236,7 @@ export const RecoveryServiceService = {
       asBuffer(ListLostVersionsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListLostVersionsResponse => ListLostVersionsResponse.decode(value),
   },
-  /** DataNode: lists the files of a bucket that may be stale, or that lack chunks. */
+  /** Served by DataNodes. Lists the files of a bucket that may be stale, or that lack chunks. */
   checkFiles: {
     path: "/quorumfs.v1.RecoveryService/CheckFiles" as const,
     requestStream: false as const,
@@ -1243,25 +1249,31 @@ export const RecoveryServiceService = {
 } as const;
 
 export interface RecoveryServiceServer extends UntypedServiceImplementation {
-  /** SuperNode: what a recovery would do, without starting it. */
+  /** Served by the SuperNode. Returns what a recovery would do, without starting it. */
   planRecovery: handleUnaryCall<PlanRecoveryRequest, PlanRecoveryResponse>;
-  /** SuperNode: declares the nodes lost, and hands each partition that has lost its quorum to its survivors. */
+  /**
+   * Served by the SuperNode. Declares the nodes lost, and hands each partition that has lost its quorum to its
+   * survivors.
+   */
   startRecovery: handleUnaryCall<StartRecoveryRequest, StartRecoveryResponse>;
   /**
-   * SuperNode: forgets which partitions may have lost writes, and lets chunks without a record be collected.
-   * Idempotent.
+   * Served by the SuperNode. Forgets which partitions may have lost writes, and lets chunks without a record be
+   * collected. Idempotent.
    */
   finishRecovery: handleUnaryCall<FinishRecoveryRequest, FinishRecoveryResponse>;
-  /** DataNode: makes the newest surviving version of each file of a versioned bucket current again. Idempotent. */
+  /**
+   * Served by DataNodes. Makes the newest surviving version of each file of a versioned bucket current again.
+   * Idempotent.
+   */
   reinstateVersions: handleUnaryCall<ReinstateVersionsRequest, ReinstateVersionsResponse>;
-  /** DataNode: lists the files for which it holds chunks of a lost version. */
+  /** Served by DataNodes. Lists the files for which the node holds chunks of a lost version. */
   listLostVersions: handleServerStreamingCall<ListLostVersionsRequest, ListLostVersionsResponse>;
-  /** DataNode: lists the files of a bucket that may be stale, or that lack chunks. */
+  /** Served by DataNodes. Lists the files of a bucket that may be stale, or that lack chunks. */
   checkFiles: handleServerStreamingCall<CheckFilesRequest, CheckFilesResponse>;
 }
 
 export interface RecoveryServiceClient extends Client {
-  /** SuperNode: what a recovery would do, without starting it. */
+  /** Served by the SuperNode. Returns what a recovery would do, without starting it. */
   planRecovery(
     request: PlanRecoveryRequest,
     callback: (error: ServiceError | null, response: PlanRecoveryResponse) => void,
@@ -1277,7 +1289,10 @@ export interface RecoveryServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: PlanRecoveryResponse) => void,
   ): ClientUnaryCall;
-  /** SuperNode: declares the nodes lost, and hands each partition that has lost its quorum to its survivors. */
+  /**
+   * Served by the SuperNode. Declares the nodes lost, and hands each partition that has lost its quorum to its
+   * survivors.
+   */
   startRecovery(
     request: StartRecoveryRequest,
     callback: (error: ServiceError | null, response: StartRecoveryResponse) => void,
@@ -1294,8 +1309,8 @@ export interface RecoveryServiceClient extends Client {
     callback: (error: ServiceError | null, response: StartRecoveryResponse) => void,
   ): ClientUnaryCall;
   /**
-   * SuperNode: forgets which partitions may have lost writes, and lets chunks without a record be collected.
-   * Idempotent.
+   * Served by the SuperNode. Forgets which partitions may have lost writes, and lets chunks without a record be
+   * collected. Idempotent.
    */
   finishRecovery(
     request: FinishRecoveryRequest,
@@ -1312,7 +1327,10 @@ export interface RecoveryServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: FinishRecoveryResponse) => void,
   ): ClientUnaryCall;
-  /** DataNode: makes the newest surviving version of each file of a versioned bucket current again. Idempotent. */
+  /**
+   * Served by DataNodes. Makes the newest surviving version of each file of a versioned bucket current again.
+   * Idempotent.
+   */
   reinstateVersions(
     request: ReinstateVersionsRequest,
     callback: (error: ServiceError | null, response: ReinstateVersionsResponse) => void,
@@ -1328,7 +1346,7 @@ export interface RecoveryServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ReinstateVersionsResponse) => void,
   ): ClientUnaryCall;
-  /** DataNode: lists the files for which it holds chunks of a lost version. */
+  /** Served by DataNodes. Lists the files for which the node holds chunks of a lost version. */
   listLostVersions(
     request: ListLostVersionsRequest,
     options?: Partial<CallOptions>,
@@ -1338,7 +1356,7 @@ export interface RecoveryServiceClient extends Client {
     metadata?: Metadata,
     options?: Partial<CallOptions>,
   ): ClientReadableStream<ListLostVersionsResponse>;
-  /** DataNode: lists the files of a bucket that may be stale, or that lack chunks. */
+  /** Served by DataNodes. Lists the files of a bucket that may be stale, or that lack chunks. */
   checkFiles(request: CheckFilesRequest, options?: Partial<CallOptions>): ClientReadableStream<CheckFilesResponse>;
   checkFiles(
     request: CheckFilesRequest,

@@ -24,15 +24,15 @@ import { FileColumns } from "./state.js";
 import { Ballot, ErrorDetail, Value } from "./types.js";
 
 export const ScanPart = {
-  /** SCAN_PART_UNSPECIFIED - Nothing. */
+  /** SCAN_PART_UNSPECIFIED - Report nothing. */
   SCAN_PART_UNSPECIFIED: 0,
-  /** SCAN_PART_DIGEST - Its digest. */
+  /** SCAN_PART_DIGEST - Report the partition's digest. */
   SCAN_PART_DIGEST: 1,
-  /** SCAN_PART_COUNT - Its digest, and how many files match. */
+  /** SCAN_PART_COUNT - Report the digest, and how many files match. */
   SCAN_PART_COUNT: 2,
-  /** SCAN_PART_ROWS - The same, and the files that match, as rows. */
+  /** SCAN_PART_ROWS - Report the digest, the count, and the matching files as rows. */
   SCAN_PART_ROWS: 3,
-  /** SCAN_PART_COPIES - Every record, deleted and damaged ones as well. */
+  /** SCAN_PART_COPIES - Report every record, including deleted and damaged ones. */
   SCAN_PART_COPIES: 4,
   UNRECOGNIZED: -1,
 } as const;
@@ -53,7 +53,7 @@ export interface ExchangeRequest {
 }
 
 export interface ReplicaRequest {
-  /** 0: no reply is wanted. */
+  /** 0 means that no reply is wanted. */
   id: number;
   bucket: number;
   path: string;
@@ -80,7 +80,7 @@ export interface ReplicaRequest {
     | undefined;
   /** The client's request id, for the logs. */
   requestId: Uint8Array;
-  /** W3C Trace Context of the operation; empty: it is not traced. */
+  /** W3C Trace Context of the operation; empty means that it is not traced. */
   traceparent: string;
 }
 
@@ -99,14 +99,14 @@ export interface AcceptVote {
   value:
     | Value
     | undefined;
-  /** Promised along with the vote. */
+  /** The ballot that the replica is asked to promise along with its vote. */
   next:
     | Ballot
     | undefined;
   /** The value being replaced is known to be chosen, and so are all requests in the ring except the newest. */
   followsChosen: boolean;
   /**
-   * Instead of ballot, value and next: the record that the vote stores, in format 1, for a live file with inline
+   * Replaces ballot, value and next. It is the record that the vote stores, in format 1, for a live file with inline
    * content. Sent only to a node that has set takes_records.
    */
   record?: Uint8Array | undefined;
@@ -148,7 +148,7 @@ export interface ReplicaResponse {
 }
 
 export interface ReplicaState {
-  /** Absent: the replica has no value. */
+  /** Absent means that the replica has no value. */
   accepted:
     | Ballot
     | undefined;
@@ -156,10 +156,10 @@ export interface ReplicaState {
   value:
     | Value
     | undefined;
-  /** Absent: no ballot is known to be chosen. */
+  /** Absent means that no ballot is known to be chosen. */
   committed: Ballot | undefined;
   floor: number;
-  /** An upper bound on the counters of this file's versions that were erased here. Absent: none above the floor. */
+  /** An upper bound on the counters of this file's versions that were erased here. Absent means none above the floor. */
   erased?: number | undefined;
 }
 
@@ -188,8 +188,8 @@ export interface RangeReadRequest {
   /** The sender's layout number. */
   layout: number;
   /**
-   * Paths with a common prefix, up to the first delimiter after `prefix`, are returned up to the first live file; the
-   * rest are skipped. Empty: every path is returned.
+   * Groups paths that are equal up to the first delimiter after `prefix`. Each group is returned only up to its first
+   * live file. Empty means every path is returned.
    */
   delimiter: string;
   /**
@@ -205,8 +205,8 @@ export interface RangeReadResponse {
   lastPath: string;
   truncated: boolean;
   /**
-   * The highest floor of any partition on this node. If the node has no entry for a path and this is not below the
-   * other replicas' ballot, it may have erased a newer one.
+   * The highest floor of any partition on this node. If the node has no entry for a path, and this floor is at least
+   * the other replicas' ballot, the node may have erased a newer record.
    */
   floor: number;
   /**
@@ -221,7 +221,7 @@ export interface RangeEntry {
   accepted:
     | Ballot
     | undefined;
-  /** Never with content. */
+  /** The value, without its content. */
   value: Value | undefined;
   committed:
     | Ballot
@@ -235,9 +235,9 @@ export interface RangeEntry {
 export interface ScanWindowRequest {
   bucket: number;
   prefix: string;
-  /** Only paths after this one; empty: from the first. */
+  /** Only paths after this one; empty means from the first. */
   after: string;
-  /** Up to and including this path; empty: to the last. */
+  /** Up to and including this path; empty means to the last. */
   until: string;
   /** Maximum number of records to examine, 1 to 65536. */
   limit: number;
@@ -245,7 +245,7 @@ export interface ScanWindowRequest {
   parts: Uint8Array;
   /** Filters the files that are counted or returned as rows. */
   sizeMin: number;
-  /** Inclusive; absent: no limit. */
+  /** Inclusive; absent means no limit. */
   sizeMax?: number | undefined;
 }
 

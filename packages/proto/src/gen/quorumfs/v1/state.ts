@@ -13,8 +13,8 @@ import { asBuffer, BinaryReader, BinaryWriter, inPieces, noBytes } from "../../.
 export interface FileColumns {
   count: number;
   /**
-   * In UTF-8 and byte order, joined by line feeds. In place of a line feed within a path there is a NUL, which no path
-   * has.
+   * The paths in UTF-8, in byte order, separated by line feeds. A line feed within a path is written as NUL, which no
+   * path contains.
    */
   paths: Uint8Array;
   /** f64: counters of the versions. */
@@ -42,7 +42,7 @@ export interface FilePage {
   bucket: string;
   files: FileColumns | undefined;
   placements: Placement[];
-  /** u16: each file's index into `placements`; empty: all files use the first one. */
+  /** u16: each file's index into `placements`; empty means all files use the first one. */
   placementOf: Uint8Array;
 }
 

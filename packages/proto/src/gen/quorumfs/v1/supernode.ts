@@ -30,7 +30,7 @@ export interface FindLeaderResponse {
   leads: boolean;
   /** Grows with every change of leader within a generation. */
   term: number;
-  /** The newest format of the control state that this SuperNode's release can open. Absent: 3. */
+  /** The newest format of the control state that this SuperNode's release can open. Absent means 3. */
   storeFormat?: number | undefined;
 }
 
@@ -38,7 +38,7 @@ export interface GroupMember {
   /** A random id of the store. A SuperNode with a new store is a new member. */
   id: number;
   address: string;
-  /** Gets no vote until an operator gives it one. */
+  /** A spare gets no vote until an operator gives it one. */
   spare: boolean;
   /** The member is removed when the current change of voters ends. */
   leaving: boolean;
@@ -77,7 +77,7 @@ export interface VoterRecord {
 export interface ControlRow {
   table: string;
   key: Uint8Array;
-  /** Absent: the row is deleted. */
+  /** Absent means that the row is deleted. */
   value?: Uint8Array | undefined;
 }
 
@@ -93,7 +93,7 @@ export interface ControlPrepare {
 
 /** Asks for a vote on a value. Repeating the current ballot without rows serves as the leader's heartbeat. */
 export interface ControlAccept {
-  /** The rows are the difference from the value of this ballot. Absent: they are the whole value. */
+  /** The rows are the difference from the value of this ballot. Absent means that they are the whole value. */
   base: Ballot | undefined;
   rows: ControlRow[];
   /** A large value comes in several pages, counted from 0. */
@@ -112,7 +112,7 @@ export interface ControlVoteRequest {
   group:
     | Group
     | undefined;
-  /** Neither: the sender only wants to know whether the receiver is running. */
+  /** If neither is set, the sender only wants to know whether the receiver is running. */
   step: { $case: "prepare"; value: ControlPrepare } | { $case: "accept"; value: ControlAccept } | undefined;
 }
 
@@ -151,7 +151,7 @@ export interface ListSuperNodesResponse {
 }
 
 export interface ChangeSuperNodesRequest {
-  /** Addresses; either may be empty. */
+  /** The addresses of the SuperNodes to add and to remove; either may be empty. */
   add: string;
   remove: string;
 }

@@ -45,7 +45,7 @@ export interface PartitionDigest {
     | undefined;
   /** The digest of the whole partition, 8 bytes. */
   digest: Uint8Array;
-  /** The digest of each sub-range, 8 bytes each; empty: not sent. */
+  /** The digest of each sub-range, 8 bytes each; empty means not sent. */
   subRanges: Uint8Array;
 }
 
@@ -58,7 +58,7 @@ export interface CompareDigestsResponse {
 
 export interface PullRecordsRequest {
   partitions: PartitionSelection[];
-  /** Resume after this bucket and path; 0: from the start. */
+  /** Resume after this bucket and path; 0 means from the start. */
   afterBucket: number;
   afterPath: string;
 }
@@ -67,7 +67,7 @@ export interface PartitionSelection {
   partition:
     | PartitionVersion
     | undefined;
-  /** A bit for each sub-range that is wanted, 32 bytes, low bits first; empty: all of them. */
+  /** A bit for each sub-range that is wanted, 32 bytes, low bits first; empty means all of them. */
   subRanges: Uint8Array;
 }
 

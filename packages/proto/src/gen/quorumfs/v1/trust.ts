@@ -35,15 +35,15 @@ export namespace NodeKind {
 }
 
 export interface IssueCertificateRequest {
-  /** Empty: the caller renews its certificate. */
+  /** Empty means that the caller renews its certificate. */
   joinToken: string;
   /** SubjectPublicKeyInfo in DER, of an elliptic-curve key on P-256. */
   publicKey: Uint8Array;
-  /** DNS names and IP addresses for clients that check them. */
+  /** The DNS names and IP addresses to put in the certificate, for clients that check them. */
   hosts: string[];
-  /** With a token only. */
+  /** Only used with a join token. */
   kind: NodeKind;
-  /** For a gateway: its machine and port. A new gateway in the same place replaces it. */
+  /** For a gateway, its machine and port. A new gateway with the same ones replaces the old one. */
   place?: string | undefined;
 }
 
@@ -55,9 +55,9 @@ export interface IssueCertificateResponse {
 }
 
 export interface CreateJoinTokenRequest {
-  /** 0: an hour. */
+  /** 0 means an hour. */
   validMs: number;
-  /** The token lets SuperNodes in, instead of DataNodes and gateways. */
+  /** The token admits SuperNodes, instead of DataNodes and gateways. */
   superNode?: boolean | undefined;
 }
 
@@ -70,7 +70,7 @@ export interface IssueClientCertificateRequest {
   /** The name of an access key. */
   name: string;
   publicKey: Uint8Array;
-  /** 0: 365 days. */
+  /** 0 means 365 days. */
   validMs: number;
 }
 
@@ -80,7 +80,10 @@ export interface IssueClientCertificateResponse {
   expiresAtMs: number;
 }
 
-/** The caller proves itself first, so that nobody without the secret gets material for an offline guessing attack. */
+/**
+ * The caller proves that it has the secret first, so that nobody without the secret gets material for an offline
+ * guessing attack.
+ */
 export interface ProveAuthorityRequest {
   accessKey: string;
   /** Seconds since 1970; must be within 15 minutes of the server's clock. */

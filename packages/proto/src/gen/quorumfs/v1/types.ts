@@ -183,7 +183,7 @@ export interface Value {
     /** The bytes themselves, up to 128 KiB. */
     { $case: "inline"; value: Uint8Array }
     | //
-    /** Where the bytes are: CRC-32C (4 bytes, little-endian) of what follows, an encoded Manifest. */
+    /** Says where the bytes are: an encoded Manifest, preceded by its CRC-32C (4 bytes, little-endian). */
     { $case: "manifest"; value: Uint8Array }
     | undefined;
   /** In a versioned bucket, the attribute with the empty name holds the version block; see PROTOCOL.md, "Versions". */
@@ -208,7 +208,7 @@ export interface Manifest {
     | Extent
     | undefined;
   /**
-   * The SHA-256 state after the last byte, as the appender's library serializes it; empty: unknown. Lets an append
+   * The SHA-256 state after the last byte, as the appender's library serializes it; empty means unknown. Lets an append
    * continue the hash without reading the file.
    */
   hashState: Uint8Array;
@@ -234,25 +234,25 @@ export interface Bucket {
   writeQuorum: number;
   durability: Durability;
   createdAtMs: number;
-  /** Being deleted: replicas refuse writes. */
+  /** The bucket is being deleted, so replicas refuse writes. */
   deleting: boolean;
-  /** Absent: AUDIT_MODE_OFF. */
+  /** Absent means AUDIT_MODE_OFF. */
   audit?:
     | AuditMode
     | undefined;
-  /** Absent: the bucket's change feed has never been configured. */
+  /** Absent means that the bucket's change feed has never been configured. */
   feed?:
     | BucketFeed
     | undefined;
-  /** StoredBucketSettings.revision. Absent: the bucket has never had settings. */
+  /** StoredBucketSettings.revision. Absent means that the bucket has never had settings. */
   settingsRevision?:
     | number
     | undefined;
-  /** Absent: the bucket has never been versioned. */
+  /** Absent means that the bucket has never been versioned. */
   versioning?:
     | Versioning
     | undefined;
-  /** Absent: the bucket has no Object Lock. Once present, it stays, and versioning stays enabled. */
+  /** Absent means that the bucket has no Object Lock. Once present, it stays, and versioning stays enabled. */
   objectLock?:
     | ObjectLock
     | undefined;
@@ -260,7 +260,7 @@ export interface Bucket {
   full?:
     | boolean
     | undefined;
-  /** Limits the total size of all versions of its files. Absent: no limit. */
+  /** Limits the total size of all versions of its files. Absent means no limit. */
   quotaBytes?:
     | number
     | undefined;
@@ -271,13 +271,13 @@ export interface Bucket {
   firstQuorums?:
     | Quorums
     | undefined;
-  /** Absent: its chunks have only ever been N copies. Once present, it stays. */
+  /** Absent means that its chunks have only ever been N copies. Once present, it stays. */
   store?: BucketStore | undefined;
 }
 
 /** How a bucket stores the content of its large files. */
 export interface BucketStore {
-  /** Absent: N copies. */
+  /** Absent means N copies. */
   scheme?:
     | Scheme
     | undefined;
@@ -286,7 +286,7 @@ export interface BucketStore {
   classes: StorageClass[];
 }
 
-/** Any `data` of the `data` + `parity` shards restore a chunk. */
+/** An erasure coding scheme. Any `data` of the `data` + `parity` shards are enough to restore a chunk. */
 export interface Scheme {
   data: number;
   parity: number;
@@ -295,7 +295,7 @@ export interface Scheme {
 /** An S3 storage class. */
 export interface StorageClass {
   name: string;
-  /** Absent: N copies. */
+  /** Absent means N copies. */
   scheme?: Scheme | undefined;
 }
 
@@ -321,7 +321,7 @@ export interface DefaultRetention {
 export interface BucketFeed {
   /** Grows each time the feed is turned on. */
   epoch: number;
-  /** How long changes are kept; 0: the feed is off. */
+  /** How long changes are kept; 0 means that the feed is off. */
   keepMs: number;
 }
 
