@@ -31,7 +31,7 @@ export async function storePartitions(query: Query, partitions: readonly Partiti
   );
 }
 
-/** Deletes the rows of all other buckets and their files, but keeps their usage history. */
+/** Stores these buckets. Any other bucket is deleted from the tables with its files, but keeps its usage history. */
 export async function storeBuckets(query: Query, buckets: readonly BucketInfo[]): Promise<void> {
   const ids = buckets.map(({ id }) => id);
   const removed = await query<{ id: number }>("DELETE FROM bucket WHERE id <> ALL($1) RETURNING id", [ids]);

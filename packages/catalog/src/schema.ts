@@ -80,8 +80,8 @@ const tables = `
   )`;
 
 /**
- * Columns that were added after the first release. They are added to existing catalogs too, which older releases can
- * then still write to.
+ * Columns that were added after the first release. Existing catalogs get them too. Older releases can still write to
+ * such a catalog.
  */
 const laterColumns = `
   ALTER TABLE bucket ADD COLUMN scheme text NOT NULL DEFAULT 'default', ADD COLUMN cost double precision;

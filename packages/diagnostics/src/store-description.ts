@@ -2,19 +2,19 @@
 import type { CodingInfo, DegradedChunks, Failures, Protection, StorePlan } from "@quorumfs/client";
 import { countText, durationText, formatBytes } from "@quorumfs/core";
 
-/** `1 disk or 1 machine`, `no failure`. */
+/** Formats the tolerated failures, such as `1 disk or 1 machine` or `no failure`. */
 export function failuresText({ disks, machines, zones }: Failures): string {
   const counts = [[disks, "disk"] as const, [machines, "machine"] as const, [zones, "zone"] as const];
   const parts = counts.filter(([count]) => count > 0).map(([count, unit]) => countText(count, unit));
   return parts.length === 0 ? "no failure" : parts.join(" or ");
 }
 
-/** `4+2`, or `3 copies` for the default. */
+/** Formats a scheme, such as `4+2`, or `3 copies` for the default one. */
 export function schemeText({ scheme, cost }: Protection): string {
   return scheme === "default" ? `${cost} ${cost === 1 ? "copy" : "copies"}` : scheme;
 }
 
-/** `1.5x`, `1.38x` */
+/** Formats a storage cost, such as `1.5x` or `1.38x`. */
 export function costText(cost: number): string {
   return `${Number(cost.toFixed(2))}x`;
 }

@@ -18,7 +18,8 @@ interface EarlyOpen {
 
 // How long an early handle waits for its OPEN, which follows at once if it comes at all.
 const handleLifetimeMs = 250;
-// Enough for a `stat` and an `open`. A name that is looked up more often gains more from the kernel's cache.
+// Only a name's first two lookups, enough for a `stat` and an `open`, may open the file early. A name that is looked up
+// more often gains more from the kernel's cache.
 const lookupsMax = 2;
 
 export class EarlyOpens {

@@ -49,7 +49,8 @@ export interface Stat extends Metadata {
 
 type Reader = Pick<FileHandle, "read" | "close">;
 
-// Each streaming put holds a buffer, even while its writer pauses. Further files are uploaded when they are closed.
+// The limit for concurrent streaming puts, since each holds a buffer even while its writer pauses. Files beyond the
+// limit are uploaded when they are closed.
 const streamingPutsMax = 16;
 
 export class Inode {

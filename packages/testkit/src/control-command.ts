@@ -22,7 +22,7 @@ export async function controlCommand({ seed: first, seeds, scenario, trace }: Co
       longestTakeoverMs = Math.max(longestTakeoverMs, result.longestTakeoverMs);
       if (result.violation === undefined) continue;
       console.log(
-        `${result.violation}\nagain: npm run sim -- control --scenario ${name} --seed ${seed} --seeds 1 --trace\n`,
+        `${result.violation}\nto reproduce: npm run sim -- control --scenario ${name} --seed ${seed} --seeds 1 --trace\n`,
       );
     }
   }

@@ -49,10 +49,10 @@ function report(plan: HistoryPlan, violation: string): void {
   console.log(`N/R/W ${quorum}, seed ${plan.seed}: ${violation}\n`);
   const smallest = shrinkPlan(plan);
   const result = runHistory(smallest, { traced: true });
-  console.log("the least that still goes wrong:");
+  console.log("the smallest history that still fails:");
   for (const line of result.trace) console.log(line);
   console.log(`\n${result.violation ?? ""}`);
-  console.log(`\nagain: npm run sim -- register --seed ${plan.seed} --histories 1 --quorum ${quorum} --trace`);
+  console.log(`\nto reproduce: npm run sim -- register --seed ${plan.seed} --histories 1 --quorum ${quorum} --trace`);
 }
 
 function formatQuorum({ replicas, read, write }: QuorumSettings): string {

@@ -34,7 +34,7 @@ export async function systemCommand(options: SystemOptions, signal: AbortSignal)
     for (const [what, count] of batch.coverage) coverage.count(what, count);
     for (const failure of batch.failures) {
       failures.push(failure);
-      console.log(`seed ${failure.seed}: ${failure.violation}\nagain: npm run sim -- --seed ${failure.seed} --trace\n`);
+      console.log(`seed ${failure.seed}: ${failure.violation}\nto reproduce: npm run sim -- --seed ${failure.seed} --trace\n`);
     }
     const nowMs = elapsedMs();
     if (done < seeds && nowMs - reportedAtMs < progressEveryMs && !signal.aborted) return;
@@ -42,7 +42,7 @@ export async function systemCommand(options: SystemOptions, signal: AbortSignal)
     const perSecond = (done * 1000) / nowMs;
     const left = done < seeds ? `, ${Math.ceil((seeds - done) / perSecond / 60)} min to go` : "";
     console.log(
-      `${done} of ${seeds} seeds, ${failures.length} went wrong, ${perSecond.toFixed(1)}/s${signal.aborted ? "" : left}`,
+      `${done} of ${seeds} seeds, ${failures.length} failed, ${perSecond.toFixed(1)}/s${signal.aborted ? "" : left}`,
     );
   };
   await runInProcesses({ seed, seeds, jobs, batchSeeds, signal, onBatch });
@@ -79,7 +79,7 @@ export async function traceSystem(seed: number): Promise<boolean> {
 
 async function showSmallest(seed: number): Promise<void> {
   const { plan, violation } = await shrinkSystemPlan(drawSystemPlan(seed));
-  console.log(`the least of the plan of seed ${seed} that still goes wrong:`);
+  console.log(`the smallest plan of seed ${seed} that still fails:`);
   console.log(JSON.stringify(plan, undefined, 2));
   console.log(violation);
 }

@@ -1,11 +1,11 @@
 import { installedVersion, systemRandom } from "@quorumfs/platform";
 import { runBinary } from "@quorumfs/service/process";
 import { startWorkload } from "./adapters/run-workload.js";
-import { settings, withoutOldForm, workloadConfig } from "./config.js";
+import { settings, translateLegacyArgs, workloadConfig } from "./config.js";
 
 const version = installedVersion();
 
-process.argv.splice(2, Infinity, ...withoutOldForm(process.argv.slice(2)));
+process.argv.splice(2, Infinity, ...translateLegacyArgs(process.argv.slice(2)));
 
 await runBinary({
   name: "quorumfs-workload",

@@ -135,7 +135,7 @@ async function change(
   checkNodes(changes, nodes);
   for (const siblings of byMachine(nodes)) {
     const named = siblings.filter(({ id }) => changes.some(({ node }) => node === id)).length;
-    // Disks are usually changed one at a time.
+    // Warn if only some of a machine's DataNodes are named, except with --disks, where that is the usual case.
     if (named === 0 || named === siblings.length || siblings[0].disk !== undefined) continue;
     context.printer.note(
       `quorumfs: this changes only ${named} of the ${siblings.length} DataNodes of machine ${siblings[0].machine}; ` +

@@ -1,6 +1,6 @@
 /**
  * Maps a stored file to a path below a local directory. Stored paths are opaque names: `a/../b` and `a//b` are distinct
- * files, but as local paths they would alias other files or escape the directory. Each such file is rejected.
+ * files, but as local paths they would alias other files or escape the directory. Files with such paths are rejected.
  */
 import { join } from "node:path";
 import { invalidArgument } from "@quorumfs/core";

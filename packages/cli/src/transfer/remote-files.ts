@@ -11,7 +11,7 @@ export interface RemoteFile {
   readonly relative: string;
   /** Undefined if the file was named rather than listed. */
   readonly size: number | undefined;
-  /** Undefined means that its current version. */
+  /** Undefined means the current version. */
   readonly versionId?: string | undefined;
 }
 

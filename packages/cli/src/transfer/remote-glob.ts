@@ -1,4 +1,7 @@
-/** Patterns over file paths: `*` and `?` stay within a segment, `**` does not; `\*`, `\?` and `\\` stand for `*`, `?` and `\`. */
+/**
+ * A glob pattern for file paths. `*` and `?` match within one segment, and `**` matches across segments. A backslash
+ * escapes `*`, `?` and itself.
+ */
 export interface RemoteGlob {
   /** The common prefix of all matches, which limits the listing. */
   readonly prefix: string;

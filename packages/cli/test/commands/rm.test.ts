@@ -50,7 +50,7 @@ describe("rm", () => {
   it.each([
     [99, ""],
     [100, "Delete 100 files or more?\nquorumfs: nothing was deleted\n"],
-  ])("asks for confirmation only from 100 files up (%d files)", async (count, err) => {
+  ])("asks for confirmation only for 100 files or more (%d files)", async (count, err) => {
     seedMany(count);
     expect(await bench.run(["rm", "-r", "files/d"], { answer: false })).toMatchObject({ err });
     expect(Object.keys(cluster.contents)).toHaveLength(count === 100 ? 100 : 0);

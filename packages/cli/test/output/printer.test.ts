@@ -76,7 +76,7 @@ describe("printer", () => {
     });
   });
 
-  it("adds the request id to errors for which the DataNode logs can help", () => {
+  it("adds the request id to an error if the DataNode logs can explain that error", () => {
     const terminal = new TestTerminal();
     const printer = new Printer(terminal, "table");
     const details = { requestId: "cd".repeat(16) };

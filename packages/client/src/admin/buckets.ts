@@ -163,7 +163,10 @@ function monitoringOf(control: ControlPlane): Pick<Buckets, "usage" | "replicati
   };
 }
 
-/** Returns no cursor if the SuperNode is going to reject the rules, because taking one turns the feed on. */
+/**
+ * Takes a feed cursor for new notification rules. That turns the feed on, so it is skipped if the SuperNode is going to
+ * reject the rules.
+ */
 async function feedCursorFor(
   { control, feed }: BucketsParts,
   { name, change }: { readonly name: string; readonly change: BucketSettingsChange },
@@ -176,7 +179,10 @@ async function feedCursorFor(
   return areKnown ? feed.watchCursor(name, options) : undefined;
 }
 
-/** A SuperNode that does not know a call answers `internal`, which for a change would count as an unknown outcome. */
+/**
+ * Rethrows an error, or says that the SuperNode is too old if that is the cause. Such a SuperNode answers an unknown
+ * call with `internal`, which would otherwise be reported as an unknown outcome.
+ */
 async function explainEarlierRelease(
   control: ControlPlane,
   cause: QuorumError,
@@ -236,7 +242,7 @@ async function infoFromDataNodes(parts: BucketsParts, name: string, options: Ope
   throw new QuorumError({ code: "unavailable", message: `no DataNode confirms that bucket ${name} exists`, cause });
 }
 
-/** 0 means the default on the wire, so callers must not pass it. */
+/** Converts a quorum option for the wire. There, 0 means the default, so an explicit 0 is rejected. */
 function quorum(letter: "R" | "W", value: number | undefined): number {
   if (value === undefined) return 0;
   if (Number.isInteger(value) && value >= 1) return value;

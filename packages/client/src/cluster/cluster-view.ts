@@ -35,7 +35,7 @@ export class ClusterView {
   /** 0 while the cluster is forming. */
   readonly layout: number;
   readonly replicas: number;
-  /** Every version since the last recovery is above this. */
+  /** All version numbers that were assigned since the last recovery are above this. */
   readonly counterBase: number;
   readonly nodes: ReadonlyMap<number, Node>;
   readonly #table: PartitionTable<Partition> | undefined;
@@ -60,7 +60,7 @@ export class ClusterView {
     this.buckets = cluster.buckets.map((bucket) => toBucketInfo(bucket, cluster.replicas)).sort(byName);
   }
 
-  /** Undefined also for a bucket that is newer than this revision. */
+  /** Undefined if the bucket does not exist, or was created after this revision. */
   bucketId(name: string): BucketId | undefined {
     const bucket = this.#buckets.get(name);
     return bucket && bucketId(bucket.id);

@@ -20,7 +20,7 @@ export interface TicketOwner {
   onAdmitted(): void;
   /** The operation would wait for `waitMs`, which exceeds the limit by `excessMs`. */
   onQueueTooLong(waitMs: number, excessMs: number): void;
-  /** A queue is full, or starting threw. */
+  /** A queue is full, or the operation threw as it started. */
   onRefused(error: QuorumError): void;
 }
 

@@ -1,4 +1,4 @@
-// Two generations of half the size each: together at most 65,536 names, some 10 MB.
+// The size of each of the two generations. Together they hold at most 65,536 names, in about 10 MB.
 const generationMax = 32_768;
 
 interface Seen {

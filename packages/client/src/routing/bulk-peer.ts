@@ -5,8 +5,8 @@ import { Latency } from "./latency.js";
 const backoffFirstMs = 200;
 const backoffLongestMs = 10_000;
 
-// The speed (1 MiB/s) above which a link gets large pieces. One then takes at most a second, so progress is still
-// reported in time.
+// The speed (1 MiB/s) above which a link gets large pieces. At that speed a large piece takes at most a second, so
+// progress is still reported in time.
 const fastBytesPerMs = 1049;
 
 export interface BulkPeerOptions {

@@ -9,7 +9,9 @@ import { Upload } from "./upload.js";
 export interface PartScope {
   /** The name of the target file. */
   readonly name: string;
-  /** The 16-byte upload id. This upload's extents are recognized by referring to this same object. */
+  /**
+   * The 16-byte upload id. The extents of this upload refer to this same object, so they can be recognized by identity.
+   */
   readonly upload: Uint8Array;
   readonly owner: ChunkOwner;
   /** The longest time without progress. */

@@ -37,7 +37,7 @@ describe("the write quorum of a chunk", () => {
     expect(worstOf(moving, among(3, 4))).toEqual({ needed: 2, got: 1 });
   });
 
-  test("is unreachable if any group has too few nodes that have not refused", () => {
+  test("cannot be reached if too many nodes of any group have refused", () => {
     expect(isPrevented(moving, among(1))).toBe(false);
     expect(isPrevented(moving, among(4, 5))).toBe(true);
   });

@@ -10,7 +10,7 @@ describe("content", () => {
         next: async () => ({ done: false, value: new Uint8Array(1) }),
         return: async () => {
           returned += 1;
-          throw new Error("not even that");
+          throw new Error("the source failed to close");
         },
       }),
     } as unknown as AsyncIterable<Uint8Array>;

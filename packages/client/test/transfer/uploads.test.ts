@@ -139,7 +139,7 @@ describe("an upload in parts", () => {
     expect(bench.chunks(1).stats.at(-1)?.ranges).toMatchObject([{ count: 2 }]);
   });
 
-  it("an append reads the content once, and the etag is its SHA-256 from then on", async () => {
+  it("can be appended to, which reads the content once and changes the etag to its SHA-256", async () => {
     await complete([await store(1, first), await store(2, second)]);
     const { file } = await bench.settle(bench.fs.append(name, "!"));
     expect(file.etag).toBe(etagOf(Buffer.concat([first, second, Buffer.from("!")])));

@@ -82,9 +82,10 @@ export async function pruneSnapshots(run: BackupRun, options: PruneOptions): Pro
 }
 
 /**
- * Returns a predicate to call for each snapshot, newest first. Snapshots of another cluster or of other buckets form a
- * separate series, and snapshots with unreadable files do not count, so that neither can push out the last good copy of
- * a file.
+ * Returns a predicate that says whether to keep a snapshot. Call it for each snapshot, newest first.
+ *
+ * Snapshots of another cluster or of other buckets are counted as a separate series, and snapshots with unreadable
+ * files are not counted. Otherwise they could cause the last good copy of a file to be pruned.
  */
 function retention(keep: PruneOptions["keep"], wallMs: number): (snapshot: Snapshot) => boolean {
   if (!keep) return () => true;

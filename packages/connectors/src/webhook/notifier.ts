@@ -97,8 +97,8 @@ export class Notifier {
   }
 
   /**
-   * Delivers a bucket's changes. Returns when it no longer has rules for the target, or they were removed and added
-   * again.
+   * Delivers a bucket's changes. Returns when the bucket's rules for this target have been removed, even if new ones
+   * were added since.
    */
   async #follow(bucket: BucketInfo): Promise<void> {
     const { cluster, reporter, signal } = this.#options;

@@ -221,7 +221,8 @@ function rebuildFaults(facts: Facts): readonly Judgement[] {
 
 const percent = (fraction: number): string => `${(fraction * 100).toFixed(0)} %`;
 
-// A healthy layout change publishes several steps a second, and takes no longer than copying its files.
+// A layout change that runs longer than this is reported as stuck. A healthy one takes only as long as copying its
+// files.
 const stuckAfterMs = 24 * 60 * 60 * 1000;
 
 export function checkLayout({ layout, nowMs }: Facts): readonly Judgement[] {

@@ -2,7 +2,7 @@
 import { type Facts, shortName } from "./facts.js";
 import { error, type Judgement, faultsOrOk, ok, warning } from "./finding.js";
 
-// Voting does not use clocks, but modification times, event times, retentions and the age of files come from them.
+// Clock skew does not affect voting, but it makes modification times, event times, retentions and file ages wrong.
 const skewWarnMs = 1000;
 const skewErrorMs = 60_000;
 
@@ -11,19 +11,19 @@ export function checkClocks({ superNode, processes }: Facts): readonly Judgement
   const clocks: readonly {
     readonly who: string;
     readonly aheadMs: number;
-    readonly offByMs: number;
+    readonly uncertaintyMs: number;
     readonly node?: number;
   }[] = [
-    { who: "this machine", aheadMs: 0, offByMs: 0 },
-    { who: "the SuperNode", aheadMs: superNode.clockAheadMs, offByMs: superNode.roundTripMs / 2 },
+    { who: "this machine", aheadMs: 0, uncertaintyMs: 0 },
+    { who: "the SuperNode", aheadMs: superNode.clockAheadMs, uncertaintyMs: superNode.roundTripMs / 2 },
     ...processes.flatMap(({ node, process }) =>
-      process ? [{ who: `node ${node}`, aheadMs: process.clockAheadMs, offByMs: process.roundTripMs / 2, node }] : [],
+      process ? [{ who: `node ${node}`, aheadMs: process.clockAheadMs, uncertaintyMs: process.roundTripMs / 2, node }] : [],
     ),
   ];
   const middleMs = median(clocks.map(({ aheadMs }) => aheadMs));
-  const faults = clocks.flatMap(({ who, aheadMs, offByMs, node }): readonly Judgement[] => {
+  const faults = clocks.flatMap(({ who, aheadMs, uncertaintyMs, node }): readonly Judgement[] => {
     const differsMs = aheadMs - middleMs;
-    const certainMs = Math.abs(differsMs) - offByMs;
+    const certainMs = Math.abs(differsMs) - uncertaintyMs;
     if (certainMs < skewWarnMs) return [];
     const message = `the clock of ${who} is ${skewText(Math.abs(differsMs))} ${differsMs > 0 ? "ahead" : "behind"}`;
     const advice = "set up chrony or systemd-timesyncd there; until then, file times and event times are wrong";

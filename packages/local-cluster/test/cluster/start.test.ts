@@ -4,7 +4,7 @@ import { startCluster } from "../../src/index.js";
 import { temporaryDirectory } from "../../src/adapters/temporary-directory.js";
 
 describe("start", () => {
-  test("while the cluster forms, writes report how many DataNodes have joined; then they succeed", async () => {
+  test("until the cluster has formed, writes fail and say how many DataNodes have joined", async () => {
     await using cluster = await startCluster({ nodes: 3, initiallyStopped: [3] });
     const client = await cluster.client();
     const put = client.put("files/early", "x", { timeoutMs: 500 });

@@ -38,7 +38,7 @@ function urlOf(...ports: number[]): string {
 }
 
 function untilListed(path: string, server = postgres): Promise<void> {
-  // Each query starts a process, so pause between them.
+  // Pause between polls, because each query starts a psql process.
   const isListed = async () => {
     await sleep(200);
     return (await server.rows(`SELECT 1 FROM file WHERE path = '${path}'`)).length === 1;

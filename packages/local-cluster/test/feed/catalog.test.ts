@@ -33,7 +33,7 @@ async function once(...flags: readonly string[]): Promise<{ readonly code: numbe
 const ending = (code: number, text = "") => ({ code, stderr: expect.stringContaining(text) });
 
 async function expectRows(select: string, expected: readonly unknown[]): Promise<void> {
-  // Each query starts a process, so pause between them.
+  // Pause between polls, because each query starts a psql process.
   const hasExpectedRows = async () =>
     JSON.stringify(await postgres.rows(select)) === JSON.stringify(expected) || sleep(200, false);
   // Ignore a timeout, because the assertion below shows the difference.

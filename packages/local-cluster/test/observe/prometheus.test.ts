@@ -81,7 +81,7 @@ describe("a real Prometheus scraping a real cluster", () => {
     const configuration = readText("deploy/prometheus/prometheus.yml")
       .replaceAll("127.0.0.1:7080", new URL(cluster.consoleUrl ?? "").host)
       .replaceAll("127.0.0.1:7190", `${host}:${workloadPort}`)
-      // The port that a local cluster chooses.
+      // A local cluster serves the gateway's metrics on the S3 port plus 100.
       .replace("targets: []", `targets: ["${host}:${s3Port + 100}"]`)
       .replaceAll("alerts.yml", `${clone}deploy/prometheus/alerts.yml`)
       .replaceAll(/(interval: )\d+s/g, "$11s");

@@ -96,7 +96,7 @@ async function refusal(cluster: ProcessCluster, ...args: readonly string[]) {
 }
 
 describe("encryption at rest", () => {
-  test("a plaintext node is encrypted online despite a kill, refuses other keys, and changes its key", async () => {
+  test("a running node encrypts its store even if it is killed midway, then refuses other keys and can change its key", async () => {
     const plain = await started();
     for (const [path, content] of files) await plain.client.put(path, content);
     await plain.close();

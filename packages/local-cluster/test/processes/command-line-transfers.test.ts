@@ -145,7 +145,7 @@ describe("large files", () => {
       let ended = false;
       void program.ended.then(() => (ended = true));
       await waitUntil({
-        // Six chunks are in flight at once and may be on three nodes before any counts as durable, so wait for more.
+        // Up to six chunks, or 18 copies, can be stored before the client knows that any is durable, so wait for more.
         what: "21 chunk copies are stored, or the put has ended",
         condition: () => ended || chunkFiles() >= before + 21,
         timeoutMs: 60_000,
@@ -190,7 +190,7 @@ describe("large files", () => {
       });
       program.signal(signal);
       const { code } = await program.ended;
-      // The command may finish within the remaining half second.
+      // After the signal, the command gets half a second in which it may still finish.
       expect([exitCode, 0]).toContain(code);
       expect((await readdir(directory)).filter((name) => name !== "out")).toEqual([]);
       if (existsSync(target)) expect(same(await readFile(target), large)).toBe("same");

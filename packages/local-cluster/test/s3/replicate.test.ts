@@ -103,7 +103,7 @@ describe.each(kinds)("replication to %s", (kind) => {
   const bucket = `odd-${kind}`;
   const copy = `files/${kind}/${bucket}`;
 
-  test("copies odd names, empty files and multipart files, and later only what has changed", async () => {
+  test("copies files with odd names, empty files and multipart files, and a second run copies only changes", async () => {
     await createBucket(bucket, oddPaths);
     await fs.put(`${bucket}/empty`, "");
     const uploadId = "12".repeat(16);

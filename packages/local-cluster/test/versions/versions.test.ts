@@ -125,7 +125,7 @@ test("every page size and delimiter lists the same versions, also for the longes
   for (const path of paths) {
     const ids = [await put(`pages/${path}`, "1"), await put(`pages/${path}`, "2"), await put(`pages/${path}`, "3")];
     if (path === "b/gone") ids.push((await client.delete(`pages/${path}`)).versionId);
-    // This purge makes an older version current again, and leaves a second copy of that version behind.
+    // After this purge, an older version is current again. It is then stored twice, and must be listed only once.
     if (path === "c") await purge("pages/c", ids.pop());
     all.push(...ids.reverse().map((id) => [path, id]));
   }

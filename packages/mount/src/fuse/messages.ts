@@ -136,7 +136,10 @@ export function struct(...fields: readonly (number | bigint)[]): Buffer {
   return bytes.subarray(0, at);
 }
 
-/** A reply or, with `unique` 0, a notification whose kind is `code`. */
+/**
+ * Builds a message to the kernel. In a reply, `code` is 0 or a negated errno. If `unique` is 0, the message is a
+ * notification, and `code` is its kind.
+ */
 export function message(unique: bigint, code: number, parts: readonly Uint8Array[] = []): Uint8Array[] {
   const length = parts.reduce((sum, part) => sum + part.length, 16);
   return [struct(length, code, unique), ...parts];
@@ -167,7 +170,10 @@ function timeOf(ns: bigint): readonly [seconds: bigint, nanoseconds: number] {
   return [(ns - rest) / nsPerSecond, Number(rest)];
 }
 
-/** The fields of `fuse_attr`. A link count of 1 tells `find` that directories do not count their subdirectories. */
+/**
+ * The fields of `fuse_attr`. Directories report a link count of 1, which tells `find` not to infer the number of
+ * subdirectories from it.
+ */
 function attributeFields({ id, kind, size, mode, uid, gid, mtimeNs, ctimeNs, links }: Stat): (number | bigint)[] {
   const [[mtime, mtimeRest], [ctime, ctimeRest]] = [timeOf(mtimeNs), timeOf(ctimeNs)];
   const sizes = [id, size, Math.ceil(size / 512)].map(BigInt);

@@ -155,7 +155,7 @@ export function operationsOf(fs: FileSystem, options: { readonly localLocks: boo
       return Buffer.concat(parts);
     },
     releasedir: (request) => void listings.take(request),
-    // A name is durable once its file is stored.
+    // Nothing to do, because a directory entry is durable as soon as its file is stored.
     fsyncdir: () => undefined,
 
     async getxattr(request, caller) {

@@ -8,7 +8,9 @@ import { factsOf } from "./content-facts.js";
 import { headersOfAttributes } from "./metadata.js";
 
 /**
- * @param options.prefix `x-amz-copy-source-` for the source of a copy
+ * Throws 304 or 412 unless the request's conditions allow the read.
+ *
+ * @param options.prefix the prefix of the header names, which is `x-amz-copy-source-` for the source of a copy
  * @param options.overrides requested response headers that replace the object's own
  */
 export function checkReadConditions(
@@ -30,11 +32,11 @@ export function checkReadConditions(
   } else if (unmodifiedSince !== undefined && modifiedAt > (secondsOfDate(unmodifiedSince) ?? Infinity)) {
     throw preconditionFailed(`${prefix}if-unmodified-since`);
   }
-  const isUnwanted =
+  const isNotModified =
     ifNoneMatch === undefined
       ? modifiedSince !== undefined && modifiedAt <= (secondsOfDate(modifiedSince) ?? -Infinity)
       : matches(ifNoneMatch, etag);
-  if (!isUnwanted) return;
+  if (!isNotModified) return;
   if (prefix !== "") throw preconditionFailed(`${prefix}if-none-match`);
   // A cache refreshes its copy from these headers: RFC 9110, section 15.4.5.
   const { "cache-control": cacheControl, expires } = { ...headersOfAttributes(file), ...overrides };

@@ -26,7 +26,8 @@ export async function copySourceOf(call: Call): Promise<ObjectVersion> {
   const literal = sourceOf(encoded);
   const may = (action: PolicyAction, source: Source) =>
     call.context.authorizer.allows({ identity: call.identity, action, ...source });
-  // An access key that can neither read nor move an object must not learn whether it exists.
+  // Try the name with spaces only if the caller may read or delete that object. Otherwise the result would reveal
+  // whether it exists.
   const source = (await may("GetObject", spaced)) || (await may("DeleteObject", spaced)) ? spaced : literal;
   if (!(await may("GetObject", source))) throw call.refuse({ right: "read", ...source }, call.identity);
   await call.context.buckets.require(source.bucket);

@@ -19,7 +19,9 @@ export const encryptionAttribute = `${reservedPrefix}encryption`;
 export const encryptionHeader = "x-amz-server-side-encryption";
 
 /**
- * @param headers have passed `checkHeaders`
+ * Returns the attributes for the ACL, storage class and encryption that a request asks for.
+ *
+ * @param headers must already have passed `checkHeaders`
  * @throws S3Error `AccessDenied`; `InvalidStorageClass`; `InvalidRequest` if encryption is requested but not provided
  */
 export async function optionAttributes(

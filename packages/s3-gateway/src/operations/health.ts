@@ -23,7 +23,7 @@ export class Health {
   answer(head: RequestHead, domains: readonly string[]): Promise<Answer> | undefined {
     const { method, path, headers, query } = head;
     if (!path.startsWith("/minio/health/") || (method !== "GET" && method !== "HEAD")) return undefined;
-    // With the bucket in the host name, the key is the whole path and matches none of these.
+    // In a virtual-hosted request, the key is the whole path, so it matches none of the health endpoints below.
     const { key } = addressOf(head, domains);
     if (headers["authorization"] !== undefined || query.some(([name]) => name.endsWith("Signature"))) return undefined;
     if (key === "health/live" || key === "health/ready") return Promise.resolve({ status: 200 });

@@ -63,7 +63,7 @@ describe("metadata", () => {
     expect(attributesOfHeaders({ "x-amz-meta-s3:content": "x" })).not.toHaveProperty("s3:content");
   });
 
-  test("is counted and omitted if it cannot be sent as a header", () => {
+  test("that cannot be sent as a header is left out, and counted in x-amz-missing-meta", () => {
     const attributes = { "a b": "x", "a:b": "x", expires: "x\r\nSet-Cookie: a", fine: "x", "s3:tags": "a=b" };
     expect(headersOfAttributes({ attributes })).toEqual({
       "Content-Type": "binary/octet-stream",

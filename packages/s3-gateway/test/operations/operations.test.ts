@@ -94,7 +94,7 @@ describe("headers", () => {
     expect(() => checkHeaders(operation, { [name]: "1" })).toThrow(notImplemented);
   });
 
-  test("that are empty count as absent, unless the request would then overwrite something", () => {
+  test("count as absent if they are empty, unless ignoring them would overwrite data", () => {
     const kept = { "x-amz-meta-a": "", "x-amz-copy-source": "", "x-amz-write-offset-bytes": "", "if-match": "" };
     expect(withoutEmptyHeaders({ ...kept, "x-amz-acl": "", "x-amz-storage-class": "", range: "" })).toEqual(kept);
   });

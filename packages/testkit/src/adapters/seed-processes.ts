@@ -56,7 +56,7 @@ export async function runInProcesses(options: {
       child.on("error", reject);
       child.on("exit", (code) => {
         if (code === 0) resolve();
-        else reject(new Error(`a playing process ended with code ${code}`));
+        else reject(new Error(`a worker process exited with code ${code}`));
       });
       sendNextBatch();
     });

@@ -122,7 +122,7 @@ async function supportedFaults({ config, machine }: RunOptions) {
   if (!machine.canFindProcesses) {
     throw new QuorumError({
       code: "unavailable",
-      message: "this needs Linux: the network between processes is told apart by what /proc says of their sockets",
+      message: "this needs Linux: it uses /proc to find out which process owns a connection",
     });
   }
   const whyNoVolumes = config.faults.includes("disk-full") ? await machine.whyNoVolumes() : "not wanted";
@@ -215,7 +215,7 @@ class Run {
       startChild: (task, onMessage) => machine.startClient(task, onMessage),
       onFailure: (message) => this.#note(message),
       onFull: () => {
-        this.#note("as many operations as can be checked: the run ends early; take a lower --ops-rate");
+        this.#note("the run ends early, because its history has reached the largest size that can be checked; lower --ops-rate");
         this.#stop.abort();
       },
     });

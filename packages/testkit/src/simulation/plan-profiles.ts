@@ -18,7 +18,7 @@ export const usualRanges: Omit<PlanRanges, "quorum"> = {
   attempts: [1, 3],
   timeoutMs: [10, 120],
   overrun: 2,
-  tellsSeenVersion: 0.7,
+  sendsSeenVersion: 0.7,
   faults: {
     replica_crash: 4,
     coordinator_crash: 3,
@@ -30,7 +30,7 @@ export const usualRanges: Omit<PlanRanges, "quorum"> = {
   },
   faultsPerHistory: [0, 7],
   faultForMs: 60,
-  calm: 0.4,
+  faultFreeChance: 0.4,
   loss: 0.25,
   duplication: 0.2,
   reordering: 0.3,
@@ -51,7 +51,7 @@ const lossy: PlanProfile = {
   faults: noFaults,
   restMs: 10,
   timeoutMs: [10, 60],
-  calm: 0.1,
+  faultFreeChance: 0.1,
 };
 
 /** Frequent deletes and tombstone collections, some of which replicas miss. */
@@ -59,7 +59,7 @@ const collecting: PlanProfile = {
   kinds: { put: 4, delete: 4, read: 3, stat: 0 },
   faults: { ...noFaults, collection: 8, replica_crash: 2, partition: 2 },
   faultsPerHistory: [4, 10],
-  calm: 0.1,
+  faultFreeChance: 0.1,
 };
 
 /** Replicas that crash all the time, on slow disks. */
@@ -68,7 +68,7 @@ const crashing: PlanProfile = {
   faultsPerHistory: [6, 12],
   faultForMs: 10,
   syncMs: 12,
-  calm: 0.1,
+  faultFreeChance: 0.1,
 };
 
 /** Writers that preempt each other and time out early. */
@@ -76,7 +76,7 @@ const duelling: PlanProfile = {
   kinds: { put: 5, delete: 2, read: 3, stat: 0 },
   operationsPerClient: [2, 6],
   restMs: 4,
-  calm: 0.2,
+  faultFreeChance: 0.2,
 };
 
 /** Conditional writes that are retried many times while others change the file. */
@@ -105,7 +105,7 @@ const lateCollections: PlanProfile = {
   reordering: 0.3,
   lateMs: 300,
   timeoutMs: [60, 300],
-  calm: 0.3,
+  faultFreeChance: 0.3,
 };
 
 /** Damaged and repaired records, with late messages and paused coordinators that resume. */
@@ -117,7 +117,7 @@ const corrupting: PlanProfile = {
   faultsPerHistory: [3, 9],
   faultForMs: 40,
   reordering: 0.3,
-  calm: 0.1,
+  faultFreeChance: 0.1,
 };
 
 /** The file moves from node to node. */
@@ -147,7 +147,7 @@ const movingWithLateMessages: PlanProfile = {
   loss: 0.35,
   reordering: 0.3,
   lateMs: 250,
-  calm: 0.1,
+  faultFreeChance: 0.1,
 };
 
 /** Moves during deletes and tombstone collections. */
@@ -175,7 +175,7 @@ const movingWithCrashes: PlanProfile = {
   faultsPerHistory: [3, 9],
   faultForMs: 30,
   syncMs: 8,
-  calm: 0.1,
+  faultFreeChance: 0.1,
 };
 
 /** Puts and reads while some nodes have not learned of the move, with no other faults. */
@@ -188,7 +188,7 @@ const movingWithStaleLayouts: PlanProfile = {
   restMs: 30,
   timeoutMs: [20, 60],
   faults: noFaults,
-  calm: 1,
+  faultFreeChance: 1,
   layout: {
     spares: [2, 3],
     moves: [1, 2],
@@ -210,7 +210,7 @@ const movingWithRisingBallots: PlanProfile = {
   restMs: 70,
   timeoutMs: [30, 150],
   loss: 0.5,
-  calm: 0,
+  faultFreeChance: 0,
   counterHints: { none: 1, "own replica": 0, "highest seen": 0 },
   layout: {
     spares: [2, 3],

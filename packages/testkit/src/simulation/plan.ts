@@ -24,9 +24,9 @@ export interface PlannedOperation {
   /** The coordinator's deadline. It exceeds the client's timeout if the cancellation arrives late. */
   readonly deadlineMs: number;
   /** Whether the client sends the last version that it has seen. */
-  readonly tellsSeenVersion: boolean;
+  readonly sendsSeenVersion: boolean;
   /** The node whose floor the client knows. The client sends it if it exceeds the version it has seen. */
-  readonly tellsFloorOf?: number | undefined;
+  readonly sendsFloorOf?: number | undefined;
 }
 
 export interface PlannedClient {
@@ -117,12 +117,12 @@ export interface PlanRanges {
   readonly timeoutMs: readonly [low: number, high: number];
   /** The maximum by which a deadline exceeds the client's timeout, as a fraction: 1 means twice as long. */
   readonly overrun: number;
-  readonly tellsSeenVersion: number;
+  readonly sendsSeenVersion: number;
   readonly faults: Readonly<Record<DrawnFault, number>>;
   readonly faultsPerHistory: readonly [low: number, high: number];
   readonly faultForMs: number;
   /** The probability that a history has no faults of a given class. */
-  readonly calm: number;
+  readonly faultFreeChance: number;
   readonly loss: number;
   readonly duplication: number;
   readonly reordering: number;
@@ -146,14 +146,14 @@ export function drawPlan(seed: number, ranges: PlanRanges): HistoryPlan {
   ).map(({ operations }) => ({
     operations: operations.map((operation) => ({
       ...operation,
-      tellsFloorOf: floorPrng.chance(0.5) ? floorPrng.below(nodes) : undefined,
+      sendsFloorOf: floorPrng.chance(0.5) ? floorPrng.below(nodes) : undefined,
     })),
   }));
   const longestMs = Math.max(...clients.map(expectedMs));
   const network: NetworkPlan = {
-    loss: prng.chance(ranges.calm) ? 0 : prng.between(0, ranges.loss),
-    duplication: prng.chance(ranges.calm) ? 0 : prng.between(0, ranges.duplication),
-    reordering: prng.chance(ranges.calm) ? 0 : prng.between(0, ranges.reordering),
+    loss: prng.chance(ranges.faultFreeChance) ? 0 : prng.between(0, ranges.loss),
+    duplication: prng.chance(ranges.faultFreeChance) ? 0 : prng.between(0, ranges.duplication),
+    reordering: prng.chance(ranges.faultFreeChance) ? 0 : prng.between(0, ranges.reordering),
     lateMs: prng.between(20, ranges.lateMs),
     delayMs: prng.between(0.5, 5),
   };
@@ -196,7 +196,7 @@ function drawClient(prng: Prng, ranges: PlanRanges, coordinators: number): Plann
       ),
       timeoutMs,
       deadlineMs: timeoutMs * (1 + (prng.chance(0.5) ? 0 : prng.between(0, ranges.overrun))),
-      tellsSeenVersion: prng.chance(ranges.tellsSeenVersion),
+      sendsSeenVersion: prng.chance(ranges.sendsSeenVersion),
     };
   });
   return { operations };
@@ -213,7 +213,7 @@ function drawFaults(
   options: { nodes: number; coordinators: number; longestMs: number },
 ): readonly PlannedFault[] {
   const kinds = { ...ranges.faults };
-  for (const kind of Object.keys(kinds) as DrawnFault[]) if (prng.chance(ranges.calm)) kinds[kind] = 0;
+  for (const kind of Object.keys(kinds) as DrawnFault[]) if (prng.chance(ranges.faultFreeChance)) kinds[kind] = 0;
   if (Object.values(kinds).every((weight) => weight === 0)) return [];
   const faults: PlannedFault[] = [];
   for (let count = within(prng, ranges.faultsPerHistory); count > 0; count -= 1) {

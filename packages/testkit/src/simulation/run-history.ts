@@ -161,7 +161,7 @@ class Simulation {
   #halfRound({ node, to, above }: Extract<PlannedFault, { kind: "half_round" }>): void {
     const coordinator = this.#cluster.coordinators[node];
     if (!coordinator?.isUp) return;
-    this.coverage.count("round that dies half-way");
+    this.coverage.count("round abandoned halfway");
     const counterHint = Math.max(...this.#cluster.replicas.map(({ promisedCounter }) => promisedCounter)) + above;
     coordinator.halfRound({ to: nodeId(to + 1), counterHint, deadlineMs: this.#queue.nowMs + repairMs });
   }
@@ -255,10 +255,10 @@ class Simulation {
     while (this.#cluster.isLost(at)) at = (at + 1) % coordinators;
     const client = this.#client(`final ${kind} ${index}`, clientIndex + 10 + index);
     client.run({ operations: [{ ...healthy, kind, coordinators: [at] }] });
-    this.#runUntil(() => client.isDone, `a ${kind} after all was healed`, settlingMs);
+    this.#runUntil(() => client.isDone, `a ${kind} after healing`, settlingMs);
     const outcome = this.operations.at(-1)?.outcome.kind;
     if (outcome !== undefined && allowed.includes(outcome) && index <= coordinators) return outcome;
-    throw new Violation(`a ${kind} after all was healed: ${outcome}`);
+    throw new Violation(`a ${kind} after healing: ${outcome}`);
   }
 
   #runUntil(condition: () => boolean, what: string, withinMs: number): void {
@@ -277,5 +277,5 @@ const healthy: Omit<PlannedOperation, "kind" | "coordinators"> = {
   restMs: 0,
   timeoutMs: 2_000,
   deadlineMs: 2_000,
-  tellsSeenVersion: true,
+  sendsSeenVersion: true,
 };

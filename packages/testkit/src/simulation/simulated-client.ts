@@ -111,8 +111,8 @@ export class SimulatedClient {
     const id = `${name}.${this.#count}`;
     this.#count += 1;
     const { condition, seen } = this.#condition(plan);
-    const floor = plan.tellsFloorOf === undefined ? 0 : (this.#options.coordinators[plan.tellsFloorOf]?.floor ?? 0);
-    let seenVersion = Math.max(floor, plan.tellsSeenVersion ? this.#highestVersion : 0);
+    const floor = plan.sendsFloorOf === undefined ? 0 : (this.#options.coordinators[plan.sendsFloorOf]?.floor ?? 0);
+    let seenVersion = Math.max(floor, plan.sendsSeenVersion ? this.#highestVersion : 0);
     let mayHaveRun = false;
     this.#trace(() => `${id} starts ${plan.kind} if ${condition.kind}`);
 
@@ -128,7 +128,7 @@ export class SimulatedClient {
         end(mayHaveRun ? { kind: "unknown" } : { kind: "failed" });
         return;
       }
-      if (number > 0) coverage.count(mayHaveRun ? "retry that may have run" : "retry of what cannot have run");
+      if (number > 0) coverage.count(mayHaveRun ? "retry that may have run" : "retry after an attempt that had no effect");
       const retry = { requestId: bytesOf(id), mayHaveRun, mayBeRepeated: true, seenVersion };
       const request = { intent: intentOf(plan, id), condition, ...retry };
       this.#ask<MutationOutcome>({
@@ -160,7 +160,7 @@ export class SimulatedClient {
               break;
             case "unproven":
               if (mayHaveRun) break;
-              coverage.count("attempt repeated with a version that proves more");
+              coverage.count("attempt repeated with a newer seen version");
               seenVersion = outcome.version;
               attempt(number);
               return;

@@ -346,7 +346,7 @@ export class SimulatedCoordinator {
         else end(outcome, run);
         return;
       }
-      coverage.count("operation begun anew under a newer layout");
+      coverage.count("operation restarted under a newer layout");
       this.#refresh(outcome.layout, run, (hasLayout) => {
         if (hasLayout) this.#operate({ ...attempt, mayHaveRun: outcome.mayHaveRun }, end, number + 1);
         else end(outcome, run);
@@ -404,7 +404,7 @@ export class SimulatedCoordinator {
 
     const perform = (effects: Effects<Outcome>): void => {
       for (const effect of effects) {
-        if (run.ended) throw new Violation("a machine went on after its end");
+        if (run.ended) throw new Violation("a state machine continued after it had finished");
         switch (effect.kind) {
           case "send":
             if (effect.round !== 0) run.phases.add(effect.request.kind);

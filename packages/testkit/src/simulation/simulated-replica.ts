@@ -154,7 +154,7 @@ export class SimulatedReplica {
   /** Starts to hold the file under this joint layout, or drops the file if `heldSince` is undefined. */
   #begin(heldSince: number | undefined): void {
     const { rules, coverage } = this.#options;
-    coverage.count(heldSince === undefined ? "replica dropped what it had left" : "replica joined");
+    coverage.count(heldSince === undefined ? "replica dropped a file that had moved away" : "replica joined");
     this.#committed = zeroBallot;
     this.#abandoned = false;
     const rest = rules.dropsStateOnJoin ? { ...empty, ceiling: this.#state.ceiling } : this.#state;
@@ -206,7 +206,7 @@ export class SimulatedReplica {
   }
 
   #awaitLayout(layout: number, then: () => void, onTimeout: () => void): void {
-    this.#options.coverage.count("question of a newer layout");
+    this.#options.coverage.count("request under a newer layout");
     this.#options.followed.await(layout, layoutWaitMs, then, onTimeout);
   }
 

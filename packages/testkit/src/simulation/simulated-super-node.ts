@@ -84,14 +84,14 @@ export class SimulatedSuperNode {
       this.#cancelMove();
       return;
     }
-    this.#options.coverage.count(this.isMoving ? "layout: another move instead" : "layout: move");
+    this.#options.coverage.count(this.isMoving ? "layout: move replaced by another" : "layout: move");
     this.#publish({ nodes, joining, layout: this.#published.layout + 1 });
   }
 
   /** Cancels a move. Every joint quorum was also a quorum of the old group, so no takeover or fencing is needed. */
   #cancelMove(): void {
     if (!this.isMoving) return;
-    this.#options.coverage.count("layout: move taken back");
+    this.#options.coverage.count("layout: move cancelled");
     const { nodes, layout } = this.#published;
     this.#publish({ nodes, joining: [], layout: layout + 1 });
   }

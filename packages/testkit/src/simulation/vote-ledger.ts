@@ -122,7 +122,7 @@ export class VoteLedger {
   /** Checks that a version is chosen before it is revealed. */
   expectChosen(value: Value): void {
     if (this.#chosenVersions.has(formatBallot(value.version))) return;
-    throw new Violation(`told of ${formatValue(value)} though it is not chosen`);
+    throw new Violation(`${formatValue(value)} was revealed although it is not chosen`);
   }
 }
 

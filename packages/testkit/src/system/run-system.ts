@@ -93,10 +93,10 @@ class SystemRun {
     this.#plan = plan;
     this.#world = world;
     this.#history = new History(world, this.#contents);
-    const { nodes, partitions, buckets, hasty, versions } = plan;
+    const { nodes, partitions, buckets, hasShortLeases, versions } = plan;
     this.#versioned = versions && new VersionedBucket(world, plan, versions);
     const replicas = buckets[0]?.replicas ?? 3;
-    const times = { compareEveryMs: 10_000, ...(hasty ? shortenedTimes : {}) };
+    const times = { compareEveryMs: 10_000, ...(hasShortLeases ? shortenedTimes : {}) };
     this.#cluster = new SimulatedCluster({
       world,
       nodes,
@@ -114,7 +114,7 @@ class SystemRun {
   }
 
   async play(): Promise<void> {
-    const { buckets, clients, operations, faults, troubleMs } = this.#plan;
+    const { buckets, clients, operations, faults, faultPhaseMs } = this.#plan;
     const cluster = this.#cluster;
     await cluster.start();
     for (const server of [cluster.superNode, ...cluster.dataNodes]) void server.supervise();
@@ -140,8 +140,8 @@ class SystemRun {
     const faultPhase = runner.run(faults);
     for (const slot of slots) this.#begin(slot, operations);
     const work = Promise.all(this.#working);
-    await Promise.all([faultPhase, Promise.race([work, this.#world.sleep(troubleMs)])]);
-    this.#world.say(() => "everything is put right");
+    await Promise.all([faultPhase, Promise.race([work, this.#world.sleep(faultPhaseMs)])]);
+    this.#world.say(() => "all faults are healed");
     runner.heal();
     // Add a spare machine if the plan removes one, since a cluster of three cannot shrink.
     if (faults.some(({ kind }) => kind === "remove" || kind === "lost disk" || kind === "old disk")) {
@@ -172,12 +172,12 @@ class SystemRun {
       files: names,
       published: () => this.#layouts.cluster,
       versionChunks: inventory?.chunks,
-      skipsDays: !this.#plan.hasty,
-      withinMs: healingMs + (this.#plan.hasty ? 0 : lingeringMs),
+      skipsDays: !this.#plan.hasShortLeases,
+      withinMs: healingMs + (this.#plan.hasShortLeases ? 0 : lingeringMs),
     });
     if (!this.#versioned) return;
     // Wait until tombstones and retired chunks have had time to be collected.
-    await this.#world.sleep(this.#plan.hasty ? collectedMs : 0);
+    await this.#world.sleep(this.#plan.hasShortLeases ? collectedMs : 0);
     await this.#versioned.audit(auditor, healingMs);
   }
 

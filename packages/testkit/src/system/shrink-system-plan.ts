@@ -8,7 +8,7 @@ const runsMax = 150;
 export async function shrinkSystemPlan(plan: SystemPlan): Promise<{ plan: SystemPlan; violation: string }> {
   let runs = 0;
   let smallest = plan;
-  let violation = (await runSystem(plan)).violation ?? "it does not go wrong";
+  let violation = (await runSystem(plan)).violation ?? "the plan does not fail";
   const tryPlan = async (candidate: SystemPlan): Promise<boolean> => {
     if (runs >= runsMax) return false;
     runs += 1;

@@ -13,7 +13,7 @@ export type Defect =
   | "ignores If-Match"
   | "ignores deletes"
   | "drops a completed upload"
-  | "refuses the repetition of a write that took effect";
+  | "refuses a retry of a write that took effect";
 
 interface Stored {
   readonly content: Buffer;
@@ -117,7 +117,7 @@ export class MemoryS3 implements AsyncDisposable {
     const ifAbsent = headers["if-none-match"] === "*";
     const present = this.#objects.get(name);
     if ((ifMatch || ifAbsent) && this.#done.has(invocation)) {
-      const refuses = this.#defect === "refuses the repetition of a write that took effect";
+      const refuses = this.#defect === "refuses a retry of a write that took effect";
       return refuses ? error(412, "PreconditionFailed") : { status: 200 };
     }
     if (ifMatch && !present) return error(404, "NoSuchKey");

@@ -59,7 +59,7 @@ test.each<[Defect, string]>([
   ["ignores If-Match", "double-winner"],
   ["ignores deletes", "resurrected"],
   ["drops a completed upload", "not-linearizable"],
-  ["refuses the repetition of a write that took effect", "not-linearizable"],
+  ["refuses a retry of a write that took effect", "not-linearizable"],
 ])("a store that %s is reported as %s", async (defect, kind) => {
   // The linearizability check is slow to explain a violation, so use the simpler rules where they suffice.
   const isFound = ({ operations }: History) =>

@@ -25,7 +25,7 @@ const knownSeeds: Readonly<Record<string, number>> = {
 describe("some history fails without this rule", () => {
   const caughtBy: string[] = [];
   afterAll(() => {
-    process.stdout.write(`seed  rule that was taken out\n${caughtBy.join("\n")}\n`);
+    process.stdout.write(`seed  removed rule\n${caughtBy.join("\n")}\n`);
   });
 
   test.each([...mutants, ...creationMutants])("$rule", async (mutant) => {

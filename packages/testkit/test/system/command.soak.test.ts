@@ -30,7 +30,7 @@ describe("npm run sim", () => {
   test("runs every seed once across processes, and prints the coverage", async () => {
     const { code, stdout } = await sim(["--seed", "3", "--seeds", "5", "--jobs", "2"]);
     expect(code).toBe(0);
-    expect(stdout).toMatch(/^5 of 5 seeds, 0 went wrong/mu);
+    expect(stdout).toMatch(/^5 of 5 seeds, 0 failed/mu);
     expect(stdout).toMatch(/^ +5 {2}runs$/mu);
   }, 120_000);
 

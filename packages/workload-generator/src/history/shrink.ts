@@ -25,11 +25,11 @@ interface Candidate {
 export function shrink(operations: readonly Operation[], fails: Fails): readonly Operation[] {
   const shrinker = new Shrinker(shortestFailing(operations, fails), fails);
   // Start coarsely, because each trial takes time in proportion to what is left.
-  shrinker.leaveOut(() => true, longHistory);
+  shrinker.drop(() => true, longHistory);
   // Then drop reads before writes, which gives shorter counterexamples.
-  shrinker.leaveOut(isRead);
-  shrinker.leaveOut((operation) => !isRead(operation));
-  shrinker.leaveOut(isRead);
+  shrinker.drop(isRead);
+  shrinker.drop((operation) => !isRead(operation));
+  shrinker.drop(isRead);
   return withContext(shrinker.candidate);
 }
 
@@ -44,17 +44,17 @@ class Shrinker {
   }
 
   /**
-   * Drops as many operations that match `mayLeave` as possible: by halves, quarters and so on down to single ones, or
-   * until at most `enough` remain.
+   * Drops as many operations that match `mayDrop` as possible. It tries halves first, then quarters, and so on down to
+   * single operations. It stops early once at most `enough` remain.
    */
-  leaveOut(mayLeave: (operation: Operation) => boolean, enough = 0): void {
+  drop(mayDrop: (operation: Operation) => boolean, enough = 0): void {
     for (let length = this.candidate.strict.length; length >= 1; length = Math.floor(length / 2)) {
       let from = 0;
       while (this.candidate.strict.length > enough) {
-        const leaving = this.candidate.strict.filter(mayLeave).slice(from, from + length);
-        if (leaving.length === 0 || this.#trialsLeft === 0) break;
+        const dropped = this.candidate.strict.filter(mayDrop).slice(from, from + length);
+        if (dropped.length === 0 || this.#trialsLeft === 0) break;
         this.#trialsLeft -= 1;
-        const smaller = without(this.candidate, new Set(leaving));
+        const smaller = without(this.candidate, new Set(dropped));
         if (this.#fails([...smaller.strict, ...smaller.relaxed.map(relax)])) this.candidate = smaller;
         else from += length;
       }
@@ -92,11 +92,11 @@ function cutOff(operations: readonly Operation[], time: number): readonly Operat
   });
 }
 
-function without({ strict, relaxed }: Candidate, leaving: ReadonlySet<Operation>): Candidate {
-  const rest = strict.filter((operation) => !leaving.has(operation));
+function without({ strict, relaxed }: Candidate, dropped: ReadonlySet<Operation>): Candidate {
+  const rest = strict.filter((operation) => !dropped.has(operation));
   const mutations = strict.filter((operation): operation is MutationOperation => {
     const { kind } = operation.outcome;
-    return leaving.has(operation) && operation.kind !== "read" && (kind === "done" || kind === "unknown");
+    return dropped.has(operation) && operation.kind !== "read" && (kind === "done" || kind === "unknown");
   });
   return { strict: rest, relaxed: useful([...relaxed, ...mutations], rest) };
 }

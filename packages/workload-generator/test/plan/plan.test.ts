@@ -1,7 +1,7 @@
 import { describe, expect, test } from "@jest/globals";
 import { type DistributionName, fileChooser } from "../../src/plan/distribution.js";
 import { chooseKind, fileMix, type OperationKind, stateQueryMix } from "../../src/plan/mix.js";
-import { withoutOldForm } from "../../src/config.js";
+import { translateLegacyArgs } from "../../src/config.js";
 import { Plan } from "../../src/plan/plan.js";
 import { seededDraw } from "../../src/plan/seeded-random.js";
 import { chooseSize, parseSizeRange } from "../../src/plan/size-range.js";
@@ -150,6 +150,6 @@ describe("legacy positional arguments", () => {
     ],
     [[], []],
   ])("%j", (given, meant) => {
-    expect(withoutOldForm(given)).toEqual(meant);
+    expect(translateLegacyArgs(given)).toEqual(meant);
   });
 });

@@ -68,7 +68,7 @@ const report: Report = makeReport({
 });
 
 describe("report", () => {
-  test("adds reads and writes up to the total", () => {
+  test("has a total that is the sum of reads and writes", () => {
     const [reads, writes, all] = report.groups;
     expect(reads?.latency.count).toBe(1000);
     expect(writes).toMatchObject({ failed: 1, latency: { count: 1000 } });

@@ -48,7 +48,7 @@ async function runIt({ workload, clock }: ReturnType<typeof setUp>): Promise<Wor
 const slow = (): Fault => ({ delayMs: 3 });
 
 describe("run", () => {
-  test("writes its files, performs as many operations as asked for, and closes", async () => {
+  test("creates its files, performs the requested number of operations, and closes its client", async () => {
     const it = setUp({}, slow);
     const { report } = await runIt(it);
     expect(it.target.calls.slice(0, 5).every((call) => call.startsWith("put files/workload/0badcafe/"))).toBe(true);

@@ -29,7 +29,7 @@ footer { color: #666; margin-top: 2rem; }
 <p><time>${escapeHtml(report.startedAt)}</time></p>
 <pre>${escapeHtml(reportAsTable(report))}</pre>
 <h2>Faults</h2>
-<p>Red: the fault is there. Orange: it is gone, and what it did is not made good yet. Point at one to see what it was.</p>
+<p>Red: the fault is active. Orange: it has ended, but the cluster has not recovered yet. Hover over a bar for details.</p>
 <div id="lanes"></div>
 <div id="plots"></div>
 <h2>What happened</h2>

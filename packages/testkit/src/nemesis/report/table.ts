@@ -19,7 +19,7 @@ export function reportAsTable(report: NemesisReport): string {
   const failed = Object.values(failures).reduce((sum, failure) => sum + failure.count, 0);
   return [
     `${seconds(report.elapsedMs)} with ${setupOf(config)}; seed ${config.seed}` +
-      (report.complete ? "" : "; stopped by hand, the final state was not looked at"),
+      (report.complete ? "" : "; interrupted, so the final state was not checked"),
     "",
     formatTable([...head], faultCells(report.rows)),
     "",

@@ -109,7 +109,7 @@ async function referencedChunks({
   } catch (thrown) {
     const error = QuorumError.from(thrown);
     if (error.code === "internal") throw error;
-    return `nobody tells which chunks there should be: ${error.code}: ${error.message}`;
+    return `cannot find out which chunks should exist: ${error.code}: ${error.message}`;
   }
   return { chunks, copies, byNode: versionChunks === undefined ? byNode : undefined };
 }
@@ -120,7 +120,7 @@ function findMismatch(referenced: ReferencedChunks, stores: readonly Store[]): s
   for (const { name, nodeId, volume } of stores) {
     const rows = volume.rows("chunks").size;
     const wanted = referenced.byNode ? (referenced.byNode.get(nodeId) ?? 0) : rows;
-    if (rows !== wanted) return `${name} holds ${rows} chunks, and current versions name ${wanted} of its`;
+    if (rows !== wanted) return `${name} holds ${rows} chunks, but current versions reference ${wanted} there`;
     if (volume.files.size !== rows) return `${name} has ${volume.files.size} files for ${rows} chunks`;
     held += rows;
     for (const [place, bytes] of volume.files) {
@@ -133,15 +133,15 @@ function findMismatch(referenced: ReferencedChunks, stores: readonly Store[]): s
     }
   }
   if (copies.size !== referenced.chunks)
-    return `there are ${copies.size} chunks, and versions name ${referenced.chunks}`;
+    return `there are ${copies.size} chunks, but versions reference ${referenced.chunks}`;
   return held === referenced.copies
     ? undefined
-    : `there are ${held} copies of chunks, and should be ${referenced.copies}`;
+    : `there are ${held} copies of chunks, but there should be ${referenced.copies}`;
 }
 
 function count(coverage: Coverage, referenced: ReferencedChunks, stores: readonly Store[]): void {
   coverage.count("chunks: runs whose disks were checked");
-  coverage.count("chunks: named, and whole on all their replicas", referenced.chunks);
+  coverage.count("chunks: referenced, and intact on all their replicas", referenced.chunks);
   const written = stores.reduce((sum, { volume }) => sum + volume.published, 0);
-  coverage.count("chunks: copies written and gone again", written - referenced.copies);
+  coverage.count("chunks: copies written and later deleted", written - referenced.copies);
 }

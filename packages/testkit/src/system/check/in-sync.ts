@@ -20,7 +20,7 @@ export async function untilInSync(options: {
     const missing = await whatIsMissing(admin);
     if (missing === undefined) return;
     await removeLostNodes(admin, inUse());
-    if (world.nowMs > endMs) throw new Error(`${withinMs} ms after everything was put right: ${missing}`);
+    if (world.nowMs > endMs) throw new Error(`${withinMs} ms after all faults were healed: ${missing}`);
     await world.sleep(1_000);
   }
 }
@@ -50,17 +50,17 @@ async function whatIsMissing(admin: QuorumFs): Promise<string | undefined> {
     }
     const state = admin.state();
     for await (const file of state) {
-      if (file.behind.length > 0) return `nodes ${file.behind.join()} are behind with ${file.name}`;
+      if (file.behind.length > 0) return `nodes ${file.behind.join()} have an old version of ${file.name}`;
     }
-    if (!state.summary) return "the state of the files was not told to its end";
+    if (!state.summary) return "the state query ended early";
     const { unreachable, underReplicated } = state.summary;
-    if (unreachable.length > 0) return `nodes ${unreachable.join()} do not say what they hold`;
+    if (unreachable.length > 0) return `nodes ${unreachable.join()} did not answer the state query`;
     if (underReplicated > 0) return `${underReplicated} files lack copies`;
     return undefined;
   } catch (thrown) {
     const error = QuorumError.from(thrown);
     if (error.code === "internal") throw error;
-    return `the SuperNode does not tell: ${error.code}: ${error.message}`;
+    return `the SuperNode did not answer: ${error.code}: ${error.message}`;
   }
 }
 

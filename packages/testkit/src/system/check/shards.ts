@@ -45,7 +45,7 @@ export function findShardMismatch(
       byChunk.set(chunk, [...(byChunk.get(chunk) ?? []), { node: nodeId, ...name, bytes, shard }]);
     }
   }
-  if (byChunk.size !== chunks) return `there are ${byChunk.size} chunks, and versions name ${chunks}`;
+  if (byChunk.size !== chunks) return `there are ${byChunk.size} chunks, but versions reference ${chunks}`;
   return [...byChunk.values()]
     .map((pieces) => findMismatch(cluster, pieces))
     .find((mismatch) => mismatch !== undefined);

@@ -124,7 +124,7 @@ export class SimulatedServer<Running extends Service> {
       });
     };
     const onFatal = (error: QuorumError): void => {
-      world.say(() => `${process.name} cannot go on: ${error.code}: ${error.message}`);
+      world.say(() => `${process.name} exits with an error: ${error.code}: ${error.message}`);
       this.ended.push(error);
       this.hold(restartAfterMs);
       end();
@@ -171,14 +171,14 @@ export class SimulatedServer<Running extends Service> {
 
   pause(): void {
     const process = this.#process;
-    process?.world.say(() => `${process.name} stands still`);
+    process?.world.say(() => `${process.name} is paused`);
     process?.pause();
   }
 
   resume(): void {
     const process = this.#process;
     if (!process?.isPaused) return;
-    process.world.say(() => `${process.name} goes on`);
+    process.world.say(() => `${process.name} resumes`);
     process.resume();
   }
 }

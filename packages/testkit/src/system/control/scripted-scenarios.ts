@@ -172,5 +172,5 @@ export async function recovery(bed: ControlBed): Promise<void> {
 
   await bed.join({ join: [superNodeAddress(survivor)] });
   await bed.join({ join: [superNodeAddress(survivor)] });
-  assert(!(await reseed(survivor)) && survivor.running !== undefined, "flags that were left set have done harm");
+  assert(!(await reseed(survivor)) && survivor.running !== undefined, "flags that were left set changed the cluster");
 }

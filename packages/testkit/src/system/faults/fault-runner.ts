@@ -31,7 +31,7 @@ export class FaultRunner {
     this.#random = new Prng(options.seed * 2);
   }
 
-  /** Resolves when all faults have started and most have been healed. */
+  /** Resolves when all faults have run. Some have effects that last until {@link heal} is called. */
   async run(faults: readonly Fault[]): Promise<void> {
     await Promise.all(faults.map((fault) => this.#inject(fault)));
   }
@@ -146,7 +146,7 @@ export class FaultRunner {
           network.links.block(other, one);
         }
         await world.sleep(forMs);
-        world.say(() => `${inside.map(({ name }) => name).join(", ")} are reached again`);
+        world.say(() => `${inside.map(({ name }) => name).join(", ")} are reachable again`);
         for (const [one, other] of pairs) {
           network.links.heal(one, other);
           network.links.heal(other, one);
@@ -226,7 +226,7 @@ export class FaultRunner {
         const snapshot = server.volume.snapshot();
         await world.sleep(forMs);
         server.kill("power");
-        world.say(() => `the disk of ${server.machine.name} is as it was ${forMs} ms ago`);
+        world.say(() => `the disk of ${server.machine.name} is rolled back by ${forMs} ms`);
         server.volume.restore(snapshot);
         break;
       }

@@ -91,7 +91,7 @@ export class CallEnd<Out, In> implements ServedDuplex<Out, In>, AnyCallEnd {
   }
 
   cancel(): void {
-    if (this.isServer) this.fail(new QuorumError({ code: "unavailable", message: "the server gave the stream up" }));
+    if (this.isServer) this.fail(new QuorumError({ code: "unavailable", message: "the server abandoned the stream" }));
     else
       this.giveUp(new QuorumError({ code: "cancelled", message: "the call was cancelled", details: this.#mayHaveRun }));
   }

@@ -75,9 +75,9 @@ export interface FaultRanges {
   readonly minWrite: number;
   /** The largest R. With R = N, every quorum needs all votes, so a damaged record cannot be tolerated. */
   readonly maxRead: number;
-  readonly troubleMs: number;
+  readonly faultPhaseMs: number;
   /** Whether leases are shortened to seconds, in which case clocks must not jump far. */
-  readonly hasty: boolean;
+  readonly hasShortLeases: boolean;
 }
 
 const weights = {
@@ -130,12 +130,12 @@ const durationsMs: readonly (readonly [number, number])[] = [
  */
 export function withResizes(
   random: Prng,
-  { faults, nodes, troubleMs }: Pick<FaultRanges, "nodes" | "troubleMs"> & { readonly faults: readonly Fault[] },
+  { faults, nodes, faultPhaseMs }: Pick<FaultRanges, "nodes" | "faultPhaseMs"> & { readonly faults: readonly Fault[] },
 ): readonly Fault[] {
   const least = faults.some(({ kind }) => losses.has(kind)) ? 3 : 1;
   const resizes = Array.from({ length: 1 + random.below(3) }, (): Fault => ({
     kind: "resize",
-    atMs: random.between(0, troubleMs),
+    atMs: random.between(0, faultPhaseMs),
     forMs: 0,
     replicas: least + random.below(nodes - least + 1),
   }));
@@ -148,12 +148,12 @@ export function withResizes(
  */
 export function withSchemes(
   random: Prng,
-  { faults, nodes, troubleMs }: Pick<FaultRanges, "nodes" | "troubleMs"> & { readonly faults: readonly Fault[] },
+  { faults, nodes, faultPhaseMs }: Pick<FaultRanges, "nodes" | "faultPhaseMs"> & { readonly faults: readonly Fault[] },
 ): readonly Fault[] {
   const schemes = ["2+1", "2x", "3+1", "2+2", "3+2", "4+2"].filter((name) => widthOf(parseScheme(name)) <= nodes);
   const changes = Array.from({ length: 1 + random.below(5) }, (_, index): Fault => ({
     kind: "scheme",
-    atMs: index === 0 ? 0 : random.between(0, troubleMs),
+    atMs: index === 0 ? 0 : random.between(0, faultPhaseMs),
     forMs: 0,
     scheme: index > 0 && random.chance(0.3) ? "default" : random.pick(schemes),
     afterMs: random.pick([0, 0, 2_000]),
@@ -178,8 +178,8 @@ export function drawFaults(random: Prng, ranges: FaultRanges): readonly Fault[] 
 }
 
 function drawFault(random: Prng, kind: DrawnKind, ranges: FaultRanges): Fault {
-  const { nodes, troubleMs, hasty } = ranges;
-  const atMs = random.between(0, troubleMs);
+  const { nodes, faultPhaseMs, hasShortLeases } = ranges;
+  const atMs = random.between(0, faultPhaseMs);
   const [shortest, longest] = random.pick(durationsMs);
   const forMs = random.between(shortest, longest);
   const dataNode = random.below(nodes);
@@ -206,7 +206,7 @@ function drawFault(random: Prng, kind: DrawnKind, ranges: FaultRanges): Fault {
     case "slow":
       return { kind, ...on, delayMs: random.between(5, 1_500) };
     case "clock":
-      return { kind, ...on, byMs: random.pick([-1, 1]) * Math.round(random.between(1, hasty ? 1_000 : 3_600_000)) };
+      return { kind, ...on, byMs: random.pick([-1, 1]) * Math.round(random.between(1, hasShortLeases ? 1_000 : 3_600_000)) };
     case "slow disk":
       return { kind, ...on, syncMs: random.between(20, 1_500) };
     case "full disk":

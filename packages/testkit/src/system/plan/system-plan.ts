@@ -37,9 +37,9 @@ export interface SystemPlan {
   /** Longest pause of a client between two operations. */
   readonly thinkMs: number;
   /** The length of the fault phase. */
-  readonly troubleMs: number;
+  readonly faultPhaseMs: number;
   /** Shortens upload leases, chunk retirement and scrub periods from hours to seconds. */
-  readonly hasty: boolean;
+  readonly hasShortLeases: boolean;
   readonly faults: readonly Fault[];
   readonly versions?: PlannedVersions;
 }
@@ -73,8 +73,8 @@ export function drawSystemPlan(seed: number): SystemPlan {
     name: `bucket${index + 1}`,
     ...random.pick(quorums),
   }));
-  const troubleMs = random.between(3_000, 15_000);
-  const hasty = random.chance(0.5);
+  const faultPhaseMs = random.between(3_000, 15_000);
+  const hasShortLeases = random.chance(0.5);
   const operations = 15 + random.below(35);
   const partitions = Number(random.weighted({ 16: 3, 64: 4, 1024: 1 }));
   const minWrite = Math.min(...buckets.map(({ write }) => write));
@@ -88,10 +88,10 @@ export function drawSystemPlan(seed: number): SystemPlan {
     filesPerBucket: 2 + random.below(4),
     largeShare: random.pick([0, 0.05, 0.1, 0.2]),
     // Clients either run fast, or are paced so that the workload lasts as long as the faults.
-    thinkMs: random.chance(0.3) ? 30 : (3 * troubleMs) / operations,
-    troubleMs,
-    hasty,
-    faults: drawFaults(random, { nodes: count, replicas, minWrite, maxRead, troubleMs, hasty }),
+    thinkMs: random.chance(0.3) ? 30 : (3 * faultPhaseMs) / operations,
+    faultPhaseMs,
+    hasShortLeases,
+    faults: drawFaults(random, { nodes: count, replicas, minWrite, maxRead, faultPhaseMs, hasShortLeases }),
   };
   // A crash loses unsynced writes, so a `memory` bucket is used only in runs without crashes.
   const mayBeInMemory = !plan.faults.some(losesUnsyncedData);
@@ -103,7 +103,7 @@ export function drawSystemPlan(seed: number): SystemPlan {
     })),
   };
   if (seed % versionedEvery !== 0) return plain;
-  const switches = Array.from({ length: random.pick([0, 0, 1, 3]) }, () => random.between(0, troubleMs));
+  const switches = Array.from({ length: random.pick([0, 0, 1, 3]) }, () => random.between(0, faultPhaseMs));
   return {
     ...plain,
     clients: plan.clients + 1,

@@ -187,7 +187,7 @@ export class SimulatedUser {
       let last = "";
       for await (const entry of this.#client.list(bucket, options)) {
         if (entry.kind !== "file") throw new Error(`${entry.name}: a prefix in a listing that did not ask for one`);
-        if (entry.path <= last) throw new Error(`a listing of ${bucket} names ${entry.path} behind ${last}`);
+        if (entry.path <= last) throw new Error(`a listing of ${bucket} has ${entry.path} after ${last}, out of order`);
         last = entry.path;
         const value = nameOfEtag(contents, entry.etag);
         seen.set(entry.name, { version: entry.version, value });

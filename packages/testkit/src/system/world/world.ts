@@ -91,11 +91,11 @@ export class World {
         try {
           if (this.#failure) throw this.#failure.thrown;
           if (isOver()) return afterTurn(resolve);
-          if (!this.#queue.step()) throw new Error("nothing is left to happen, and the scenario still waits");
+          if (!this.#queue.step()) throw new Error("the scenario is still waiting, but no events are pending");
           this.#events += 1;
-          if (this.#events > eventsMax) throw new Error(`more than ${eventsMax} events, and no end in sight`);
+          if (this.#events > eventsMax) throw new Error(`more than ${eventsMax} events, and the run has not ended`);
           if (this.nowMs > virtualMsMax)
-            throw new Error(`${virtualMsMax} virtual ms have passed, and no end is in sight`);
+            throw new Error(`${virtualMsMax} virtual ms have passed, and the run has not ended`);
         } catch (thrown) {
           reject(thrown instanceof Error ? thrown : new Error(String(thrown)));
           return;

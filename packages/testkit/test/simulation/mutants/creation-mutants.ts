@@ -37,7 +37,7 @@ const racing: PlanProfile = {
   faults: { ...noFaults, foreign_floor: 4, partition: 2, corruption: 3 },
   faultsPerHistory: [6, 14],
   faultForMs: 150,
-  calm: 0,
+  faultFreeChance: 0,
   counterHints: { none: 1, "own replica": 0, "highest seen": 0 },
 };
 

@@ -44,7 +44,7 @@ export function operation(
   },
 ): PlannedOperation {
   const { waitsMs = 150, condition = "none", ...rest } = options;
-  return { ...rest, condition, timeoutMs: waitsMs, deadlineMs: waitsMs, tellsSeenVersion: true };
+  return { ...rest, condition, timeoutMs: waitsMs, deadlineMs: waitsMs, sendsSeenVersion: true };
 }
 
 /** Blocks all traffic between a node and the given others. */

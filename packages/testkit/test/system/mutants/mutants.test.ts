@@ -99,7 +99,7 @@ const mutants: readonly SystemMutant[] = [
     seedsMax: 5,
   },
   {
-    rule: "versions, 5: a tombstone with a block is never collected",
+    rule: "versions, rule 5: a tombstone with a version block is never collected",
     patches: [
       { file: "core/src/register/collection.ts", find: "if (hasBlock(value))", replace: "if (false)" },
       {
@@ -112,13 +112,13 @@ const mutants: readonly SystemMutant[] = [
     seedsMax: 20,
   },
   {
-    rule: "versions, 6: the KEEP of a new version retires nothing",
+    rule: "versions, rule 6: the KEEP of a new version retires nothing",
     patches: [{ file: "datanode/src/serve/files/file-changes.ts", find: "adds: true", replace: "adds: false" }],
     plan: versions,
     seedsMax: 20,
   },
   {
-    rule: "versions, 6: a sweep names the chunks of all versions",
+    rule: "versions, rule 6: a sweep names the chunks of all versions",
     patches: [
       {
         file: "datanode/src/serve/large-files/retention/needed-chunks.ts",
@@ -138,7 +138,7 @@ describe("some run fails without this rule", () => {
   );
   const caughtBy: string[] = [];
   afterAll(() => {
-    process.stdout.write(`seed  rule that was taken out\n${caughtBy.join("\n")}\n`);
+    process.stdout.write(`seed  removed rule\n${caughtBy.join("\n")}\n`);
   });
 
   test.each(mutants)("$rule", async ({ rule, patches, plan, seedsMax }) => {
@@ -148,7 +148,7 @@ describe("some run fails without this rule", () => {
       const { violation } = await run(plan(seed));
       if (violation !== undefined) caught = { seed, violation };
     }
-    if (!caught) throw new Error(`none of ${seedsMax} runs has failed`);
+    if (!caught) throw new Error(`none of ${seedsMax} runs failed`);
     caughtBy.push(`${String(caught.seed).padStart(4)}  ${rule}: ${caught.violation.split("\n")[0]}`);
     // The same run passes with the rule in place.
     expect((await runSystem(plan(caught.seed))).violation).toBeUndefined();

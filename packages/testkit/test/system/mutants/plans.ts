@@ -2,7 +2,7 @@ import { Prng } from "../../../src/simulation/prng.js";
 import type { Fault } from "../../../src/system/plan/faults.js";
 import type { SystemPlan } from "../../../src/system/plan/system-plan.js";
 
-const troubleMs = 8_000;
+const faultPhaseMs = 8_000;
 
 function basePlan(seed: number, faults: readonly Fault[]): SystemPlan {
   return {
@@ -14,9 +14,9 @@ function basePlan(seed: number, faults: readonly Fault[]): SystemPlan {
     operations: 40,
     filesPerBucket: 3,
     largeShare: 0,
-    thinkMs: (3 * troubleMs) / 40,
-    troubleMs,
-    hasty: false,
+    thinkMs: (3 * faultPhaseMs) / 40,
+    faultPhaseMs,
+    hasShortLeases: false,
     faults: faults.toSorted((a, b) => a.atMs - b.atMs),
   };
 }
@@ -27,11 +27,11 @@ export function blackouts(seed: number): SystemPlan {
   const slow = [0, 1, 2, 3].map((server): Fault => ({
     kind: "slow disk",
     atMs: 0,
-    forMs: troubleMs,
+    forMs: faultPhaseMs,
     server,
     syncMs: 300,
   }));
-  const dark = [0, 1, 2].map((): Fault => ({ kind: "blackout", atMs: random.between(500, troubleMs), forMs: 500 }));
+  const dark = [0, 1, 2].map((): Fault => ({ kind: "blackout", atMs: random.between(500, faultPhaseMs), forMs: 500 }));
   return basePlan(seed, [...slow, ...dark]);
 }
 
@@ -51,15 +51,15 @@ export function replacements(seed: number): SystemPlan {
 export function uploads(seed: number): SystemPlan {
   const random = new Prng(seed);
   const faults = [0, 1, 2].flatMap((client): Fault[] => [
-    { kind: "client dies", atMs: random.between(500, troubleMs), forMs: 0, client },
-    { kind: "broken connections", atMs: random.between(500, troubleMs), forMs: 1_000, count: 5 },
+    { kind: "client dies", atMs: random.between(500, faultPhaseMs), forMs: 0, client },
+    { kind: "broken connections", atMs: random.between(500, faultPhaseMs), forMs: 1_000, count: 5 },
   ]);
   // A client whose upload fails frees it, so nothing would be left behind. Slow disks make it likely that a client dies
   // mid-upload instead.
   const slow = [0, 1, 2, 3].map((server): Fault => ({
     kind: "slow disk",
     atMs: 0,
-    forMs: troubleMs,
+    forMs: faultPhaseMs,
     server,
     syncMs: 200,
   }));
@@ -69,7 +69,7 @@ export function uploads(seed: number): SystemPlan {
     filesPerBucket: 2,
     largeShare: 0.6,
     thinkMs: 100,
-    hasty: true,
+    hasShortLeases: true,
   };
 }
 
@@ -77,7 +77,7 @@ export function uploads(seed: number): SystemPlan {
 export function appends(seed: number): SystemPlan {
   const random = new Prng(seed);
   const slow = [0, 1, 2, 3].map((server): Fault => {
-    return { kind: "slow disk", atMs: 0, forMs: troubleMs, server, syncMs: random.between(300, 900) };
+    return { kind: "slow disk", atMs: 0, forMs: faultPhaseMs, server, syncMs: random.between(300, 900) };
   });
   return { ...basePlan(seed, slow), clients: 4, filesPerBucket: 1, thinkMs: 100 };
 }
@@ -104,16 +104,16 @@ export function rollbacks(seed: number): SystemPlan {
 export function exchanges(seed: number): SystemPlan {
   const random = new Prng(seed);
   const faults = [0, 1, 2].map((server): Fault => {
-    return { kind: "drain", atMs: 1_500 + random.between(0, 200), forMs: troubleMs, server };
+    return { kind: "drain", atMs: 1_500 + random.between(0, 200), forMs: faultPhaseMs, server };
   });
   const slow = [3, 4, 5].map((server): Fault => {
-    return { kind: "slow disk", atMs: 0, forMs: troubleMs, server, syncMs: random.between(800, 1_500) };
+    return { kind: "slow disk", atMs: 0, forMs: faultPhaseMs, server, syncMs: random.between(800, 1_500) };
   });
   return { ...basePlan(seed, [...slow, ...faults]), nodes: 6 };
 }
 
 /** No faults, but enough time between operations for tombstones and retired chunks to be collected. */
 export function versions(seed: number): SystemPlan {
-  const paced = { operations: 12, thinkMs: 6_000, troubleMs: 30_000 };
-  return { ...basePlan(seed, []), ...paced, largeShare: 0.5, hasty: true, versions: { files: 2, switchesAtMs: [] } };
+  const paced = { operations: 12, thinkMs: 6_000, faultPhaseMs: 30_000 };
+  return { ...basePlan(seed, []), ...paced, largeShare: 0.5, hasShortLeases: true, versions: { files: 2, switchesAtMs: [] } };
 }

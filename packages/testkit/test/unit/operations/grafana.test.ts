@@ -85,7 +85,7 @@ describe("expressions", () => {
     expect(groupingLabelsOf(expression)).toEqual(["le", "node"]);
   });
 
-  test("maps only a histogram's own series to its family", () => {
+  test("maps a series to a histogram's name only if it belongs to that histogram", () => {
     expect(familyOf("quorumfs_x_seconds_sum", histograms)).toBe("quorumfs_x_seconds");
     expect(familyOf("quorumfs_y_count", histograms)).toBe("quorumfs_y_count");
   });
