@@ -9,7 +9,11 @@ const keyName = "default";
  * Creates the buckets and the key if they are missing, and updates the key's secret unless the key was revoked. If several
  * machines do this at once, all but one fail, and succeed on retry.
  */
-export async function createKeyAndBuckets(cluster: QuorumFs, { firstKey, buckets }: ServerConfig, log: Log): Promise<void> {
+export async function createKeyAndBuckets(
+  cluster: QuorumFs,
+  { firstKey, buckets }: ServerConfig,
+  log: Log,
+): Promise<void> {
   const known = new Set((await cluster.buckets.list()).map(({ name }) => name));
   for (const name of new Set(buckets)) if (!known.has(name)) await cluster.buckets.create(name);
   if (!firstKey) return;

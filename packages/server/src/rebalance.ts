@@ -26,7 +26,10 @@ export async function rebalanceIfNew(cluster: QuorumFs, options: RebalanceOption
 }
 
 /** @returns why it has to be tried again; undefined if there is nothing more to do */
-async function tryToRebalance(cluster: QuorumFs, { config, signal, log }: RebalanceOptions): Promise<string | undefined> {
+async function tryToRebalance(
+  cluster: QuorumFs,
+  { config, signal, log }: RebalanceOptions,
+): Promise<string | undefined> {
   const status = await cluster.status({ signal });
   const { shares } = await cluster.layout.show({ signal });
   const own = status.nodes.filter((node) => isOn(config.self, node) && node.role === "active" && node.state === "up");

@@ -34,7 +34,9 @@ export async function systemCommand(options: SystemOptions, signal: AbortSignal)
     for (const [what, count] of batch.coverage) coverage.count(what, count);
     for (const failure of batch.failures) {
       failures.push(failure);
-      console.log(`seed ${failure.seed}: ${failure.violation}\nto reproduce: npm run sim -- --seed ${failure.seed} --trace\n`);
+      console.log(
+        `seed ${failure.seed}: ${failure.violation}\nto reproduce: npm run sim -- --seed ${failure.seed} --trace\n`,
+      );
     }
     const nowMs = elapsedMs();
     if (done < seeds && nowMs - reportedAtMs < progressEveryMs && !signal.aborted) return;

@@ -17,7 +17,9 @@ export function checkClocks({ superNode, processes }: Facts): readonly Judgement
     { who: "this machine", aheadMs: 0, uncertaintyMs: 0 },
     { who: "the SuperNode", aheadMs: superNode.clockAheadMs, uncertaintyMs: superNode.roundTripMs / 2 },
     ...processes.flatMap(({ node, process }) =>
-      process ? [{ who: `node ${node}`, aheadMs: process.clockAheadMs, uncertaintyMs: process.roundTripMs / 2, node }] : [],
+      process
+        ? [{ who: `node ${node}`, aheadMs: process.clockAheadMs, uncertaintyMs: process.roundTripMs / 2, node }]
+        : [],
     ),
   ];
   const middleMs = median(clocks.map(({ aheadMs }) => aheadMs));

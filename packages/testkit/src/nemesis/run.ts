@@ -215,7 +215,9 @@ class Run {
       startChild: (task, onMessage) => machine.startClient(task, onMessage),
       onFailure: (message) => this.#note(message),
       onFull: () => {
-        this.#note("the run ends early, because its history has reached the largest size that can be checked; lower --ops-rate");
+        this.#note(
+          "the run ends early, because its history has reached the largest size that can be checked; lower --ops-rate",
+        );
         this.#stop.abort();
       },
     });

@@ -128,7 +128,8 @@ export class SimulatedClient {
         end(mayHaveRun ? { kind: "unknown" } : { kind: "failed" });
         return;
       }
-      if (number > 0) coverage.count(mayHaveRun ? "retry that may have run" : "retry after an attempt that had no effect");
+      if (number > 0)
+        coverage.count(mayHaveRun ? "retry that may have run" : "retry after an attempt that had no effect");
       const retry = { requestId: bytesOf(id), mayHaveRun, mayBeRepeated: true, seenVersion };
       const request = { intent: intentOf(plan, id), condition, ...retry };
       this.#ask<MutationOutcome>({

@@ -206,7 +206,11 @@ function drawFault(random: Prng, kind: DrawnKind, ranges: FaultRanges): Fault {
     case "slow":
       return { kind, ...on, delayMs: random.between(5, 1_500) };
     case "clock":
-      return { kind, ...on, byMs: random.pick([-1, 1]) * Math.round(random.between(1, hasShortLeases ? 1_000 : 3_600_000)) };
+      return {
+        kind,
+        ...on,
+        byMs: random.pick([-1, 1]) * Math.round(random.between(1, hasShortLeases ? 1_000 : 3_600_000)),
+      };
     case "slow disk":
       return { kind, ...on, syncMs: random.between(20, 1_500) };
     case "full disk":

@@ -70,8 +70,11 @@ const load = mutantLoader(
   cases.map(({ patches }) => patches),
 );
 
-test.each(cases)("a chunk that a coordinator has counted can be lost without this rule: $rule", async ({ patches, schedule }) => {
-  const mutant = await load(patches);
-  expect(await losesCountedChunk(fixture, schedule)).toBe(false);
-  expect(await losesCountedChunk(mutant, schedule)).toBe(true);
-});
+test.each(cases)(
+  "a chunk that a coordinator has counted can be lost without this rule: $rule",
+  async ({ patches, schedule }) => {
+    const mutant = await load(patches);
+    expect(await losesCountedChunk(fixture, schedule)).toBe(false);
+    expect(await losesCountedChunk(mutant, schedule)).toBe(true);
+  },
+);

@@ -115,5 +115,11 @@ export function exchanges(seed: number): SystemPlan {
 /** No faults, but enough time between operations for tombstones and retired chunks to be collected. */
 export function versions(seed: number): SystemPlan {
   const paced = { operations: 12, thinkMs: 6_000, faultPhaseMs: 30_000 };
-  return { ...basePlan(seed, []), ...paced, largeShare: 0.5, hasShortLeases: true, versions: { files: 2, switchesAtMs: [] } };
+  return {
+    ...basePlan(seed, []),
+    ...paced,
+    largeShare: 0.5,
+    hasShortLeases: true,
+    versions: { files: 2, switchesAtMs: [] },
+  };
 }
