@@ -101,6 +101,25 @@ test("every node serves every range of a coded chunk, even with as many shards l
     },
   ));
 
+test("a client can read a parity shard from its holder, and from no other node", () =>
+  play({ bucket: { store: { scheme: "2+1", afterMs: 0 } } }, async ({ world, cluster, client, process, bucketId }) => {
+    const upload = Buffer.alloc(16, 1);
+    const [first, second, parity] = [bytesOf(2, 512 * kib), bytesOf(3, 512 * kib), Buffer.alloc(512 * kib)];
+    const shard = { data: 2, parity: 1, number: 2 };
+    computeShards(shard, new Map([first, second].entries()), new Map([[2, parity]]));
+    await client.put("box/a", Buffer.concat([first, second]), { requestId: upload.toString("hex") });
+    await world.sleep(3_000);
+    const request = { owner: { bucket: bucketId, path: "a" }, upload, index: 0, offset: 0, length: 0, shard };
+    const answers = cluster.dataNodes.map(async ({ running }) => {
+      const channel = connectTo(cluster, process, running.address);
+      const pieces = [];
+      for await (const { data } of channel.serverStream(ChunkServiceService.readChunk, request, {})) pieces.push(data);
+      return Buffer.concat(pieces).equals(parity) ? "parity" : "other bytes";
+    });
+    const outcomes = await Promise.all(answers.map((answer) => answer.catch(({ code }) => code)));
+    expect(outcomes.toSorted()).toEqual(["not_found", "not_found", "parity"]);
+  }));
+
 test("the scrub finds a damaged shard, which is then rebuilt", () =>
   play({ bucket: { store: { scheme: "2+1", afterMs: 0 } } }, async ({ world, client, volumes }) => {
     await client.put("box/a", content);
