@@ -102,7 +102,7 @@ export function workloadForm(): HTMLElement {
       { class: "fields" },
       slot(() => (ends() === "operations" ? field("Operations", operations) : field("Seconds", duration))),
       field("Rate per second", rate, "empty: as fast as possible"),
-      field("Concurrent operations", concurrency),
+      field("Concurrency", concurrency),
       field("Files", files),
       field("File size", size, "1KiB, or a range like 4KiB..64KiB"),
       field("Bucket", bucket),
