@@ -1,12 +1,12 @@
 /**
- * A store with the formats that came after release 1d06c879: versions, locks, bucket settings, a changed N and a recovery.
- * `make-later-store.ts` says what is in it.
+ * A store with the formats that came after release 1d06c879: versions, locks, bucket settings, shards, a changed N and a
+ * recovery. `make-later-store.ts` says what is in it.
  */
 import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { buildOnce, compatDirectory, patienceMs } from "./clone.js";
-import { contentsOf, laterNodes, makeLaterStore } from "./make-later-store.js";
+import { contentsOf, laterNodes, makeLaterStore, untilOnlyShards } from "./make-later-store.js";
 import { readExpected, unpackStore } from "./old-store.js";
 import { recording } from "./recorded.js";
 import { ServerCluster } from "./server-cluster.js";
@@ -35,6 +35,12 @@ afterAll(async () => {
 
 test("it has the same quorums, settings, versions, locks and report of losses", async () => {
   expect(await contentsOf(cluster.client)).toMatchObject(old);
+});
+
+test("its coded file is read from the stored shards", async () => {
+  await untilOnlyShards(cluster.client);
+  const { content } = await cluster.client.get("coded/large");
+  expect(Buffer.alloc(300_001, "in shards ").equals(content)).toBe(true);
 });
 
 test("locks still protect their versions", async () => {

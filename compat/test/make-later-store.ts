@@ -11,7 +11,7 @@ import { allOf } from "./store-checks.js";
 import { until, untilInSync } from "./until.js";
 
 /** Nodes 2 and 3 were lost. N fell to 1, and was raised to 2. */
-export const laterNodes = [1, 4];
+export const laterNodes = [1, 4, 5];
 
 export async function makeLaterStore(folder: string): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), "quorumfs-store-"));
@@ -26,10 +26,13 @@ export async function makeLaterStore(folder: string): Promise<void> {
     for (const id of [2, 3]) await cluster.stopNode(id);
     await client.recovery.start(await client.recovery.plan([2, 3]));
     await moved();
-    await cluster.startNode(4);
+    for (const id of [4, 5]) await cluster.startNode(id);
     await client.layout.apply([], { replicas: 2 });
     await moved();
     await client.put("history/after-recovery", "above the counter base");
+    await client.buckets.create("coded", { store: { scheme: "2+1", afterMs: 0 } });
+    await client.put("coded/large", Buffer.alloc(300_001, "in shards "));
+    await untilOnlyShards(client);
     await untilInSync(client);
     writeRecorded(folder, "expected.json", await contentsOf(client));
   } finally {
@@ -37,6 +40,14 @@ export async function makeLaterStore(folder: string): Promise<void> {
   }
   for (const id of [2, 3]) rmSync(join(directory, `datanode-${id}`), { recursive: true });
   packStore(directory, folder);
+}
+
+/** Resolves when the nodes have the three shards of `coded/large`, and none of its copies. */
+export function untilOnlyShards(client: QuorumFs): Promise<void> {
+  return until("the coded file is stored as shards only", async () => {
+    const { coding } = await client.status();
+    return coding?.shards === 3 && coding.waitingBytes + coding.convertingBytes + coding.leavingBytes === 0;
+  });
 }
 
 export async function contentsOf(client: QuorumFs) {
