@@ -17,29 +17,33 @@ const runsMax = 4;
 // A sequential reader prefetches this many times what it has read so far, so random reads waste nothing.
 const readAheadFactor = 8;
 
-interface HandleTerms {
+interface HandleOptions {
   readonly timeoutMs: number;
   /** Lasts until the handle or the client is closed. */
   readonly lifetime: Lifetime;
 }
 
-interface Chunks extends HandleTerms {
+interface Chunks extends HandleOptions {
   readonly name: string;
   readonly owner: ChunkOwner;
   readonly extents: readonly Extent[];
 }
 
 /** @throws QuorumError `corrupt`, `unavailable`, or why the lifetime has ended */
-export async function openHandle(context: TransferContext, found: FoundFile, terms: HandleTerms): Promise<FileHandle> {
+export async function openHandle(
+  context: TransferContext,
+  found: FoundFile,
+  options: HandleOptions,
+): Promise<FileHandle> {
   const { file } = found;
-  const source = found.kind === "inline" ? found.bytes : await chunkReaderOf(context, found, terms);
+  const source = found.kind === "inline" ? found.bytes : await chunkReaderOf(context, found, options);
   const close = (): void =>
-    terms.lifetime.end(new QuorumError({ code: "cancelled", message: `the handle of ${file.name} was closed` }));
+    options.lifetime.end(new QuorumError({ code: "cancelled", message: `the handle of ${file.name} was closed` }));
   return {
     file,
-    async read({ signal, ...wanted }) {
-      terms.lifetime.check();
-      const { offset, length } = rangeOf(file, wanted);
+    async read({ signal, ...range }) {
+      options.lifetime.check();
+      const { offset, length } = rangeOf(file, range);
       if (source instanceof ChunkReader) return source.read({ offset, length }, signal);
       return Buffer.from(source.subarray(offset, offset + length));
     },
@@ -51,12 +55,12 @@ export async function openHandle(context: TransferContext, found: FoundFile, ter
 async function chunkReaderOf(
   context: TransferContext,
   { file, manifest }: Extract<FoundFile, { kind: "manifest" }>,
-  terms: HandleTerms,
+  options: HandleOptions,
 ): Promise<ChunkReader> {
   const { name, size } = file;
-  const owner = await ownerOf(context, name, terms.lifetime);
-  const extents = await extentsOf(context, { name, owner, size, manifest }, terms);
-  const chunks = { name, owner, extents, ...terms };
+  const owner = await ownerOf(context, name, options.lifetime);
+  const extents = await extentsOf(context, { name, owner, size, manifest }, options);
+  const chunks = { name, owner, extents, ...options };
   new LeaseRenewal(context, { ...chunks, mayIdle: true });
   return new ChunkReader(context, file, chunks);
 }
@@ -91,7 +95,7 @@ class ChunkReader {
     signal?.addEventListener("abort", cancel);
     if (signal?.aborted) cancel();
     try {
-      const bytes = await this.#fill(run, plainBuffers.take(length));
+      const bytes = await this.#readRun(run, length);
       if (this.#idle.push(run) > runsMax) this.#idle.shift()?.lifetime.done();
       return bytes;
     } catch (thrown) {
@@ -112,25 +116,33 @@ class ChunkReader {
     return { start: offset, position: offset, lifetime };
   }
 
-  async #fill(run: Run, bytes: Uint8Array): Promise<Uint8Array> {
-    for (let filled = 0; filled < bytes.length;) {
-      const piece = run.rest ?? (await run.download?.next());
-      const missing = bytes.length - filled;
-      if (!piece) {
-        const wanted = missing + readAheadFactor * (run.position - run.start);
-        const range = rangeOf(this.#file, { offset: run.position, length: wanted });
-        run.lifetime.check();
-        const modifiedAtMs = this.#file.modifiedAt.getTime();
-        run.download = new Download(this.#context, { ...this.#chunks, range, modifiedAtMs, lifetime: run.lifetime });
-        continue;
-      }
+  async #readRun(run: Run, length: number): Promise<Uint8Array> {
+    let bytes: Uint8Array | undefined;
+    for (let filled = 0; filled < length;) {
+      const missing = length - filled;
+      const piece = run.rest ?? (await this.#nextPiece(run, missing));
       const taken = piece.subarray(0, missing);
-      bytes.set(taken, filled);
-      filled += taken.length;
       run.position += taken.length;
+      // Large sequential reads usually match the pieces that arrive, which saves a copy.
+      if (!run.rest && filled === 0 && piece.length === length) return piece;
+      (bytes ??= plainBuffers.take(length)).set(taken, filled);
+      filled += taken.length;
       run.rest = piece.length > missing ? piece.subarray(missing) : undefined;
       if (!run.rest) plainBuffers.giveBack(piece);
     }
-    return bytes;
+    return bytes ?? Buffer.alloc(0);
+  }
+
+  /** Starts another download when the last one has ended. */
+  async #nextPiece(run: Run, missingBytes: number): Promise<Uint8Array> {
+    for (;;) {
+      const piece = await run.download?.next();
+      if (piece) return piece;
+      const wantedBytes = missingBytes + readAheadFactor * (run.position - run.start);
+      const range = rangeOf(this.#file, { offset: run.position, length: wantedBytes });
+      run.lifetime.check();
+      const modifiedAtMs = this.#file.modifiedAt.getTime();
+      run.download = new Download(this.#context, { ...this.#chunks, range, modifiedAtMs, lifetime: run.lifetime });
+    }
   }
 }

@@ -390,6 +390,19 @@ describe("the SDK's handle and cache", () => {
     await expect(handle.read({ offset: 0, length: 1 })).rejects.toMatchObject({ code: "cancelled" });
   });
 
+  test.each([MiB / 4, MiB])(
+    "a handle's sequential reads of %i bytes are not overwritten by later ones",
+    async (length) => {
+      await client.put("files/sequential", content);
+      using handle = await client.open("files/sequential");
+      const pieces = [];
+      for (let offset = 0; offset < content.length; offset += length)
+        pieces.push(await handle.read({ offset, length }));
+      expect(Buffer.concat(pieces).equals(content)).toBe(true);
+      expect(await handle.read({ offset: content.length, length })).toHaveLength(0);
+    },
+  );
+
   test("the cache is never stale, replaces damaged blocks, and serves chunks without a DataNode", async () => {
     const chunkCache = { directory: join(directory, "cache"), bytesMax: 64 * MiB };
     const readThrough = async (range = {}) => {
