@@ -9,7 +9,7 @@ import { createLog, type ProcessLog } from "@quorumfs/service/log";
 import { Metrics, metricsText, processMetrics } from "@quorumfs/service/metrics";
 import { runBinary, type Running } from "@quorumfs/service/process";
 import { openTracing } from "@quorumfs/service/tracing";
-import { answerForMetrics, isWorker, startWorkers, type WorkerProcesses } from "./adapters/worker-processes.js";
+import { answerMetricsRequests, isWorker, startWorkers, type WorkerProcesses } from "./adapters/worker-processes.js";
 import { actsFor } from "./auth/acting-for.js";
 import { openGatewayTls } from "./adapters/gateway-tls.js";
 import { type BinaryConfig, binaryConfigOf, flags } from "./config.js";
@@ -19,8 +19,7 @@ const version = installedVersion();
 
 await runBinary({
   name: "quorumfs-s3",
-  description:
-    "Serves a QuorumFS cluster to S3 clients. Run as many as you like: none of them has anything of its own.",
+  description: "Serves a QuorumFS cluster to S3 clients. Run as many as you like: they are stateless.",
   version,
   settings: flags,
   examples: [
@@ -45,7 +44,7 @@ async function serveWithWorkers(config: BinaryConfig, log: ProcessLog): Promise<
   const tls = await openGatewayTls(config, log);
   const started: { workers?: WorkerProcesses } = {};
   const page = await openMetricsPage(config, log, {
-    tls: tls.scraped,
+    tls: tls.forMetrics,
     text: async () => (await started.workers?.metricsText()) ?? "",
     status: () => (started.workers?.areServing === true ? "serving" : "starting"),
   });
@@ -69,12 +68,12 @@ async function serve(config: BinaryConfig, log: ProcessLog): Promise<Running> {
   const metrics = new Metrics({ log });
   processMetrics(metrics, { process: "quorumfs-s3", version });
   const text = (): Promise<string> => metricsText([metrics]);
-  if (isWorker) answerForMetrics(text);
+  if (isWorker) answerMetricsRequests(text);
   let status: "starting" | "serving" | "closing" = "starting";
   const tls = await openGatewayTls(config, log);
   const page = isWorker
     ? undefined
-    : await openMetricsPage(config, log, { tls: tls.scraped, text, status: () => status });
+    : await openMetricsPage(config, log, { tls: tls.forMetrics, text, status: () => status });
   const clock = systemClock();
   const cacheFile = join(dataDirectory, "cluster.json");
   const fs = await connect({
@@ -102,7 +101,7 @@ async function serve(config: BinaryConfig, log: ProcessLog): Promise<Running> {
     fs,
     credentials: keys,
     settingsFile: privateFile(join(dataDirectory, "bucket-settings")),
-    tls: tls.served,
+    tls: tls.forClients,
     tlsNames: config.tls.names,
     clock,
     random,

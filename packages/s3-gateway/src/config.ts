@@ -212,11 +212,11 @@ export function binaryConfigOf(values: FlagValues<typeof flags>): BinaryConfig {
 }
 
 /** A join token also contains a SuperNode's address. */
-function endpointsOf({ endpoint, join: joining }: { readonly endpoint: readonly string[]; readonly join: string }) {
+function endpointsOf({ endpoint, join: joinToken }: { readonly endpoint: readonly string[]; readonly join: string }) {
   const isDefault = endpoint.length === 1 && String(endpoint[0]) === superNodeDefault;
-  return joining === "" || !isDefault
+  return joinToken === "" || !isDefault
     ? endpoint.flatMap((text) => String(text).split(","))
-    : parseJoin(joining).address.split(",");
+    : parseJoin(joinToken).address.split(",");
 }
 
 function chunkCacheOf(values: FlagValues<typeof flags>): ChunkCacheOptions | undefined {

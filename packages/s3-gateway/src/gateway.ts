@@ -78,8 +78,8 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
   const abandonedAfterMs = config.uploadsAbandonedAfterMs;
   const upkeep = new UploadUpkeep({ fs, buckets, uploads, abandonedAfterMs, clock, random, log });
   const address = addressOf(host, server.port);
-  const served = { port: server.port, hasTls: tls !== undefined, names: options.tlsNames ?? [] };
-  await reports.start(gatewayIdentity(config, served));
+  const listener = { port: server.port, hasTls: tls !== undefined, names: options.tlsNames ?? [] };
+  await reports.start(gatewayIdentity(config, listener));
   log.info("s3.started", { address });
   return {
     address,

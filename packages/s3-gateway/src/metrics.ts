@@ -26,7 +26,7 @@ export interface InProgress {
 
 export interface GatewayInstruments {
   readonly inProgress: InProgress;
-  answered(request: RequestFigures): void;
+  recordRequest(request: RequestFigures): void;
 }
 
 /** Values maintained elsewhere and read at each scrape. */
@@ -97,13 +97,13 @@ export function gatewayMetrics(metrics: Metrics, readings: () => GatewayReadings
     ],
   });
   declareReadings(metrics, readings);
-  const known = new Set([...operationNames, noOperation]);
+  const knownOperations = new Set([...operationNames, noOperation]);
   const seriesOf = new Map<string, OperationSeries>();
   const errorsOf = new Map<S3ErrorCode, Counter>();
   return {
     inProgress,
-    answered({ operation: name, status, code, firstByteSeconds: firstByte, seconds: taken }) {
-      const operation = known.has(name) ? name : noOperation;
+    recordRequest({ operation: name, status, code, firstByteSeconds: firstByte, seconds: totalSeconds }) {
+      const operation = knownOperations.has(name) ? name : noOperation;
       let series = seriesOf.get(operation);
       if (!series) {
         const labels = { operation };
@@ -112,7 +112,7 @@ export function gatewayMetrics(metrics: Metrics, readings: () => GatewayReadings
       }
       const outcome = status === undefined ? 0 : Math.floor(status / 100);
       (series.outcomes[outcome] ??= requests.of({ operation, status: outcomes[outcome] ?? "5xx" })).add();
-      series.seconds.observe(taken);
+      series.seconds.observe(totalSeconds);
       if (firstByte !== undefined) series.firstByteSeconds.observe(firstByte);
       if (code === undefined) return;
       let counter = errorsOf.get(code);

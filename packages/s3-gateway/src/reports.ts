@@ -59,16 +59,16 @@ export class Reports {
   }
 }
 
-/** @param served the bound port, whether it serves HTTPS, and the extra names in its certificate */
+/** @param listener the bound port, whether it serves HTTPS, and the extra names in its certificate */
 export function gatewayIdentity(
   { host, publicUrl }: S3GatewayConfig,
-  served: { readonly port: number; readonly hasTls: boolean; readonly names: readonly string[] },
+  listener: { readonly port: number; readonly hasTls: boolean; readonly names: readonly string[] },
 ): Identity {
-  const { port, hasTls, names } = served;
-  const isEverywhere = host === "0.0.0.0" || host === "::";
-  const address = addressOf(isEverywhere ? hostname() : host, port);
+  const { port, hasTls, names } = listener;
+  const isWildcardHost = host === "0.0.0.0" || host === "::";
+  const address = addressOf(isWildcardHost ? hostname() : host, port);
   const name = names.find((one) => !one.startsWith("*"));
-  const reachedAt = isEverywhere && name !== undefined ? addressOf(name, port) : address;
-  const url = publicUrl ?? `${hasTls ? "https" : "http"}://${reachedAt}`;
+  const publicAddress = isWildcardHost && name !== undefined ? addressOf(name, port) : address;
+  const url = publicUrl ?? `${hasTls ? "https" : "http"}://${publicAddress}`;
   return { address, url, version: installedVersion() };
 }

@@ -19,9 +19,9 @@ export interface GatewayTls {
   /** How the gateway connects and authenticates to the cluster. */
   readonly connection: Pick<ConnectOptions, "network" | "login">;
   /** The certificate presented to S3 clients; undefined for plain HTTP only. */
-  readonly served: TlsSource | undefined;
+  readonly forClients: TlsSource | undefined;
   /** The certificate presented to Prometheus, which trusts the cluster's CA here as for all other processes. */
-  readonly scraped: TlsSource | undefined;
+  readonly forMetrics: TlsSource | undefined;
   /** Sets the SuperNodes that renew the certificate from now on, since the initial ones may be replaced. */
   renewAt(superNodes: () => readonly string[]): void;
   /** Idempotent. */
@@ -48,7 +48,7 @@ export async function openGatewayTls(
   const clock = systemClock();
   const domains = gateway.domains.flatMap((domain) => [domain, `*.${domain}`]);
   let superNodes = () => endpoints;
-  const member = await nodeCertificate({
+  const clusterCertificate = await nodeCertificate({
     files: certificateFiles(join(dataDirectory, "tls")),
     join: tls.join?.reveal(),
     kind: "gateway",
@@ -60,28 +60,28 @@ export async function openGatewayTls(
     random: systemRandom(),
     log,
   });
-  if (!member && tls.names.length > 0) {
+  if (!clusterCertificate && tls.names.length > 0) {
     log.warn("tls.name-unused", { reason: "--tls-name needs a certificate from the cluster; start once with --join" });
   }
-  const given =
+  const fileCertificate =
     certificateFile === "" ? undefined : await certificateFromFiles({ certificateFile, keyFile, clock, log });
   return {
     // Ignore the login of the user who started the gateway: it would not permit checking signatures.
-    connection: member ? connectionOf(member, { endpoints, log }) : { login: false },
-    served: given ?? member,
-    scraped: member ?? given,
-    renewAt: (known) => (superNodes = known),
+    connection: clusterCertificate ? connectionOf(clusterCertificate, { endpoints, log }) : { login: false },
+    forClients: fileCertificate ?? clusterCertificate,
+    forMetrics: clusterCertificate ?? fileCertificate,
+    renewAt: (currentSuperNodes) => (superNodes = currentSuperNodes),
     close: async () => {
-      given?.close();
-      await member?.close();
+      fileCertificate?.close();
+      await clusterCertificate?.close();
     },
   };
 }
 
 function connectionOf(
-  member: CertificateKeeper,
+  clusterCertificate: CertificateKeeper,
   { endpoints, log }: { readonly endpoints: readonly string[]; readonly log: Log },
 ): GatewayTls["connection"] {
-  const { authority, clusterId } = member;
-  return { network: grpcNetwork({ log, tls: member }), login: { endpoints, clusterId, authority } };
+  const { authority, clusterId } = clusterCertificate;
+  return { network: grpcNetwork({ log, tls: clusterCertificate }), login: { endpoints, clusterId, authority } };
 }

@@ -8,7 +8,7 @@ import { systemClock, systemRandom } from "@quorumfs/platform";
 import { mergeMetricsTexts } from "@quorumfs/service/metrics";
 import { type Supervised, Supervisor } from "@quorumfs/service/process";
 
-const metricsWithinMs = 2_000;
+const metricsTimeoutMs = 2_000;
 
 export interface WorkerProcesses {
   readonly port: number;
@@ -50,7 +50,10 @@ export async function startWorkers({
       return serving.size > 0 && !isClosing;
     },
     metricsText: async () => {
-      const pages = Array.from(serving, async ([number, worker]) => [String(number), await pageOf(worker)] as const);
+      const pages = Array.from(
+        serving,
+        async ([number, worker]) => [String(number), await metricsTextOf(worker)] as const,
+      );
       return mergeMetricsTexts(new Map(await Promise.all(pages)), "worker");
     },
     close: () => {
@@ -70,7 +73,7 @@ function forkWorker(number: number, serving: Map<number, Worker>): WorkerProcess
   const exited = new Promise<QuorumError>((resolve) => {
     worker.once("exit", (exitCode, signal) => {
       serving.delete(number);
-      const message = `worker ${number} exited with ${signal ?? `code ${exitCode}`}; its own message stands above`;
+      const message = `worker ${number} exited with ${signal ?? `code ${exitCode}`}; see its message above`;
       resolve(new QuorumError({ code: "unavailable", message }));
     });
   });
@@ -88,21 +91,21 @@ function forkWorker(number: number, serving: Map<number, Worker>): WorkerProcess
   return { number, ready, exited, stop };
 }
 
-function pageOf(worker: Worker): Promise<string> {
+function metricsTextOf(worker: Worker): Promise<string> {
   return new Promise((resolve) => {
     const done = (page: unknown): void => {
       clearTimeout(timer);
       worker.off("message", done);
       resolve(typeof page === "string" ? page : "");
     };
-    const timer = setTimeout(done, metricsWithinMs);
+    const timer = setTimeout(done, metricsTimeoutMs);
     worker.on("message", done);
     worker.send("metrics", (error) => error && done(undefined));
   });
 }
 
 /** Runs in a worker: responds to the primary's requests for metrics. */
-export function answerForMetrics(text: () => Promise<string>): void {
+export function answerMetricsRequests(text: () => Promise<string>): void {
   process.on("message", (message) => {
     if (message === "metrics") void text().then((page) => process.send?.(page));
   });

@@ -55,7 +55,7 @@ export function authenticate(head: RequestHead, options: AuthenticateOptions): A
         "Authorization header should be specified",
     );
   }
-  if (isPresigned) return presigned(head, options);
+  if (isPresigned) return authenticatePresigned(head, options);
   const { headers } = head;
   const payloadOf = (signature?: VerifiedSignature): PayloadSignature =>
     payloadSignature(headers["x-amz-content-sha256"], signature);
@@ -73,7 +73,7 @@ export function authenticate(head: RequestHead, options: AuthenticateOptions): A
   return { identity, isPresigned, payload: payloadOf(), headers };
 }
 
-function presigned(head: RequestHead, options: AuthenticateOptions): Authentication {
+function authenticatePresigned(head: RequestHead, options: AuthenticateOptions): Authentication {
   const hoisted = hoistedHeaders(head);
   // Values in the URL take precedence: the signer chose them, and the signature covers them.
   const isV4 = isPresignedV4(head);
@@ -90,8 +90,8 @@ function presigned(head: RequestHead, options: AuthenticateOptions): Authenticat
 
 /** A URL signed for a specific payload hash accepts no other. Otherwise the sender may supply the hash. */
 function presignedPayload(head: RequestHead): string | undefined {
-  const signed = parameterOf(head, "X-Amz-Content-Sha256") ?? unsignedPayload;
-  return signed === unsignedPayload ? head.headers["x-amz-content-sha256"] : signed;
+  const signedHash = parameterOf(head, "X-Amz-Content-Sha256") ?? unsignedPayload;
+  return signedHash === unsignedPayload ? head.headers["x-amz-content-sha256"] : signedHash;
 }
 
 /** The JS SDK presigns PUT URLs with the checksum of an empty body, since it does not know the content yet. */

@@ -61,14 +61,14 @@ interface AccessAttempt {
   readonly path: string | undefined;
 }
 
-interface Request {
+interface S3Request {
   readonly operation: Operation;
   readonly identity: Identity;
   readonly address: Address;
   readonly head: RequestHead;
 }
 
-export function isAllowedByKey(request: Request): boolean {
+export function isAllowedByKey(request: S3Request): boolean {
   const { permission } = request.operation;
   const { bucket } = request.address;
   const { rules } = request.identity;
@@ -77,7 +77,7 @@ export function isAllowedByKey(request: Request): boolean {
   return isAllowed(rules, { right: permission, bucket, path: pathOf(request) });
 }
 
-function pathOf({ operation: { permission }, address, head }: Request): string | undefined {
+function pathOf({ operation: { permission }, address, head }: S3Request): string | undefined {
   return permission === "list" ? (parameterOf(head, "prefix") ?? "") : address.key;
 }
 
@@ -125,7 +125,7 @@ export class Authorizer {
    * @returns whether the grant comes from the bucket or from the object's ACL
    * @throws S3Error `AccessDenied`, `NoSuchKey`
    */
-  async admit(request: Request, requestId: string): Promise<"bucket" | "object"> {
+  async admit(request: S3Request, requestId: string): Promise<"bucket" | "object"> {
     const { fs, buckets, settings } = this.#context;
     const { operation, identity, address } = request;
     const action = actionOf[operation.name];
@@ -133,9 +133,9 @@ export class Authorizer {
     if (!action || !bucket) throw accessDenied();
     const path = pathOf(request);
     if (await this.#isGranted({ identity, action, bucket: bucket.name, path })) return "bucket";
-    const known = await settings.of(bucket);
+    const cachedSettings = await settings.of(bucket);
     if (grantableByAcl.has(operation.name)) {
-      const honorsAcls = known.honorsAcls && (await settings.confirmed(bucket)).honorsAcls;
+      const honorsAcls = cachedSettings.honorsAcls && (await settings.confirmed(bucket)).honorsAcls;
       const mayList = await this.#isGranted({ identity, action: "ListBucket", bucket: bucket.name, path });
       const stat = () => (honorsAcls || mayList ? currentFile(fs, `${bucket.name}/${path}`) : undefined);
       const file = await (buckets.areAudited ? actingFor(identity.name, stat) : stat());
@@ -143,14 +143,14 @@ export class Authorizer {
       if (mayList && !file) throw new S3Error("NoSuchKey", "The specified key does not exist.");
     }
     if (identity.accessKey === undefined && (action === "GetObject" || action === "ListBucket")) {
-      const policy = known.settings.publicAccessBlock?.restrictPublicBuckets
+      const policyReason = cachedSettings.settings.publicAccessBlock?.restrictPublicBuckets
         ? "the bucket's public access block overrides public policies"
         : `no policy allows s3:${action} here (see quorumfs bucket set --public)`;
-      const acl = known.honorsAcls
+      const aclReason = cachedSettings.honorsAcls
         ? `the ${action === "GetObject" ? "object is missing or" : "bucket"} has no public ACL`
         : `ACLs such as public-read are ignored (to honor them: quorumfs bucket set ${bucket.name} --public-acls honor)`;
       const fields = { requestId, operation: operation.name, bucket: bucket.name, path };
-      this.#refusals.warn("s3.anonymous-refused", { ...fields, reason: `${policy}, and ${acl}` });
+      this.#refusals.warn("s3.anonymous-refused", { ...fields, reason: `${policyReason}, and ${aclReason}` });
     }
     throw accessDenied();
   }

@@ -30,7 +30,7 @@ export interface AllowedPost {
 }
 
 /** These fields form the signature or are checked against the content. All others must appear in the policy. */
-const freeFields =
+const exemptFields =
   /^(policy|signature|awsaccesskeyid|x-amz-(algorithm|credential|date|signature|checksum-.*)|x-ignore-.*)$/;
 
 /**
@@ -48,8 +48,8 @@ export function checkPostPolicy(
     const identity = { name: anonymousName, accessKey: undefined, rules: credentials.anonymousRules };
     return { identity, sizeRange: undefined };
   }
-  const signed = fields.has("x-amz-signature") || fields.has("x-amz-credential") ? verifyV4 : verifyV2;
-  const identity = identityOf(signed(fields, policy, { credentials, nowMs }));
+  const verifySignature = fields.has("x-amz-signature") || fields.has("x-amz-credential") ? verifyV4 : verifyV2;
+  const identity = identityOf(verifySignature(fields, policy, { credentials, nowMs }));
   const { expiresAtMs, conditions } = parsePolicy(policy);
   if (nowMs >= expiresAtMs) throw notAllowed("Policy expired.");
   return { identity, sizeRange: checkConditions(conditions, new Map([...fields, ["bucket", bucket]])) };
@@ -62,9 +62,9 @@ type Verify = (
 ) => AccessCredential;
 
 const verifyV4: Verify = (fields, policy, { credentials, nowMs }) => {
-  const signature = required(fields, "x-amz-signature");
-  const parsed = parseCredential(required(fields, "x-amz-credential"));
-  if (!parsed || required(fields, "x-amz-algorithm") !== "AWS4-HMAC-SHA256") {
+  const signature = requiredField(fields, "x-amz-signature");
+  const parsed = parseCredential(requiredField(fields, "x-amz-credential"));
+  if (!parsed || requiredField(fields, "x-amz-algorithm") !== "AWS4-HMAC-SHA256") {
     throw new S3Error("InvalidArgument", "X-Amz-Credential or X-Amz-Algorithm of the form is not valid.");
   }
   const credential = credentials.find(parsed.accessKey, nowMs);
@@ -75,8 +75,8 @@ const verifyV4: Verify = (fields, policy, { credentials, nowMs }) => {
 };
 
 const verifyV2: Verify = (fields, policy, { credentials, nowMs }) => {
-  const signature = required(fields, "signature");
-  const accessKey = required(fields, "awsaccesskeyid");
+  const signature = requiredField(fields, "signature");
+  const accessKey = requiredField(fields, "awsaccesskeyid");
   const credential = credentials.find(accessKey, nowMs);
   if (!credential) throw unknownAccessKey(accessKey);
   const expected = createHmac("sha1", credential.secretKey).update(policy).digest("base64");
@@ -84,7 +84,7 @@ const verifyV2: Verify = (fields, policy, { credentials, nowMs }) => {
   return credential;
 };
 
-function required(fields: ReadonlyMap<string, string>, name: string): string {
+function requiredField(fields: ReadonlyMap<string, string>, name: string): string {
   const value = fields.get(name);
   if (value === undefined) throw missingField(name);
   return value;
@@ -109,7 +109,7 @@ function parsePolicy(base64: string): Policy {
   } catch (cause) {
     throw invalidPolicy("it is not JSON in Base64", cause);
   }
-  if (typeof document !== "object" || document === null) throw invalidPolicy("it is no object");
+  if (typeof document !== "object" || document === null) throw invalidPolicy("it is not a JSON object");
   const { expiration, conditions } = document as Readonly<Record<string, unknown>>;
   const isTime = typeof expiration === "string" && expirationPattern.test(expiration);
   const expiresAtMs = isTime ? parseTime(expiration) : undefined;
@@ -127,7 +127,7 @@ function parseCondition(condition: unknown): readonly Condition[] {
   const entries = typeof condition === "object" && condition !== null ? Object.entries(condition) : [];
   if (entries.length === 0) throw invalidPolicy("a condition is empty");
   return entries.map(([field, value]: [string, unknown]) => {
-    if (typeof value !== "string") throw invalidPolicy(`the value of ${field} is no text`);
+    if (typeof value !== "string") throw invalidPolicy(`the value of ${field} is not a string`);
     return { kind: "eq", field: field.toLowerCase(), value };
   });
 }
@@ -144,12 +144,12 @@ function parseOperation([name, first, second, ...rest]: readonly unknown[]): Con
   if (rest.length === 0 && isText && (kind === "eq" || kind === "starts-with")) {
     return { kind, field: first.slice(1).toLowerCase(), value: second };
   }
-  throw invalidPolicy(`a condition is none: ${JSON.stringify([name, first, second, ...rest]).slice(0, 200)}`);
+  throw invalidPolicy(`this is not a valid condition: ${JSON.stringify([name, first, second, ...rest]).slice(0, 200)}`);
 }
 
 /** @returns the sizes that all conditions allow */
 function checkConditions(conditions: readonly Condition[], fields: ReadonlyMap<string, string>): SizeRange | undefined {
-  const extra = new Set([...fields.keys()].filter((name) => !freeFields.test(name)));
+  const uncoveredFields = new Set([...fields.keys()].filter((name) => !exemptFields.test(name)));
   let sizeRange: SizeRange | undefined;
   for (const condition of conditions) {
     if (condition.kind === "size") {
@@ -158,13 +158,13 @@ function checkConditions(conditions: readonly Condition[], fields: ReadonlyMap<s
       continue;
     }
     const { kind, field, value } = condition;
-    const given = fields.get(field) ?? "";
-    if (kind === "eq" ? given !== value : !given.startsWith(value)) {
+    const fieldValue = fields.get(field) ?? "";
+    if (kind === "eq" ? fieldValue !== value : !fieldValue.startsWith(value)) {
       throw notAllowed(`Policy Condition failed: ["${kind}", "$${field}", "${value}"]`);
     }
-    extra.delete(field);
+    uncoveredFields.delete(field);
   }
-  if (extra.size > 0) throw notAllowed(`Extra input fields: ${[...extra].join(", ")}`);
+  if (uncoveredFields.size > 0) throw notAllowed(`Extra input fields: ${[...uncoveredFields].join(", ")}`);
   return sizeRange;
 }
 

@@ -20,7 +20,7 @@ const timeoutMs = 2000;
 const retryMs = 1000;
 
 /** The audit log's operation name for each right. */
-export const operationNeeding: Readonly<Record<Right, string>> = {
+export const operationByRight: Readonly<Record<Right, string>> = {
   read: "get",
   write: "put",
   delete: "delete",
@@ -77,7 +77,7 @@ export class RefusalAudit {
 
   #enqueue<Item>(queue: Item[], item: Item): void {
     if (queue.length < waitingMax) queue.push(item);
-    else this.#options.log.error("audit.refusal-dropped", { reason: "too many wait for a DataNode" });
+    else this.#options.log.error("audit.refusal-dropped", { reason: "too many entries are waiting for a DataNode" });
     this.#sending ??= this.#send();
   }
 
@@ -86,11 +86,11 @@ export class RefusalAudit {
     const { refused, omitted } = this.#waiting;
     const { signal } = this.#closing;
     for (let failures = 0; refused.length + omitted.length > 0;) {
-      const some = { refused: refused.slice(0, perCallMax), omitted: omitted.slice(0, perCallMax) };
+      const batch = { refused: refused.slice(0, perCallMax), omitted: omitted.slice(0, perCallMax) };
       try {
-        await fs.audit.recordRefusals(some, { timeoutMs });
-        refused.splice(0, some.refused.length);
-        omitted.splice(0, some.omitted.length);
+        await fs.audit.recordRefusals(batch, { timeoutMs });
+        refused.splice(0, batch.refused.length);
+        omitted.splice(0, batch.omitted.length);
         failures = 0;
       } catch (thrown) {
         failures += 1;

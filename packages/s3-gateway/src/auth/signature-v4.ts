@@ -9,7 +9,7 @@ import { canonicalRequest } from "./canonical-request.js";
 import { expired, missingDate, unknownAccessKey, wrongSignature } from "./refusals.js";
 import { checkSkew, parseBasicTime, parseTime, skewMsMax } from "./request-time.js";
 import { isSameText } from "./same-text.js";
-import { keepSigningKey, signingKeyOf } from "./signing-keys.js";
+import { cacheSigningKey, signingKeyOf } from "./signing-keys.js";
 
 /** A verified signature. Body chunks are signed with the same key, seeded with this signature. */
 export interface VerifiedSignature {
@@ -87,7 +87,8 @@ export function verifyHeaderV4(head: RequestHead, authorization: string, options
   if (atMs === undefined) throw missingDate();
   checkSkew(atMs, options.nowMs);
   const time = amzDate ?? basicTimeOf(atMs);
-  if (!isOfDay(signature.signer, time)) throw malformedHeader("the date of the credential is not that of the request");
+  if (!isSameDay(signature.signer, time))
+    throw malformedHeader("the credential's date does not match the request's date");
   return verify(head, signature, { time, payload }, options);
 }
 
@@ -105,7 +106,7 @@ export function verifyPresignedV4(head: RequestHead, options: VerifyOptions): Ve
   const signer = parseCredential(credential);
   if (!signer) throw malformedQuery('X-Amz-Credential must be "KEY/DATE/REGION/s3/aws4_request".');
   const atMs = parseBasicTime(time);
-  if (atMs === undefined || !isOfDay(signer, time)) {
+  if (atMs === undefined || !isSameDay(signer, time)) {
     throw malformedQuery('X-Amz-Date must be in the format "yyyyMMddTHHmmssZ", on the date of X-Amz-Credential.');
   }
   checkExpiry(atMs, expires, options.nowMs);
@@ -146,12 +147,12 @@ function verify(
   };
   const isValid = (text: string): boolean =>
     isSameText(signature, createHmac("sha256", key).update(text).digest("hex"));
-  const asSent = stringToSign();
-  if (!isValid(asSent)) {
+  const defaultStringToSign = stringToSign();
+  if (!isValid(defaultStringToSign)) {
     const isValidFor = (host?: string): boolean => isValid(stringToSign(host)) || isValid(stringToSign(host, true));
-    if (![undefined, ...forwardedHosts(head)].some(isValidFor)) throw wrongSignature(accessKey, asSent);
+    if (![undefined, ...forwardedHosts(head)].some(isValidFor)) throw wrongSignature(accessKey, defaultStringToSign);
   }
-  keepSigningKey(credential, scope, key);
+  cacheSigningKey(credential, scope, key);
   return { credential, scope, key, time, signature };
 }
 
@@ -208,7 +209,7 @@ export function parseCredential(text: string): Signer | undefined {
   return accessKey === undefined || scope === undefined ? undefined : { accessKey, scope };
 }
 
-function isOfDay({ scope }: Signer, time: string): boolean {
+function isSameDay({ scope }: Signer, time: string): boolean {
   return time.slice(0, 8) === scope.slice(0, 8);
 }
 

@@ -16,7 +16,7 @@ export function signingKeyOf(credential: AccessCredential, scope: string): Buffe
 }
 
 /** Call only after a valid signature, so that a caller without the secret can neither fill the cache nor evict keys. */
-export function keepSigningKey(credential: AccessCredential, scope: string, key: Buffer): void {
+export function cacheSigningKey(credential: AccessCredential, scope: string, key: Buffer): void {
   const keys = keysOf.get(credential) ?? new Map<string, Buffer>();
   if (keys.has(scope)) return;
   keysOf.set(credential, keys);

@@ -65,22 +65,22 @@ export class CheckedBody implements RequestBody {
 
   async *[Symbol.asyncIterator](): AsyncGenerator<Uint8Array, void, undefined> {
     // One piece is held back: a consumer that has all bytes may stop reading, and would miss an error that follows.
-    let last: Uint8Array | undefined;
+    let heldBackPiece: Uint8Array | undefined;
     try {
       for (let pieces = await this.#start(); pieces; pieces = await this.#next()) {
         for (const piece of pieces) {
-          if (last) yield last;
-          last = piece;
+          if (heldBackPiece) yield heldBackPiece;
+          heldBackPiece = piece;
         }
       }
     } finally {
       this.#source?.close();
     }
-    if (last) yield last;
+    if (heldBackPiece) yield heldBackPiece;
   }
 
   async #start(): Promise<readonly Uint8Array[] | undefined> {
-    if (this.#state !== "unread") throw new Error("a body can be read once");
+    if (this.#state !== "unread") throw new Error("a body can be read only once");
     this.#state = "reading";
     await this.#hashes.load();
     this.#source = this.#options.openSource();
@@ -121,10 +121,10 @@ export class CheckedBody implements RequestBody {
     });
   }
 
-  check(given?: string): BodyDigests {
+  check(givenSha256?: string): BodyDigests {
     if (this.#state !== "ended") throw new S3Error("IncompleteBody", "The request body has not been read to its end.");
     const { claimed, signedSha256 } = this.#options;
-    const { md5, sha256, checksum } = this.#hashes.digest(given);
+    const { md5, sha256, checksum } = this.#hashes.digest(givenSha256);
     if (claimed.md5 !== undefined && claimed.md5 !== md5) {
       throw new S3Error("BadDigest", "The Content-MD5 you specified did not match what we received.");
     }
@@ -153,7 +153,7 @@ export class CheckedBody implements RequestBody {
 }
 
 function wrongSize(size: number): S3Error {
-  return new S3Error("IncompleteBody", `The request body has not the ${size} bytes that its head announced.`);
+  return new S3Error("IncompleteBody", `The request body does not have the declared length of ${size} bytes.`);
 }
 
 export function documentTooLarge(bytesMax: number): S3Error {

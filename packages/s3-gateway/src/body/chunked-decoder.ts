@@ -70,7 +70,7 @@ export class ChunkedDecoder {
       } else {
         const newline = bytes.indexOf(0x0a, at);
         const end = newline < 0 ? bytes.length : newline + 1;
-        if (this.#text.length + end - at > lineBytesMax) throw malformed("a chunk begins with no size");
+        if (this.#text.length + end - at > lineBytesMax) throw malformed("a chunk does not begin with its size");
         this.#text += bytes.toString("latin1", at, end);
         at = end;
         if (newline >= 0) this.#endLine();
@@ -90,7 +90,7 @@ export class ChunkedDecoder {
     const trailer = parseTrailer(this.#text);
     const signature = trailer.get(trailerSignature);
     trailer.delete(trailerSignature);
-    if (!this.#hasTrailer && trailer.size > 0) throw malformed("something follows its last chunk");
+    if (!this.#hasTrailer && trailer.size > 0) throw malformed("there is data after its last chunk");
     if (this.#signer && this.#hasTrailer) {
       const lines = [...trailer].map(([name, value]) => `${name}:${value}\n`).join("");
       this.#checkSignature(signature, this.#signer.signTrailer(sha256Of(lines)));
@@ -102,12 +102,12 @@ export class ChunkedDecoder {
     const line = this.#text.replace(/\r?\n$/, "");
     this.#text = "";
     if (this.#state === "content-end") {
-      if (line !== "") throw malformed("a chunk is longer than it says");
+      if (line !== "") throw malformed("a chunk is longer than its declared size");
       this.#state = "line";
       return;
     }
     const [, size, extension = ""] = linePattern.exec(line) ?? [];
-    if (size === undefined) throw malformed("a chunk begins with no size");
+    if (size === undefined) throw malformed("a chunk does not begin with its size");
     this.#chunkBytesLeft = Number.parseInt(size, 16);
     if (this.#signer) {
       this.#chunkSignature = signaturePattern.exec(extension)?.[1];

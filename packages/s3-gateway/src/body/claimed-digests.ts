@@ -17,7 +17,7 @@ export interface ClaimedChecksum {
 
 const prefix = "x-amz-checksum-";
 // Headers with the same prefix that do not carry a checksum.
-const settings = new Set(["algorithm", "mode", "type"]);
+const nonChecksumSuffixes = new Set(["algorithm", "mode", "type"]);
 
 /** @throws S3Error `InvalidDigest`, `InvalidRequest` */
 export function claimedDigestsOf(headers: RequestHead["headers"]): ClaimedDigests {
@@ -32,13 +32,14 @@ function claimedMd5(base64: string | undefined): string | undefined {
 }
 
 function claimedChecksum(headers: RequestHead["headers"]): ClaimedChecksum | undefined {
-  const named = headers["x-amz-sdk-checksum-algorithm"];
-  if (named !== undefined) algorithmOf(named);
+  const sdkAlgorithm = headers["x-amz-sdk-checksum-algorithm"];
+  // Called only to reject an unsupported algorithm.
+  if (sdkAlgorithm !== undefined) algorithmOf(sdkAlgorithm);
   const claims: ClaimedChecksum[] = [];
   for (const header in headers) {
     if (!header.startsWith(prefix)) continue;
     const name = header.slice(prefix.length);
-    if (!settings.has(name)) claims.push({ algorithm: algorithmOf(name), value: headers[header] });
+    if (!nonChecksumSuffixes.has(name)) claims.push({ algorithm: algorithmOf(name), value: headers[header] });
   }
   for (const trailer of headers["x-amz-trailer"]?.split(",") ?? []) {
     const name = trailer.trim().toLowerCase();

@@ -45,7 +45,7 @@ export function combineCrcs(algorithm: CrcAlgorithm, parts: readonly CrcOfPart[]
 /** Caches the multiplier that shifts a CRC by a number of bytes. Nearly all parts of an upload have the same size. */
 class Shifts {
   readonly #algorithm: CrcAlgorithm;
-  readonly #known = new Map<number, Polynomial>();
+  readonly #bySize = new Map<number, Polynomial>();
   /** The multipliers for 1, 2, 4, 8… bytes. */
   readonly #powers: Polynomial[] = [{ high: 0x80000000 >>> 8, low: 0 }];
 
@@ -54,19 +54,19 @@ class Shifts {
   }
 
   of(size: number): Polynomial {
-    const known = this.#known.get(size);
-    if (known) return known;
+    const cached = this.#bySize.get(size);
+    if (cached) return cached;
     let shift: Polynomial = { high: 0x80000000 | 0, low: 0 };
     for (let rest = size, index = 0; rest > 0; rest = Math.floor(rest / 2), index += 1) {
       if (rest % 2 === 1) shift = multiply(this.#power(index), shift, this.#algorithm);
     }
-    this.#known.set(size, shift);
+    this.#bySize.set(size, shift);
     return shift;
   }
 
   #power(index: number): Polynomial {
-    const known = this.#powers[index];
-    if (known) return known;
+    const cached = this.#powers[index];
+    if (cached) return cached;
     const half = this.#power(index - 1);
     const power = multiply(half, half, this.#algorithm);
     this.#powers[index] = power;
@@ -86,10 +86,10 @@ function multiply(a: Polynomial, b: Polynomial, algorithm: CrcAlgorithm): Polyno
       productLow ^= low;
     }
     // Multiply by x, modulo the generator polynomial.
-    const isOver = ((bits === 64 ? low : high) & 1) === 1;
+    const overflows = ((bits === 64 ? low : high) & 1) === 1;
     low = bits === 64 ? (low >>> 1) | (high << 31) : 0;
     high >>>= 1;
-    if (isOver) {
+    if (overflows) {
       high ^= divisorHigh;
       low ^= divisorLow;
     }

@@ -4,7 +4,7 @@ import type { ChecksumAlgorithm } from "./checksum-algorithm.js";
 import { type RunningChecksum, runningChecksum } from "./running-checksum.js";
 import { loadChecksum } from "./wasm-checksums.js";
 
-export interface WantedHashes {
+export interface HashOptions {
   readonly checksum?: ChecksumAlgorithm | undefined;
   /** Whether to compute the SHA-256 as well. Default: false; a caller that computes it passes it in at the end. */
   readonly sha256?: boolean;
@@ -32,7 +32,7 @@ export class ContentHashes {
   readonly #checksum: RunningChecksum | undefined;
   #digests: ContentDigests | undefined;
 
-  constructor({ checksum, sha256 = false }: WantedHashes) {
+  constructor({ checksum, sha256 = false }: HashOptions) {
     this.#algorithm = checksum;
     this.#sha256 = sha256 ? createHash("sha256") : undefined;
     this.#checksum = checksum === undefined || checksum === "SHA256" ? undefined : runningChecksum(checksum);
@@ -61,23 +61,23 @@ export class ContentHashes {
 
   /**
    * Call after all content.
-   * @param given the SHA-256 in hex, if the caller has already computed it
+   * @param givenSha256 the SHA-256 in hex, if the caller has already computed it
    */
-  digest(given?: string): ContentDigests {
-    return (this.#digests ??= this.#finish(given));
+  digest(givenSha256?: string): ContentDigests {
+    return (this.#digests ??= this.#finish(givenSha256));
   }
 
-  #finish(given: string | undefined): ContentDigests {
-    const sha256 = this.#sha256?.digest("hex") ?? given;
+  #finish(givenSha256: string | undefined): ContentDigests {
+    const sha256 = this.#sha256?.digest("hex") ?? givenSha256;
     const algorithm = this.#algorithm;
     const md5 = this.#md5.digest("hex");
     if (algorithm === undefined) return { md5, sha256, checksum: undefined };
-    if (!this.#checksum && sha256 === undefined) throw new Error("nobody has computed the SHA-256");
+    if (!this.#checksum && sha256 === undefined) throw new Error("the SHA-256 was neither computed nor supplied");
     const value = this.#checksum?.digest() ?? Buffer.from(sha256 ?? "", "hex").toString("base64");
     return { md5, sha256, checksum: { algorithm, value } };
   }
 }
 
-export function contentHashes(wanted: WantedHashes): ContentHashes {
-  return new ContentHashes(wanted);
+export function contentHashes(options: HashOptions): ContentHashes {
+  return new ContentHashes(options);
 }

@@ -16,8 +16,8 @@ const discardMsMax = 120_000;
 export function discardBody(request: IncomingMessage, clock: Clock): Promise<void> {
   const { socket } = request;
   if (socket.destroyed) return Promise.resolve();
-  const announced = Number(request.headers["content-length"] ?? 0);
-  let bytesLeft = announced > discardedBytesMax ? oversizedBytesMax : discardedBytesMax;
+  const declaredBytes = Number(request.headers["content-length"] ?? 0);
+  let bytesLeft = declaredBytes > discardedBytesMax ? oversizedBytesMax : discardedBytesMax;
   return new Promise((resolve) => {
     const cancelTimer = clock.after(discardMsMax, () => socket.destroy());
     const done = (): void => {

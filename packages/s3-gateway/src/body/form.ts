@@ -45,8 +45,8 @@ export async function readForm(
   const source = new IncomingBytes(request, clock);
   const fields = new Map<string, string>();
   const file = new Promise<FilePart>((resolve, reject) => {
-    parser.on("field", (name, value, isNameCut, isValueCut) => {
-      if (isNameCut || isValueCut) reject(malformed(`field ${name} has more than ${fieldBytesMax} bytes`));
+    parser.on("field", (name, value, isNameTruncated, isValueTruncated) => {
+      if (isNameTruncated || isValueTruncated) reject(malformed(`field ${name} has more than ${fieldBytesMax} bytes`));
       fields.set(name.toLowerCase(), value);
     });
     parser.on("fieldsLimit", () => reject(malformed(`it has more than ${fieldsMax} fields`)));
@@ -156,7 +156,7 @@ function headersOf(fields: ReadonlyMap<string, string>): RequestHead["headers"] 
 }
 
 function refusalOf(cause: unknown): S3Error {
-  return cause instanceof S3Error ? cause : malformed("its parts have no end", cause);
+  return cause instanceof S3Error ? cause : malformed("its parts are incomplete or cannot be parsed", cause);
 }
 
 function malformed(fault: string, cause?: unknown): S3Error {

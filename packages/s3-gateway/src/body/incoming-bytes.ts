@@ -73,7 +73,7 @@ export class IncomingBytes {
   /** Also fires after a normal end. */
   readonly #onClose = (): void => {
     if (this.#outcome !== "open") return;
-    this.#settle(new S3Error("IncompleteBody", "The client went away before it had sent the whole body."));
+    this.#settle(new S3Error("IncompleteBody", "The client disconnected before it had sent the whole body."));
   };
 
   /** One timer for the whole body: setting one for each piece would cost more than reading it. */

@@ -40,7 +40,7 @@ export class WasmChecksum {
 
   #resume(): IHasher {
     const hasher = hashers.get(this.#algorithm);
-    if (!hasher) throw new Error("loadChecksum must come first");
+    if (!hasher) throw new Error("loadChecksum must be called first");
     return this.#state ? hasher.load(this.#state) : hasher.init();
   }
 }

@@ -33,7 +33,7 @@ export async function getBucketAcl(call: Call): Promise<Answer> {
 
 export async function putBucketAcl(call: Call): Promise<Answer> {
   await call.bucketInfo();
-  await changeSettings(call, { acl: (await wantedAcl(call)) ?? null });
+  await changeSettings(call, { acl: (await requestedAcl(call)) ?? null });
   return { status: 200 };
 }
 
@@ -46,7 +46,7 @@ export async function putObjectAcl(call: Call): Promise<Answer> {
   const { identity, bucket, key: path } = call;
   const version = await requestedVersion(call, "write");
   let file = await statVersion(call, version);
-  const acl = await wantedAcl(call);
+  const acl = await requestedAcl(call);
   if (acl !== undefined) {
     await checkMayPublish(call, call);
     // Otherwise a caller that may only write could read any object by publishing it.
@@ -59,19 +59,20 @@ export async function putObjectAcl(call: Call): Promise<Answer> {
 }
 
 /** @returns undefined for `private` */
-async function wantedAcl(call: Call): Promise<PublicAcl | undefined> {
-  const canned = call.header("x-amz-acl");
+async function requestedAcl(call: Call): Promise<PublicAcl | undefined> {
+  const cannedAcl = call.header("x-amz-acl");
   const body = await call.readDocument({ bytesMax: documentBytesMax });
-  if (canned !== undefined && !Buffer.from(body).includes("Grantee")) return isPublicAcl(canned) ? canned : undefined;
+  if (cannedAcl !== undefined && !Buffer.from(body).includes("Grantee"))
+    return isPublicAcl(cannedAcl) ? cannedAcl : undefined;
   const grants = (parseXml(body, "AccessControlPolicy").first("AccessControlList")?.all("Grant") ?? []).map(
     (grant): AclGrant => {
       const grantee = grant.first("Grantee");
       return [grantee?.text("URI") ?? grantee?.text("ID") ?? "", grant.text("Permission") ?? ""];
     },
   );
-  const setOf = (some: readonly AclGrant[]) => JSON.stringify([...new Set(some.map(String))].sort());
-  for (const acl of canned === undefined ? [undefined, ...publicAcls] : []) {
-    if (setOf(grantsOf(acl)) === setOf(grants)) return acl;
+  const normalized = (grantList: readonly AclGrant[]) => JSON.stringify([...new Set(grantList.map(String))].sort());
+  for (const acl of cannedAcl === undefined ? [undefined, ...publicAcls] : []) {
+    if (normalized(grantsOf(acl)) === normalized(grants)) return acl;
   }
   throw new S3Error("NotImplemented", "Only the grants of canned ACLs are supported; use a bucket policy instead.");
 }

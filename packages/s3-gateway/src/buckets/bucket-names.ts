@@ -11,7 +11,7 @@ export class BucketNames {
   readonly #fs: Pick<QuorumFs, "buckets">;
   readonly #clock: Clock;
   /** The list that was last indexed. The client returns the same array until something changes. */
-  #known: readonly BucketInfo[] = [];
+  #indexedList: readonly BucketInfo[] = [];
   #byName: ReadonlyMap<string, BucketInfo> = new Map();
   #areAudited = false;
   readonly #lookups = new Map<string, Promise<BucketInfo | undefined>>();
@@ -28,8 +28,8 @@ export class BucketNames {
 
   /** @throws S3Error `NoSuchBucket` */
   async require(name: string): Promise<BucketInfo> {
-    const found = this.find(name) ?? (await this.#findNew(name));
-    if (found) return found;
+    const bucket = this.find(name) ?? (await this.#findNew(name));
+    if (bucket) return bucket;
     throw new S3Error("NoSuchBucket", "The specified bucket does not exist", { elements: { BucketName: name } });
   }
 
@@ -64,11 +64,11 @@ export class BucketNames {
   }
 
   #reindex(): void {
-    const known = this.#fs.buckets.known();
-    if (known === this.#known) return;
-    this.#known = known;
-    this.#byName = new Map(known.map((bucket) => [bucket.name, bucket]));
-    this.#areAudited = known.some(({ audit }) => audit !== "off");
+    const buckets = this.#fs.buckets.known();
+    if (buckets === this.#indexedList) return;
+    this.#indexedList = buckets;
+    this.#byName = new Map(buckets.map((bucket) => [bucket.name, bucket]));
+    this.#areAudited = buckets.some(({ audit }) => audit !== "off");
   }
 
   /** Looks only in the cached view. */

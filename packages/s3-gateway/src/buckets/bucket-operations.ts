@@ -15,25 +15,25 @@ import { ownerXml } from "../objects/owner.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
 import { checkS3BucketName } from "./bucket-names.js";
-import { changeSettings, checkMayChange, documentBytesMax, sentence } from "./settings-operations.js";
+import { changeSettings, checkMayChange, documentBytesMax, messageAsSentence } from "./settings-operations.js";
 
 /** The cluster has no regions, but some clients require a region name. */
 export const region = "us-east-1";
-const listedMax = 10_000;
+const bucketsPerPageMax = 10_000;
 
 export async function listBuckets(call: Call): Promise<Answer> {
   const prefix = call.parameter("prefix") ?? "";
   const after = call.parameter("continuation-token") ?? "";
-  const bucketsMax = Math.max(1, Math.min(listedMax, wholeNumber(call, "max-buckets", listedMax)));
-  const known = (call.parameter("bucket-region") || region) === region ? await call.context.buckets.list() : [];
-  const wanted = known.filter(
+  const bucketsMax = Math.max(1, Math.min(bucketsPerPageMax, wholeNumber(call, "max-buckets", bucketsPerPageMax)));
+  const allBuckets = (call.parameter("bucket-region") || region) === region ? await call.context.buckets.list() : [];
+  const matchingBuckets = allBuckets.filter(
     ({ name }) => name.startsWith(prefix) && name > after && isBucketVisible(call.identity.rules, name),
   );
-  const page = wanted.slice(0, bucketsMax);
+  const page = matchingBuckets.slice(0, bucketsMax);
   const buckets = page.map(({ name, createdAt }) =>
     element("Bucket", text("Name", name), text("CreationDate", createdAt.toISOString())),
   );
-  const next = wanted.length > page.length ? page.at(-1)?.name : undefined;
+  const next = matchingBuckets.length > page.length ? page.at(-1)?.name : undefined;
   const body = xmlDocument(
     "ListAllMyBucketsResult",
     ownerXml,
@@ -56,7 +56,7 @@ export async function createBucket(call: Call): Promise<Answer> {
   } catch (thrown) {
     // As in us-east-1, creating a bucket that already exists succeeds.
     if (QuorumError.from(thrown).code !== "precondition_failed") throw thrown;
-    if (isLocked) await requireLocked(call, thrown);
+    if (isLocked) await requireObjectLock(call, thrown);
   }
   await context.buckets.untilKnown(bucket);
   if (settings) await changeSettings(call, settings);
@@ -64,9 +64,9 @@ export async function createBucket(call: Call): Promise<Answer> {
 }
 
 /** A client that has asked for Object Lock must not get a bucket without it. */
-async function requireLocked({ fs, bucket }: Call, refusal: unknown): Promise<void> {
+async function requireObjectLock({ fs, bucket }: Call, refusal: unknown): Promise<void> {
   const existing = await fs.buckets.info(bucket).catch(noop);
-  if (!existing) throw new S3Error("InvalidRequest", sentence(refusal));
+  if (!existing) throw new S3Error("InvalidRequest", messageAsSentence(refusal));
   if (!existing.objectLock) throw new S3Error("BucketAlreadyOwnedByYou", "The bucket exists, without Object Lock.");
 }
 
@@ -74,7 +74,7 @@ function initialSettings(call: Call): BucketSettingsChange | undefined {
   const acl = call.header("x-amz-acl");
   if (call.header("x-amz-object-ownership") !== "BucketOwnerEnforced") return isPublicAcl(acl) ? { acl } : undefined;
   if (isPublicAcl(acl))
-    throw new S3Error("InvalidRequest", "BucketOwnerEnforced turns ACLs off, so there can be none.");
+    throw new S3Error("InvalidRequest", "BucketOwnerEnforced turns ACLs off, so the request cannot set one.");
   // If the gateway honors ACLs by default, the bucket needs a public access block to disable them.
   if (!call.context.settings.honorsAclsByDefault) return undefined;
   return { publicAccessBlock: { ...publicAccessBlock(false), blockPublicAcls: true, ignorePublicAcls: true } };
@@ -84,7 +84,7 @@ function initialSettings(call: Call): BucketSettingsChange | undefined {
 function checkConfiguration(body: Uint8Array): void {
   const root = "CreateBucketConfiguration";
   if (!Buffer.from(body).includes(root)) return;
-  const unsupported = parseXml(body, root).filledNames.find((name) => name !== "LocationConstraint");
+  const unsupported = parseXml(body, root).nonEmptyChildNames.find((name) => name !== "LocationConstraint");
   if (unsupported !== undefined) throw new S3Error("NotImplemented", `${unsupported} in ${root} is not supported.`);
 }
 

@@ -7,7 +7,7 @@ import { element, text } from "../http/xml.js";
 import { malformed, parseXml, type XmlElement } from "../http/xml-request.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
-import { operationsFor, withOnly, xmlAnswer } from "./settings-operations.js";
+import { operationsFor, requireOnlyChildren, xmlAnswer } from "./settings-operations.js";
 
 /** Only relevant to transitions, which are unsupported, but Terraform waits until it can read the value back. */
 export const transitionMinimumHeader = "x-amz-transition-default-minimum-object-size";
@@ -16,7 +16,7 @@ const headers = { [transitionMinimumHeader]: transitionMinimum };
 
 const operations = operationsFor("lifecycle", {
   parse: (body) => {
-    const rules = withOnly(parseXml(body, "LifecycleConfiguration"), ["Rule"]).all("Rule");
+    const rules = requireOnlyChildren(parseXml(body, "LifecycleConfiguration"), ["Rule"]).all("Rule");
     if (rules.length === 0) throw malformed();
     return rules.map(ruleOf);
   },
@@ -35,21 +35,21 @@ const actionElements = ["Expiration", "NoncurrentVersionExpiration", "AbortIncom
 const filterElements = ["Prefix", "Tag", "ObjectSizeGreaterThan", "ObjectSizeLessThan"];
 
 function ruleOf(rule: XmlElement, index: number): LifecycleRule {
-  if (rule.filledNames.some((name) => name.endsWith("Transition"))) {
+  if (rule.nonEmptyChildNames.some((name) => name.endsWith("Transition"))) {
     throw new S3Error(
       "InvalidStorageClass",
       "Transitions are not supported; copy objects to change their storage class.",
     );
   }
-  withOnly(rule, ["ID", "Status", "Prefix", "Filter", ...actionElements]);
-  const status = single(rule, "Status")?.value;
+  requireOnlyChildren(rule, ["ID", "Status", "Prefix", "Filter", ...actionElements]);
+  const status = singleChild(rule, "Status")?.value;
   if (status !== "Enabled" && status !== "Disabled") throw malformed();
   const content = withoutUndefined({
     ...filterOf(rule),
     ...actionsOf(rule),
     disabled: status === "Disabled" || undefined,
   });
-  return { id: single(rule, "ID")?.value || generatedId(content, index), ...content };
+  return { id: singleChild(rule, "ID")?.value || generatedId(content, index), ...content };
 }
 
 /** Generates the id from the rule and its position, so that storing the same document again changes nothing. */
@@ -58,17 +58,19 @@ export function generatedId(rule: object, index: number): string {
 }
 
 function actionsOf(rule: XmlElement) {
-  const part = (name: string, children: readonly string[]) => {
-    const found = single(rule, name);
-    return found && withOnly(found, children);
+  const actionElement = (name: string, children: readonly string[]) => {
+    const child = singleChild(rule, name);
+    return child && requireOnlyChildren(child, children);
   };
-  if (!actionElements.some((name) => rule.filledNames.includes(name))) {
+  if (!actionElements.some((name) => rule.nonEmptyChildNames.includes(name))) {
     throw new S3Error("InvalidRequest", "At least one action needs to be specified in a rule.");
   }
-  const expiration = part("Expiration", ["Days", "Date", "ExpiredObjectDeleteMarker"]);
-  const noncurrent = part("NoncurrentVersionExpiration", ["NoncurrentDays", "NewerNoncurrentVersions"]);
-  const uploads = part("AbortIncompleteMultipartUpload", ["DaysAfterInitiation"]);
-  const [date, markers] = ["Date", "ExpiredObjectDeleteMarker"].map((name) => single(expiration, name)?.value.trim());
+  const expiration = actionElement("Expiration", ["Days", "Date", "ExpiredObjectDeleteMarker"]);
+  const noncurrent = actionElement("NoncurrentVersionExpiration", ["NoncurrentDays", "NewerNoncurrentVersions"]);
+  const uploads = actionElement("AbortIncompleteMultipartUpload", ["DaysAfterInitiation"]);
+  const [date, markers] = ["Date", "ExpiredObjectDeleteMarker"].map((name) =>
+    singleChild(expiration, name)?.value.trim(),
+  );
   const expireDays = numberIn(expiration, "Days");
   if (![undefined, "true", "false"].includes(markers)) throw malformed();
   if ([expireDays !== undefined, date !== undefined, markers === "true"].filter(Boolean).length > 1) throw malformed();
@@ -85,11 +87,11 @@ function actionsOf(rule: XmlElement) {
 
 /** Like Ceph, this also accepts several conditions without `And`; all of them must match. */
 function filterOf(rule: XmlElement) {
-  const [legacyPrefix, filter] = [single(rule, "Prefix"), single(rule, "Filter")];
+  const [legacyPrefix, filter] = [singleChild(rule, "Prefix"), singleChild(rule, "Filter")];
   if (legacyPrefix?.value && filter) throw malformed();
   if (!filter) return { prefix: legacyPrefix?.value ?? "", s3Form: "prefix" as const };
-  const and = single(withOnly(filter, [...filterElements, "And"]), "And");
-  const groups = and ? [filter, withOnly(and, filterElements)] : [filter];
+  const and = singleChild(requireOnlyChildren(filter, [...filterElements, "And"]), "And");
+  const groups = and ? [filter, requireOnlyChildren(and, filterElements)] : [filter];
   const all = (name: string) => groups.flatMap((group) => group.all(name));
   const prefixes = all("Prefix").map(({ value }) => value);
   const prefix = prefixes.find((longest) => prefixes.every((other) => longest.startsWith(other)));
@@ -111,14 +113,14 @@ function filterOf(rule: XmlElement) {
   };
 }
 
-function single(parent: XmlElement | undefined, name: string): XmlElement | undefined {
+function singleChild(parent: XmlElement | undefined, name: string): XmlElement | undefined {
   const [first, second] = parent?.all(name) ?? [];
   if (second) throw malformed();
   return first;
 }
 
 function numberIn(parent: XmlElement | undefined, name: string): number | undefined {
-  const digits = single(parent, name)?.value.trim();
+  const digits = singleChild(parent, name)?.value.trim();
   if (digits !== undefined && !/^-?\d+$/.test(digits)) throw malformed();
   return digits === undefined ? undefined : Number(digits);
 }

@@ -10,7 +10,7 @@ import { malformed, parseXml, type XmlElement } from "../http/xml-request.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
 import { generatedId } from "./lifecycle-operations.js";
-import { changeSettings, documentBytesMax, settingsOf, withOnly, xmlAnswer } from "./settings-operations.js";
+import { changeSettings, documentBytesMax, settingsOf, requireOnlyChildren, xmlAnswer } from "./settings-operations.js";
 
 export async function getBucketNotification(call: Call): Promise<Answer> {
   const { identity, bucket } = call;
@@ -24,22 +24,22 @@ export async function getBucketNotification(call: Call): Promise<Answer> {
 export async function putBucketNotification(call: Call): Promise<Answer> {
   await call.bucketInfo();
   const root = parseXml(await call.readDocument({ bytesMax: documentBytesMax }), "NotificationConfiguration");
-  const others = ["TopicConfiguration", "CloudFunctionConfiguration", "EventBridgeConfiguration"];
-  if (others.some((name) => root.first(name))) throw unknownTarget("Only a QueueConfiguration is supported");
-  const rules = withOnly(root, ["QueueConfiguration"]).all("QueueConfiguration").map(ruleOf);
+  const unsupportedKinds = ["TopicConfiguration", "CloudFunctionConfiguration", "EventBridgeConfiguration"];
+  if (unsupportedKinds.some((name) => root.first(name))) throw unknownTarget("Only a QueueConfiguration is supported");
+  const rules = requireOnlyChildren(root, ["QueueConfiguration"]).all("QueueConfiguration").map(ruleOf);
   await changeSettings(call, { notifications: rules.length > 0 ? rules : null });
   return { status: 200 };
 }
 
 function ruleOf(queue: XmlElement, index: number): NotificationRule {
-  withOnly(queue, ["Id", "Queue", "Event", "Filter"]);
+  requireOnlyChildren(queue, ["Id", "Queue", "Event", "Filter"]);
   const arn = queue.text("Queue")?.trim() ?? "";
   const target = parseTargetArn(arn);
   if (!target) throw unknownTarget(`The ARN ${arn} is not supported`);
   const filter = queue.first("Filter");
-  const key = filter && withOnly(filter, ["S3Key"]).first("S3Key");
+  const key = filter && requireOnlyChildren(filter, ["S3Key"]).first("S3Key");
   const filters: { prefix?: string; suffix?: string } = {};
-  for (const entry of key ? withOnly(key, ["FilterRule"]).all("FilterRule") : []) {
+  for (const entry of key ? requireOnlyChildren(key, ["FilterRule"]).all("FilterRule") : []) {
     const [name, value] = [entry.text("Name")?.toLowerCase(), entry.text("Value")];
     if (value === undefined) throw malformed();
     if ((name !== "prefix" && name !== "suffix") || name in filters) {

@@ -42,18 +42,18 @@ const timeoutMs = 5000;
 
 export class SettingsCache {
   readonly #options: SettingsCacheOptions;
-  readonly #none: CachedSettings;
+  readonly #emptySettings: CachedSettings;
   /** These three maps are keyed by {@link cacheKeyOf}. */
   readonly #cached = new Map<string, CachedSettings>();
   readonly #fetching = new Map<string, Promise<void>>();
-  readonly #confirmed = new Map<string, { readonly atMs: number; readonly bucket: Promise<BucketInfo> }>();
+  readonly #confirmations = new Map<string, { readonly atMs: number; readonly bucket: Promise<BucketInfo> }>();
   readonly #closing = new AbortController();
   #refreshing: Promise<void> | undefined;
   #isSaved = true;
 
   constructor(options: SettingsCacheOptions) {
     this.#options = options;
-    this.#none = this.#compile("", { id: 0, revision: 0, settings: {} });
+    this.#emptySettings = this.#compile("", { id: 0, revision: 0, settings: {} });
   }
 
   get honorsAclsByDefault(): boolean {
@@ -85,7 +85,7 @@ export class SettingsCache {
   async of(bucket: BucketInfo): Promise<CachedSettings> {
     // Allow two fetches: the first may join one that started before the settings changed.
     for (let fetches = 0; ; fetches += 1) {
-      const cached = this.#cached.get(cacheKeyOf(bucket)) ?? this.#none;
+      const cached = this.#cached.get(cacheKeyOf(bucket)) ?? this.#emptySettings;
       if (cached.revision >= (bucket.settingsRevision ?? 0)) return cached;
       if (fetches === 2) throw unknownSettings(bucket);
       await this.#fetch(bucket);
@@ -94,19 +94,19 @@ export class SettingsCache {
 
   /** Returns the cached settings without fetching. They may be a second out of date. */
   peek(bucket: BucketInfo | undefined): CachedSettings {
-    return (bucket && this.#cached.size > 0 && this.#cached.get(cacheKeyOf(bucket))) || this.#none;
+    return (bucket && this.#cached.size > 0 && this.#cached.get(cacheKeyOf(bucket))) || this.#emptySettings;
   }
 
   /** Returns settings that the DataNodes have just confirmed, for granting access. @throws QuorumError `unavailable` */
   async confirmed(bucket: BucketInfo): Promise<CachedSettings> {
     const { fs, clock } = this.#options;
-    let last = this.#confirmed.get(cacheKeyOf(bucket));
-    if (!last || clock.nowMs() - last.atMs >= confirmedForMs) {
-      last = { atMs: clock.nowMs(), bucket: fs.buckets.infoFromDataNodes(bucket.name, { timeoutMs }) };
-      this.#confirmed.set(cacheKeyOf(bucket), last);
-      last.bucket.catch(() => this.#confirmed.delete(cacheKeyOf(bucket)));
+    let confirmation = this.#confirmations.get(cacheKeyOf(bucket));
+    if (!confirmation || clock.nowMs() - confirmation.atMs >= confirmedForMs) {
+      confirmation = { atMs: clock.nowMs(), bucket: fs.buckets.infoFromDataNodes(bucket.name, { timeoutMs }) };
+      this.#confirmations.set(cacheKeyOf(bucket), confirmation);
+      confirmation.bucket.catch(() => this.#confirmations.delete(cacheKeyOf(bucket)));
     }
-    const confirmed = await last.bucket;
+    const confirmed = await confirmation.bucket;
     return this.of(confirmed.id === bucket.id && revisionOf(confirmed) < revisionOf(bucket) ? bucket : confirmed);
   }
 
@@ -140,7 +140,7 @@ export class SettingsCache {
   }
 
   #store(bucket: BucketInfo, info: BucketSettingsInfo): void {
-    const { revision } = this.#cached.get(cacheKeyOf(bucket)) ?? this.#none;
+    const { revision } = this.#cached.get(cacheKeyOf(bucket)) ?? this.#emptySettings;
     if (info.id !== bucket.id || info.revision <= revision) return;
     this.#cached.set(cacheKeyOf(bucket), this.#compile(bucket.name, info));
     this.#isSaved = false;
@@ -156,7 +156,7 @@ export class SettingsCache {
     const { fs, clock } = this.#options;
     const { signal } = this.#closing;
     while (!signal.aborted) {
-      this.#confirmed.clear();
+      this.#confirmations.clear();
       for (const bucket of fs.buckets.known()) {
         if (bucket.settingsRevision !== undefined && !signal.aborted) await this.of(bucket).catch(noop);
       }

@@ -53,7 +53,7 @@ export function operationsFor<Kind extends keyof BucketSettings>(
       try {
         checkSettingsChange(change, call.bucket);
       } catch (thrown) {
-        throw new S3Error(invalid, sentence(thrown));
+        throw new S3Error(invalid, messageAsSentence(thrown));
       }
       await changeSettings(call, change);
       return { status: putStatus };
@@ -82,7 +82,7 @@ export async function changeSettings(call: Call, change: BucketSettingsChange): 
     await context.settings.change(bucket, change, identity.name);
   } catch (thrown) {
     const code = thrown instanceof QuorumError && s3CodeOf[thrown.code];
-    throw code ? new S3Error(code, sentence(thrown), { cause: thrown }) : thrown;
+    throw code ? new S3Error(code, messageAsSentence(thrown), { cause: thrown }) : thrown;
   }
 }
 
@@ -97,7 +97,7 @@ export function checkMayChange({ identity, bucket }: Call, change: BucketSetting
   throw new S3Error("AccessDenied", `Only a key with the rule all:${bucket} can change this setting.`);
 }
 
-export function sentence(thrown: unknown): string {
+export function messageAsSentence(thrown: unknown): string {
   const { message } = QuorumError.from(thrown);
   return `${message.charAt(0).toUpperCase()}${message.slice(1)}.`;
 }
@@ -126,12 +126,14 @@ export const bucketTagging = operationsFor("tags", {
 
 export const bucketEncryption = operationsFor("encryption", {
   parse: (body, call) => {
-    const [rule, second] = withOnly(parseXml(body, "ServerSideEncryptionConfiguration"), ["Rule"]).all("Rule");
+    const [rule, second] = requireOnlyChildren(parseXml(body, "ServerSideEncryptionConfiguration"), ["Rule"]).all(
+      "Rule",
+    );
     const byDefault = rule?.first("ApplyServerSideEncryptionByDefault");
     if (!rule || !byDefault || second) throw malformed();
     // `BucketKeyEnabled` only applies to KMS, so it is accepted and ignored.
-    withOnly(rule, ["ApplyServerSideEncryptionByDefault", "BucketKeyEnabled"]);
-    if (withOnly(byDefault, ["SSEAlgorithm"]).text("SSEAlgorithm")?.trim() !== "AES256") {
+    requireOnlyChildren(rule, ["ApplyServerSideEncryptionByDefault", "BucketKeyEnabled"]);
+    if (requireOnlyChildren(byDefault, ["SSEAlgorithm"]).text("SSEAlgorithm")?.trim() !== "AES256") {
       throw new S3Error("NotImplemented", "The only supported SSEAlgorithm is AES256.");
     }
     requireEncryption(call);
@@ -155,7 +157,7 @@ const blockElements = {
 
 export const bucketPublicAccessBlock = operationsFor("publicAccessBlock", {
   parse: (body) => {
-    const root = withOnly(parseXml(body, "PublicAccessBlockConfiguration"), Object.keys(blockElements));
+    const root = requireOnlyChildren(parseXml(body, "PublicAccessBlockConfiguration"), Object.keys(blockElements));
     const block = { ...publicAccessBlock(false) };
     for (const [name, flag] of Object.entries(blockElements)) {
       const value = root.text(name)?.trim().toLowerCase() ?? "false";
@@ -175,7 +177,8 @@ export const bucketPublicAccessBlock = operationsFor("publicAccessBlock", {
 });
 
 export const bucketCors = operationsFor("cors", {
-  parse: (body) => withOnly(parseXml(body, "CORSConfiguration"), ["CORSRule"]).all("CORSRule").map(corsRuleOf),
+  parse: (body) =>
+    requireOnlyChildren(parseXml(body, "CORSConfiguration"), ["CORSRule"]).all("CORSRule").map(corsRuleOf),
   answer: (rules) => xmlAnswer("CORSConfiguration", rules.map(corsRuleXml)),
   invalid: "InvalidRequest",
   missing: ["NoSuchCORSConfiguration", "The CORS configuration does not exist"],
@@ -183,7 +186,7 @@ export const bucketCors = operationsFor("cors", {
 });
 
 function corsRuleOf(rule: XmlElement): CorsRule {
-  withOnly(rule, ["ID", "AllowedOrigin", "AllowedMethod", "AllowedHeader", "ExposeHeader", "MaxAgeSeconds"]);
+  requireOnlyChildren(rule, ["ID", "AllowedOrigin", "AllowedMethod", "AllowedHeader", "ExposeHeader", "MaxAgeSeconds"]);
   const all = (name: string) => rule.all(name).map(({ value }) => value.trim());
   const [[id], [maxAge], headers, exposeHeaders] = [
     all("ID"),
@@ -215,8 +218,8 @@ function corsRuleXml({ id, origins, methods, headers, exposeHeaders, maxAgeSecon
 }
 
 /** Rejects children other than `names`. An unknown element may be a restriction, so ignoring it is unsafe. */
-export function withOnly(parent: XmlElement, names: readonly string[]): XmlElement {
-  const unknown = parent.filledNames.find((name) => !names.includes(name));
+export function requireOnlyChildren(parent: XmlElement, names: readonly string[]): XmlElement {
+  const unknown = parent.nonEmptyChildNames.find((name) => !names.includes(name));
   if (unknown !== undefined) throw new S3Error("NotImplemented", `The element ${unknown} is not supported.`);
   return parent;
 }

@@ -10,7 +10,7 @@ import { element, text, xmlDocument } from "../http/xml.js";
 import { malformed, parseXml, type XmlElement } from "../http/xml-request.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
-import { changeSettings, documentBytesMax, sentence, withOnly } from "./settings-operations.js";
+import { changeSettings, documentBytesMax, messageAsSentence, requireOnlyChildren } from "./settings-operations.js";
 
 const statusOf = { enabled: "Enabled", suspended: "Suspended" } as const;
 
@@ -33,7 +33,7 @@ export async function putBucketVersioning(call: Call): Promise<Answer> {
   if (objectLock && status === "Suspended") {
     throw new S3Error("InvalidBucketState", "The bucket has Object Lock, so versioning cannot be suspended.");
   }
-  return change(call, { versioning: status === "Enabled" ? "enabled" : "suspended" });
+  return changeAndWait(call, { versioning: status === "Enabled" ? "enabled" : "suspended" });
 }
 
 export async function getObjectLockConfiguration(call: Call): Promise<Answer> {
@@ -51,18 +51,18 @@ export async function putObjectLockConfiguration(call: Call): Promise<Answer> {
   const root = await readConfiguration(call, "ObjectLockConfiguration", ["ObjectLockEnabled", "Rule"]);
   if (root.text("ObjectLockEnabled")?.trim() !== "Enabled") throw malformed();
   const rule = root.first("Rule");
-  const objectLock = rule ? lockOf(withOnly(rule, ["DefaultRetention"])) : {};
+  const objectLock = rule ? lockOf(requireOnlyChildren(rule, ["DefaultRetention"])) : {};
   // Another gateway may have enabled versioning a moment ago.
   if ((await call.fs.buckets.info(call.bucket)).versioning !== "enabled") {
     throw new S3Error("InvalidBucketState", "Versioning must be enabled on the bucket before Object Lock.");
   }
-  return change(call, { objectLock });
+  return changeAndWait(call, { objectLock });
 }
 
 function lockOf(rule: XmlElement): ObjectLockSettings {
   const retention = rule.first("DefaultRetention");
   if (!retention) throw malformed();
-  withOnly(retention, ["Mode", "Days", "Years"]);
+  requireOnlyChildren(retention, ["Mode", "Days", "Years"]);
   const [mode, days, years] = ["Mode", "Days", "Years"].map((name) => retention.text(name)?.trim());
   const hasOnePeriod = (days === undefined) !== (years === undefined);
   if ((mode !== "GOVERNANCE" && mode !== "COMPLIANCE") || !hasOnePeriod) throw malformed();
@@ -73,7 +73,7 @@ function lockOf(rule: XmlElement): ObjectLockSettings {
   try {
     checkObjectLock({ defaultRetention });
   } catch (thrown) {
-    throw new S3Error("InvalidRetentionPeriod", sentence(thrown));
+    throw new S3Error("InvalidRetentionPeriod", messageAsSentence(thrown));
   }
   return { defaultRetention };
 }
@@ -84,11 +84,11 @@ function ruleXml({ mode, days, years }: DefaultRetention): string {
 }
 
 async function readConfiguration(call: Call, root: string, names: readonly string[]): Promise<XmlElement> {
-  return withOnly(parseXml(await call.readDocument({ bytesMax: documentBytesMax }), root), names);
+  return requireOnlyChildren(parseXml(await call.readDocument({ bytesMax: documentBytesMax }), root), names);
 }
 
 /** Object requests rely on the gateway's cluster view, so this responds only once the view includes the change. */
-async function change(call: Call, settings: BucketSettingsChange): Promise<Answer> {
+async function changeAndWait(call: Call, settings: BucketSettingsChange): Promise<Answer> {
   await changeSettings(call, settings);
   const { revision } = await call.context.settings.of(await call.bucketInfo());
   await call.context.buckets.untilKnown(call.bucket, revision);

@@ -63,8 +63,8 @@ function bucketOfHost(host: string, domains: readonly string[]): string | undefi
   let bucket: string | undefined;
   for (const domain of domains) {
     if (!name.endsWith(`.${domain}`)) continue;
-    const found = name.slice(0, -domain.length - 1);
-    if (bucket === undefined || found.length < bucket.length) bucket = found;
+    const candidate = name.slice(0, -domain.length - 1);
+    if (bucket === undefined || candidate.length < bucket.length) bucket = candidate;
   }
   return bucket;
 }

@@ -31,9 +31,9 @@ export function errorAnswer(error: S3Error, request: FailedRequest): Answer {
 }
 
 export function errorDocument({ code, message, elements }: S3Error, { resource, requestId }: FailedRequest): string {
-  const further = Object.entries(elements).map(([name, value]) => text(name, value));
+  const extraElements = Object.entries(elements).map(([name, value]) => text(name, value));
   return (
-    `<?xml version="1.0" encoding="UTF-8"?>\n<Error>${text("Code", code)}${text("Message", message)}${further.join("")}` +
+    `<?xml version="1.0" encoding="UTF-8"?>\n<Error>${text("Code", code)}${text("Message", message)}${extraElements.join("")}` +
     `${text("Resource", resource)}${text("RequestId", requestId)}${text("HostId", requestId)}</Error>`
   );
 }
@@ -41,7 +41,7 @@ export function errorDocument({ code, message, elements }: S3Error, { resource, 
 export interface WriteOptions {
   readonly isHead: boolean;
   /** Headers for any response to this request, written after the response's own. */
-  readonly further: AnswerHeaders;
+  readonly extraHeaders: AnswerHeaders;
   readonly onFirstByte: () => void;
   /** Sends the response immediately but delays ending it, since Node.js may close the connection when it ends. */
   readonly endAfter?: Promise<void> | undefined;
@@ -54,13 +54,13 @@ export interface WriteOptions {
 export async function writeAnswer(
   response: ServerResponse,
   { status, headers = {}, body }: Answer,
-  { isHead, further, onFirstByte, endAfter }: WriteOptions,
+  { isHead, extraHeaders, onFirstByte, endAfter }: WriteOptions,
 ): Promise<void> {
   const isWhole = typeof body === "string" || body instanceof Uint8Array;
   // A flat list goes to the socket directly, whereas setHeader would check and store each header.
   const lines: string[] = [];
   addLines(lines, headers);
-  addLines(lines, further);
+  addLines(lines, extraHeaders);
   if (typeof body === "string" && headers["Content-Type"] === undefined) lines.push("Content-Type", "application/xml");
   const hasLength = headers["Content-Length"] !== undefined || status === 204 || status === 304;
   if (!hasLength && (isWhole || isHead || body === undefined)) {
@@ -77,7 +77,7 @@ export async function writeAnswer(
     onFirstByte();
     return;
   }
-  await pump(body, response, onFirstByte);
+  await streamBody(body, response, onFirstByte);
 }
 
 function addLines(lines: string[], headers: AnswerHeaders): void {
@@ -87,19 +87,19 @@ function addLines(lines: string[], headers: AnswerHeaders): void {
   }
 }
 
-async function pump(
+async function streamBody(
   body: AsyncIterable<Uint8Array> | Download,
   response: ServerResponse,
   onFirstByte: () => void,
 ): Promise<void> {
   let hasBegun = false;
-  let abandon: (error: Error) => void = noop;
-  response.once("close", () => abandon(clientGone));
+  let rejectPendingWrite: (error: Error) => void = noop;
+  response.once("close", () => rejectPendingWrite(clientGone));
   // Resolves only when the system has taken the bytes, since a download reuses their memory.
   const write = (bytes: Uint8Array): Promise<void> =>
     new Promise((resolve, reject) => {
       if (response.destroyed) return reject(clientGone);
-      abandon = reject;
+      rejectPendingWrite = reject;
       response.write(bytes, (error) => (error ? reject(clientGone) : resolve()));
       if (!hasBegun) onFirstByte();
       hasBegun = true;

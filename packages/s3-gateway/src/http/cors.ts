@@ -12,10 +12,10 @@ const preflightSeconds = 3600;
 export function corsHeaders({ method, headers }: RequestHead, origins: readonly string[]): AnswerHeaders | undefined {
   const { origin } = headers;
   if (origin === undefined) return undefined;
-  const isForAll = origins.includes("*");
-  if (!isForAll && !origins.includes(origin)) return undefined;
+  const allowsAnyOrigin = origins.includes("*");
+  if (!allowsAnyOrigin && !origins.includes(origin)) return undefined;
   return {
-    "Access-Control-Allow-Origin": isForAll ? "*" : origin,
+    "Access-Control-Allow-Origin": allowsAnyOrigin ? "*" : origin,
     // By default, scripts can read almost no response headers.
     "Access-Control-Expose-Headers": "*, ETag, Location, x-amz-request-id, x-amz-version-id",
     ...(method === "OPTIONS" && {
@@ -29,19 +29,19 @@ export function corsHeaders({ method, headers }: RequestHead, origins: readonly 
 /** @returns undefined if none of the bucket's rules allows the request */
 export function bucketCorsHeaders(head: RequestHead, rules: readonly CorsRule[]): AnswerHeaders | undefined {
   const { origin = "", "access-control-request-method": method = head.method } = head.headers;
-  const wanted = head.headers["access-control-request-headers"];
-  const names = wanted?.split(/[\s,]+/).filter((name) => name !== "") ?? [];
+  const requestedHeaders = head.headers["access-control-request-headers"];
+  const names = requestedHeaders?.split(/[\s,]+/).filter((name) => name !== "") ?? [];
   const rule = rules.find(
     ({ origins, methods, headers = [] }) =>
       matches(origins, origin) && methods.includes(method) && names.every((name) => matches(headers, name)),
   );
   if (!rule) return undefined;
-  const isForAll = rule.origins.includes("*");
+  const allowsAnyOrigin = rule.origins.includes("*");
   return {
-    "Access-Control-Allow-Origin": isForAll ? "*" : origin,
-    "Access-Control-Allow-Credentials": isForAll ? undefined : "true",
+    "Access-Control-Allow-Origin": allowsAnyOrigin ? "*" : origin,
+    "Access-Control-Allow-Credentials": allowsAnyOrigin ? undefined : "true",
     "Access-Control-Allow-Methods": rule.methods.join(", "),
-    "Access-Control-Allow-Headers": wanted,
+    "Access-Control-Allow-Headers": requestedHeaders,
     "Access-Control-Expose-Headers": rule.exposeHeaders?.join(", "),
     "Access-Control-Max-Age": rule.maxAgeSeconds,
     Vary: "Origin, Access-Control-Request-Headers, Access-Control-Request-Method",

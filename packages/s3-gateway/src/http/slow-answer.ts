@@ -25,18 +25,22 @@ interface Result {
 
 export async function slowAnswer(call: Call, work: () => Promise<Result>): Promise<Answer> {
   const { clock, buckets } = call.context;
-  const working = work();
-  const early = await within(clock, buckets.find(call.bucket)?.versioning ? silentIfVersionedMs : silentMs, working);
-  if (early !== undefined) return { status: 200, ...early };
+  const pendingResult = work();
+  const earlyResult = await withTimeout(
+    clock,
+    buckets.find(call.bucket)?.versioning ? silentIfVersionedMs : silentMs,
+    pendingResult,
+  );
+  if (earlyResult !== undefined) return { status: 200, ...earlyResult };
   // Catch here, because nothing awaits this promise if the client disconnects.
-  const written = working.then(
+  const finalBody = pendingResult.then(
     ({ body }) => body,
     (thrown: unknown) => errorText(call, thrown),
   );
   async function* answer(): AsyncGenerator<Uint8Array, void, undefined> {
     yield Buffer.from(declaration);
     for (;;) {
-      const text = await within(clock, spaceEveryMs, written);
+      const text = await withTimeout(clock, spaceEveryMs, finalBody);
       if (text !== undefined) return yield Buffer.from(text.replace(declaration, ""));
       yield Buffer.from(" ");
     }
@@ -45,13 +49,13 @@ export async function slowAnswer(call: Call, work: () => Promise<Result>): Promi
 }
 
 /** @returns undefined on timeout */
-async function within<Value>(clock: Clock, ms: number, value: Promise<Value>): Promise<Value | undefined> {
+async function withTimeout<Value>(clock: Clock, ms: number, value: Promise<Value>): Promise<Value | undefined> {
   let cancel: CancelTimer = noop;
-  const late = new Promise<undefined>((resolve) => {
+  const timeout = new Promise<undefined>((resolve) => {
     cancel = clock.after(ms, () => resolve(undefined));
   });
   try {
-    return await Promise.race([value, late]);
+    return await Promise.race([value, timeout]);
   } finally {
     cancel();
   }

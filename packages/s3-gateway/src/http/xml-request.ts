@@ -23,17 +23,17 @@ export class XmlElement {
   }
 
   /** The names of the non-empty children. */
-  get filledNames(): readonly string[] {
-    const filled = this.#children.filter(([, child]) => child.value.trim() !== "" || child.#children.length > 0);
-    return filled.map(([name]) => name);
+  get nonEmptyChildNames(): readonly string[] {
+    const nonEmpty = this.#children.filter(([, child]) => child.value.trim() !== "" || child.#children.length > 0);
+    return nonEmpty.map(([name]) => name);
   }
 
   all(name: string): readonly XmlElement[] {
-    return this.#children.filter(([given]) => given === name).map(([, element]) => element);
+    return this.#children.filter(([childName]) => childName === name).map(([, element]) => element);
   }
 
   first(name: string): XmlElement | undefined {
-    return this.#children.find(([given]) => given === name)?.[1];
+    return this.#children.find(([childName]) => childName === name)?.[1];
   }
 
   /** The text of the first child with this name, if any. */
@@ -50,12 +50,12 @@ export function parseXml(body: Uint8Array, root: string): XmlElement {
   let elements = 0;
   let at = 0;
   /** Returns the text before the next `end`, and advances past it. */
-  const until = (end: string): string => {
-    const found = source.indexOf(end, at);
-    if (found < 0) throw malformed();
-    const passed = source.slice(at, found);
-    at = found + end.length;
-    return passed;
+  const readUntil = (end: string): string => {
+    const endAt = source.indexOf(end, at);
+    if (endAt < 0) throw malformed();
+    const skipped = source.slice(at, endAt);
+    at = endAt + end.length;
+    return skipped;
   };
   while (at < source.length) {
     const current = open.at(-1) ?? { tag: "", element: document };
@@ -64,13 +64,13 @@ export function parseXml(body: Uint8Array, root: string): XmlElement {
     if (end > at) current.element.value += decodeReferences(source.slice(at, end));
     at = end;
     if (mark < 0) break;
-    if (source.startsWith("<!--", at)) until("-->");
-    else if (source.startsWith("<?", at)) until("?>");
-    else if (source.startsWith("<![CDATA[", at)) current.element.value += until("]]>").slice("<![CDATA[".length);
+    if (source.startsWith("<!--", at)) readUntil("-->");
+    else if (source.startsWith("<?", at)) readUntil("?>");
+    else if (source.startsWith("<![CDATA[", at)) current.element.value += readUntil("]]>").slice("<![CDATA[".length);
     // Reject DOCTYPE: no client needs it, and nested entities can expand without bound.
     else if (source.startsWith("<!", at)) throw malformed();
     else {
-      const tag = until(">").slice(1);
+      const tag = readUntil(">").slice(1);
       if (tag.startsWith("/")) {
         if (open.length === 1 || tag.slice(1).trimEnd() !== current.tag) throw malformed();
         open.pop();
@@ -93,7 +93,7 @@ export function malformed(cause?: unknown): S3Error {
   return new S3Error("MalformedXML", message, { cause });
 }
 
-const named: Readonly<Record<string, string>> = { amp: "&", lt: "<", gt: ">", quot: '"', apos: "'" };
+const namedEntities: Readonly<Record<string, string>> = { amp: "&", lt: "<", gt: ">", quot: '"', apos: "'" };
 const reference = /&(?:#x([0-9a-f]{1,6})|#(\d{1,7})|(amp|lt|gt|quot|apos));/gi;
 const codePointMax = 0x10ffff;
 
@@ -104,7 +104,7 @@ const codePointMax = 0x10ffff;
 function decodeReferences(text: string): string {
   if (!text.includes("&")) return text;
   return text.replace(reference, (whole, hexadecimal?: string, decimal?: string, name?: string) => {
-    if (name !== undefined) return named[name] ?? whole;
+    if (name !== undefined) return namedEntities[name] ?? whole;
     const codePoint = hexadecimal === undefined ? Number(decimal) : parseInt(hexadecimal, 16);
     return codePoint > codePointMax ? whole : String.fromCodePoint(codePoint);
   });

@@ -15,7 +15,7 @@ import { checksumXml } from "../objects/copy-object.js";
 import { optionHeaders } from "../objects/object-options.js";
 import { partRunsOf, partSumsOf } from "../objects/object-parts.js";
 import { newVersionHeaders } from "../objects/object-version.js";
-import { currentFile, earlierEffect, runConditional } from "../objects/write-condition.js";
+import { currentFile, findEarlierWrite, runConditional } from "../objects/write-condition.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
 import { type OpenUpload, type StoredPart, uploadIdOf } from "./upload-records.js";
@@ -28,23 +28,29 @@ const partBytesMin = 5 * 1024 * 1024;
 export async function completeMultipartUpload(call: Call): Promise<Answer> {
   const { id: bucketId } = await call.bucketInfo();
   const content = await call.readDocument({ bytesMax: bodyBytesMax, isChecksumOfObject: true });
-  const named = parseXml(content, "CompleteMultipartUpload").all("Part");
-  if (named.length === 0) throw malformed();
+  const listedParts = parseXml(content, "CompleteMultipartUpload").all("Part");
+  if (listedParts.length === 0) throw malformed();
   const uploadId = uploadIdOf(call);
   const target = { bucketId, key: call.key };
   const { uploads, log } = call.context;
   let completion: Completion;
   try {
     const upload = await uploads.find(target, uploadId);
-    const parts = await chosenParts(call, named, uploadId);
+    const parts = await chosenParts(call, listedParts, uploadId);
     completion = { upload, parts, facts: await factsOfParts(call, upload, parts) };
   } catch (refusal) {
-    const before = refusal instanceof S3Error && (await completedBefore(call, { uploadId, named, refusal }));
-    if (before) return { status: 200, headers: newVersionHeaders(before.file), body: resultXml(call, before.facts) };
+    const earlierResult =
+      refusal instanceof S3Error && (await findEarlierCompletion(call, { uploadId, listedParts, refusal }));
+    if (earlierResult)
+      return {
+        status: 200,
+        headers: newVersionHeaders(earlierResult.file),
+        body: resultXml(call, earlierResult.facts),
+      };
     throw refusal;
   }
   return slowAnswer(call, async () => {
-    const file = await vote(call, completion);
+    const file = await commitObject(call, completion);
     // The object exists now, even if this fails. Upkeep removes any leftover records.
     await uploads.close(target, uploadId).catch((thrown: unknown) => {
       log.warn("s3.upload-not-forgotten", { uploadId, error: QuorumError.from(thrown) });
@@ -61,53 +67,60 @@ interface Completion {
 }
 
 /** Handles a retry: an earlier completion's response was lost, or it is still deleting the upload's records. */
-async function completedBefore(
+async function findEarlierCompletion(
   { fs, name }: Call,
   {
     uploadId,
-    named,
+    listedParts,
     refusal,
-  }: { readonly uploadId: string; readonly named: readonly XmlElement[]; readonly refusal: S3Error },
+  }: { readonly uploadId: string; readonly listedParts: readonly XmlElement[]; readonly refusal: S3Error },
 ): Promise<{ readonly file: Pick<FileInfo, "versionId">; readonly facts: ContentFacts } | undefined> {
   const file = await currentFile(fs, name);
   const facts = file && factsOf(file);
   if (file && facts?.upload === uploadId) return { file, facts };
-  // The upload may have completed, and its object been overwritten since. `earlierEffect` detects that, but would
+  // The upload may have completed, and its object been overwritten since. `findEarlierWrite` detects that, but would
   // block a later completion, so call it only if the upload is already gone.
-  const replaced = refusal.code === "NoSuchUpload" ? await earlierEffect(fs, name, uploadId) : undefined;
+  const replaced = refusal.code === "NoSuchUpload" ? await findEarlierWrite(fs, name, uploadId) : undefined;
   if (!replaced) return undefined;
-  return { file: replaced, facts: { etag: etagOfParts(lastOfEach(named).map(([, element]) => md5Of(element))) } };
+  return {
+    file: replaced,
+    facts: { etag: etagOfParts(withoutDuplicates(listedParts).map(([, element]) => md5Of(element))) },
+  };
 }
 
-async function chosenParts(call: Call, named: readonly XmlElement[], uploadId: string): Promise<readonly StoredPart[]> {
+async function chosenParts(
+  call: Call,
+  listedParts: readonly XmlElement[],
+  uploadId: string,
+): Promise<readonly StoredPart[]> {
   const stored = new Map<number, StoredPart>();
   for await (const part of call.context.uploads.parts(uploadId)) stored.set(part.number, part);
-  let last = 0;
-  const chosen = lastOfEach(named).map(([number, element]) => {
-    if (number < last) {
+  let previousNumber = 0;
+  const chosen = withoutDuplicates(listedParts).map(([number, element]) => {
+    if (number < previousNumber) {
       const message = "The list of parts was not in ascending order. Parts must be ordered by part number.";
       throw new S3Error("InvalidPartOrder", message);
     }
-    last = number;
+    previousNumber = number;
     const part = stored.get(number);
-    if (!part || !isSame(part, element)) throw invalidPart(number);
+    if (!part || !matchesListedPart(part, element)) throw invalidPart(number);
     return part;
   });
-  const small = chosen.slice(0, -1).find(({ size }) => size < partBytesMin);
-  if (!small) return chosen;
+  const undersizedPart = chosen.slice(0, -1).find(({ size }) => size < partBytesMin);
+  if (!undersizedPart) return chosen;
   throw new S3Error("EntityTooSmall", "Your proposed upload is smaller than the minimum allowed size", {
     elements: {
-      ProposedSize: String(small.size),
+      ProposedSize: String(undersizedPart.size),
       MinSizeAllowed: String(partBytesMin),
-      PartNumber: String(small.number),
-      ETag: small.md5,
+      PartNumber: String(undersizedPart.number),
+      ETag: undersizedPart.md5,
     },
   });
 }
 
 /** A client that has sent a part twice may list both; the later one wins. */
-function lastOfEach(named: readonly XmlElement[]): readonly (readonly [number: number, XmlElement])[] {
-  const numbered = named.map((element) => {
+function withoutDuplicates(listedParts: readonly XmlElement[]): readonly (readonly [number: number, XmlElement])[] {
+  const numbered = listedParts.map((element) => {
     const number = Number(element.text("PartNumber"));
     if (!Number.isInteger(number)) throw malformed();
     return [number, element] as const;
@@ -115,7 +128,7 @@ function lastOfEach(named: readonly XmlElement[]): readonly (readonly [number: n
   return numbered.filter(([number], index) => numbered[index + 1]?.[0] !== number);
 }
 
-function isSame({ md5, checksum }: StoredPart, element: XmlElement): boolean {
+function matchesListedPart({ md5, checksum }: StoredPart, element: XmlElement): boolean {
   const sums = checksumAlgorithms.flatMap((algorithm) => {
     const value = element.text(`Checksum${algorithm}`);
     return value === undefined ? [] : [{ algorithm, value }];
@@ -200,7 +213,7 @@ async function checksumOfParts(
   return { algorithm, type, value: combineChecksums(algorithm, type, sums) };
 }
 
-async function vote(call: Call, { upload, parts, facts }: Completion): Promise<FileInfo> {
+async function commitObject(call: Call, { upload, parts, facts }: Completion): Promise<FileInfo> {
   const { name, headers, fs } = call;
   const { uploadId, lock } = upload;
   const { file } = await runConditional(call, {
@@ -210,9 +223,9 @@ async function vote(call: Call, { upload, parts, facts }: Completion): Promise<F
     // An earlier attempt, here or through another gateway, used the same id.
     mutation: { requestId: uploadId, mayHaveRun: true },
     isRepeatable: true,
-    run: (terms) =>
+    run: (writeOptions) =>
       fs.uploads.complete(name, {
-        ...terms,
+        ...writeOptions,
         ...(lock && { lock }),
         uploadId,
         mayHaveRun: true,

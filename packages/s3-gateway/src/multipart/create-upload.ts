@@ -54,12 +54,12 @@ function checksumOf(
   }
   const algorithm = checksumAlgorithms.find((known) => known === name.toUpperCase());
   if (algorithm === undefined) throw invalid("Checksum algorithm provided is unsupported.");
-  const isWhole = (type ?? (algorithm === "CRC64NVME" ? "FULL_OBJECT" : "COMPOSITE")) === "FULL_OBJECT";
-  const canBe = isWhole ? algorithm.startsWith("CRC") : algorithm !== "CRC64NVME";
-  if (!canBe || (type !== undefined && type !== "FULL_OBJECT" && type !== "COMPOSITE")) {
+  const isFullObject = (type ?? (algorithm === "CRC64NVME" ? "FULL_OBJECT" : "COMPOSITE")) === "FULL_OBJECT";
+  const isTypeSupported = isFullObject ? algorithm.startsWith("CRC") : algorithm !== "CRC64NVME";
+  if (!isTypeSupported || (type !== undefined && type !== "FULL_OBJECT" && type !== "COMPOSITE")) {
     throw invalid(`The ${type} checksum type cannot be used with the ${algorithm.toLowerCase()} checksum algorithm.`);
   }
-  return { algorithm, type: isWhole ? "FULL_OBJECT" : "COMPOSITE" };
+  return { algorithm, type: isFullObject ? "FULL_OBJECT" : "COMPOSITE" };
 }
 
 function invalid(message: string): S3Error {

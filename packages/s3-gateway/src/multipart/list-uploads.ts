@@ -18,9 +18,9 @@ export async function listMultipartUploads(call: Call): Promise<Answer> {
   const idMarker = call.parameter("upload-id-marker") ?? "";
   const uploadsMax = Math.min(entriesMax, wholeNumber(call, "max-uploads", entriesMax));
   const encodingType = call.parameter("encoding-type");
-  const name = encodingType === "url" ? urlEncoded : (key: string) => key;
+  const encodeKey = encodingType === "url" ? urlEncoded : (key: string) => key;
 
-  const written: string[] = [];
+  const entriesXml: string[] = [];
   const prefixes = new Set<string>();
   let last = { key: "", uploadId: "" };
   let isTruncated = false;
@@ -30,17 +30,17 @@ export async function listMultipartUploads(call: Call): Promise<Answer> {
     prefix,
     ...(after && { after }),
   })) {
-    const common = commonPrefixOf(key, { prefix, delimiter });
-    if (common !== undefined && (prefixes.has(common) || common === keyMarker)) continue;
-    if (written.length + prefixes.size >= uploadsMax) {
+    const commonPrefix = commonPrefixOf(key, { prefix, delimiter });
+    if (commonPrefix !== undefined && (prefixes.has(commonPrefix) || commonPrefix === keyMarker)) continue;
+    if (entriesXml.length + prefixes.size >= uploadsMax) {
       isTruncated = uploadsMax > 0;
       break;
     }
-    if (common === undefined) {
-      written.push(
+    if (commonPrefix === undefined) {
+      entriesXml.push(
         element(
           "Upload",
-          text("Key", name(key)),
+          text("Key", encodeKey(key)),
           text("UploadId", uploadId),
           initiatorXml,
           ownerXml,
@@ -48,23 +48,23 @@ export async function listMultipartUploads(call: Call): Promise<Answer> {
           text("Initiated", initiatedAt.toISOString()),
         ),
       );
-    } else prefixes.add(common);
-    last = { key: common ?? key, uploadId: common === undefined ? uploadId : "" };
+    } else prefixes.add(commonPrefix);
+    last = { key: commonPrefix ?? key, uploadId: commonPrefix === undefined ? uploadId : "" };
   }
   const body = xmlDocument(
     "ListMultipartUploadsResult",
     text("Bucket", call.bucket),
-    text("KeyMarker", name(keyMarker)),
+    text("KeyMarker", encodeKey(keyMarker)),
     text("UploadIdMarker", idMarker),
-    text("NextKeyMarker", isTruncated ? name(last.key) : ""),
+    text("NextKeyMarker", isTruncated ? encodeKey(last.key) : ""),
     text("NextUploadIdMarker", isTruncated ? last.uploadId : ""),
-    delimiter === "" ? "" : text("Delimiter", name(delimiter)),
-    text("Prefix", name(prefix)),
+    delimiter === "" ? "" : text("Delimiter", encodeKey(delimiter)),
+    text("Prefix", encodeKey(prefix)),
     text("EncodingType", encodingType),
     text("MaxUploads", uploadsMax),
     text("IsTruncated", isTruncated),
-    ...written,
-    ...[...prefixes].map((common) => element("CommonPrefixes", text("Prefix", name(common)))),
+    ...entriesXml,
+    ...[...prefixes].map((commonPrefix) => element("CommonPrefixes", text("Prefix", encodeKey(commonPrefix)))),
   );
   return { status: 200, body };
 }
@@ -76,16 +76,16 @@ export async function listParts(call: Call): Promise<Answer> {
   const { checksum, attributes } = await uploads.find({ bucketId, key: call.key }, uploadId);
   const partsMax = Math.min(entriesMax, wholeNumber(call, "max-parts", entriesMax));
   const after = wholeNumber(call, "part-number-marker", 0);
-  const written: string[] = [];
+  const entriesXml: string[] = [];
   let last = after;
   let isTruncated = false;
   for await (const part of uploads.parts(uploadId, { after })) {
-    if (written.length === partsMax) {
+    if (entriesXml.length === partsMax) {
       isTruncated = partsMax > 0;
       break;
     }
     last = part.number;
-    written.push(
+    entriesXml.push(
       element(
         "Part",
         text("PartNumber", part.number),
@@ -109,7 +109,7 @@ export async function listParts(call: Call): Promise<Answer> {
     text("MaxParts", partsMax),
     text("IsTruncated", isTruncated),
     checksum ? text("ChecksumAlgorithm", checksum.algorithm) + text("ChecksumType", checksum.type) : "",
-    ...written,
+    ...entriesXml,
   );
   return { status: 200, body };
 }

@@ -17,15 +17,15 @@ import { type OpenUpload, uploadIdOf } from "./upload-records.js";
 
 const partBytesMax = 5 * 1024 ** 3;
 
-interface WantedPart {
+interface RequestedPart {
   readonly number: number;
   readonly upload: OpenUpload;
 }
 
 export async function uploadPart(call: Call): Promise<Answer> {
-  const { number, upload } = await wantedPart(call);
-  const { uploadId, checksum: wanted } = upload;
-  const body = call.openBody({ isSha256Given: true, isRequired: true, checksum: wanted?.algorithm });
+  const { number, upload } = await requestedPart(call);
+  const { uploadId, checksum: uploadChecksum } = upload;
+  const body = call.openBody({ isSha256Given: true, isRequired: true, checksum: uploadChecksum?.algorithm });
   const { size } = body;
   if (size !== undefined && size > partBytesMax) {
     throw new S3Error("EntityTooLarge", "Your proposed upload exceeds the maximum allowed size");
@@ -39,10 +39,10 @@ export async function uploadPart(call: Call): Promise<Answer> {
     signal,
   });
   const { md5, checksum } = body.check(content.etag);
-  if (wanted && checksum && checksum.algorithm !== wanted.algorithm) {
+  if (uploadChecksum && checksum && checksum.algorithm !== uploadChecksum.algorithm) {
     throw new S3Error(
       "InvalidRequest",
-      `Checksum Type mismatch occurred, expected checksum Type: ${wanted.algorithm.toLowerCase()}, actual checksum ` +
+      `Checksum Type mismatch occurred, expected checksum Type: ${uploadChecksum.algorithm.toLowerCase()}, actual checksum ` +
         `Type: ${checksum.algorithm.toLowerCase()}`,
     );
   }
@@ -58,7 +58,7 @@ export async function uploadPart(call: Call): Promise<Answer> {
 }
 
 export async function uploadPartCopy(call: Call): Promise<Answer> {
-  const { number, upload } = await wantedPart(call);
+  const { number, upload } = await requestedPart(call);
   const source = await copySourceOf(call);
   const range = copyRange(call.header("x-amz-copy-source-range"));
   const { name, signal, fs, context, headers } = call;
@@ -71,8 +71,8 @@ export async function uploadPartCopy(call: Call): Promise<Answer> {
       }
       const { uploadId } = upload;
       const hashes = contentHashes({ checksum: upload.checksum?.algorithm });
-      const passed = hashes.through(body);
-      const content = await fs.uploads.part(name, { uploadId, number, content: passed, size: length, signal });
+      const hashedBody = hashes.through(body);
+      const content = await fs.uploads.part(name, { uploadId, number, content: hashedBody, size: length, signal });
       const { md5, checksum } = hashes.digest(content.etag);
       const modifiedAt = await context.uploads.putPart(uploadId, { number, size: length, md5, checksum, content });
       const result = xmlDocument(
@@ -89,7 +89,7 @@ export async function uploadPartCopy(call: Call): Promise<Answer> {
   });
 }
 
-async function wantedPart(call: Call): Promise<WantedPart> {
+async function requestedPart(call: Call): Promise<RequestedPart> {
   const { id: bucketId } = await call.bucketInfo();
   const number = partNumberOf(call.parameter("partNumber"));
   const upload = await call.context.uploads.find({ bucketId, key: call.key }, uploadIdOf(call));

@@ -60,14 +60,14 @@ export class UploadRecords {
 
   /** @throws S3Error `NoSuchUpload` */
   async find(target: S3UploadTarget, uploadId: string): Promise<OpenUpload> {
-    const found = await this.#read(nameOf(target, uploadId));
-    if (found === undefined) throw noSuchUpload(uploadId);
-    const record = JSON.parse(found) as Omit<OpenUpload, "key">;
+    const json = await this.#read(nameOf(target, uploadId));
+    if (json === undefined) throw noSuchUpload(uploadId);
+    const record = JSON.parse(json) as Omit<OpenUpload, "key">;
     const { lock } = record;
     // JSON has turned the date into text.
     const until = lock?.retention && isoDateOf(String(lock.retention.until));
-    const retained = until && lock.retention && { lock: { ...lock, retention: { ...lock.retention, until } } };
-    return { ...record, ...retained, key: target.key };
+    const restoredLock = until && lock.retention && { lock: { ...lock, retention: { ...lock.retention, until } } };
+    return { ...record, ...restoredLock, key: target.key };
   }
 
   async #read(name: string): Promise<string | undefined> {
@@ -87,7 +87,7 @@ export class UploadRecords {
   /** Ordered by part number. */
   async *parts(uploadId: string, { after = 0 }: { readonly after?: number } = {}): AsyncGenerator<StoredPart> {
     const prefix = s3UploadRecords.partsOf(uploadId);
-    for await (const entry of this.#fs.list(uploadsBucket, { prefix, after: prefix + digits(after) })) {
+    for await (const entry of this.#fs.list(uploadsBucket, { prefix, after: prefix + paddedNumber(after) })) {
       const stored = entry.kind === "file" ? entry.attributes[partAttribute] : undefined;
       if (entry.kind !== "file" || stored === undefined) continue;
       yield { ...(JSON.parse(stored) as Omit<StoredPart, "modifiedAt">), modifiedAt: entry.modifiedAt };
@@ -178,10 +178,10 @@ function nameOf(target: S3UploadTarget, uploadId: string): string {
 }
 
 function partName(uploadId: string, number: number): string {
-  return `${uploadsBucket}/${s3UploadRecords.partsOf(uploadId)}${digits(number)}`;
+  return `${uploadsBucket}/${s3UploadRecords.partsOf(uploadId)}${paddedNumber(number)}`;
 }
 
-function digits(number: number): string {
+function paddedNumber(number: number): string {
   return String(number).padStart(5, "0");
 }
 

@@ -47,15 +47,15 @@ export class UploadUpkeep {
   /** One round over all open uploads. Never fails: the next round retries anything that failed. */
   async run(): Promise<void> {
     const { uploads, abandonedAfterMs, clock, log } = this.#options;
-    const open = new Set<string>();
+    const openUploadIds = new Set<string>();
     const abandonedBeforeMs = clock.wallMs() - abandonedAfterMs;
     try {
       for await (const upload of uploads.all()) {
         if (this.#isClosed) return;
-        open.add(upload.uploadId);
+        openUploadIds.add(upload.uploadId);
         await this.#renewOrAbort(upload, abandonedBeforeMs);
       }
-      await uploads.removeStrayParts(open, { beforeMs: abandonedBeforeMs });
+      await uploads.removeStrayParts(openUploadIds, { beforeMs: abandonedBeforeMs });
     } catch (thrown) {
       log.warn("s3.uploads-not-kept", { error: QuorumError.from(thrown) });
     }
@@ -68,9 +68,9 @@ export class UploadUpkeep {
     try {
       const parts: StoredPart[] = [];
       for await (const part of uploads.parts(uploadId)) parts.push(part);
-      const lastMs = Math.max(initiatedAt.getTime(), ...parts.map(({ modifiedAt }) => modifiedAt.getTime()));
+      const lastActivityMs = Math.max(initiatedAt.getTime(), ...parts.map(({ modifiedAt }) => modifiedAt.getTime()));
       const bucket = (await buckets.list()).find(({ id }) => id === bucketId);
-      if (lastMs < abandonedBeforeMs) {
+      if (lastActivityMs < abandonedBeforeMs) {
         log.info("s3.upload-abandoned", { bucket: bucket?.name, key, uploadId, parts: parts.length });
         await uploads.close(upload, uploadId);
         if (bucket) await fs.uploads.abort(`${bucket.name}/${key}`, { uploadId });

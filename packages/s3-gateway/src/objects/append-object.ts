@@ -15,8 +15,14 @@ import { lockOfRequest } from "./object-lock.js";
 import { encryptionAttribute } from "./object-options.js";
 import { newVersionHeaders } from "./object-version.js";
 import { uploadIdFor } from "./storage-class.js";
-import { attributesOfRequest, factsOfBody, wantedChecksum } from "./store-object.js";
-import { currentFile, isConditionFailure, onlyIfDone, runConditional, type WriteTerms } from "./write-condition.js";
+import { attributesOfRequest, factsOfBody, requestedChecksum } from "./store-object.js";
+import {
+  currentFile,
+  isConditionFailure,
+  onlyIfAlreadyApplied,
+  runConditional,
+  type WriteOptions,
+} from "./write-condition.js";
 
 /** @throws S3Error `InvalidWriteOffset`, `NoSuchKey`, and those of any PutObject: nothing was appended then */
 export async function appendObject(call: Call, offsetText: string): Promise<Answer> {
@@ -29,11 +35,11 @@ export async function appendObject(call: Call, offsetText: string): Promise<Answ
   if ((await lockOfRequest(call)).lock) {
     throw new S3Error("NotImplemented", "An append cannot set a retention or a legal hold; set them afterwards.");
   }
-  const body = call.openBody({ isRequired: true, checksum: wantedChecksum(headers) });
-  const whole = (body.size ?? Infinity) <= inlineBytesMax ? await body.readAll(inlineBytesMax) : undefined;
-  if (whole) body.check();
-  const content = whole ?? checked(body);
-  const { requestId, mayHaveRun } = call.mutation(offset, whole ? crc32(whole) : body.size);
+  const body = call.openBody({ isRequired: true, checksum: requestedChecksum(headers) });
+  const inlineContent = (body.size ?? Infinity) <= inlineBytesMax ? await body.readAll(inlineBytesMax) : undefined;
+  if (inlineContent) body.check();
+  const content = inlineContent ?? verifiedContent(body);
+  const { requestId, mayHaveRun } = call.mutation(offset, inlineContent ? crc32(inlineContent) : body.size);
   // The appended bytes use the object's storage class. Only buckets that define classes need the lookup.
   const hasClasses = Object.keys((await call.bucketInfo()).store?.classes ?? {}).length > 0;
   const object = (hasClasses && offset > 0 ? await currentFile(fs, name) : undefined) ?? { attributes };
@@ -41,20 +47,20 @@ export async function appendObject(call: Call, offsetText: string): Promise<Answ
   let isRetry = false;
   const findEarlierAttempt = (): Promise<PutResult> => {
     isRetry = true;
-    return fs.put(name, "", { ...mutation, ...onlyIfDone });
+    return fs.put(name, "", { ...mutation, ...onlyIfAlreadyApplied });
   };
-  const run = async (terms: WriteTerms, base: FileInfo | undefined): Promise<PutResult> => {
-    if (terms.ifAbsent) {
+  const run = async (writeOptions: WriteOptions, base: FileInfo | undefined): Promise<PutResult> => {
+    if (writeOptions.ifAbsent) {
       const withFacts = ({ etag }: { etag: string }) => ({
         ...attributes,
         ...attributeOfFacts(etag, factsOfBody(body.check())),
       });
-      return fs.put(name, content, { ...terms, signal, attributes: withFacts });
+      return fs.put(name, content, { ...writeOptions, signal, attributes: withFacts });
     }
-    if (!base || terms.ifVersion === undefined) return findEarlierAttempt();
+    if (!base || writeOptions.ifVersion === undefined) return findEarlierAttempt();
     checkUnchanged(attributes, base);
     try {
-      return await fs.append(name, content, { ifVersion: base.version, requestId: terms.requestId, signal });
+      return await fs.append(name, content, { ifVersion: base.version, requestId: writeOptions.requestId, signal });
     } catch (thrown) {
       // The conflicting writer may be an earlier attempt of this same request.
       if (isConditionFailure(thrown) && mutation.mayHaveRun) return findEarlierAttempt();
@@ -66,12 +72,12 @@ export async function appendObject(call: Call, offsetText: string): Promise<Answ
   if (isRetry) return retryAnswer(call, file.version);
   const { checksum } = factsOfBody(body.check());
   // The checksum is that of the added bytes, so it has no type.
-  const sum = { ...checksumHeaders(checksum), "x-amz-checksum-type": undefined };
-  return { status: 200, headers: { ...describe(file), ...sum } };
+  const sumHeaders = { ...checksumHeaders(checksum), "x-amz-checksum-type": undefined };
+  return { status: 200, headers: { ...appendHeaders(file), ...sumHeaders } };
 }
 
 /** If the content does not match what the client declared, this throws before its end, so that nothing is committed. */
-async function* checked(body: RequestBody): AsyncGenerator<Uint8Array, void, undefined> {
+async function* verifiedContent(body: RequestBody): AsyncGenerator<Uint8Array, void, undefined> {
   yield* body;
   body.check();
 }
@@ -80,18 +86,21 @@ async function* checked(body: RequestBody): AsyncGenerator<Uint8Array, void, und
  * An append keeps the attributes of the object. SDKs send a Content-Type of their own with every body, and the
  * bucket may have been given default encryption after the object was created.
  */
-function checkUnchanged(wanted: Readonly<Record<string, string>>, { attributes }: FileInfo): void {
+function checkUnchanged(requestedAttributes: Readonly<Record<string, string>>, { attributes }: FileInfo): void {
   const ignored = ["content-type", encryptionAttribute];
-  if (Object.entries(wanted).every(([name, value]) => ignored.includes(name) || attributes[name] === value)) return;
+  if (
+    Object.entries(requestedAttributes).every(([name, value]) => ignored.includes(name) || attributes[name] === value)
+  )
+    return;
   throw new S3Error("InvalidRequest", "An append cannot change the metadata, tags, ACL or storage class of an object.");
 }
 
 /** The first attempt's ETag can only be read from the object, and only until it changes again. */
 async function retryAnswer({ fs, name }: Call, version: number): Promise<Answer> {
   const file = await currentFile(fs, name);
-  return { status: 200, headers: file?.version === version ? describe(file) : {} };
+  return { status: 200, headers: file?.version === version ? appendHeaders(file) : {} };
 }
 
-function describe(file: FileInfo): AnswerHeaders {
+function appendHeaders(file: FileInfo): AnswerHeaders {
   return { ETag: `"${factsOf(file).etag}"`, "x-amz-object-size": file.size, ...newVersionHeaders(file) };
 }

@@ -16,10 +16,10 @@ const roundsMax = 10;
 export async function replaceAttributes(
   { fs, name, signal }: Call,
   file: FileInfo,
-  wanted: FileInfo["attributes"],
+  newAttributes: FileInfo["attributes"],
   facts: ContentFacts,
 ): Promise<FileInfo> {
-  const attributes = { ...wanted, ...attributeOfFacts(file.etag, facts) };
+  const attributes = { ...newAttributes, ...attributeOfFacts(file.etag, facts) };
   return (await fs.setAttributes(name, attributes, { ifVersion: file.version, signal })).file;
 }
 
@@ -29,8 +29,8 @@ export function amendAttributes(call: Call, version: ObjectVersion, attributesFr
   return retryOnConflict(async () => {
     const { file, ifUnchanged } = await statForChange(call, version);
     const attributes = { ...attributesFrom(file), ...attributeOfFacts(file.etag, factsOf(file)) };
-    await onVersion({ name: version.name, versionId: file.versionId }, (name, named) =>
-      fs.setAttributes(name, attributes, { ...named, ...ifUnchanged, signal }),
+    await onVersion({ name: version.name, versionId: file.versionId }, (name, versionOption) =>
+      fs.setAttributes(name, attributes, { ...versionOption, ...ifUnchanged, signal }),
     );
     return file;
   });

@@ -51,7 +51,7 @@ export function checkReadConditions(
 }
 
 /** `If-Range`: a client that resumes a download gets the whole object if it has changed. RFC 9110, section 13.1.5. */
-export function isRangeWanted(file: FileInfo, headers: RequestHead["headers"]): boolean {
+export function satisfiesIfRange(file: FileInfo, headers: RequestHead["headers"]): boolean {
   const condition = headers["if-range"]?.trim();
   return (
     condition === undefined || condition === `"${factsOf(file).etag}"` || condition === file.modifiedAt.toUTCString()

@@ -21,9 +21,9 @@ import { type Lock, lockOfRequest } from "./object-lock.js";
 import { encryptionHeader, optionAttributes, optionHeaders } from "./object-options.js";
 import { newVersionHeaders, type ObjectVersion } from "./object-version.js";
 import { storageClassOf, uploadIdFor } from "./storage-class.js";
-import { wantedChecksum } from "./store-object.js";
+import { requestedChecksum } from "./store-object.js";
 import { tagsAttribute, tagsOf, tagsOfHeader } from "./tags.js";
-import { checkWriteConditions, runConditional, type WriteTerms } from "./write-condition.js";
+import { checkWriteConditions, runConditional, type WriteOptions } from "./write-condition.js";
 
 const sourceConditions = { prefix: "x-amz-copy-source-" };
 /** S3's limit. Larger objects are copied in parts. */
@@ -32,16 +32,16 @@ const copyBytesMax = 5 * 1024 ** 3;
 export async function copyObject(call: Call): Promise<Answer> {
   await call.bucketInfo();
   const source = await copySourceOf(call);
-  const replaces = directive(call, "x-amz-metadata-directive");
-  const replacesTags = directive(call, "x-amz-tagging-directive");
-  const algorithm = wantedChecksum(call.headers);
+  const replacesMetadata = isReplaceDirective(call, "x-amz-metadata-directive");
+  const replacesTags = isReplaceDirective(call, "x-amz-tagging-directive");
+  const algorithm = requestedChecksum(call.headers);
   // As in S3, a copy does not inherit these.
   const options = await optionAttributes(call, call);
   const hasOption = (call.header("x-amz-storage-class") ?? call.header(encryptionHeader)) !== undefined;
   const lock = await lockOfRequest(call);
   // Copying a version onto its own object restores it.
   const isInPlace = source.name === call.name && source.versionId === undefined && !lock.lock;
-  if (isInPlace && !replaces && !replacesTags && !algorithm && !hasOption) {
+  if (isInPlace && !replacesMetadata && !replacesTags && !algorithm && !hasOption) {
     throw new S3Error(
       "InvalidRequest",
       "This copy request is illegal because it is trying to copy an object to itself without changing the object's " +
@@ -49,27 +49,31 @@ export async function copyObject(call: Call): Promise<Answer> {
     );
   }
   const attributesFrom = (file: FileInfo): Record<string, string> => ({
-    ...(replaces ? attributesOfHeaders(call.headers) : withoutFacts(file)),
+    ...(replacesMetadata ? attributesOfHeaders(call.headers) : withoutFacts(file)),
     ...tagsAttribute(replacesTags ? tagsOfHeader(call.header("x-amz-tagging")) : tagsOf(file)),
     ...options,
   });
-  let copied: Pick<FileInfo, "versionId"> = {};
-  const change = (file: FileInfo): Record<string, string> => {
+  let sourceFile: Pick<FileInfo, "versionId"> = {};
+  const checkSourceAndGetAttributes = (file: FileInfo): Record<string, string> => {
     checkReadConditions(file, call.headers, sourceConditions);
     if (isInPlace) {
       checkWriteConditions(file, { ifMatch: call.header("if-match"), ifNoneMatch: call.header("if-none-match") });
     }
-    copied = file;
+    sourceFile = file;
     return attributesFrom(file);
   };
   return slowAnswer(call, async () => {
     const copy = await (isInPlace
-      ? copyInPlace(call, { source, algorithm, storageClass: storageClassOf({ attributes: options }) }, change)
-      : stream(call, { source, algorithm, ...lock }, change));
+      ? copyInPlace(
+          call,
+          { source, algorithm, storageClass: storageClassOf({ attributes: options }) },
+          checkSourceAndGetAttributes,
+        )
+      : copyByStreaming(call, { source, algorithm, ...lock }, checkSourceAndGetAttributes));
     return {
       headers: {
         ...newVersionHeaders(copy),
-        ...sourceHeaders(copied),
+        ...sourceHeaders(sourceFile),
         ...optionHeaders(call, { attributes: options }),
       },
       body: xmlDocument("CopyObjectResult", copyResult(copy)),
@@ -87,7 +91,7 @@ export function checksumXml(checksum: Checksum | undefined): string {
 }
 
 /** @returns undefined unless the client requests a checksum that the object lacks */
-function missingChecksum(file: FileInfo, algorithm: ChecksumAlgorithm | undefined): ContentHashes | undefined {
+function hashesForMissingChecksum(file: FileInfo, algorithm: ChecksumAlgorithm | undefined): ContentHashes | undefined {
   const { checksum } = factsOf(file);
   if (!algorithm || (checksum?.algorithm === algorithm && checksum.type === "FULL_OBJECT")) return undefined;
   return contentHashes({ checksum: algorithm, sha256: algorithm === "SHA256" });
@@ -105,7 +109,7 @@ async function factsInPlace(
   file: FileInfo,
   algorithm: ChecksumAlgorithm | undefined,
 ): Promise<ContentFacts> {
-  const hashes = missingChecksum(file, algorithm);
+  const hashes = hashesForMissingChecksum(file, algorithm);
   if (hashes) {
     await hashes.load();
     for await (const bytes of (await fs.read(name, { signal })).body) hashes.update(bytes);
@@ -135,7 +139,7 @@ function copyInPlace(
   });
 }
 
-function stream(call: Call, copy: StreamedCopy, attributesFrom: AttributesFrom): Promise<FileInfo> {
+function copyByStreaming(call: Call, copy: StreamedCopy, attributesFrom: AttributesFrom): Promise<FileInfo> {
   const { name, headers } = call;
   return runConditional(call, {
     name,
@@ -143,7 +147,7 @@ function stream(call: Call, copy: StreamedCopy, attributesFrom: AttributesFrom):
     ifNoneMatch: headers["if-none-match"],
     mutation: call.mutation(),
     isRepeatable: true,
-    run: (terms) => putCopy(call, copy, attributesFrom, terms),
+    run: (writeOptions) => putCopy(call, copy, attributesFrom, writeOptions),
   });
 }
 
@@ -151,7 +155,7 @@ async function putCopy(
   call: Call,
   { source, algorithm, lock }: StreamedCopy,
   attributesFrom: AttributesFrom,
-  terms: Partial<WriteTerms>,
+  writeOptions: Partial<WriteOptions>,
 ): Promise<FileInfo> {
   const { name, fs, signal } = call;
   const { file, body, length } = await readSource(call, source);
@@ -163,12 +167,12 @@ async function putCopy(
       throw new S3Error("InvalidRequest", message);
     }
     // The content is identical, so its S3 facts carry over even if the cluster's hash of the copy differs.
-    const hashes = missingChecksum(file, algorithm);
+    const hashes = hashesForMissingChecksum(file, algorithm);
     const facts = () => withChecksum({ ...factsOf(file), upload: undefined }, hashes);
     // If the source changed since an earlier attempt, this is a different copy, and their chunks must not mix.
     const { requestId } = call.mutation(source.name, source.versionId, file.version);
     const result = await fs.put(name, hashes?.through(body) ?? body, {
-      ...terms,
+      ...writeOptions,
       ...(lock && { lock }),
       requestId: uploadIdFor({ attributes }, requestId),
       size: length,
@@ -185,7 +189,7 @@ async function putCopy(
 }
 
 /** @returns true for `REPLACE` */
-function directive(call: Call, name: string): boolean {
+function isReplaceDirective(call: Call, name: string): boolean {
   const value = call.header(name) ?? "COPY";
   if (value === "REPLACE" || value === "COPY") return value === "REPLACE";
   throw new S3Error("InvalidArgument", `Unknown ${name}: use COPY or REPLACE`);

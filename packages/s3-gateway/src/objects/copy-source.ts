@@ -5,7 +5,7 @@ import type { AnswerHeaders } from "../http/answer.js";
 import { decodePercent } from "../http/request-head.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
-import { namedVersion, type ObjectVersion, onVersion } from "./object-version.js";
+import { resolveVersion, type ObjectVersion, onVersion } from "./object-version.js";
 import { currentFile } from "./write-condition.js";
 
 interface Source {
@@ -22,18 +22,21 @@ interface Source {
 export async function copySourceOf(call: Call): Promise<ObjectVersion> {
   const header = Buffer.from(call.header("x-amz-copy-source") ?? "", "latin1").toString("utf8");
   const [encoded = "", version] = header.split("?versionId=");
-  const spaced = sourceOf(encoded.replaceAll("+", " "));
+  const withSpaces = sourceOf(encoded.replaceAll("+", " "));
   const literal = sourceOf(encoded);
-  const may = (action: PolicyAction, source: Source) =>
+  const isAllowedTo = (action: PolicyAction, source: Source) =>
     call.context.authorizer.allows({ identity: call.identity, action, ...source });
   // Try the name with spaces only if the caller may read or delete that object. Otherwise the result would reveal
   // whether it exists.
-  const source = (await may("GetObject", spaced)) || (await may("DeleteObject", spaced)) ? spaced : literal;
-  if (!(await may("GetObject", source))) throw call.refuse({ right: "read", ...source }, call.identity);
+  const source =
+    (await isAllowedTo("GetObject", withSpaces)) || (await isAllowedTo("DeleteObject", withSpaces))
+      ? withSpaces
+      : literal;
+  if (!(await isAllowedTo("GetObject", source))) throw call.refuse({ right: "read", ...source }, call.identity);
   await call.context.buckets.require(source.bucket);
-  const hasFallback = source.path !== literal.path && (await may("GetObject", literal));
+  const hasFallback = source.path !== literal.path && (await isAllowedTo("GetObject", literal));
   const chosen = hasFallback && !(await currentFile(call.fs, nameOf(source))) ? literal : source;
-  return namedVersion(call, version, { right: "read", ...chosen });
+  return resolveVersion(call, version, { right: "read", ...chosen });
 }
 
 /** @throws S3Error `NoSuchKey`, `NoSuchVersion`; `InvalidRequest` if it names a delete marker */
@@ -43,7 +46,7 @@ export async function readSource(
   range?: { readonly offset: number; readonly length: number },
 ): Promise<ReadResult> {
   try {
-    return await onVersion(source, (name, named) => fs.read(name, { ...named, ...range, signal }));
+    return await onVersion(source, (name, versionOption) => fs.read(name, { ...versionOption, ...range, signal }));
   } catch (thrown) {
     if (S3Error.from(thrown).code !== "MethodNotAllowed") throw thrown;
     throw new S3Error("InvalidRequest", "The source of a copy cannot be a delete marker.");

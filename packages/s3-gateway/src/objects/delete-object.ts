@@ -7,8 +7,8 @@ import { S3Error } from "../s3-error.js";
 import { statForChange, retryOnConflict } from "./change-attributes.js";
 import { preconditionFailed } from "./conditions.js";
 import { bypassesGovernance } from "./object-lock.js";
-import { namedVersion, versionHeaders } from "./object-version.js";
-import { checkWriteConditions, type DeleteConditions, runConditional, type WriteTerms } from "./write-condition.js";
+import { resolveVersion, versionHeaders } from "./object-version.js";
+import { checkWriteConditions, type DeleteConditions, runConditional, type WriteOptions } from "./write-condition.js";
 
 export async function deleteObject(call: Call): Promise<Answer> {
   await call.bucketInfo();
@@ -35,21 +35,21 @@ export interface Removal {
 }
 
 /** The version that was purged, or the delete marker that was created. */
-type Removed = Pick<DeleteResult, "versionId" | "deleteMarker">;
+type RemovalResult = Pick<DeleteResult, "versionId" | "deleteMarker">;
 
 /** Also succeeds if the object does not exist, unless `ifMatch` requires it. */
-export async function removeObject(call: Call, removal: Removal): Promise<Removed> {
+export async function removeObject(call: Call, removal: Removal): Promise<RemovalResult> {
   const { key: path, ifMatch, mutation } = removal;
-  const { name, versionId } = await namedVersion(call, removal.versionId, {
+  const { name, versionId } = await resolveVersion(call, removal.versionId, {
     right: "purge",
     bucket: call.bucket,
     path,
   });
   if (versionId !== undefined) return purgeVersion(call, { name, versionId }, removal);
-  const run = async (terms: WriteTerms): Promise<Removed> => {
-    if (terms.ifAbsent) return {};
+  const run = async (writeOptions: WriteOptions): Promise<RemovalResult> => {
+    if (writeOptions.ifAbsent) return {};
     try {
-      return await call.fs.delete(name, { ...terms, evenIfAbsent: true });
+      return await call.fs.delete(name, { ...writeOptions, evenIfAbsent: true });
     } catch (thrown) {
       if (QuorumError.from(thrown).code !== "not_found" || ifMatch !== undefined) throw thrown;
       return {};
@@ -71,7 +71,7 @@ async function purgeVersion(
   call: Call,
   version: { readonly name: string; readonly versionId: string },
   removal: Removal,
-): Promise<Removed> {
+): Promise<RemovalResult> {
   const { name, versionId } = version;
   const { key, ifMatch, size, lastModified, mutation } = removal;
   const options = { versionId, requestId: mutation.requestId, bypassGovernance: bypassesGovernance(call, key) };

@@ -11,7 +11,7 @@ import { S3Error } from "../s3-error.js";
 import { removeObject } from "./delete-object.js";
 
 const objectsMax = 1000;
-const fields = ["Key", "VersionId", "ETag", "Size", "LastModifiedTime"];
+const knownElements = ["Key", "VersionId", "ETag", "Size", "LastModifiedTime"];
 /** Room for a thousand 1 KB keys, with every character escaped as a reference. */
 const bodyBytesMax = 8 * 1024 * 1024;
 
@@ -24,7 +24,7 @@ export async function deleteObjects(call: Call): Promise<Answer> {
   const isQuiet = request.text("Quiet")?.trim() === "true";
   // Versions of one key are deleted one at a time. Clients list them newest first, so go in reverse order: then no
   // older version briefly becomes current. Across keys, the cluster client limits concurrency itself.
-  const turns = new KeyedQueue();
+  const queueByKey = new KeyedQueue();
   const results = [...objects.entries()]
     .reverse()
     .map(([index, object]) => {
@@ -32,8 +32,8 @@ export async function deleteObjects(call: Call): Promise<Answer> {
       const mutation = call.mutation(index, key, object.text("VersionId"));
       // Without an SDK invocation id, all entries share one request id. A key applies each id only once, so further
       // entries for the same key need their own.
-      const requestId = turns.isTaken(key) ? hash("md5", `${mutation.requestId} ${index}`) : mutation.requestId;
-      return turns.run(key, () => resultOf(call, object, { mutation: { ...mutation, requestId }, isQuiet }));
+      const requestId = queueByKey.isTaken(key) ? hash("md5", `${mutation.requestId} ${index}`) : mutation.requestId;
+      return queueByKey.run(key, () => resultOf(call, object, { mutation: { ...mutation, requestId }, isQuiet }));
     })
     .reverse();
   return slowAnswer(call, async () => ({ body: xmlDocument("DeleteResult", ...(await Promise.all(results))) }));
@@ -53,7 +53,7 @@ async function resultOf(
       throw call.refuse({ right: "delete", bucket, path: key }, identity);
     }
     // An unknown element may be a condition, so it cannot be ignored.
-    const unknown = object.filledNames.find((name) => !fields.includes(name));
+    const unknown = object.nonEmptyChildNames.find((name) => !knownElements.includes(name));
     if (unknown !== undefined) throw new S3Error("NotImplemented", `The element ${unknown} is not supported.`);
     const removed = await removeObject(call, {
       key,

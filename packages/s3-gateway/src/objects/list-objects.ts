@@ -19,7 +19,7 @@ interface ListRequest {
   readonly delimiter: string;
   readonly maxKeys: number;
   /** Encodes a key as the client requested. */
-  readonly name: (key: string) => string;
+  readonly encodeKey: (key: string) => string;
   readonly encodingType: string | undefined;
 }
 
@@ -39,13 +39,13 @@ export async function listObjectsV1(call: Call): Promise<Answer> {
   const request = requestOf(call);
   const marker = call.parameter("marker") ?? "";
   const page = await pageOf(call, request, marker);
-  const { name } = request;
-  return answer(call, { root: "ListBucketResult", isPrefixEncoded: false }, request, [
-    text("Marker", name(marker)),
+  const { encodeKey } = request;
+  return listAnswer(call, { root: "ListBucketResult", isPrefixEncoded: false }, request, [
+    text("Marker", encodeKey(marker)),
     text("IsTruncated", page.next !== undefined),
-    text("NextMarker", page.next === undefined ? undefined : name(page.next.path)),
-    contents(page, { name, hasOwner: true }),
-    ...commonPrefixes(page, name),
+    text("NextMarker", page.next === undefined ? undefined : encodeKey(page.next.path)),
+    contentsXml(page, { encodeKey, hasOwner: true }),
+    ...commonPrefixesXml(page, encodeKey),
   ]);
 }
 
@@ -54,16 +54,16 @@ export async function listObjectsV2(call: Call): Promise<Answer> {
   const startAfter = call.parameter("start-after");
   const token = call.parameter("continuation-token");
   const page = await pageOf(call, request, token ? pathOfToken(token) : (startAfter ?? ""));
-  const { name } = request;
+  const { encodeKey } = request;
   const hasOwner = call.parameter("fetch-owner") === "true";
-  return answer(call, { root: "ListBucketResult" }, request, [
+  return listAnswer(call, { root: "ListBucketResult" }, request, [
     text("KeyCount", page.files.length + page.prefixes.length),
-    text("StartAfter", startAfter && name(startAfter)),
+    text("StartAfter", startAfter && encodeKey(startAfter)),
     text("ContinuationToken", token),
     text("IsTruncated", page.next !== undefined),
     text("NextContinuationToken", page.next === undefined ? undefined : tokenOfPath(page.next.path)),
-    contents(page, { name, hasOwner }),
-    ...commonPrefixes(page, name),
+    contentsXml(page, { encodeKey, hasOwner }),
+    ...commonPrefixesXml(page, encodeKey),
   ]);
 }
 
@@ -72,16 +72,16 @@ export async function listObjectVersions(call: Call): Promise<Answer> {
   const marker = call.parameter("key-marker") ?? "";
   const idMarker = call.parameter("version-id-marker") ?? "";
   const page = await versionPageOf(call, request, { after: marker, afterVersionId: idMarker });
-  const { name } = request;
+  const { encodeKey } = request;
   const { next } = page;
-  return answer(call, { root: "ListVersionsResult" }, request, [
-    text("KeyMarker", name(marker)),
+  return listAnswer(call, { root: "ListVersionsResult" }, request, [
+    text("KeyMarker", encodeKey(marker)),
     text("VersionIdMarker", idMarker),
     text("IsTruncated", next !== undefined),
-    text("NextKeyMarker", next && name(next.path)),
+    text("NextKeyMarker", next && encodeKey(next.path)),
     text("NextVersionIdMarker", next && versionMarkerOf(next)),
-    ...page.files.map((version) => versionXml(version, name)),
-    ...commonPrefixes(page, name),
+    ...page.files.map((version) => versionXml(version, encodeKey)),
+    ...commonPrefixesXml(page, encodeKey),
   ]);
 }
 
@@ -93,26 +93,32 @@ function versionMarkerOf(last: Version | Prefix): string {
   return "sequence" in last ? String(last.sequence) : "null";
 }
 
-function versionXml(version: Version, name: ListRequest["name"]): string {
+function versionXml(version: Version, encodeKey: ListRequest["encodeKey"]): string {
   const { versionId = "null", isLatest = true, isDeleteMarker, path, modifiedAt } = version;
   const id = text("VersionId", versionId) + text("IsLatest", isLatest);
-  if (!isDeleteMarker) return element("Version", id, fields(version, { name, hasOwner: true }));
-  return element("DeleteMarker", text("Key", name(path)), id, text("LastModified", isoSecondsOf(modifiedAt)), ownerXml);
+  if (!isDeleteMarker) return element("Version", id, objectFieldsXml(version, { encodeKey, hasOwner: true }));
+  return element(
+    "DeleteMarker",
+    text("Key", encodeKey(path)),
+    id,
+    text("LastModified", isoSecondsOf(modifiedAt)),
+    ownerXml,
+  );
 }
 
-function answer(
+function listAnswer(
   call: Call,
   { root, isPrefixEncoded = true }: { readonly root: string; readonly isPrefixEncoded?: boolean },
   request: ListRequest,
   content: readonly string[],
 ): Answer {
-  const { prefix, delimiter, maxKeys, name, encodingType } = request;
+  const { prefix, delimiter, maxKeys, encodeKey, encodingType } = request;
   const body = xmlDocument(
     root,
     text("Name", call.bucket),
     // S3 does not encode the prefix in ListObjects V1, and SDKs rely on that.
-    text("Prefix", isPrefixEncoded ? name(prefix) : prefix),
-    delimiter === "" ? "" : text("Delimiter", name(delimiter)),
+    text("Prefix", isPrefixEncoded ? encodeKey(prefix) : prefix),
+    delimiter === "" ? "" : text("Delimiter", encodeKey(delimiter)),
     text("MaxKeys", maxKeys),
     text("EncodingType", encodingType),
     ...content,
@@ -129,7 +135,7 @@ function requestOf(call: Call): ListRequest {
     prefix: call.parameter("prefix") ?? "",
     delimiter: call.parameter("delimiter") ?? "",
     maxKeys: Math.min(keysMax, wholeNumber(call, "max-keys", keysMax)),
-    name: encodingType === undefined ? (key) => key : urlEncoded,
+    encodeKey: encodingType === undefined ? (key) => key : urlEncoded,
     encodingType,
   };
 }
@@ -192,19 +198,19 @@ async function firstPage<File extends FileInfo & { readonly kind: "file" | "vers
 }
 
 interface EntryFormat {
-  readonly name: ListRequest["name"];
+  readonly encodeKey: ListRequest["encodeKey"];
   readonly hasOwner: boolean;
 }
 
-function contents({ files }: ListPage, as: EntryFormat): string {
+function contentsXml({ files }: ListPage, format: EntryFormat): string {
   let xml = "";
-  for (const file of files) xml += `<Contents>${fields(file, as)}</Contents>`;
+  for (const file of files) xml += `<Contents>${objectFieldsXml(file, format)}</Contents>`;
   return xml;
 }
 
-function fields(file: FileInfo, { name, hasOwner }: EntryFormat): string {
+function objectFieldsXml(file: FileInfo, { encodeKey, hasOwner }: EntryFormat): string {
   const { etag, checksum } = factsOf(file);
-  const key = escaped(name(file.path));
+  const key = escaped(encodeKey(file.path));
   const time = isoSecondsOf(file.modifiedAt);
   const sum = checksum
     ? `<ChecksumAlgorithm>${checksum.algorithm}</ChecksumAlgorithm><ChecksumType>${checksum.type}</ChecksumType>`
@@ -214,8 +220,8 @@ function fields(file: FileInfo, { name, hasOwner }: EntryFormat): string {
   return `<Key>${key}</Key><LastModified>${time}</LastModified><ETag>&quot;${etag}&quot;</ETag>${sum}<Size>${file.size}</Size><StorageClass>${storageClassOf(file)}</StorageClass>${owner}`;
 }
 
-function commonPrefixes({ prefixes }: ListPage, name: ListRequest["name"]): readonly string[] {
-  return prefixes.map((prefix) => element("CommonPrefixes", text("Prefix", name(prefix))));
+function commonPrefixesXml({ prefixes }: ListPage, encodeKey: ListRequest["encodeKey"]): readonly string[] {
+  return prefixes.map((prefix) => element("CommonPrefixes", text("Prefix", encodeKey(prefix))));
 }
 
 export function urlEncoded(key: string): string {

@@ -21,7 +21,7 @@ const standardHeaders = [
   "content-type",
   "expires",
 ] as const;
-const isStandard: ReadonlySet<string> = new Set(standardHeaders);
+const standardHeaderSet: ReadonlySet<string> = new Set(standardHeaders);
 
 /** S3's limit on the total size of names and values. */
 const metadataBytesMax = 2048;
@@ -41,11 +41,14 @@ export function attributesOfHeaders(headers: RequestHead["headers"]): Record<str
       const text = decodeWords(textOf(value));
       bytes += meta.length + Buffer.byteLength(text);
       // Metadata must not take the place of a standard header, or of an attribute of the gateway.
-      attributes.push([isStandard.has(meta) || meta.startsWith(reservedPrefix) ? metaPrefix + meta : meta, text]);
-    } else if (isStandard.has(name)) {
-      const sent = textOf(name === "content-encoding" ? withoutChunked(value) : value);
-      const text = decodeWords(sent);
-      if (sent !== "") attributes.push([name, unfitForHeader.test(text) ? sent : text]);
+      attributes.push([
+        standardHeaderSet.has(meta) || meta.startsWith(reservedPrefix) ? metaPrefix + meta : meta,
+        text,
+      ]);
+    } else if (standardHeaderSet.has(name)) {
+      const rawText = textOf(name === "content-encoding" ? withoutChunked(value) : value);
+      const text = decodeWords(rawText);
+      if (rawText !== "") attributes.push([name, unfitForHeader.test(text) ? rawText : text]);
     }
   }
   if (bytes > metadataBytesMax) {
@@ -69,11 +72,11 @@ function withoutChunked(encoding: string): string {
 export function headersOfAttributes({ attributes }: Pick<FileInfo, "attributes">): AnswerHeaders {
   const headers: AnswerHeaders = { "Content-Type": contentTypeDefault };
   let missing = 0;
-  for (const given in attributes) {
-    if (given.startsWith(reservedPrefix)) continue;
-    const name = given.toLowerCase();
-    const value = attributes[given] ?? "";
-    if (isStandard.has(name)) {
+  for (const attribute in attributes) {
+    if (attribute.startsWith(reservedPrefix)) continue;
+    const name = attribute.toLowerCase();
+    const value = attributes[attribute] ?? "";
+    if (standardHeaderSet.has(name)) {
       if (unfitForHeader.test(value)) missing += 1;
       else headers[name === "content-type" ? "Content-Type" : name] = bytesOf(value);
     } else if (headerName.test(name)) {

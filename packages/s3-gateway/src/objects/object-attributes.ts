@@ -8,7 +8,7 @@ import { checkReadConditions } from "./conditions.js";
 import { type ContentFacts, factsOf } from "./content-facts.js";
 import { checksumXml } from "./copy-object.js";
 import { storageClassOf } from "./storage-class.js";
-import { partsCountOf, placedPart } from "./object-parts.js";
+import { partsCountOf, locatePart } from "./object-parts.js";
 import { requestedVersion, statVersion, versionHeaders } from "./object-version.js";
 
 const partsMax = 1000;
@@ -16,10 +16,10 @@ const attributeNames = ["ETag", "Checksum", "ObjectParts", "StorageClass", "Obje
 
 export async function getObjectAttributes(call: Call): Promise<Answer> {
   const version = await requestedVersion(call, "read");
-  const wanted = new Set((call.header("x-amz-object-attributes") ?? "").split(",").map((name) => name.trim()));
-  wanted.delete("");
-  if (wanted.size === 0) throw new S3Error("InvalidArgument", "The x-amz-object-attributes header is missing.");
-  const unknown = [...wanted].find((name) => !attributeNames.includes(name));
+  const requestedNames = new Set((call.header("x-amz-object-attributes") ?? "").split(",").map((name) => name.trim()));
+  requestedNames.delete("");
+  if (requestedNames.size === 0) throw new S3Error("InvalidArgument", "The x-amz-object-attributes header is missing.");
+  const unknown = [...requestedNames].find((name) => !attributeNames.includes(name));
   if (unknown !== undefined) throw new S3Error("NotImplemented", `The object attribute ${unknown} is not supported.`);
   const file = await statVersion(call, version);
   checkReadConditions(file, call.headers);
@@ -27,11 +27,11 @@ export async function getObjectAttributes(call: Call): Promise<Answer> {
   const { etag, checksum } = facts;
   const body = xmlDocument(
     "GetObjectAttributesResponse",
-    wanted.has("ETag") ? text("ETag", etag) : "",
-    wanted.has("Checksum") && checksum ? element("Checksum", checksumXml(checksum)) : "",
-    wanted.has("ObjectParts") ? partsXml(call, file, facts) : "",
-    wanted.has("StorageClass") ? text("StorageClass", storageClassOf(file)) : "",
-    wanted.has("ObjectSize") ? text("ObjectSize", file.size) : "",
+    requestedNames.has("ETag") ? text("ETag", etag) : "",
+    requestedNames.has("Checksum") && checksum ? element("Checksum", checksumXml(checksum)) : "",
+    requestedNames.has("ObjectParts") ? partsXml(call, file, facts) : "",
+    requestedNames.has("StorageClass") ? text("StorageClass", storageClassOf(file)) : "",
+    requestedNames.has("ObjectSize") ? text("ObjectSize", file.size) : "",
   );
   return { status: 200, headers: { "Last-Modified": file.modifiedAt.toUTCString(), ...versionHeaders(file) }, body };
 }
@@ -47,7 +47,7 @@ function partsXml(call: Call, file: FileInfo, facts: ContentFacts): string {
   const last = Math.min(count, after + limit);
   const parts = Array.from({ length: Math.max(0, last - after) }, (_, index) => {
     const number = after + index + 1;
-    const { length, checksum } = placedPart(number, file, facts);
+    const { length, checksum } = locatePart(number, file, facts);
     const sum = checksum && text(`Checksum${checksum.algorithm}`, checksum.value);
     return element("Part", text("PartNumber", number), text("Size", length), sum);
   });

@@ -30,7 +30,9 @@ export function expirationHeader({ context, bucket }: Call, file: FileInfo): Ans
   const expiry = context.settings.peek(context.buckets.find(bucket)).lifecycle.current(file, file.modifiedAt.getTime());
   if (!expiry) return undefined;
   // A rule id may contain any character, so escape those that a header cannot hold.
-  const id = expiry.rule.id.replace(/[^ !#-~]+/g, (odd) => encodeURIComponent(Buffer.from(odd).toString()));
+  const id = expiry.rule.id.replace(/[^ !#-~]+/g, (unsafeText) =>
+    encodeURIComponent(Buffer.from(unsafeText).toString()),
+  );
   return { "x-amz-expiration": `expiry-date="${httpDateOf(expiry.atMs)}", rule-id="${id}"` };
 }
 

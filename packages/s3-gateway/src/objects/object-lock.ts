@@ -5,7 +5,7 @@
 import type { FileInfo } from "@quorumfs/client";
 import { isAllowed } from "@quorumfs/core";
 import { requireKeyRight } from "../auth/authorize.js";
-import { documentBytesMax, withOnly } from "../buckets/settings-operations.js";
+import { documentBytesMax, requireOnlyChildren } from "../buckets/settings-operations.js";
 import { isoDateOf } from "../http/adapters/http-date.js";
 import type { Answer, AnswerHeaders } from "../http/answer.js";
 import { text, xmlDocument } from "../http/xml.js";
@@ -57,8 +57,8 @@ export function lockHeaders({ lock }: FileInfo): AnswerHeaders | undefined {
  * fails only if a retention applies.
  */
 export function bypassesGovernance({ headers, identity, bucket }: Call, path: string): boolean {
-  const isWanted = headers["x-amz-bypass-governance-retention"]?.toLowerCase() === "true";
-  return isWanted && isAllowed(identity.rules, { right: "bypass", bucket, path });
+  const isRequested = headers["x-amz-bypass-governance-retention"]?.toLowerCase() === "true";
+  return isRequested && isAllowed(identity.rules, { right: "bypass", bucket, path });
 }
 
 export async function getObjectRetention(call: Call): Promise<Answer> {
@@ -75,11 +75,13 @@ export async function getObjectRetention(call: Call): Promise<Answer> {
 export async function putObjectRetention(call: Call): Promise<Answer> {
   const version = await lockedVersion(call, "write");
   const body = await call.readDocument({ bytesMax: documentBytesMax });
-  const root = withOnly(parseXml(body, "Retention"), ["Mode", "RetainUntilDate"]);
+  const root = requireOnlyChildren(parseXml(body, "Retention"), ["Mode", "RetainUntilDate"]);
   const [mode, until] = ["Mode", "RetainUntilDate"].map((name) => root.text(name)?.trim() || undefined);
   const retention = retentionOf(call, { mode, until }, malformed) ?? null;
   const bypassGovernance = bypassesGovernance(call, call.key);
-  await onVersion(version, (name, named) => call.fs.lock(name, { ...named, retention, bypassGovernance }));
+  await onVersion(version, (name, versionOption) =>
+    call.fs.lock(name, { ...versionOption, retention, bypassGovernance }),
+  );
   return { status: 200 };
 }
 
@@ -91,10 +93,12 @@ export async function getObjectLegalHold(call: Call): Promise<Answer> {
 
 export async function putObjectLegalHold(call: Call): Promise<Answer> {
   const version = await lockedVersion(call, "write");
-  const root = withOnly(parseXml(await call.readDocument({ bytesMax: documentBytesMax }), "LegalHold"), ["Status"]);
+  const root = requireOnlyChildren(parseXml(await call.readDocument({ bytesMax: documentBytesMax }), "LegalHold"), [
+    "Status",
+  ]);
   const legalHold = isHeld(root.text("Status")?.trim(), malformed);
   if (!legalHold) requireKeyRight(call, { right: "purge", bucket: call.bucket, path: call.key });
-  await onVersion(version, (name, named) => call.fs.lock(name, { ...named, legalHold }));
+  await onVersion(version, (name, versionOption) => call.fs.lock(name, { ...versionOption, legalHold }));
   return { status: 200 };
 }
 

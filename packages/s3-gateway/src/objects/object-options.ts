@@ -39,10 +39,10 @@ export async function optionAttributes(
   await checkStorageClass(call, storageClass);
   if (encryption !== undefined) requireEncryption(call);
   if (isPublicAcl(acl)) {
-    const known = await settings.of(bucket);
+    const cachedSettings = await settings.of(bucket);
     // As in S3, the bucket's ACL lets writers choose the ACL of what they upload.
-    const isOpen = known.honorsAcls && known.settings.acl === "public-read-write";
-    await (isOpen ? checkNotBlocked(call) : checkMayPublish(call, { key, identity }));
+    const isPubliclyWritable = cachedSettings.honorsAcls && cachedSettings.settings.acl === "public-read-write";
+    await (isPubliclyWritable ? checkNotBlocked(call) : checkMayPublish(call, { key, identity }));
   }
   return {
     ...(isPublicAcl(acl) && { [aclAttribute]: acl }),

@@ -3,7 +3,7 @@ import type { FileInfo } from "@quorumfs/client";
 import { S3Error } from "../s3-error.js";
 import type { Checksum, ContentFacts, PartRun } from "./content-facts.js";
 
-export interface PlacedPart {
+export interface PartLocation {
   readonly offset: number;
   readonly length: number;
   /** The object's part count; undefined if it is not a multipart object. */
@@ -45,19 +45,19 @@ export function partsCountOf({ parts }: ContentFacts): number | undefined {
 }
 
 /** @throws S3Error `InvalidPart` */
-export function placedPart(number: number, file: Pick<FileInfo, "size">, facts: ContentFacts): PlacedPart {
+export function locatePart(number: number, file: Pick<FileInfo, "size">, facts: ContentFacts): PartLocation {
   const { parts } = facts;
   // An object that was sent in one piece is its own first part.
   if (!parts && number === 1) return { offset: 0, length: file.size, checksum: facts.checksum };
   const partsCount = partsCountOf(facts);
   let offset = 0;
-  let before = 0;
+  let partsBefore = 0;
   for (const { size, count } of parts ?? []) {
-    if (number <= before + count) {
+    if (number <= partsBefore + count) {
       const checksum = partChecksum(number, partsCount ?? 0, facts);
-      return { offset: offset + (number - before - 1) * size, length: size, partsCount, checksum };
+      return { offset: offset + (number - partsBefore - 1) * size, length: size, partsCount, checksum };
     }
-    before += count;
+    partsBefore += count;
     offset += count * size;
   }
   throw new S3Error("InvalidPart", "The requested partnumber is not satisfiable");

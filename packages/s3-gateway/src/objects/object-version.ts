@@ -13,10 +13,10 @@ export interface ObjectVersion {
   readonly versionId?: string | undefined;
 }
 
-/** The version in the request's query. @throws S3Error `NoSuchBucket`, and the same errors as {@link namedVersion} */
+/** The version in the request's query. @throws S3Error `NoSuchBucket`, and the same errors as {@link resolveVersion} */
 export async function requestedVersion(call: Call, right: AccessRequest["right"]): Promise<ObjectVersion> {
   await call.bucketInfo();
-  return namedVersion(call, call.parameter("versionId"), { right, bucket: call.bucket, path: call.key });
+  return resolveVersion(call, call.parameter("versionId"), { right, bucket: call.bucket, path: call.key });
 }
 
 /**
@@ -26,7 +26,7 @@ export async function requestedVersion(call: Call, right: AccessRequest["right"]
  * @param access what the caller's key must allow if a version is named
  * @throws S3Error `AccessDenied`, `NoSuchVersion`
  */
-export async function namedVersion(
+export async function resolveVersion(
   call: Call,
   versionId: string | undefined,
   access: AccessRequest & { readonly path: string },
@@ -67,7 +67,7 @@ export async function onVersion<Result>(
 }
 
 export function statVersion({ fs, signal }: Call, version: ObjectVersion): Promise<FileInfo> {
-  return onVersion(version, async (name, named) => (await fs.stat(name, { ...named, signal })).file);
+  return onVersion(version, async (name, versionOption) => (await fs.stat(name, { ...versionOption, signal })).file);
 }
 
 export function versionHeaders({ versionId }: Pick<FileInfo, "versionId">): AnswerHeaders {

@@ -6,7 +6,7 @@ import type { Call } from "../operations/call.js";
 import { checkHeaders, withoutEmptyHeaders } from "../operations/request-headers.js";
 import { S3Error } from "../s3-error.js";
 import { checksumHeaders } from "./object-headers.js";
-import { storeObject, wantedChecksum } from "./store-object.js";
+import { storeObject, requestedChecksum } from "./store-object.js";
 import { tagsOfXml, tagsToHeader } from "./tags.js";
 
 export async function postObject(call: Call): Promise<Answer> {
@@ -27,22 +27,22 @@ export async function postObject(call: Call): Promise<Answer> {
     });
     checkHeaders("PostObject", headers);
     await call.bucketInfo();
-    const openBody = () => form.openFile({ isSha256Given: true, sizeRange, checksum: wantedChecksum(headers) });
-    const { etag, checksum, headers: described } = await storeObject(call, { key, identity, headers, openBody });
+    const openBody = () => form.openFile({ isSha256Given: true, sizeRange, checksum: requestedChecksum(headers) });
+    const { etag, checksum, headers: objectHeaders } = await storeObject(call, { key, identity, headers, openBody });
     const location = `${call.origin}${call.address.isBucketInHost ? "" : `/${bucket}`}/${encodeURIComponent(key)}`;
     const stored = { bucket, key, etag, location };
-    return answer(fields, stored, {
+    return postAnswer(fields, stored, {
       ETag: `"${etag}"`,
       Location: location,
       ...checksumHeaders(checksum),
-      ...described,
+      ...objectHeaders,
     });
   } finally {
     form.close();
   }
 }
 
-function answer(
+function postAnswer(
   fields: ReadonlyMap<string, string>,
   { bucket, key, etag, location }: Readonly<Record<"bucket" | "key" | "etag" | "location", string>>,
   headers: AnswerHeaders,

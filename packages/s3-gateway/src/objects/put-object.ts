@@ -2,14 +2,14 @@ import type { Answer } from "../http/answer.js";
 import type { Call } from "../operations/call.js";
 import { appendObject } from "./append-object.js";
 import { checksumHeaders, expirationHeader } from "./object-headers.js";
-import { storeObject, wantedChecksum } from "./store-object.js";
+import { storeObject, requestedChecksum } from "./store-object.js";
 
 export async function putObject(call: Call): Promise<Answer> {
   await call.bucketInfo();
   const { key, identity, headers } = call;
   const offset = headers["x-amz-write-offset-bytes"];
   if (offset !== undefined) return appendObject(call, offset);
-  const openBody = () => call.openBody({ isSha256Given: true, isRequired: true, checksum: wantedChecksum(headers) });
+  const openBody = () => call.openBody({ isSha256Given: true, isRequired: true, checksum: requestedChecksum(headers) });
   const { etag, checksum, ...stored } = await storeObject(call, { key, identity, headers, openBody });
   return {
     status: 200,

@@ -5,17 +5,17 @@ import { checkAcl } from "../auth/authorize.js";
 import type { Answer, AnswerHeaders } from "../http/answer.js";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
-import { checkReadConditions, isRangeWanted } from "./conditions.js";
+import { checkReadConditions, satisfiesIfRange } from "./conditions.js";
 import { type ContentFacts, factsOf } from "./content-facts.js";
 import { checksumHeaders, objectHeaders } from "./object-headers.js";
-import { partNumberOf, type PlacedPart, placedPart } from "./object-parts.js";
+import { partNumberOf, type PartLocation, locatePart } from "./object-parts.js";
 import { type ObjectVersion, onVersion, requestedVersion, statVersion } from "./object-version.js";
 import { type ByteRange, rangeOfHeader } from "./range.js";
 
 /** If the object changes this many times between the stat and the read of a range, the client is told to retry. */
-const versionsMax = 5;
+const attemptsMax = 5;
 
-const overridable = [
+const overridableHeaders = [
   "cache-control",
   "content-disposition",
   "content-encoding",
@@ -29,64 +29,64 @@ export async function headObject(call: Call): Promise<Answer> {
   const file = await statVersion(call, version);
   checkConditions(call, file);
   const facts = factsOf(file);
-  const wanted = wantedRange(call, file, facts);
-  const headers = { ...objectHeaders(call, file, facts), ...overrides(call) };
-  if (!wanted)
-    return { status: 200, headers: { ...headers, ...wholeHeaders(call, facts), "Content-Length": file.size } };
-  return { status: 206, headers: { ...headers, ...rangeHeaders(call, file, wanted) } };
+  const partOrRange = requestedRange(call, file, facts);
+  const headers = { ...objectHeaders(call, file, facts), ...overrideHeaders(call) };
+  if (!partOrRange)
+    return { status: 200, headers: { ...headers, ...wholeObjectHeaders(call, facts), "Content-Length": file.size } };
+  return { status: 206, headers: { ...headers, ...rangeHeaders(call, file, partOrRange) } };
 }
 
 export async function getObject(call: Call): Promise<Answer> {
   const version = await requestedVersion(call, "read");
   // Validate before the download starts, since nothing would close it afterwards.
-  overrides(call);
+  overrideHeaders(call);
   const range = rangeOfHeader(call.header("range"));
   const isPart = call.parameter("partNumber") !== undefined;
-  if (!range && !isPart) return whole(call, version);
-  const isKnownToFit = range?.kind === "from" && !isPart && call.header("if-range") === undefined;
-  return isKnownToFit ? rangeFrom(call, version, range) : rangeAfterStat(call, version);
+  if (!range && !isPart) return readWholeObject(call, version);
+  const isOffsetKnown = range?.kind === "from" && !isPart && call.header("if-range") === undefined;
+  return isOffsetKnown ? readRangeFromOffset(call, version, range) : readRangeAfterStat(call, version);
 }
 
-async function whole(call: Call, version: ObjectVersion): Promise<Answer> {
-  const found = await read(call, version, {});
-  const { file, length } = found;
+async function readWholeObject(call: Call, version: ObjectVersion): Promise<Answer> {
+  const download = await read(call, version, {});
+  const { file, length } = download;
   const facts = factsOf(file);
-  const headers = { ...objectHeaders(call, file, facts), ...overrides(call), ...wholeHeaders(call, facts) };
-  return { status: 200, headers: { ...headers, "Content-Length": length }, body: found.content ?? found };
+  const headers = { ...objectHeaders(call, file, facts), ...overrideHeaders(call), ...wholeObjectHeaders(call, facts) };
+  return { status: 200, headers: { ...headers, "Content-Length": length }, body: download.content ?? download };
 }
 
 /** Takes one round trip, since the range does not depend on the object's size. */
-async function rangeFrom(
+async function readRangeFromOffset(
   call: Call,
   version: ObjectVersion,
   range: Extract<ByteRange, { kind: "from" }>,
 ): Promise<Answer> {
   const { offset, length } = range;
-  let found: ReadResult;
+  let download: ReadResult;
   try {
-    found = await read(call, version, { offset, ...(length !== undefined && { length }) });
+    download = await read(call, version, { offset, ...(length !== undefined && { length }) });
   } catch (thrown) {
     if (QuorumError.from(thrown).code !== "invalid_argument") throw thrown;
     const file = await statVersion(call, version);
     checkConditions(call, file);
-    throw unsatisfiable(file);
+    throw unsatisfiableRange(file);
   }
-  if (found.length > 0) return ranged(call, found);
-  await cancel(found);
-  throw unsatisfiable(found.file);
+  if (download.length > 0) return rangeAnswer(call, download);
+  await cancel(download);
+  throw unsatisfiableRange(download.file);
 }
 
 /** Reads a suffix range or a part, whose offset is only known after a stat of the object. */
-async function rangeAfterStat(call: Call, version: ObjectVersion): Promise<Answer> {
+async function readRangeAfterStat(call: Call, version: ObjectVersion): Promise<Answer> {
   for (let attempt = 1; ; attempt += 1) {
     const file = await statVersion(call, version);
     checkConditions(call, file);
-    const wanted = wantedRange(call, file, factsOf(file));
-    if (!wanted) return whole(call, version);
-    const found = await read(call, version, wanted);
-    if (found.file.version === file.version) return ranged(call, found, wanted);
-    await cancel(found);
-    if (attempt === versionsMax) throw new S3Error("SlowDown", "The object changes too fast to be read.");
+    const partOrRange = requestedRange(call, file, factsOf(file));
+    if (!partOrRange) return readWholeObject(call, version);
+    const download = await read(call, version, partOrRange);
+    if (download.file.version === file.version) return rangeAnswer(call, download, partOrRange);
+    await cancel(download);
+    if (attempt === attemptsMax) throw new S3Error("SlowDown", "The object changes too fast to be read.");
   }
 }
 
@@ -96,52 +96,54 @@ async function read(
   range: { readonly offset?: number; readonly length?: number },
 ): Promise<ReadResult> {
   // No signal needed: when the client disconnects, the response stops reading, which ends the download.
-  const found = await onVersion(version, (name, named) => call.fs.read(name, { ...named, ...range }));
+  const download = await onVersion(version, (name, versionOption) =>
+    call.fs.read(name, { ...versionOption, ...range }),
+  );
   try {
-    checkConditions(call, found.file);
+    checkConditions(call, download.file);
   } catch (refusal) {
-    await cancel(found);
+    await cancel(download);
     throw refusal;
   }
-  return found;
+  return download;
 }
 
 function checkConditions(call: Call, file: FileInfo): void {
   if (call.needsAcl) checkAcl(file, call.identity);
-  checkReadConditions(file, call.headers, { overrides: overrides(call) });
+  checkReadConditions(file, call.headers, { overrides: overrideHeaders(call) });
 }
 
-async function cancel(found: ReadResult): Promise<void> {
-  if (!found.content) await found.body.cancel();
+async function cancel(download: ReadResult): Promise<void> {
+  if (!download.content) await download.body.cancel();
 }
 
-function ranged(call: Call, found: ReadResult, part: Partial<PlacedPart> = {}): Answer {
-  const { file, offset, length } = found;
+function rangeAnswer(call: Call, download: ReadResult, part: Partial<PartLocation> = {}): Answer {
+  const { file, offset, length } = download;
   const headers = {
     ...objectHeaders(call, file),
-    ...overrides(call),
+    ...overrideHeaders(call),
     ...rangeHeaders(call, file, { ...part, offset, length }),
   };
-  return { status: 206, headers, body: found.content ?? found };
+  return { status: 206, headers, body: download.content ?? download };
 }
 
 /** Resolves the requested part or range. @throws S3Error `InvalidRange`, `InvalidPart` */
-function wantedRange(call: Call, file: FileInfo, facts: ContentFacts): PlacedPart | undefined {
+function requestedRange(call: Call, file: FileInfo, facts: ContentFacts): PartLocation | undefined {
   const part = call.parameter("partNumber");
   const range = rangeOfHeader(call.header("range"));
   if (part !== undefined && range) {
     throw new S3Error("InvalidRequest", "Cannot specify both Range header and partNumber query parameter");
   }
-  if (part !== undefined) return placedPart(partNumberOf(part), file, facts);
-  if (!range || !isRangeWanted(file, call.headers)) return undefined;
+  if (part !== undefined) return locatePart(partNumberOf(part), file, facts);
+  if (!range || !satisfiesIfRange(file, call.headers)) return undefined;
   const offset = range.kind === "from" ? range.offset : Math.max(0, file.size - range.length);
   const length = Math.min(range.length ?? Infinity, file.size - offset);
-  if (length <= 0) throw unsatisfiable(file);
+  if (length <= 0) throw unsatisfiableRange(file);
   return { offset, length };
 }
 
-function rangeHeaders(call: Call, { size }: FileInfo, wanted: PlacedPart): AnswerHeaders {
-  const { offset, length, partsCount, checksum } = wanted;
+function rangeHeaders(call: Call, { size }: FileInfo, partOrRange: PartLocation): AnswerHeaders {
+  const { offset, length, partsCount, checksum } = partOrRange;
   return {
     "Content-Length": length,
     "Content-Range": length === 0 ? undefined : `bytes ${offset}-${offset + length - 1}/${size}`,
@@ -151,7 +153,7 @@ function rangeHeaders(call: Call, { size }: FileInfo, wanted: PlacedPart): Answe
 }
 
 /** Clients verify the checksum against what they receive, so it is only sent with the whole object. */
-function wholeHeaders(call: Call, { checksum }: ContentFacts): AnswerHeaders {
+function wholeObjectHeaders(call: Call, { checksum }: ContentFacts): AnswerHeaders {
   return wantsChecksum(call) ? checksumHeaders(checksum) : {};
 }
 
@@ -159,9 +161,9 @@ function wantsChecksum(call: Call): boolean {
   return call.header("x-amz-checksum-mode")?.toUpperCase() === "ENABLED";
 }
 
-function overrides(call: Call): AnswerHeaders {
+function overrideHeaders(call: Call): AnswerHeaders {
   if (call.head.query.length === 0) return {};
-  const given = overridable.flatMap((name) => {
+  const given = overridableHeaders.flatMap((name) => {
     const value = call.parameter(`response-${name}`);
     return value === undefined ? [] : [[name === "content-type" ? "Content-Type" : name, headerValue(value)] as const];
   });
@@ -176,7 +178,7 @@ function headerValue(value: string): string {
   return Buffer.from(value).toString("latin1");
 }
 
-function unsatisfiable({ size }: FileInfo): S3Error {
+function unsatisfiableRange({ size }: FileInfo): S3Error {
   return new S3Error("InvalidRange", "The requested range is not satisfiable", {
     elements: { ActualObjectSize: String(size) },
     headers: { "Content-Range": `bytes */${size}` },

@@ -22,8 +22,8 @@ const cheaperClasses = ["REDUCED_REDUNDANCY", "STANDARD_IA", "ONEZONE_IA", "INTE
 /** @throws S3Error `InvalidStorageClass` */
 export async function checkStorageClass(call: Call, storageClass: string): Promise<void> {
   if (storageClass === "STANDARD") return;
-  const mapped = Object.keys((await call.bucketInfo()).store?.classes ?? {});
-  const accepted = mapped.length > 0 ? mapped : cheaperClasses;
+  const bucketClasses = Object.keys((await call.bucketInfo()).store?.classes ?? {});
+  const accepted = bucketClasses.length > 0 ? bucketClasses : cheaperClasses;
   if (accepted.includes(storageClass)) return;
   throw new S3Error("InvalidStorageClass", `The storage class is not valid; use STANDARD, ${accepted.join(", ")}.`);
 }

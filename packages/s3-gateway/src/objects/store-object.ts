@@ -42,9 +42,9 @@ export async function storeObject(call: Call, object: ObjectToStore): Promise<St
   const body = openBody();
   const { size } = body;
   const isSmall = size !== undefined && size <= inlineBytesMax;
-  const whole = isSmall ? await body.readAll(inlineBytesMax) : undefined;
+  const inlineContent = isSmall ? await body.readAll(inlineBytesMax) : undefined;
   // For chunked content, the cluster itself rejects different chunks under the same id.
-  const { requestId, mayHaveRun } = call.mutation(key, whole ? crc32(whole) : size);
+  const { requestId, mayHaveRun } = call.mutation(key, inlineContent ? crc32(inlineContent) : size);
   const mutation = { requestId: uploadIdFor({ attributes }, requestId), mayHaveRun };
   let facts: ContentFacts | undefined;
   const { file } = await runConditional(call, {
@@ -53,9 +53,9 @@ export async function storeObject(call: Call, object: ObjectToStore): Promise<St
     ifNoneMatch: headers["if-none-match"],
     mutation,
     isRepeatable: isSmall,
-    run: (terms) =>
-      call.fs.put(name, whole ?? body, {
-        ...terms,
+    run: (writeOptions) =>
+      call.fs.put(name, inlineContent ?? body, {
+        ...writeOptions,
         ...lock,
         keepOnFailure: false,
         ...(!isSmall && { signal: call.signal, ...(size !== undefined && { size }) }),
@@ -66,8 +66,8 @@ export async function storeObject(call: Call, object: ObjectToStore): Promise<St
         },
       }),
   });
-  const described = { ...newVersionHeaders(file), ...optionHeaders(call, { attributes }) };
-  return { ...(facts ?? factsOfBody(body.check())), file, headers: described };
+  const responseHeaders = { ...newVersionHeaders(file), ...optionHeaders(call, { attributes }) };
+  return { ...(facts ?? factsOfBody(body.check())), file, headers: responseHeaders };
 }
 
 /**
@@ -84,7 +84,7 @@ export async function attributesOfRequest(
 }
 
 /** The checksum to store with the object, even if the client sends none. @throws S3Error `InvalidRequest` */
-export function wantedChecksum(headers: RequestHead["headers"]): ChecksumAlgorithm | undefined {
+export function requestedChecksum(headers: RequestHead["headers"]): ChecksumAlgorithm | undefined {
   const name = headers["x-amz-checksum-algorithm"] ?? headers["x-amz-sdk-checksum-algorithm"];
   return name === undefined ? undefined : algorithmOf(name);
 }

@@ -10,7 +10,7 @@ import { matches, preconditionFailed } from "./conditions.js";
 import { factsOf } from "./content-facts.js";
 
 /** What is passed to the cluster: the conditions, and the id that makes a retry safe. */
-export type WriteTerms = ConditionOptions & RepeatableMutation & { readonly ifAbsent?: boolean };
+export type WriteOptions = ConditionOptions & RepeatableMutation & { readonly ifAbsent?: boolean };
 
 /** As the client sends them. */
 interface ETagConditions {
@@ -39,8 +39,8 @@ export interface ConditionalWrite<Result> extends Conditions {
    * Whether {@link run} can be retried after a failure. It cannot be retried once it has consumed the client's body.
    */
   readonly isRepeatable: boolean;
-  /** @param base the version that `terms.ifVersion` names */
-  readonly run: (terms: WriteTerms, base?: FileInfo) => Promise<Result>;
+  /** @param base the version that `writeOptions.ifVersion` names */
+  readonly run: (writeOptions: WriteOptions, base?: FileInfo) => Promise<Result>;
 }
 
 /** An attempt fails only if another writer has succeeded in the meantime. */
@@ -50,17 +50,17 @@ const roundsMax = 10;
  * A hash that matches no content, so a write with this condition succeeds only if it has already been applied. A client
  * that retries after a lost response may find its own write, which must not fail its condition.
  */
-export const onlyIfDone: ConditionOptions = { ifMatch: "0".repeat(64) };
+export const onlyIfAlreadyApplied: ConditionOptions = { ifMatch: "0".repeat(64) };
 
 /** @throws S3Error `PreconditionFailed`, `NoSuchKey`, `ConditionalRequestConflict`; and what `run` throws */
 export async function runConditional<Result>(call: Call, write: ConditionalWrite<Result>): Promise<Result> {
   const { name, ifMatch, ifNoneMatch, ifSize, ifModifiedSecond, ifEndsAt, mutation, isRepeatable, run } = write;
   // The request id finds an earlier attempt's write unless many writes have followed. With `mayHaveRun`, a retry would
   // fail forever on an object whose history has been forgotten.
-  const terms = { requestId: mutation.requestId, mayHaveRun: false };
-  if ((ifMatch ?? ifNoneMatch ?? ifSize ?? ifModifiedSecond ?? ifEndsAt) === undefined) return run(terms);
+  const writeOptions = { requestId: mutation.requestId, mayHaveRun: false };
+  if ((ifMatch ?? ifNoneMatch ?? ifSize ?? ifModifiedSecond ?? ifEndsAt) === undefined) return run(writeOptions);
   if ((ifMatch ?? ifEndsAt) === undefined && ifNoneMatch === "*" && !mutation.mayHaveRun) {
-    return run({ ...terms, ifAbsent: true }).catch((thrown: unknown) => {
+    return run({ ...writeOptions, ifAbsent: true }).catch((thrown: unknown) => {
       throw isConditionFailure(thrown) ? preconditionFailed("If-None-Match") : thrown;
     });
   }
@@ -70,14 +70,14 @@ export async function runConditional<Result>(call: Call, write: ConditionalWrite
     if (refusal && !mutation.mayHaveRun) throw refusal;
     try {
       // A write that is reported as refused must not have taken effect.
-      if (refusal) return await run({ ...mutation, ...onlyIfDone });
-      return await run({ ...terms, ...(file ? { ifVersion: file.version } : { ifAbsent: true }) }, file);
+      if (refusal) return await run({ ...mutation, ...onlyIfAlreadyApplied });
+      return await run({ ...writeOptions, ...(file ? { ifVersion: file.version } : { ifAbsent: true }) }, file);
     } catch (thrown) {
       if (!isConditionFailure(thrown)) throw thrown;
       if (refusal) throw refusal;
       if (isRepeatable && round < roundsMax) continue;
-      const now = refusalOf(await currentFile(call.fs, name), write);
-      throw now ?? conflict(thrown);
+      const currentRefusal = refusalOf(await currentFile(call.fs, name), write);
+      throw currentRefusal ?? conflict(thrown);
     }
   }
 }
@@ -88,13 +88,13 @@ export async function runConditional<Result>(call: Call, write: ConditionalWrite
  *
  * @returns the version that it created, if any
  */
-export async function earlierEffect(
+export async function findEarlierWrite(
   fs: Pick<QuorumFs, "put">,
   name: string,
   requestId: string,
 ): Promise<Pick<FileInfo, "versionId"> | undefined> {
   try {
-    return (await fs.put(name, "", { ...onlyIfDone, requestId })).file;
+    return (await fs.put(name, "", { ...onlyIfAlreadyApplied, requestId })).file;
   } catch (thrown) {
     if (isConditionFailure(thrown)) return undefined;
     throw thrown;
@@ -123,8 +123,8 @@ export function checkWriteConditions(file: FileInfo, conditions: Conditions): vo
 function refusalOf(file: FileInfo | undefined, conditions: Conditions): S3Error | undefined {
   const { ifMatch, ifNoneMatch, ifSize, ifModifiedSecond, ifEndsAt } = conditions;
   if (!file) {
-    const isNeeded = ifMatch !== undefined || (ifEndsAt ?? 0) > 0;
-    return isNeeded ? new S3Error("NoSuchKey", "The specified key does not exist.") : undefined;
+    const mustExist = ifMatch !== undefined || (ifEndsAt ?? 0) > 0;
+    return mustExist ? new S3Error("NoSuchKey", "The specified key does not exist.") : undefined;
   }
   const { etag } = factsOf(file);
   if (ifMatch !== undefined && !matches(ifMatch, etag)) return preconditionFailed("If-Match");

@@ -146,13 +146,13 @@ export class Call {
    * SDKs send the same `amz-sdk-invocation-id` with every attempt of a call. A request id derived from it, the caller
    * and the request lets a retry find the write whose response was lost, instead of mistaking it for a conflict.
    *
-   * @param about distinguishes this mutation from others, such as its index in the request or its content. Of two
+   * @param distinguishers distinguishes this mutation from others, such as its index in the request or its content. Of two
    * mutations with one id, the second counts as done, so a client that reuses invocation ids would lose data
    */
-  mutation(...about: readonly (string | number | undefined)[]): RepeatableMutation {
+  mutation(...distinguishers: readonly (string | number | undefined)[]): RepeatableMutation {
     const invocation = this.header("amz-sdk-invocation-id");
     if (invocation === undefined) return { requestId: this.requestId, mayHaveRun: false };
-    const request = [this.identity.name, invocation, this.head.method, this.name, this.head.query, about];
+    const request = [this.identity.name, invocation, this.head.method, this.name, this.head.query, distinguishers];
     const requestId = hash("sha256", JSON.stringify(request)).slice(0, 32);
     return { requestId, mayHaveRun: this.isRetry };
   }

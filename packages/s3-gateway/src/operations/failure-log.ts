@@ -8,7 +8,7 @@ export class FailureLog {
   readonly #log: Log;
   #second = -1;
   #lines = 0;
-  #leftOut = 0;
+  #suppressedLines = 0;
 
   constructor(options: { readonly clock: Clock; readonly log: Log }) {
     this.#clock = options.clock;
@@ -23,12 +23,12 @@ export class FailureLog {
       this.#lines = 0;
     }
     if (this.#lines >= linesPerSecondMax) {
-      this.#leftOut += 1;
+      this.#suppressedLines += 1;
       return;
     }
     this.#lines += 1;
-    const leftOut = this.#leftOut;
-    this.#leftOut = 0;
+    const leftOut = this.#suppressedLines;
+    this.#suppressedLines = 0;
     this.#log.warn(event, leftOut === 0 ? fields : { ...fields, leftOut });
   }
 }

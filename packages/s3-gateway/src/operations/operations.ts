@@ -203,20 +203,20 @@ interface Choice {
   readonly operation: Operation;
 }
 
-const choices = index();
+const choices = indexOperations();
 
-function index(): ReadonlyMap<string, readonly Choice[]> {
-  const found = new Map<string, Choice[]>();
+function indexOperations(): ReadonlyMap<string, readonly Choice[]> {
+  const byMethodAndLevel = new Map<string, Choice[]>();
   for (const level of ["service", "bucket", "object"] as const) {
     for (const [method, selector, name, permission, run] of tables[level]) {
       const key = `${method} ${level}`;
       const choice = { selector, operation: { name, parameter: selector.parameter, permission, run } };
-      const others = found.get(key);
+      const others = byMethodAndLevel.get(key);
       if (others) others.push(choice);
-      else found.set(key, [choice]);
+      else byMethodAndLevel.set(key, [choice]);
     }
   }
-  return found;
+  return byMethodAndLevel;
 }
 
 /** @returns undefined if S3 has no such operation, or it is not implemented */
@@ -228,13 +228,13 @@ export function operationOf(
     readonly header: (name: string) => string | undefined;
   },
 ): Operation | undefined {
-  const fits = ({ selector: { parameter, value, header } }: Choice): boolean => {
+  const matchesRequest = ({ selector: { parameter, value, header } }: Choice): boolean => {
     if (header !== undefined && request.header(header) === undefined) return false;
     if (parameter === undefined) return true;
     const given = parameterOf(request, parameter);
     return given !== undefined && (value === undefined || value === given);
   };
-  return choices.get(`${method} ${level}`)?.find(fits)?.operation;
+  return choices.get(`${method} ${level}`)?.find(matchesRequest)?.operation;
 }
 
 export const operationNames: readonly string[] = [

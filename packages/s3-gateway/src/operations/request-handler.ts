@@ -8,7 +8,7 @@ import { checkPostPolicy } from "../auth/post-policy.js";
 import {
   type Attempt,
   attemptOf,
-  operationNeeding,
+  operationByRight,
   type RefusalAudit,
   type RefusedRequest,
 } from "../auth/refusal-audit.js";
@@ -62,31 +62,31 @@ export class RequestHandler {
     const { inProgress } = instruments;
     inProgress.requests += 1;
     const requestId = Buffer.from(random.bytes(16)).toString("hex");
-    const served: Served = { operation: "none", headers: { "x-amz-request-id": requestId } };
+    const state: RequestState = { operation: "none", headers: { "x-amz-request-id": requestId } };
     // Set even without an Origin, or a browser would reuse this response, which lacks CORS headers, for a script.
-    if (this.#options.config.corsOrigins.length > 0) served.headers["Vary"] = "Origin";
+    if (this.#options.config.corsOrigins.length > 0) state.headers["Vary"] = "Origin";
     let answer: Answer;
     let failure: S3Error | undefined;
     try {
-      answer = await this.#answer(exchange, requestId, served);
+      answer = await this.#answer(exchange, requestId, state);
     } catch (thrown) {
       failure = S3Error.from(thrown);
-      if (failure.status === 403 && served.attempt) {
-        this.#audit(exchange, { ...served.attempt, reason: failure.code, requestId });
+      if (failure.status === 403 && state.attempt) {
+        this.#audit(exchange, { ...state.attempt, reason: failure.code, requestId });
       }
       // A client that has disconnected gets no answer.
       if (failure.status >= 500 && !response.destroyed) {
-        const { operation } = served;
+        const { operation } = state;
         this.#failures.warn("s3.request-failed", { requestId, operation, code: failure.code, error: failure });
       }
       answer = errorAnswer(failure, { resource: request.url?.split("?")[0] ?? "", requestId });
     }
-    if (exchange.expectsContinue && !served.hasContinued) {
+    if (exchange.expectsContinue && !state.hasSentContinue) {
       // The client may or may not send the body now, so the start of its next request is unknown.
-      served.headers["Connection"] = "close";
+      state.headers["Connection"] = "close";
     }
     let { status } = answer;
-    let isGone = response.destroyed;
+    let isClientGone = response.destroyed;
     let firstByteMs: number | undefined;
     const isHead = request.method === "HEAD";
     const sendsBody = !isHead && typeof answer.body === "object" && !(answer.body instanceof Uint8Array);
@@ -94,31 +94,32 @@ export class RequestHandler {
     try {
       await writeAnswer(response, answer, {
         isHead,
-        further: served.headers,
+        extraHeaders: state.headers,
         onFirstByte: () => (firstByteMs = clock.nowMs()),
         endAfter: request.complete ? undefined : discardBody(request, clock),
       });
-      isGone ||= response.destroyed && !response.writableFinished;
+      isClientGone ||= response.destroyed && !response.writableFinished;
     } catch (thrown) {
       failure = S3Error.from(thrown);
       status = failure.status;
-      isGone ||= response.destroyed;
-      if (!isGone) this.#failures.warn("s3.answer-cut", { requestId, operation: served.operation, error: failure });
+      isClientGone ||= response.destroyed;
+      if (!isClientGone)
+        this.#failures.warn("s3.answer-cut", { requestId, operation: state.operation, error: failure });
       response.destroy();
     }
     if (sendsBody) inProgress.bodiesSent -= 1;
-    if (served.wantsBody) inProgress.bodiesReceived -= 1;
+    if (state.isReadingBody) inProgress.bodiesReceived -= 1;
     inProgress.requests -= 1;
-    instruments.answered({
-      operation: served.operation,
-      status: isGone ? undefined : status,
-      code: isGone || status < 400 ? undefined : failure?.code,
-      firstByteSeconds: isGone || firstByteMs === undefined ? undefined : (firstByteMs - startedMs) / 1000,
+    instruments.recordRequest({
+      operation: state.operation,
+      status: isClientGone ? undefined : status,
+      code: isClientGone || status < 400 ? undefined : failure?.code,
+      firstByteSeconds: isClientGone || firstByteMs === undefined ? undefined : (firstByteMs - startedMs) / 1000,
       seconds: (clock.nowMs() - startedMs) / 1000,
     });
   }
 
-  async #answer(exchange: Exchange, requestId: string, served: Served): Promise<Answer> {
+  async #answer(exchange: Exchange, requestId: string, state: RequestState): Promise<Answer> {
     const { request, response } = exchange;
     const { context, credentials, config, instruments, reports } = this.#options;
     const { remoteAddress = "" } = request.socket;
@@ -126,16 +127,16 @@ export class RequestHandler {
     // Runs before the TLS check, because load balancers often probe over plain HTTP.
     const health = this.#health.answer(head, config.domains);
     if (health) {
-      served.operation = "Health";
+      state.operation = "Health";
       return health;
     }
     if (this.#options.needsTls && !isEncrypted(request) && !allowsPlaintextDefault({ peer: remoteAddress, path: "" })) {
       throw new S3Error("AccessDenied", "This gateway accepts only HTTPS; change the endpoint to https://.");
     }
     const cors = head.headers["origin"] === undefined ? undefined : await this.#corsHeaders(head);
-    if (cors) Object.assign(served.headers, cors);
+    if (cors) Object.assign(state.headers, cors);
     if (head.method === "OPTIONS") {
-      served.operation = "Preflight";
+      state.operation = "Preflight";
       if (head.headers["origin"] === undefined || head.headers["access-control-request-method"] === undefined) {
         throw new S3Error(
           "InvalidRequest",
@@ -149,25 +150,26 @@ export class RequestHandler {
     const { bucket = "", isBucketInHost } = address;
     // The bucket may have CORS rules of its own.
     if (config.corsOrigins.length === 0 && context.buckets.find(bucket)?.settingsRevision)
-      served.headers["Vary"] = "Origin";
-    const attempt = (served.attempt = attemptOf(head, address));
+      state.headers["Vary"] = "Origin";
+    const attempt = (state.attempt = attemptOf(head, address));
     const nowMs = context.clock.wallMs();
     const authentication = authenticate(head, { credentials, nowMs, ...(isBucketInHost && { hostBucket: bucket }) });
     const headers = withoutEmptyHeaders(authentication.headers);
     const operation = chosenOperation(head, address, headers);
-    served.operation = operation.name;
+    state.operation = operation.name;
     if (authentication.identity.accessKey !== undefined) attempt.key = authentication.identity.name;
     if (attempt.key) reports.keyUsed(attempt.key);
-    const wanted = { operation, identity: authentication.identity, address, head };
-    const needsAcl = !isAllowedByKey(wanted) && (await context.authorizer.admit(wanted, requestId)) === "object";
+    const accessRequest = { operation, identity: authentication.identity, address, head };
+    const needsAcl =
+      !isAllowedByKey(accessRequest) && (await context.authorizer.admit(accessRequest, requestId)) === "object";
     if (head.query.length > 0) checkParameters(operation, head, authentication.isPresigned);
     checkHeaders(operation.name, headers);
     const { clock } = context;
-    const wantBody = (): void => {
-      if (!served.wantsBody) instruments.inProgress.bodiesReceived += 1;
-      served.wantsBody = true;
-      if (exchange.expectsContinue && !served.hasContinued) response.writeContinue();
-      served.hasContinued = true;
+    const beginReadingBody = (): void => {
+      if (!state.isReadingBody) instruments.inProgress.bodiesReceived += 1;
+      state.isReadingBody = true;
+      if (exchange.expectsContinue && !state.hasSentContinue) response.writeContinue();
+      state.hasSentContinue = true;
     };
     const call = new Call({
       context,
@@ -181,11 +183,11 @@ export class RequestHandler {
       signal: () => signalOf(response),
       openBody: (options) => {
         const body = openBody(request, head, { payload: authentication.payload, headers }, { clock, ...options });
-        wantBody();
+        beginReadingBody();
         return body;
       },
       readForm: () => {
-        wantBody();
+        beginReadingBody();
         return readForm(request, head, { clock });
       },
       checkPolicy: (fields) => {
@@ -194,9 +196,9 @@ export class RequestHandler {
         return allowed;
       },
       refuse: ({ right, bucket: name, path = "" }, identity) => {
-        served.attempt = undefined;
+        state.attempt = undefined;
         const key = identity.accessKey === undefined ? "" : identity.name;
-        const refused = { operation: operationNeeding[right], bucket: name, path, key };
+        const refused = { operation: operationByRight[right], bucket: name, path, key };
         this.#audit(exchange, { ...refused, reason: "AccessDenied", requestId });
         return new S3Error("AccessDenied", "Access Denied");
       },
@@ -219,23 +221,23 @@ export class RequestHandler {
 }
 
 /** What is known about a request by the time it is answered. */
-interface Served {
+interface RequestState {
   operation: string;
   /** Headers to add to any response. */
   readonly headers: AnswerHeaders;
-  hasContinued?: boolean;
-  wantsBody?: boolean;
+  hasSentContinue?: boolean;
+  isReadingBody?: boolean;
   /** Audited if the request is refused. Undefined until the request is parsed, and once its refusal is recorded. */
   attempt?: Attempt | undefined;
 }
 
 function chosenOperation(head: RequestHead, { bucket, key }: Address, headers: RequestHead["headers"]): Operation {
   const level = bucket === undefined ? "service" : key === undefined ? "bucket" : "object";
-  const found = operationOf(head.method, level, {
+  const operation = operationOf(head.method, level, {
     query: head.query,
     header: (name) => headers[name],
   });
-  if (found) return found;
+  if (operation) return operation;
   if (head.query.length > 0 && /^(GET|HEAD|PUT|POST|DELETE)$/.test(head.method)) {
     throw new S3Error("NotImplemented", "The operation that the query asks for is not supported.");
   }

@@ -19,7 +19,7 @@ type Headers = RequestHead["headers"];
 /** @returns why the header cannot be honored, if so */
 type Rule = (value: string, operation: string) => S3Error | string | undefined;
 
-const always: Rule = () => undefined;
+const acceptAny: Rule = () => undefined;
 
 /** Accepts only the listed values, which describe what the gateway does anyway. */
 function oneOf(values: readonly string[], advice = ""): Rule {
@@ -31,20 +31,20 @@ function onlyIn(...operations: readonly string[]): Rule {
 }
 
 /** For an HTTP conditional header: ignoring it is harmless on a read, but not on a write. */
-function conditionOf(...changes: readonly string[]): Rule {
-  const inChange = onlyIn(...changes);
-  return (value, operation) => (/^(Get|Head|List)/.test(operation) ? undefined : inChange(value, operation));
+function conditionalHeaderIn(...writeOperations: readonly string[]): Rule {
+  const onlyInWrites = onlyIn(...writeOperations);
+  return (value, operation) => (/^(Get|Head|List)/.test(operation) ? undefined : onlyInWrites(value, operation));
 }
 
-const isOwner: Rule = (value) =>
+const mustBeOwner: Rule = (value) =>
   value === owner ? undefined : new S3Error("AccessDenied", `The owner of all buckets is ${owner}.`);
 
-const creations = ["PutObject", "PostObject", "CopyObject", "CreateMultipartUpload"];
+const objectCreations = ["PutObject", "PostObject", "CopyObject", "CreateMultipartUpload"];
 // Some clients repeat a multipart upload's conditions in each of its requests. They are only checked on completion.
-const writes = [...creations, "UploadPart", "UploadPartCopy", "CompleteMultipartUpload"];
+const writes = [...objectCreations, "UploadPart", "UploadPartCopy", "CompleteMultipartUpload"];
 
 /** Operations read these where they apply. Elsewhere they mean nothing, as in S3. */
-const understood = [
+const understoodHeaders = [
   ...["algorithm", "content-sha256", "credential", "date", "expires", "security-token", "signature"],
   ...["decoded-content-length", "trailer", "sdk-checksum-algorithm", "mp-object-size"],
   ...["checksum-algorithm", "checksum-mode", "checksum-type"],
@@ -54,7 +54,7 @@ const understood = [
   ...["max-parts", "object-attributes", "part-number-marker"],
 ];
 
-const harmless = [
+const harmlessHeaders = [
   // These describe the client, or a CDN.
   ...["api-version", "user-agent", "cf-id"],
   // Opt-ins with no effect here: requester pays, and an MD5 appended to the content.
@@ -64,13 +64,13 @@ const harmless = [
 ];
 
 const rules: ReadonlyMap<string, Rule> = new Map<string, Rule>([
-  ...[...understood, ...harmless].map((name) => [`x-amz-${name}`, always] as const),
-  ...checksumAlgorithms.map((algorithm) => [checksumHeaderOf(algorithm), always] as const),
-  ...lockHeaderNames.map((name) => [name, onlyIn(...creations)] as const),
-  ["content-range", conditionOf()],
-  ["if-match", conditionOf(...writes, "DeleteObject")],
-  ["if-none-match", conditionOf(...writes)],
-  ["if-unmodified-since", conditionOf()],
+  ...[...understoodHeaders, ...harmlessHeaders].map((name) => [`x-amz-${name}`, acceptAny] as const),
+  ...checksumAlgorithms.map((algorithm) => [checksumHeaderOf(algorithm), acceptAny] as const),
+  ...lockHeaderNames.map((name) => [name, onlyIn(...objectCreations)] as const),
+  ["content-range", conditionalHeaderIn()],
+  ["if-match", conditionalHeaderIn(...writes, "DeleteObject")],
+  ["if-none-match", conditionalHeaderIn(...writes)],
+  ["if-unmodified-since", conditionalHeaderIn()],
   // Clients that copy in parts also send the copy headers when they create the upload.
   ["x-amz-copy-source", onlyIn("CopyObject", "UploadPartCopy", "CreateMultipartUpload")],
   ["x-amz-copy-source-range", onlyIn("UploadPartCopy")],
@@ -87,7 +87,7 @@ const rules: ReadonlyMap<string, Rule> = new Map<string, Rule>([
   [
     encryptionHeader,
     (value, operation) =>
-      creations.includes(operation)
+      objectCreations.includes(operation)
         ? oneOf(["AES256"], "; use AES256")(value, operation)
         : new S3Error("InvalidArgument", `The header ${encryptionHeader} is not valid in ${operation}.`),
   ],
@@ -102,27 +102,27 @@ const rules: ReadonlyMap<string, Rule> = new Map<string, Rule>([
     (value, operation) =>
       oneOf(operation === "CreateBucket" ? ["true", "false"] : ["false"])(value.toLowerCase(), operation),
   ],
-  ["x-amz-expected-bucket-owner", isOwner],
-  ["x-amz-source-expected-bucket-owner", isOwner],
+  ["x-amz-expected-bucket-owner", mustBeOwner],
+  ["x-amz-source-expected-bucket-owner", mustBeOwner],
   // Objects have no annotations, were never restored from an archive, and all have the same owner.
   ["x-amz-object-annotation-directive", oneOf(["COPY", "EXCLUDE"])],
   ["x-amz-optional-object-attributes", oneOf(["RestoreStatus"])],
   ["x-amz-object-ownership", oneOf(["BucketOwnerEnforced", "BucketOwnerPreferred", "ObjectWriter"])],
   // Which classes are valid depends on the bucket.
-  ["x-amz-storage-class", always],
+  ["x-amz-storage-class", acceptAny],
 ]);
 
 /**
  * Headers that are kept even if empty. Empty metadata is valid, and dropping any of the others could make a request
  * overwrite data by mistake.
  */
-const countsWhenEmpty = /^(x-amz-(meta-.*|copy-source|write-offset-bytes|if-match-.*)|if-match|content-md5)$/;
+const keptWhenEmpty = /^(x-amz-(meta-.*|copy-source|write-offset-bytes|if-match-.*)|if-match|content-md5)$/;
 
 /** SDKs send an empty header for a setting that the application has left empty. It counts as absent. */
 export function withoutEmptyHeaders(headers: Headers): Headers {
   let kept: Record<string, string | undefined> | undefined;
   for (const name in headers) {
-    if (headers[name] !== "" || countsWhenEmpty.test(name)) continue;
+    if (headers[name] !== "" || keptWhenEmpty.test(name)) continue;
     kept ??= { ...headers };
     delete kept[name];
   }

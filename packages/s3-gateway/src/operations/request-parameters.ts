@@ -23,8 +23,8 @@ const readParameters: ReadonlySet<string> = new Set([
 
 /** Presigned URL parameters, hoisted headers, and the names that S3 leaves to applications. */
 const linkParameters = /^(x-|content-|response-|AWSAccessKeyId$|Signature$|Expires$)/i;
-const changesVersion = /^(DeleteObject|DeleteObjectTagging|PutObject(Tagging|Acl|Retention|LegalHold))$/;
-const word = /^[a-z][A-Za-z-]*$/;
+const versionChangingOperations = /^(DeleteObject|DeleteObjectTagging|PutObject(Tagging|Acl|Retention|LegalHold))$/;
+const subresourcePattern = /^[a-z][A-Za-z-]*$/;
 
 export interface ChosenOperation {
   readonly name: string;
@@ -39,14 +39,20 @@ export function checkParameters(operation: ChosenOperation, head: RequestHead, i
   const isLink = isPresigned || (headers["authorization"] ?? headers["amz-sdk-invocation-id"]) === undefined;
   const isAccepted = (name: string, value: string): boolean => {
     if (name === operation.parameter) return true;
-    if (name === "versionId") return isRead || value === "" || changesVersion.test(operation.name);
+    if (name === "versionId") return isRead || value === "" || versionChangingOperations.test(operation.name);
     if (name === "x-id") return value === operation.name || (method === "HEAD" && value === "GetObject");
     if (name === "partNumber") return /^(UploadPart|UploadPartCopy|GetObject|HeadObject)$/.test(operation.name);
     if (isRead)
-      return isLink || value !== "" || !word.test(name) || readParameters.has(name) || linkParameters.test(name);
+      return (
+        isLink ||
+        value !== "" ||
+        !subresourcePattern.test(name) ||
+        readParameters.has(name) ||
+        linkParameters.test(name)
+      );
     // Only a presigned URL can carry headers in its query.
     if (!isPresigned && value !== "" && name.toLowerCase().startsWith("x-amz-")) return false;
-    return linkParameters.test(name) || (isLink && (value !== "" || !word.test(name)));
+    return linkParameters.test(name) || (isLink && (value !== "" || !subresourcePattern.test(name)));
   };
   for (const [name, value] of query) {
     if (isAccepted(name, value)) continue;

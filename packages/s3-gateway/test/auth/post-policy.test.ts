@@ -61,7 +61,12 @@ describe("a POST form's policy", () => {
     ["another key", document, { key: "bar.txt" }, 403],
     ["a field that is not in the policy", document, { "x-amz-meta-foo": "bar" }, 403],
     ["a field that only the policy has", withConditions(["starts-with", "$x-amz-meta-foo", "bar"]), {}, 403],
-    ["a field of another value", withConditions(["eq", "$x-amz-meta-foo", ""]), { "x-amz-meta-foo": "barclamp" }, 403],
+    [
+      "a field with a value that the policy does not allow",
+      withConditions(["eq", "$x-amz-meta-foo", ""]),
+      { "x-amz-meta-foo": "barclamp" },
+      403,
+    ],
     ["no condition on the bucket", { ...document, conditions: conditions.slice(1) }, {}, 403],
     [
       "another bucket",
@@ -70,7 +75,7 @@ describe("a POST form's policy", () => {
       403,
     ],
     ["expired", { ...document, expiration: "2013-05-23T23:59:59Z" }, {}, 403],
-    ["a time of another format", { ...document, expiration: "2013-05-24 01:40:00+00:00" }, {}, 400],
+    ["an expiration in the wrong format", { ...document, expiration: "2013-05-24 01:40:00+00:00" }, {}, 400],
     ["no expiration", { EXPIRATION: document.expiration, conditions }, {}, 400],
     ["no conditions", { expiration: document.expiration, CONDITIONS: conditions }, {}, 400],
     ["an empty condition", { ...document, conditions: [{}] }, {}, 400],

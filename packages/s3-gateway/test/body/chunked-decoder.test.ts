@@ -88,7 +88,7 @@ describe("chunked bodies", () => {
     ["an invalid size", "xyz\r\n", "InvalidRequest"],
     ["an endless first line", "1".repeat(300), "InvalidRequest"],
     ["a size above the largest file", "fffffffffffffffff\r\n", "InvalidRequest"],
-    ["a chunk that is longer than it says", "2\r\nhello\r\n0\r\n\r\n", "InvalidRequest"],
+    ["a chunk that is longer than its declared size", "2\r\nhello\r\n0\r\n\r\n", "InvalidRequest"],
     ["no last chunk", "5\r\nhello\r\n", "IncompleteBody"],
     ["an endless trailer", `0\r\n${"a:b\r\n".repeat(2000)}`, "InvalidRequest"],
     ["a trailer without a name", "0\r\nhello\r\n\r\n", "InvalidRequest"],

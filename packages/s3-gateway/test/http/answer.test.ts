@@ -20,7 +20,7 @@ test("a download that fails to write counts as abandoned, even before the socket
     },
   };
   const answer = { status: 200, headers: { "Content-Length": 1000 * piece.length }, body };
-  await writeAnswer(response, answer, { isHead: false, further: {}, onFirstByte: noop });
+  await writeAnswer(response, answer, { isHead: false, extraHeaders: {}, onFirstByte: noop });
   expect({ destroyed: response.destroyed, finished: response.writableFinished }).toEqual({
     destroyed: true,
     finished: false,

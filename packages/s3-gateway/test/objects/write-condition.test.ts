@@ -1,7 +1,7 @@
 import { describe, expect, test } from "@jest/globals";
 import { conditionFailed, QuorumError } from "@quorumfs/core";
 import type { Call } from "../../src/operations/call.js";
-import { runConditional, type WriteTerms } from "../../src/objects/write-condition.js";
+import { runConditional, type WriteOptions } from "../../src/objects/write-condition.js";
 import { MemoryFiles } from "../fakes/memory-files.js";
 
 const name = "photos/a";
@@ -15,11 +15,11 @@ async function termsOf(
     exists,
     outcomes = [],
   }: { mayHaveRun: boolean; exists: boolean; outcomes?: readonly ("lost" | "unknown")[] },
-): Promise<{ readonly terms: readonly WriteTerms[]; readonly end: string }> {
+): Promise<{ readonly terms: readonly WriteOptions[]; readonly end: string }> {
   const files = new MemoryFiles();
   if (exists) await files.fs.put(name, "x");
-  const terms: WriteTerms[] = [];
-  const run = async (given: WriteTerms): Promise<string> => {
+  const terms: WriteOptions[] = [];
+  const run = async (given: WriteOptions): Promise<string> => {
     const outcome = outcomes[terms.length];
     terms.push(given);
     if (outcome === "lost") throw conditionFailed({ file: name, condition: { kind: "absent" }, currentVersion: 1 });
@@ -38,8 +38,8 @@ describe("a write that an SDK retries", () => {
   // The cluster would return `unknown_outcome` forever if the object's history has been forgotten.
   test.each([
     ["without a condition", {}, true],
-    ["that may only create, while there is nothing", { ifNoneMatch: "*" }, false],
-    ["of a version that is still there", { ifMatch: "*" }, true],
+    ["with If-None-Match: * on a missing object", { ifNoneMatch: "*" }, false],
+    ["with If-Match: * on an existing object", { ifMatch: "*" }, true],
   ])("%s: does not depend on the first attempt's outcome", async (_, headers, exists) => {
     const { terms, end } = await termsOf(headers, { mayHaveRun: true, exists });
     expect(end).toBe("done");

@@ -25,8 +25,10 @@ export function isoSecondsOf(time: Date): string {
   if (second === last.second) return last.text;
   const day = Math.floor(second / secondsPerDay);
   const date = day === last.day ? last.date : time.toISOString().slice(0, -"00:00:00.000Z".length);
-  const ofDay = second - day * secondsPerDay;
-  const clock = [Math.floor(ofDay / 3600), Math.floor(ofDay / 60) % 60, ofDay % 60].map((part) => twoDigits[part]);
+  const secondOfDay = second - day * secondsPerDay;
+  const clock = [Math.floor(secondOfDay / 3600), Math.floor(secondOfDay / 60) % 60, secondOfDay % 60].map(
+    (part) => twoDigits[part],
+  );
   last = { day, date, second, text: `${date}${clock.join(":")}.000Z` };
   return last.text;
 }

@@ -78,15 +78,15 @@ export async function openS3Server(options: S3ServerOptions): Promise<S3Server> 
   server.timeout = idleTimeoutMs;
   const connections = new OpenConnections();
   server.on("connection", (socket) => connections.add(socket));
-  const sorted = tls && sortConnections(server, tls, log);
+  const tlsConnections = tls && sortConnections(server, tls, log);
   let connectionsRefused = 0;
   server.on("drop", () => (connectionsRefused += 1));
   await listen(server, { host, port });
   server.on("error", (error) => log.warn("http.not-accepted", { error: QuorumError.from(error) }));
-  const bound = server.address();
+  const boundAddress = server.address();
   let closing: Promise<void> | undefined;
   return {
-    port: typeof bound === "object" && bound !== null ? bound.port : port,
+    port: typeof boundAddress === "object" && boundAddress !== null ? boundAddress.port : port,
     get connections() {
       return connections.count;
     },
@@ -96,7 +96,7 @@ export async function openS3Server(options: S3ServerOptions): Promise<S3Server> 
     get traffic() {
       return connections.traffic;
     },
-    close: () => (closing ??= closeServer(server, sorted)),
+    close: () => (closing ??= closeServer(server, tlsConnections)),
   };
 }
 
@@ -119,24 +119,24 @@ function refuseUnparsed({ code = "" }: NodeJS.ErrnoException, socket: Duplex): v
 /** Reads each socket's own byte counters, so that counting adds no cost per request. */
 class OpenConnections {
   readonly #open = new Set<Socket>();
-  #closed: Traffic = { bytesReceived: 0, bytesSent: 0 };
-  #reported: Traffic = this.#closed;
+  #closedTraffic: Traffic = { bytesReceived: 0, bytesSent: 0 };
+  #reportedTraffic: Traffic = this.#closedTraffic;
 
   get count(): number {
     return this.#open.size;
   }
 
   get traffic(): Traffic {
-    let { bytesReceived, bytesSent } = this.#closed;
+    let { bytesReceived, bytesSent } = this.#closedTraffic;
     for (const socket of this.#open) {
       bytesReceived += socket.bytesRead;
       bytesSent += socket.bytesWritten;
     }
     // A socket's counter includes pending writes and drops them on disconnect, so make sure that the totals never
     // decrease.
-    return (this.#reported = {
-      bytesReceived: Math.max(bytesReceived, this.#reported.bytesReceived),
-      bytesSent: Math.max(bytesSent, this.#reported.bytesSent),
+    return (this.#reportedTraffic = {
+      bytesReceived: Math.max(bytesReceived, this.#reportedTraffic.bytesReceived),
+      bytesSent: Math.max(bytesSent, this.#reportedTraffic.bytesSent),
     });
   }
 
@@ -144,9 +144,9 @@ class OpenConnections {
     this.#open.add(socket);
     socket.once("close", () => {
       this.#open.delete(socket);
-      this.#closed = {
-        bytesReceived: this.#closed.bytesReceived + socket.bytesRead,
-        bytesSent: this.#closed.bytesSent + socket.bytesWritten,
+      this.#closedTraffic = {
+        bytesReceived: this.#closedTraffic.bytesReceived + socket.bytesRead,
+        bytesSent: this.#closedTraffic.bytesSent + socket.bytesWritten,
       };
     });
   }
@@ -154,7 +154,7 @@ class OpenConnections {
 
 function listen(server: Server, where: { readonly host: string; readonly port: number }): Promise<void> {
   return new Promise((resolve, reject) => {
-    const failed = (cause: NodeJS.ErrnoException): void => {
+    const onError = (cause: NodeJS.ErrnoException): void => {
       const address = addressOf(where.host, where.port);
       const message =
         cause.code === "EADDRINUSE"
@@ -162,24 +162,24 @@ function listen(server: Server, where: { readonly host: string; readonly port: n
           : `cannot listen on ${address}: ${cause.message}`;
       reject(new QuorumError({ code: cause.code === "EACCES" ? "invalid_argument" : "unavailable", message, cause }));
     };
-    server.once("error", failed);
+    server.once("error", onError);
     server.listen(where, () => {
-      server.off("error", failed);
+      server.off("error", onError);
       resolve();
     });
   });
 }
 
-function closeServer(server: Server, sorted: SortedConnections | undefined): Promise<void> {
+function closeServer(server: Server, tlsConnections: SortedConnections | undefined): Promise<void> {
   return new Promise((resolve) => {
-    const cut = (): void => {
+    const closeAll = (): void => {
       server.closeAllConnections();
-      sorted?.destroyAll();
+      tlsConnections?.destroyAll();
     };
-    const grace = setTimeout(cut, closeGraceMs);
+    const grace = setTimeout(closeAll, closeGraceMs);
     server.close(() => {
       clearTimeout(grace);
-      sorted?.close();
+      tlsConnections?.close();
       resolve();
     });
     server.closeIdleConnections();
